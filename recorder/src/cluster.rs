@@ -30,6 +30,7 @@ pub mod quota;
 mod ready;
 pub mod sandbox;
 pub mod sockets;
+pub mod unary;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};

@@ -16,10 +16,6 @@ use recorder::system::error::{Error, Result};
 use recorder::system::terminal;
 use run_folder::RunFolder;
 
-// Each operation allocates buffers of kilobytes, which the default allocator does not keep ready.
-#[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
-
 fn main() -> ExitCode {
     let cli = Cli::parse();
     match access::take_options(&cli.access).and_then(|()| execute(&cli.command)) {

@@ -1,6 +1,6 @@
-//! Records a run: bounded channels take rows from all tasks to one thread that writes the run folder.
+//! Records a run: bounded queues take rows from all tasks to one thread that writes the run folder.
 //!
-//! The thread drains the channels every [`TICK`] instead of being woken by each row: a wake-up costs more than writing
+//! The thread drains the queues every [`TICK`] instead of being woken by each row: a wake-up costs more than writing
 //! the row. A killed recorder loses the rows since the last drain.
 
 pub mod live;
@@ -21,7 +21,7 @@ use crate::system::lock;
 use live::Live;
 
 const TICK: Duration = Duration::from_millis(50);
-/// Capacity of the channel for operations: at 20,000 a second, the disk may stall for six seconds.
+/// Capacity of the queue for operations: at 20,000 a second, the disk may stall for six seconds.
 const OPERATIONS_WAITING_MAX: usize = 1 << 17;
 /// Capacity of the channel for samples and fault events.
 const NOTES_WAITING_MAX: usize = 1 << 12;
@@ -37,6 +37,9 @@ enum Note {
 /// State shared by the sinks and the writer thread.
 #[derive(Debug, Default)]
 struct Shared {
+    /// Not a bounded channel, which would write to all of its 17 MB at the start, and each row to memory that is in no
+    /// cache.
+    operations: Mutex<Vec<Operation>>,
     lost: AtomicU64,
     closing: AtomicBool,
     error_examples: Mutex<Vec<String>>,
@@ -61,7 +64,6 @@ impl Recording {
             samples: SamplesWriter::create(folder)?,
         };
         let lock = writers.operations.lock()?;
-        let (operations, operations_in) = sync_channel(OPERATIONS_WAITING_MAX);
         let (notes, notes_in) = sync_channel(NOTES_WAITING_MAX);
         let shared = Arc::new(Shared::default());
         let (failed, failure) = watch::channel(None);
@@ -69,14 +71,14 @@ impl Recording {
         let thread = std::thread::Builder::new()
             .name("recording".into())
             .spawn(move || {
-                let rows = writers.write_until_closed(&operations_in, &notes_in, &shared_inside);
+                let rows = writers.write_until_closed(&notes_in, &shared_inside);
                 if let Err(error) = &rows {
                     failed.send_replace(Some(error.to_string()));
                 }
                 rows
             })
             .map_err(|error| Error::run(format!("the recording thread cannot be started: {error}")))?;
-        Ok(Self { sink: RowSink { operations, notes, shared }, thread, failure, lock })
+        Ok(Self { sink: RowSink { notes, shared }, thread, failure, lock })
     }
 
     /// The sink for all rows.
@@ -117,10 +119,9 @@ pub struct Finished {
     pub lock: RunLock,
 }
 
-/// Sink for rows. Never blocks; a row that does not fit into its channel is counted and fails the run.
+/// Sink for rows. Never waits for the disk; a row that does not fit into its queue is counted and fails the run.
 #[derive(Debug, Clone)]
 pub struct RowSink {
-    operations: SyncSender<Operation>,
     notes: SyncSender<Note>,
     shared: Arc<Shared>,
 }
@@ -128,22 +129,27 @@ pub struct RowSink {
 impl RowSink {
     /// Records an operation.
     pub fn operation(&self, operation: Operation) {
-        self.count_lost(self.operations.try_send(operation));
+        let mut waiting = lock(&self.shared.operations);
+        if waiting.len() < OPERATIONS_WAITING_MAX {
+            waiting.push(operation);
+        } else {
+            self.shared.lost.fetch_add(1, Ordering::Relaxed);
+        }
     }
 
     /// Records a fault's state. It replaces earlier states with the same `fault_id`.
     pub fn fault(&self, event: &FaultEvent) {
-        self.count_lost(self.notes.try_send(Note::Fault(Box::new(event.clone()))));
+        self.send(Note::Fault(Box::new(event.clone())));
     }
 
     /// Records samples.
     pub fn samples(&self, samples: Vec<Sample>) {
-        self.count_lost(self.notes.try_send(Note::Samples(samples)));
+        self.send(Note::Samples(samples));
     }
 
-    /// Counts a row that did not fit. If the writer has gone, it has failed, which ends the run, or it has finished.
-    fn count_lost<T>(&self, sent: std::result::Result<(), TrySendError<T>>) {
-        if matches!(sent, Err(TrySendError::Full(_))) {
+    /// Counts a note that does not fit. If the writer has gone, it has failed, which ends the run, or it has finished.
+    fn send(&self, note: Note) {
+        if matches!(self.notes.try_send(note), Err(TrySendError::Full(_))) {
             self.shared.lost.fetch_add(1, Ordering::Relaxed);
         }
     }
@@ -169,35 +175,26 @@ struct Writers {
 }
 
 impl Writers {
-    fn write_until_closed(
-        mut self,
-        operations: &Receiver<Operation>,
-        notes: &Receiver<Note>,
-        shared: &Shared,
-    ) -> run_folder::Result<Rows> {
+    fn write_until_closed(mut self, notes: &Receiver<Note>, shared: &Shared) -> run_folder::Result<Rows> {
         let mut batch = Vec::new();
         loop {
-            // Read before the channels, so that everything sent before the closing is drained.
+            // Read before the queues, so that everything sent before the closing is drained.
             let mut closing = shared.closing.load(Ordering::SeqCst);
-            batch.clear();
             loop {
-                match operations.try_recv() {
-                    Ok(operation) => batch.push(operation),
+                match notes.try_recv() {
+                    Ok(Note::Fault(event)) => self.faults.push(&event)?,
+                    Ok(Note::Samples(samples)) => self.samples.push(&samples)?,
                     Err(error) => {
                         closing |= error == TryRecvError::Disconnected;
                         break;
                     }
                 }
             }
+            batch.clear();
+            std::mem::swap(&mut batch, &mut *lock(&shared.operations));
             if !batch.is_empty() {
                 self.operations.push(&batch)?;
                 shared.live.take_in(&batch);
-            }
-            for note in notes.try_iter() {
-                match note {
-                    Note::Fault(event) => self.faults.push(&event)?,
-                    Note::Samples(samples) => self.samples.push(&samples)?,
-                }
             }
             if closing {
                 break;

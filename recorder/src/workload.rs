@@ -106,7 +106,9 @@ impl Workload {
             spec,
         });
         let notes = match looks_at_keys {
-            true => cluster.client.run(initial_keys::take(workload.clone())).await?,
+            true => {
+                cluster.client.run(initial_keys::take(workload.clone(), workload.clients.kv_clients().await?)).await?
+            }
             false => Vec::new(),
         };
         for note in &notes {

@@ -12,7 +12,8 @@ use tokio::net::TcpStream;
 use tokio_util::either::Either;
 
 use self::tls::Tls;
-use self::user::{User, UserChannel};
+use self::user::User;
+pub(super) use self::user::UserChannel;
 use super::channel::Channel;
 use super::client::{client, reason};
 use super::sockets::Sockets;
@@ -174,12 +175,9 @@ impl Access {
         }
     }
 
-    /// Returns a member's channel, whose requests carry the user's token if there is a user.
-    pub(super) fn authorize(&self, channel: Channel, address: SocketAddr) -> etcd_client::Channel {
-        match &self.user {
-            Some(user) => UserChannel::new(channel, user.clone(), address).boxed(),
-            None => channel.boxed(),
-        }
+    /// Returns a member's channel with the user's token in each request; `None` without a user.
+    pub(super) fn user_channel(&self, channel: &Channel, address: SocketAddr) -> Option<UserChannel> {
+        self.user.clone().map(|user| UserChannel::new(channel.clone(), user, address))
     }
 }
 

@@ -4,6 +4,7 @@
 //! tonic's own channel hands each request through several queues and tasks. Here the task that sends a request hands it to
 //! the HTTP/2 library itself, which takes less CPU time.
 
+use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
 use std::pin::Pin;
@@ -14,17 +15,18 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, OptionFuture, Shared};
-use h2::client::{Builder, SendRequest};
+use h2::client::{Builder, ResponseFuture, SendRequest};
 use h2::{Ping, PingPong, Reason, RecvStream, SendStream};
 use http_body_util::BodyExt;
 use hyper::body::{Bytes, Frame};
+use hyper::http::request::Parts as Head;
 use hyper::http::uri::{Authority, Parts, Scheme};
-use hyper::{Request, Response, Uri};
+use hyper::{Request, Response, StatusCode, Uri};
 use tokio::runtime::Handle;
 use tokio::task::AbortHandle;
 use tokio_util::task::AbortOnDropHandle;
-use tonic::Status;
 use tonic::body::Body;
+use tonic::{Code, Status};
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, Service};
 
@@ -80,21 +82,51 @@ impl Channel {
 
     /// Sends a request, and returns its answer as soon as that begins.
     pub(super) async fn send(self, request: Request<Body>) -> Result<Response<Body>, Status> {
-        let (mut head, body) = request.into_parts();
-        let path_and_query = head.uri.into_parts().path_and_query;
-        let (scheme, authority) = (Some(Scheme::HTTP), Some(self.0.authority.clone()));
-        let mut uri = Parts::default();
-        (uri.scheme, uri.authority, uri.path_and_query) = (scheme, authority, path_and_query);
-        head.uri = Uri::from_parts(uri).map_err(|error| Status::invalid_argument(error.to_string()))?;
-        let Connection { mut requests, under_way, .. } = self.connection().await?;
-        let under_way = under_way.upgrade();
-        let (answer, payload) = requests.send_request(Request::from_parts(head, ()), false).map_err(lost)?;
+        let (head, body) = request.into_parts();
+        let (answer, payload, under_way) = self.open_stream(head).await?;
         let mut sending = Box::pin(send_payload(body, payload));
         if (&mut sending).now_or_never().is_none() {
             // The answers of a stream come before its requests end.
             tokio::spawn(sending);
         }
         Ok(answer.await.map_err(lost)?.map(|payload| Body::new(Answer { payload, _under_way: under_way })))
+    }
+
+    /// Sends a request that is no stream, and returns the whole payload of its answer, which may have up to `bytes_max`
+    /// bytes.
+    pub(super) async fn call(&self, head: Head, request: Bytes, bytes_max: usize) -> Result<Bytes, Status> {
+        let (answer, mut payload, _under_way) = self.open_stream(head).await?;
+        // If the stream has ended already, its answer says why.
+        let _ = payload.send_data(request, true);
+        let (head, mut payload) = answer.await.map_err(lost)?.into_parts();
+        let mut whole = Vec::new();
+        while let Some(data) = poll_fn(|cx| poll_data(&mut payload, cx)).await {
+            whole.extend_from_slice(&data?);
+            if whole.len() > bytes_max {
+                return Err(Status::out_of_range(format!("the answer has more than {bytes_max} bytes")));
+            }
+        }
+        // An answer without a payload may have its status in the headers.
+        let trailers = payload.trailers().await.map_err(lost)?.unwrap_or(head.headers);
+        if trailers.get(Status::GRPC_STATUS).is_some_and(|code| code == "0") {
+            return Ok(whole.into());
+        }
+        Err(Status::from_header_map(&trailers).unwrap_or_else(|| without_status(head.status)))
+    }
+
+    /// Sends the head of a request. Returns its answer, the sender of its payload, and its share of `under_way`.
+    async fn open_stream(
+        &self,
+        mut head: Head,
+    ) -> Result<(ResponseFuture, SendStream<Bytes>, Option<Arc<()>>), Status> {
+        let path_and_query = head.uri.into_parts().path_and_query;
+        let (scheme, authority) = (Some(Scheme::HTTP), Some(self.0.authority.clone()));
+        let mut uri = Parts::default();
+        (uri.scheme, uri.authority, uri.path_and_query) = (scheme, authority, path_and_query);
+        head.uri = Uri::from_parts(uri).map_err(|error| Status::invalid_argument(error.to_string()))?;
+        let Connection { mut requests, under_way, .. } = self.connection().await?;
+        let (answer, payload) = requests.send_request(Request::from_parts(head, ()), false).map_err(lost)?;
+        Ok((answer, payload, under_way.upgrade()))
     }
 
     /// Returns a connection that takes another request.
@@ -204,15 +236,32 @@ impl hyper::body::Body for Answer {
     type Error = Status;
 
     fn poll_frame(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Option<Result<Frame<Bytes>, Status>>> {
-        if let Some(data) = ready!(self.payload.poll_data(cx)) {
-            let data = data.map_err(lost)?;
-            // Lets the member send as much again.
-            self.payload.flow_control().release_capacity(data.len()).map_err(lost)?;
-            return Poll::Ready(Some(Ok(Frame::data(data))));
+        if let Some(data) = ready!(poll_data(&mut self.payload, cx)) {
+            return Poll::Ready(Some(data.map(Frame::data)));
         }
         let trailers = ready!(self.payload.poll_trailers(cx)).map_err(lost)?;
         Poll::Ready(trailers.map(|trailers| Ok(Frame::trailers(trailers))))
     }
+}
+
+/// Takes the next part of an answer's payload, and lets the member send as much again.
+fn poll_data(payload: &mut RecvStream, cx: &mut Context<'_>) -> Poll<Option<Result<Bytes, Status>>> {
+    let data = ready!(payload.poll_data(cx));
+    let released = |data: Bytes| payload.flow_control().release_capacity(data.len()).map(|()| data);
+    Poll::Ready(data.map(|data| data.and_then(released).map_err(lost)))
+}
+
+/// Returns the status of an answer that has only HTTP's, as one from a proxy. The codes are those that gRPC prescribes.
+fn without_status(http: StatusCode) -> Status {
+    let code = match http.as_u16() {
+        400 => Code::Internal,
+        401 => Code::Unauthenticated,
+        403 => Code::PermissionDenied,
+        404 => Code::Unimplemented,
+        429 | 502..=504 => Code::Unavailable,
+        _ => Code::Unknown,
+    };
+    Status::new(code, format!("the answer has no gRPC status; that of HTTP is {http}"))
 }
 
 /// Returns the status of a request whose connection or stream broke.
@@ -248,6 +297,48 @@ mod tests {
         }
         connection.graceful_shutdown();
         while connection.accept().await.is_some() {}
+    }
+
+    /// Calls a server that answers with this HTTP status, payload and gRPC status, which is in the headers if there is no
+    /// payload.
+    async fn call(http: u16, parts: &[usize], grpc: Option<&'static str>) -> Result<usize, Code> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap(), None);
+        let serving = async {
+            let mut connection = h2::server::handshake(listener.accept().await.unwrap().0).await.unwrap();
+            let (_request, mut respond) = connection.accept().await.unwrap().unwrap();
+            let status = grpc.map(|code| (Status::GRPC_STATUS, code.parse().unwrap())).into_iter().collect();
+            let mut head = Response::builder().status(http).body(()).unwrap();
+            if parts.is_empty() {
+                *head.headers_mut() = status;
+                respond.send_response(head, true).unwrap();
+            } else {
+                let mut payload = respond.send_response(head, false).unwrap();
+                parts.iter().for_each(|bytes| payload.send_data(vec![7; *bytes].into(), false).unwrap());
+                payload.send_trailers(status).unwrap();
+            }
+            while connection.accept().await.is_some() {}
+        };
+        tokio::select! {
+            () = serving => panic!("the connection has ended"),
+            answer = channel.call(Request::new(()).into_parts().0, Bytes::new(), 8 << 20) => {
+                answer.map(|payload| payload.len()).map_err(|status| status.code())
+            }
+        }
+    }
+
+    #[test]
+    fn a_call_succeeds_only_with_the_status_ok() {
+        runtime().unwrap().block_on(async {
+            // More than the member may send before it is read.
+            assert_eq!(call(200, &[5, 6 << 20], Some("0")).await, Ok(5 + (6 << 20)));
+            assert_eq!(call(200, &[8 << 20, 1], Some("0")).await, Err(Code::OutOfRange));
+            assert_eq!(call(200, &[], Some("14")).await, Err(Code::Unavailable));
+            assert_eq!(call(200, &[5], Some("7")).await, Err(Code::PermissionDenied));
+            assert_eq!(call(200, &[5], None).await, Err(Code::Unknown));
+            assert_eq!(call(404, &[5], None).await, Err(Code::Unimplemented));
+            assert_eq!(call(503, &[], None).await, Err(Code::Unavailable));
+        });
     }
 
     #[test]

@@ -8,11 +8,11 @@ use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 
 use super::access;
-use super::channel::Channel;
 use super::identity::{self, Identity};
 use super::member_status::printable;
 use super::sockets::Sockets;
-use crate::system::error::{self, Error};
+use super::unary::UnaryClient;
+use crate::system::error;
 
 /// Time limit for a member's status, connecting included, and for its member list after that.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
@@ -29,10 +29,7 @@ pub async fn client_with_keepalive(
     address: SocketAddr,
     keepalive: Option<Duration>,
 ) -> error::Result<Client> {
-    let channel = sockets.access().authorize(Channel::new(sockets, address, keepalive), address);
-    Client::from_channel(channel, None)
-        .await
-        .map_err(|error| Error::run(format!("a client for {address} cannot be made: {error}")))
+    UnaryClient::new(sockets, address, keepalive).etcd_client().await
 }
 
 /// A member's answer on itself and its cluster.

@@ -15,22 +15,22 @@ use crate::system::clock::monotonic_ns;
 
 /// Room for frames that leave together.
 const BUFFER_BYTES: usize = 32 * 1024;
-/// How an answer to a ping begins: length 8, type PING, flag ACK, stream 0. The 8 bytes of the ping follow.
-const PING_ANSWER: [u8; 9] = [0, 0, 8, 6, 1, 0, 0, 0, 0];
-const PING_ANSWER_BYTES: usize = PING_ANSWER.len() + 8;
-/// How long an answer to a ping is held back.
-const PING_WAIT: Duration = Duration::from_millis(10);
+/// The answer to the ping by which etcd's gRPC server measures a connection: length 8, type PING, flag ACK, stream 0, and
+/// the 8 bytes that mark these pings.
+const PING_ANSWER: [u8; 17] = [0, 0, 8, 6, 1, 0, 0, 0, 0, 2, 4, 16, 16, 9, 14, 7, 7];
+/// How long that answer is held back.
+const PING_WAIT: Duration = Duration::from_millis(100);
 
-/// A connection that sends its frames together, and holds back the answers to pings a little.
+/// A connection that sends its frames together, and holds back the answers to some pings.
 ///
 /// etcd's gRPC server measures the connection by a ping, and sends the next one with the first request after the answer.
-/// Prompt answers would thus cost both sides a message more for each request.
+/// Prompt answers would thus cost both sides a message more for each request. Other pings are answered at once.
 pub(super) struct Http2Stream {
     stream: BufWriter<Stream>,
     /// When anything came last.
     heard_ns: Arc<AtomicI64>,
-    /// An answer to a ping, and the end of its wait.
-    held: Option<([u8; PING_ANSWER_BYTES], Pin<Box<Sleep>>)>,
+    /// The end of the wait of an answer that is held back.
+    held: Option<Pin<Box<Sleep>>>,
 }
 
 impl Http2Stream {
@@ -50,11 +50,8 @@ impl AsyncRead for Http2Stream {
 
 impl AsyncWrite for Http2Stream {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        if self.held.is_none()
-            && bytes.starts_with(&PING_ANSWER)
-            && let Ok(answer) = bytes.try_into()
-        {
-            self.held = Some((answer, Box::pin(sleep(PING_WAIT))));
+        if self.held.is_none() && bytes == PING_ANSWER {
+            self.held = Some(Box::pin(sleep(PING_WAIT)));
             return Poll::Ready(Ok(bytes.len()));
         }
         Pin::new(&mut self.stream).poll_write(cx, bytes)
@@ -62,11 +59,11 @@ impl AsyncWrite for Http2Stream {
 
     fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         let Self { stream, held, .. } = &mut *self;
-        if let Some((answer, wait)) = held
+        if let Some(wait) = held
             && wait.as_mut().poll(cx).is_ready()
         {
             // Taken as a whole, since it is shorter than the buffer.
-            ready!(Pin::new(&mut *stream).poll_write(cx, answer))?;
+            ready!(Pin::new(&mut *stream).poll_write(cx, &PING_ANSWER))?;
             *held = None;
         }
         Pin::new(stream).poll_flush(cx)
@@ -87,20 +84,21 @@ mod tests {
     use crate::system::runtime;
 
     #[test]
-    fn an_answer_to_a_ping_is_held_back_and_sent_later() {
+    fn only_the_answer_to_a_measuring_ping_is_held_back() {
         runtime().unwrap().block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let (mut member, _) = listener.accept().await.unwrap();
             let mut stream = Http2Stream::new(Either::Left(stream), Arc::default());
-            let answer = [&PING_ANSWER[..], b"12345678"].concat();
-            assert_eq!(stream.write(&answer).await.unwrap(), answer.len());
-            assert!(stream.held.is_some() && stream.stream.buffer().is_empty());
+            let other = [&PING_ANSWER[..9], b"12345678"].concat();
+            for answer in [&PING_ANSWER[..], &other] {
+                stream.write_all(answer).await.unwrap();
+            }
             sleep(2 * PING_WAIT).await;
             stream.flush().await.unwrap();
-            let mut received = [0; PING_ANSWER_BYTES];
+            let mut received = [0; 2 * PING_ANSWER.len()];
             member.read_exact(&mut received).await.unwrap();
-            assert_eq!(received[..], answer);
+            assert_eq!(received[..], [&other[..], &PING_ANSWER].concat());
         });
     }
 }

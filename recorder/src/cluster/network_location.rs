@@ -4,7 +4,8 @@
 use std::future::Future;
 use std::sync::Arc;
 
-use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::runtime::{Builder, Handle};
+use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 use super::access::Access;
@@ -17,19 +18,8 @@ use crate::system::error::{Error, Result};
 pub struct NetworkLocation {
     handle: Handle,
     sockets: Sockets,
-    _runtime: Arc<OwnedRuntime>,
-}
-
-/// A runtime that may be dropped inside another one.
-#[derive(Debug)]
-struct OwnedRuntime(Option<Runtime>);
-
-impl Drop for OwnedRuntime {
-    fn drop(&mut self) {
-        if let Some(runtime) = self.0.take() {
-            runtime.shutdown_background();
-        }
-    }
+    /// Nothing is sent: the runtime ends when this is dropped.
+    _in_use: Arc<oneshot::Sender<()>>,
 }
 
 /// Number of threads for clients. One sends some 20,000 requests a second, more than two CPUs of etcd answer, and more
@@ -58,18 +48,29 @@ impl NetworkLocation {
         sockets: Sockets,
         enter: impl Fn() + Send + Sync + 'static,
     ) -> Result<Self> {
-        let runtime = Builder::new_multi_thread()
-            .worker_threads(threads)
-            .thread_name(name)
-            .on_thread_start(move || {
-                enter();
-                // How promptly tasks here wake, on an answer or a timer, is part of what is measured.
-                crate::system::scheduling::wake_promptly();
-            })
-            .enable_all()
-            .build()
-            .map_err(|error| Error::environment(format!("threads for {name} cannot be started: {error}")))?;
-        Ok(Self { handle: runtime.handle().clone(), sockets, _runtime: Arc::new(OwnedRuntime(Some(runtime))) })
+        let prepare_thread = Arc::new(move || {
+            enter();
+            // How promptly tasks here wake, on an answer or a timer, is part of what is measured.
+            crate::system::scheduling::wake_promptly();
+        });
+        // tokio's runtime for a single thread runs tasks in the order in which they became ready, so that a connection
+        // writes all their requests at once.
+        let single = threads == 1;
+        let mut builder = if single { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+        let prepare_worker = prepare_thread.clone();
+        builder.worker_threads(threads).thread_name(name).on_thread_start(move || prepare_worker()).enable_all();
+        let failed = |error| Error::environment(format!("threads for {name} cannot be started: {error}"));
+        let runtime = builder.build().map_err(failed)?;
+        let (handle, (in_use, dropped)) = (runtime.handle().clone(), oneshot::channel());
+        // This is the single thread. Beside several it is idle, and has another name so that it is not counted as one.
+        let own_name = if single { name } else { "runtime" };
+        let run = move || {
+            prepare_thread();
+            let _ = runtime.block_on(dropped);
+            runtime.shutdown_background();
+        };
+        std::thread::Builder::new().name(own_name.to_owned()).spawn(run).map_err(failed)?;
+        Ok(Self { handle, sockets, _in_use: Arc::new(in_use) })
     }
 
     /// Returns the source of sockets for tasks that run at this location.
@@ -93,5 +94,29 @@ impl NetworkLocation {
         F::Output: Send + 'static,
     {
         self.spawn(task).await.map_err(|error| Error::run(format!("a task of the recorder failed: {error}")))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+    use crate::system::runtime;
+
+    #[test]
+    fn tasks_run_on_threads_that_have_entered_the_location_and_end_with_it() {
+        thread_local!(static HAS_ENTERED: Cell<bool> = const { Cell::new(false) });
+        runtime().unwrap().block_on(async {
+            for threads in [1, 2] {
+                let enter = || HAS_ENTERED.set(true);
+                let location = NetworkLocation::with_threads("place", threads, Sockets::default(), enter).unwrap();
+                let thread = location.run(async { (std::thread::current(), HAS_ENTERED.get()) }).await.unwrap();
+                assert_eq!((thread.0.name(), thread.1), (Some("place"), true));
+                let endless = location.spawn(std::future::pending::<()>());
+                drop(location);
+                assert!(endless.await.unwrap_err().is_cancelled());
+            }
+        });
     }
 }

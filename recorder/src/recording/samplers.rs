@@ -129,7 +129,7 @@ async fn sample_metrics(place: Place) {
         let time_ns = place.clock.now_ns();
         // A member that does not answer shows in its status samples.
         let Ok(Ok(page)) = page else { continue };
-        let samples = metrics_page::wanted(&page).map(|entry| Sample {
+        let samples = metrics_page::entries(&page).map(|entry| Sample {
             label: entry.label.map(str::to_owned),
             ..place.sample(time_ns, entry.metric, entry.value)
         });

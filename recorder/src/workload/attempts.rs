@@ -6,7 +6,6 @@
 use std::pin::pin;
 use std::time::Duration;
 
-use etcd_client::KvClient;
 use futures_util::future::{Either, select};
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Outcome};
@@ -14,6 +13,7 @@ use run_folder::spec::{OnTimeout, TimeoutSpec};
 
 use super::RunningWorkload;
 use super::client::Due;
+use crate::cluster::unary::UnaryClient;
 use crate::system::clock::ms_to_ns;
 
 /// Pause after an attempt that failed at once, as of a member without a leader.
@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(25);
 
 impl RunningWorkload {
     /// Performs an operation and returns its row.
-    pub(super) async fn operate(&self, due: Due, client: &mut KvClient) -> Operation {
+    pub(super) async fn operate(&self, due: Due, client: &UnaryClient) -> Operation {
         let deadline_ns = due.intended_ns + self.deadline_ns();
         match self.spec().on_timeout {
             None => self.attempt(due, client, deadline_ns).await,
@@ -84,8 +84,8 @@ impl RunningWorkload {
     }
 
     async fn attempt_at(&self, due: Due, endpoint: usize, until_ns: i64) -> Operation {
-        let mut client = self.workload.clients.of_operation(due.number, endpoint);
-        self.attempt(Due { endpoint, ..due }, &mut client, until_ns).await
+        let client = self.workload.clients.of_operation(due.number, endpoint);
+        self.attempt(Due { endpoint, ..due }, client, until_ns).await
     }
 
     fn next_member(&self, endpoint: usize) -> usize {

@@ -2,18 +2,22 @@
 
 use std::time::Duration;
 
-use etcd_client::{
-    Client, Compare, CompareOp, GetOptions, KeyValue, KvClient, ResponseHeader, Txn, TxnOp, TxnOpResponse,
+use etcd_client::proto::{
+    PbDeleteRequest, PbKeyValue, PbPutRequest, PbRangeRequest, PbResponseHeader, PbTxnOpResponse, PbTxnRequest,
 };
+use etcd_client::{Client, Compare, CompareOp, KvClient, Txn, TxnOp};
+use futures_util::future::try_join_all;
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::{LIST_KEYS, WorkloadSpec};
+use tonic::Status;
 
 use super::operation_generator::OperationContent;
 use super::outcome::classify;
 use super::{RunningWorkload, Workload};
 use crate::cluster::client::reason;
-use crate::cluster::{self, Cluster, MemberId};
+use crate::cluster::unary::UnaryClient;
+use crate::cluster::{Cluster, MemberId};
 use crate::system::error::Result;
 
 /// Limit on an answer, which is gRPC's default.
@@ -22,7 +26,8 @@ const ANSWER_BYTES: usize = 4 << 20;
 /// Clients for each member on each of its connections, and the members' ids by index.
 pub(super) struct Clients {
     /// One entry for each connection to a member, with a client of every member.
-    kv: Vec<Vec<KvClient>>,
+    connections: Vec<Vec<UnaryClient>>,
+    answer_bytes_max: usize,
     member_ids: Vec<MemberId>,
 }
 
@@ -43,14 +48,16 @@ pub(super) struct Due {
 }
 
 /// Returns a client of each member, created at the clients' location.
+async fn unary_clients_of(cluster: &Cluster, keepalive: Option<Duration>) -> Result<Vec<UnaryClient>> {
+    let sockets = cluster.client.sockets().clone();
+    let addresses: Vec<_> = cluster.members.iter().map(|member| member.client_address).collect();
+    let client = move |address| UnaryClient::new(&sockets, address, keepalive);
+    cluster.client.run(async move { addresses.into_iter().map(client).collect() }).await
+}
+
+/// As [`unary_clients_of`], for all kinds of requests.
 pub(super) async fn members_of(cluster: &Cluster, keepalive: Option<Duration>) -> Result<Vec<Client>> {
-    let mut clients = Vec::new();
-    for member in &cluster.members {
-        let (sockets, address) = (cluster.client.sockets().clone(), member.client_address);
-        let making = async move { cluster::client_with_keepalive(&sockets, address, keepalive).await };
-        clients.push(cluster.client.run(making).await??);
-    }
-    Ok(clients)
+    try_join_all(unary_clients_of(cluster, keepalive).await?.iter().map(UnaryClient::etcd_client)).await
 }
 
 /// As [`members_of`], for requests about keys.
@@ -62,27 +69,33 @@ impl Clients {
     /// Creates clients at the clients' location, with the workload's number of connections to each member.
     pub(super) async fn of(cluster: &Cluster, spec: &WorkloadSpec) -> Result<Self> {
         // A list has many keys in one answer.
-        let answer_bytes = ANSWER_BYTES.max(LIST_KEYS as usize * (spec.key_bytes + spec.value_bytes + 64) as usize);
-        let mut kv = Vec::new();
+        let answer_bytes_max = ANSWER_BYTES.max(LIST_KEYS as usize * (spec.key_bytes + spec.value_bytes + 64) as usize);
+        let mut connections = Vec::new();
         for _ in 0..spec.connections.max(1) {
-            let members = clients_of(cluster, spec.keepalive_ms.map(Duration::from_millis)).await?;
-            kv.push(members.into_iter().map(|member| member.max_decoding_message_size(answer_bytes)).collect());
+            connections.push(unary_clients_of(cluster, spec.keepalive_ms.map(Duration::from_millis)).await?);
         }
-        Ok(Self { kv, member_ids: cluster.members.iter().map(|member| member.id.clone()).collect() })
+        let member_ids = cluster.members.iter().map(|member| member.id.clone()).collect();
+        Ok(Self { connections, answer_bytes_max, member_ids })
     }
 
     /// Returns a worker's clients, one for each member. Workers are assigned to the connections in turn, so that their
     /// numbers differ by one at most.
-    pub(super) fn of_worker(&self, worker: i32) -> Vec<KvClient> {
-        self.kv[worker.unsigned_abs() as usize % self.kv.len()].clone()
+    pub(super) fn of_worker(&self, worker: i32) -> &[UnaryClient] {
+        &self.connections[worker.unsigned_abs() as usize % self.connections.len()]
     }
 
     /// Returns the client for an operation without a worker. Operations use the connections in turn, so that all carry
-    /// the same load. Only one client is cloned, which keeps the cost of an operation low.
-    pub(super) fn of_operation(&self, number: i64, member: usize) -> KvClient {
+    /// the same load.
+    pub(super) fn of_operation(&self, number: i64, member: usize) -> &UnaryClient {
         // Members are chosen by the number itself, so the division lets each of them use all of its connections.
         let turn = number.unsigned_abs() as usize / self.member_ids.len().max(1);
-        self.kv[turn % self.kv.len()][member].clone()
+        &self.connections[turn % self.connections.len()][member]
+    }
+
+    /// Returns clients for other requests about keys, on the first connection to each member.
+    pub(super) async fn kv_clients(&self) -> Result<Vec<KvClient>> {
+        let members = try_join_all(self.of_worker(0).iter().map(UnaryClient::etcd_client)).await?;
+        Ok(members.iter().map(Client::kv_client).collect())
     }
 
     /// Returns the number of members.
@@ -97,7 +110,7 @@ impl Clients {
 
 impl RunningWorkload {
     /// Sends an operation once, waits for the answer until a deadline, and returns its row.
-    pub(super) async fn attempt(&self, due: Due, client: &mut KvClient, deadline_ns: i64) -> Operation {
+    pub(super) async fn attempt(&self, due: Due, client: &UnaryClient, deadline_ns: i64) -> Operation {
         let draw = self.workload.draws.draw(due.number);
         let start_ns = self.clock.now_ns();
         let left_ns = deadline_ns - start_ns;
@@ -125,8 +138,9 @@ impl RunningWorkload {
                 }
                 row
             }
-            Ok(Err(error)) => {
-                let (outcome, kind) = classify(&error);
+            Ok(Err(status)) => {
+                let (outcome, kind) = classify(&status);
+                let error = etcd_client::Error::from(status);
                 match kind {
                     ErrorKind::Other => self.workload.sink.note_error(&format!("an unclassified error: {error}")),
                     ErrorKind::Refused => {
@@ -144,9 +158,7 @@ impl RunningWorkload {
     /// Returns the row of an operation that was never sent and ends now.
     pub(super) fn unsent(&self, due: Due, error: ErrorKind) -> Operation {
         let row = self.row(due, self.workload.draws.draw(due.number));
-        // The pacer wakes a little ahead, so an operation may end before it is due.
-        let end_ns = self.clock.now_ns().max(due.intended_ns);
-        Operation { end_ns, outcome: Outcome::Unsent, error: Some(error), ..row }
+        Operation { end_ns: self.clock.now_ns(), outcome: Outcome::Unsent, error: Some(error), ..row }
     }
 
     /// Returns the row of an operation that was sent at `start_ns` and abandoned before its answer.
@@ -167,50 +179,52 @@ impl RunningWorkload {
     /// Sends an operation, and adds the answer to its row.
     async fn ask(
         &self,
-        kv: &mut KvClient,
+        client: &UnaryClient,
         draw: OperationContent,
         row: Operation,
-    ) -> std::result::Result<Operation, etcd_client::Error> {
+    ) -> std::result::Result<Operation, Status> {
         let Workload { draws, seen, clients, writes, .. } = &self.workload;
-        let key = draws.key(draw.key);
-        let acknowledged = |header: Option<&ResponseHeader>| Operation {
+        let (key, bytes_max) = (draws.key(draw.key), clients.answer_bytes_max);
+        let acknowledged = |header: Option<PbResponseHeader>| Operation {
             outcome: Outcome::Ok,
-            member: header.and_then(|header| clients.member_of(header.member_id())),
-            raft_term: header.map(|header| header.raft_term() as i64),
-            revision: header.map(ResponseHeader::revision),
+            member: header.and_then(|header| clients.member_of(header.member_id)),
+            raft_term: header.map(|header| header.raft_term as i64),
+            revision: header.map(|header| header.revision),
             ..row
         };
-        let read = |header: Option<&ResponseHeader>, kvs: &[KeyValue]| Operation {
-            seen_mod_revision: Some(kvs.first().map_or(0, KeyValue::mod_revision)),
-            value_bytes: kvs.first().map_or(0, |kv| kv.value().len() as i32),
+        let read = |header: Option<PbResponseHeader>, kvs: &[PbKeyValue]| Operation {
+            seen_mod_revision: Some(kvs.first().map_or(0, |kv| kv.mod_revision)),
+            value_bytes: kvs.first().map_or(0, |kv| kv.value.len() as i32),
             ..acknowledged(header)
         };
-        let wrote = |header: Option<&ResponseHeader>| {
+        let wrote = |header: Option<PbResponseHeader>| {
             if let Some(header) = header {
-                writes.acknowledged(draw.key, header.revision(), || self.clock.now_ns());
+                writes.acknowledged(draw.key, header.revision, || self.clock.now_ns());
             }
         };
         Ok(match draw.kind {
             Kind::Put => {
-                let answer = kv.put(key, draws.value(draw), None).await?;
-                wrote(answer.header());
-                acknowledged(answer.header())
+                let put = PbPutRequest { key, value: draws.value(draw), ..Default::default() };
+                let answer = client.call(put, bytes_max).await?;
+                wrote(answer.header);
+                acknowledged(answer.header)
             }
             Kind::Delete => {
-                let answer = kv.delete(key, None).await?;
-                wrote(answer.header().filter(|_| answer.deleted() > 0));
-                acknowledged(answer.header())
+                let answer = client.call(PbDeleteRequest { key, ..Default::default() }, bytes_max).await?;
+                wrote(answer.header.filter(|_| answer.deleted > 0));
+                acknowledged(answer.header)
             }
             Kind::List => {
-                let options = GetOptions::new().with_range(draws.end()).with_limit(LIST_KEYS);
-                let answer = kv.get(key, Some(options)).await?;
-                let value_bytes = answer.kvs().iter().map(|kv| kv.value().len() as i32).sum();
-                Operation { value_bytes, ..acknowledged(answer.header()) }
+                let list = PbRangeRequest { key, range_end: draws.end(), limit: LIST_KEYS, ..Default::default() };
+                let answer = client.call(list, bytes_max).await?;
+                let value_bytes = answer.kvs.iter().map(|kv| kv.value.len() as i32).sum();
+                Operation { value_bytes, ..acknowledged(answer.header) }
             }
             Kind::Get | Kind::GetSerializable => {
-                let serializable = GetOptions::new().with_serializable();
-                let answer = kv.get(key, (draw.kind == Kind::GetSerializable).then_some(serializable)).await?;
-                read(answer.header(), answer.kvs())
+                let get =
+                    PbRangeRequest { key, serializable: draw.kind == Kind::GetSerializable, ..Default::default() };
+                let answer = client.call(get, bytes_max).await?;
+                read(answer.header, &answer.kvs)
             }
             Kind::Txn => {
                 let expected = seen.mod_revision(draw.key);
@@ -218,14 +232,14 @@ impl RunningWorkload {
                     .when([Compare::mod_revision(key.clone(), CompareOp::Equal, expected)])
                     .and_then([TxnOp::put(key.clone(), draws.value(draw), None)])
                     .or_else([TxnOp::get(key, None)]);
-                let answer = kv.txn(txn).await?;
-                wrote(answer.header().filter(|_| answer.succeeded()));
-                let row = match answer.op_responses().into_iter().next() {
-                    Some(TxnOpResponse::Get(get)) => read(answer.header(), get.kvs()),
+                let answer = client.call(PbTxnRequest::from(txn), bytes_max).await?;
+                wrote(answer.header.filter(|_| answer.succeeded));
+                let row = match answer.responses.first().and_then(|first| first.response.as_ref()) {
+                    Some(PbTxnOpResponse::ResponseRange(get)) => read(answer.header, &get.kvs),
                     // The comparison succeeded, so the key had the expected revision.
-                    _ => Operation { seen_mod_revision: Some(expected), ..acknowledged(answer.header()) },
+                    _ => Operation { seen_mod_revision: Some(expected), ..acknowledged(answer.header) },
                 };
-                Operation { txn_succeeded: Some(answer.succeeded()), ..row }
+                Operation { txn_succeeded: Some(answer.succeeded), ..row }
             }
             // No mix has others.
             _ => row,

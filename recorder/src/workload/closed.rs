@@ -27,9 +27,9 @@ pub(super) async fn execute(workload: Arc<RunningWorkload>, place: &NetworkLocat
 async fn work(workload: Arc<RunningWorkload>, worker: i32, claimed: Arc<AtomicU64>) -> i64 {
     let duration_ns = workload.spec().duration_ms.map_or(i64::MAX, ms_to_ns);
     let operations = workload.spec().operations.unwrap_or(u64::MAX);
-    // Both are reused: creating them for each operation would cost time in each.
+    // Reused: creating it for each operation would cost time in each.
     let mut stopping = std::pin::pin!(workload.stopping());
-    let mut clients = workload.workload.clients.of_worker(worker);
+    let clients = workload.workload.clients.of_worker(worker);
     workload.clock.sleep_until(-ms_to_ns(workload.spec().warm_up_ms)).await;
     loop {
         let now_ns = workload.clock.now_ns();
@@ -43,7 +43,7 @@ async fn work(workload: Arc<RunningWorkload>, worker: i32, claimed: Arc<AtomicU6
         let due = workload.due(worker, now_ns);
         let row = tokio::select! {
             biased;
-            row = workload.operate(due, &mut clients[due.endpoint]) => row,
+            row = workload.operate(due, &clients[due.endpoint]) => row,
             () = &mut stopping => workload.cut_short(due, now_ns, ErrorKind::Interrupted),
         };
         workload.workload.sink.operation(row);

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use etcd_client::{GetOptions, KeyValue, ResponseHeader};
+use etcd_client::{GetOptions, KeyValue, KvClient, ResponseHeader};
 
 use super::Workload;
 use super::failover::Failover;
@@ -24,8 +24,8 @@ const FILLERS: usize = 32;
 
 /// Reads the keys, and fills those without a value if the workload requires one. Returns notes, in sentences. Must be
 /// called from a task at the clients' location.
-pub(super) async fn take(workload: Arc<Workload>) -> Vec<String> {
-    let mut asked = Failover::new(workload.clients.of_worker(0));
+pub(super) async fn take(workload: Arc<Workload>, members: Vec<KvClient>) -> Vec<String> {
+    let mut asked = Failover::new(members);
     let has_value = match look(&workload, &mut asked).await {
         Ok(has_value) => has_value,
         Err(problem) => {
@@ -105,7 +105,7 @@ async fn fill(workload: Arc<Workload>, asked: Failover, lacking: Vec<i32>) -> (u
             let mut filled = 0;
             while let Some(&number) = lacking.get(claimed.fetch_add(1, Ordering::Relaxed)) {
                 let (key, value) = (workload.draws.key(number), workload.draws.value(workload.draws.filling(number)));
-                let put = |mut member: etcd_client::KvClient| {
+                let put = |mut member: KvClient| {
                     let (key, value) = (key.clone(), value.clone());
                     async move { member.put(key, value, None).await }
                 };

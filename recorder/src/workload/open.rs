@@ -2,11 +2,12 @@
 //! on operations in flight is sent late, and its latency counts from its intended time; it becomes `unsent` only when
 //! its deadline, also counted from the intended time, has passed.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
+use futures_util::future::maybe_done;
 use run_folder::operation::ErrorKind;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use super::RunningWorkload;
 use super::client::Due;
@@ -26,8 +27,9 @@ pub(super) async fn execute(workload: Arc<RunningWorkload>, place: &NetworkLocat
 /// Starts each operation when it is due, or as soon as the limit allows, and waits until all have their rows and the
 /// schedule has ended.
 async fn dispatch(workload: Arc<RunningWorkload>, schedule: Schedule) -> std::io::Result<i64> {
-    let (pacer, over_ns) = (Pacer::new(workload.clock)?, schedule.over_ns());
-    let slots = Arc::new(Slots::new(workload.spec().concurrency));
+    let (mut pacer, over_ns) = (Pacer::new(workload.clock)?, schedule.over_ns());
+    let limit = Arc::new(Semaphore::new(workload.spec().concurrency as usize));
+    let mut workers = Workers::default();
     let mut stopping = std::pin::pin!(workload.stopping());
     // Operations due before this time were delayed by the limit, directly or behind another one.
     let mut held_until_ns = i64::MIN;
@@ -40,22 +42,18 @@ async fn dispatch(workload: Arc<RunningWorkload>, schedule: Schedule) -> std::io
         }
         times_ns.next();
         let due = workload.due(0, intended_ns);
-        let slot = match slots.clone().take_free() {
-            Some(slot) => Some(slot),
-            None => {
+        let permit = match limit.clone().try_acquire_owned() {
+            Ok(permit) => Some(permit),
+            Err(_) => {
                 let left_ns = due.intended_ns + workload.deadline_ns() - workload.clock.now_ns();
                 let wait = Duration::from_nanos(left_ns.max(0).unsigned_abs());
-                let slot = tokio::time::timeout(wait, slots.clone().take()).await.ok();
+                let permit = tokio::time::timeout(wait, limit.clone().acquire_owned()).await;
                 held_until_ns = workload.clock.now_ns();
-                slot
+                permit.ok().and_then(|permit| permit.ok())
             }
         };
-        match slot {
-            Some(slot) => {
-                let due = Due { worker: slot.number, ..due };
-                // On the heap, because the runtime would copy it several times.
-                tokio::spawn(Box::pin(execute_one(workload.clone(), due, slot, intended_ns < held_until_ns)));
-            }
+        match permit {
+            Some(permit) => workers.start(&workload, Job { due, held_back: intended_ns < held_until_ns, permit }),
             None => workload.workload.sink.operation(workload.unsent(due, ErrorKind::Deadline)),
         }
     }
@@ -65,75 +63,70 @@ async fn dispatch(workload: Arc<RunningWorkload>, schedule: Schedule) -> std::io
         let due = workload.due(0, intended_ns);
         workload.workload.sink.operation(workload.unsent(due, ErrorKind::Interrupted));
     }
-    slots.all_free().await;
+    let _all_ended = limit.acquire_many(workload.spec().concurrency).await;
     if !workload.stopped() {
         tokio::select! { () = workload.clock.sleep_until(over_ns) => {}, () = &mut stopping => {} }
     }
     Ok(workload.clock.now_ns().min(over_ns))
 }
 
-async fn execute_one(workload: Arc<RunningWorkload>, due: Due, _slot: Slot, held_back: bool) {
-    let mut client = workload.workload.clients.of_operation(due.number, due.endpoint);
-    // The pacer wakes this thread a little ahead. Yields until the operation's time, since spinning would delay answers.
-    let mut start_ns = workload.clock.now_ns();
-    while start_ns < due.intended_ns {
-        tokio::task::yield_now().await;
-        start_ns = workload.clock.now_ns();
-    }
-    let mut operation = std::pin::pin!(workload.operate(due, &mut client));
-    let row = tokio::select! {
-        biased;
-        row = &mut operation => row,
-        () = workload.stopping() => workload.cut_short(due, start_ns, ErrorKind::Interrupted),
-    };
-    if let (false, 0.., Some(start_ns)) = (held_back, due.intended_ns, row.start_ns) {
-        workload.workload.sink.live().note_own_lag(start_ns - due.intended_ns);
-    }
-    workload.workload.sink.operation(row);
+/// An operation for a worker.
+struct Job {
+    due: Due,
+    /// Whether the limit on operations in flight delayed it.
+    held_back: bool,
+    /// Its share of that limit.
+    permit: OwnedSemaphorePermit,
 }
 
-/// The limit on operations in flight: numbered slots, each used by one operation.
-struct Slots {
-    permits: Semaphore,
-    free: Mutex<Vec<i32>>,
-    size: u32,
+/// Tasks that perform one operation at a time, which costs less than a task for each. They are started when none is
+/// idle, and end when this is dropped.
+#[derive(Default)]
+struct Workers {
+    idle: Arc<Idle>,
+    started: i32,
 }
 
-struct Slot {
-    number: i32,
-    slots: Arc<Slots>,
-}
+/// Workers that wait for a job. The last one gets the next job, because its memory is still in the CPU's cache.
+type Idle = Mutex<Vec<oneshot::Sender<Job>>>;
 
-impl Slots {
-    fn new(size: u32) -> Self {
-        let free = (0..size as i32).rev().collect();
-        Self { permits: Semaphore::new(size as usize), free: Mutex::new(free), size }
-    }
-
-    async fn take(self: Arc<Self>) -> Slot {
-        self.permits.acquire().await.expect("the semaphore is never closed").forget();
-        self.taken()
-    }
-
-    fn take_free(self: Arc<Self>) -> Option<Slot> {
-        self.permits.try_acquire().ok()?.forget();
-        Some(self.taken())
-    }
-
-    /// Returns the slot for a permit that was just acquired.
-    fn taken(self: Arc<Self>) -> Slot {
-        let number = lock(&self.free).pop();
-        Slot { number: number.expect("there are as many numbers as permits"), slots: self }
-    }
-
-    async fn all_free(&self) {
-        let _all = self.permits.acquire_many(self.size).await;
+impl Workers {
+    fn start(&mut self, workload: &Arc<RunningWorkload>, job: Job) {
+        let idle = lock(&self.idle).pop();
+        if let Some(worker) = idle {
+            // An idle worker ends only with its runtime, as this task does.
+            let _ = worker.send(job);
+        } else {
+            tokio::spawn(work(workload.clone(), self.started, job, Arc::downgrade(&self.idle)));
+            self.started += 1;
+        }
     }
 }
 
-impl Drop for Slot {
-    fn drop(&mut self) {
-        lock(&self.slots.free).push(self.number);
-        self.slots.permits.add_permits(1);
+/// Runs one worker, beginning with `job`.
+async fn work(workload: Arc<RunningWorkload>, worker: i32, mut job: Job, idle: Weak<Idle>) {
+    // Can be awaited again when it is done: a job may come after the stop.
+    let mut stopping = std::pin::pin!(maybe_done(workload.stopping()));
+    loop {
+        let (due, start_ns) = (Due { worker, ..job.due }, workload.clock.now_ns());
+        let client = workload.workload.clients.of_operation(due.number, due.endpoint);
+        let row = tokio::select! {
+            biased;
+            row = workload.operate(due, client) => row,
+            () = &mut stopping => workload.cut_short(due, start_ns, ErrorKind::Interrupted),
+        };
+        if let (false, 0.., Some(start_ns)) = (job.held_back, due.intended_ns, row.start_ns) {
+            workload.workload.sink.live().note_own_lag(start_ns - due.intended_ns);
+        }
+        workload.workload.sink.operation(row);
+        let (to_this, next) = oneshot::channel();
+        match idle.upgrade() {
+            Some(idle) => lock(&idle).push(to_this),
+            None => return,
+        }
+        // Only now, so that there are never more workers than the limit allows.
+        drop(job.permit);
+        let Ok(next) = next.await else { return };
+        job = next;
     }
 }

@@ -2,7 +2,6 @@
 
 use std::error::Error as _;
 
-use etcd_client::Error;
 use run_folder::operation::{ErrorKind, Outcome};
 use tonic::Code;
 
@@ -27,16 +26,7 @@ const ETCD_MESSAGES: &[(&str, Outcome, ErrorKind)] = &[
 
 /// Classifies the error of an operation that was sent. If the request may have reached a member, the outcome is
 /// `unknown`: a write may be applied although its answer was lost.
-pub(super) fn classify(error: &Error) -> (Outcome, ErrorKind) {
-    match error {
-        Error::GRpcStatus(status) => classify_status(status),
-        Error::TransportError(_) | Error::IoError(_) => (Outcome::Unknown, ErrorKind::Disconnected),
-        Error::InvalidArgs(_) | Error::InvalidUri(_) => (Outcome::Failed, ErrorKind::Refused),
-        _ => (Outcome::Unknown, ErrorKind::Other),
-    }
-}
-
-fn classify_status(status: &tonic::Status) -> (Outcome, ErrorKind) {
+pub(super) fn classify(status: &tonic::Status) -> (Outcome, ErrorKind) {
     let known = ETCD_MESSAGES.iter().find(|(message, ..)| status.message().starts_with(message));
     if let Some((_, outcome, kind)) = known {
         return (*outcome, *kind);
@@ -99,7 +89,7 @@ mod tests {
             (Status::internal("something new"), Outcome::Unknown, ErrorKind::Other),
         ];
         for (status, outcome, kind) in cases {
-            assert_eq!(classify_status(&status), (outcome, kind), "{status}");
+            assert_eq!(classify(&status), (outcome, kind), "{status}");
         }
     }
 }

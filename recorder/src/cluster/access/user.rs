@@ -8,11 +8,12 @@ use std::task::{Context, Poll};
 
 use etcd_client::Client;
 use http_body_util::{BodyExt, Full};
+use hyper::body::Bytes;
 use hyper::header::{HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Request, Response};
-use tonic::Code;
 use tonic::body::Body;
+use tonic::{Code, Status};
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, Service};
 
@@ -72,7 +73,7 @@ impl User {
 
 /// A channel to a member that adds a user's token to each request.
 #[derive(Clone)]
-pub(super) struct UserChannel {
+pub(in crate::cluster) struct UserChannel {
     channel: Channel,
     user: Arc<User>,
     token: Token,
@@ -84,68 +85,67 @@ impl UserChannel {
         Self { channel, user, token }
     }
 
-    pub(super) fn boxed(self) -> etcd_client::Channel {
+    pub(in crate::cluster) fn boxed(self) -> etcd_client::Channel {
         etcd_client::Channel::Custom(BoxCloneSyncService::new(self))
     }
 
     /// Returns the token, for which the first request logs in.
-    async fn token(&self) -> std::result::Result<Option<HeaderValue>, BoxError> {
+    async fn token(&self) -> std::result::Result<Option<HeaderValue>, Status> {
         let mut known = self.token.lock().await;
         if let Some(token) = &*known {
             return Ok(token.clone());
         }
+        Ok(known.insert(self.log_in().await.map_err(Status::from_error)?).clone())
+    }
+
+    async fn log_in(&self) -> std::result::Result<Option<HeaderValue>, BoxError> {
         let client = Client::from_channel(self.channel.clone().boxed(), None).await?;
         let Secret(password) = self.user.password.clone();
-        let token = match client.auth_client().authenticate(self.user.name.clone(), password).await {
-            Ok(answer) => Some(HeaderValue::from_str(answer.token())?),
-            Err(etcd_client::Error::GRpcStatus(status)) if status.message().contains(NOT_ENABLED) => None,
-            Err(etcd_client::Error::GRpcStatus(status)) => return Err(Box::new(status)),
-            Err(error) => return Err(Box::new(error)),
-        };
-        Ok(known.insert(token).clone())
+        match client.auth_client().authenticate(self.user.name.clone(), password).await {
+            Ok(answer) => Ok(Some(HeaderValue::from_str(answer.token())?)),
+            Err(etcd_client::Error::GRpcStatus(status)) if status.message().contains(NOT_ENABLED) => Ok(None),
+            Err(etcd_client::Error::GRpcStatus(status)) => Err(Box::new(status)),
+            Err(error) => Err(Box::new(error)),
+        }
     }
 
-    /// Sends a request with the token. Where the member does not know it any more, logs in again and repeats the request,
-    /// as etcd's own client does: nothing of the first one was carried out.
-    async fn send(self, request: Request<Body>) -> std::result::Result<Response<Body>, BoxError> {
-        let (parts, body) = request.into_parts();
-        if STREAMS.contains(&parts.uri.path()) {
-            let token = self.token().await?;
-            return self.send_with(&token, parts, body).await;
-        }
-        let body = body.collect().await?.to_bytes();
-        let token = self.token().await?;
-        let (answer_parts, answer) =
-            self.send_with(&token, parts.clone(), Body::new(Full::new(body.clone()))).await?.into_parts();
-        let answer = answer.collect().await?;
-        // A refusal is in the headers, or in the trailers where etcd speaks TLS.
-        if ![Some(&answer_parts.headers), answer.trailers()].into_iter().flatten().any(is_token_refused) {
-            return Ok(Response::from_parts(answer_parts, Body::new(answer)));
-        }
-        self.token.lock().await.take_if(|known| *known == token);
-        let token = self.token().await?;
-        self.send_with(&token, parts, Body::new(Full::new(body))).await
-    }
-
-    async fn send_with(
+    /// As [`Channel::call`], with the token. Where the member does not know it any more, logs in again and repeats the
+    /// request, as etcd's own client does: nothing of the first one was carried out.
+    pub(in crate::cluster) async fn call(
         &self,
-        token: &Option<HeaderValue>,
-        parts: Parts,
-        body: Body,
-    ) -> std::result::Result<Response<Body>, BoxError> {
-        let mut request = Request::from_parts(parts, body);
-        if let Some(token) = token {
-            request.headers_mut().insert("token", token.clone());
+        head: Parts,
+        request: Bytes,
+        bytes_max: usize,
+    ) -> std::result::Result<Bytes, Status> {
+        let token = self.token().await?;
+        match self.channel.call(with_token(head.clone(), token.clone()), request.clone(), bytes_max).await {
+            Err(status) if status.code() == Code::Unauthenticated || status.message().contains(OLD_TOKEN) => {
+                self.token.lock().await.take_if(|known| *known == token);
+                self.channel.call(with_token(head, self.token().await?), request, bytes_max).await
+            }
+            answer => answer,
         }
-        Ok(self.channel.clone().send(request).await?)
+    }
+
+    /// Sends a request of etcd-client with the token.
+    async fn send(self, request: Request<Body>) -> std::result::Result<Response<Body>, BoxError> {
+        let (head, body) = request.into_parts();
+        if STREAMS.contains(&head.uri.path()) {
+            let request = Request::from_parts(with_token(head, self.token().await?), body);
+            return Ok(self.channel.send(request).await?);
+        }
+        // etcd-client has its own limit on the answer.
+        let answer = Self::call(&self, head, body.collect().await?.to_bytes(), usize::MAX).await?;
+        let ok = HeaderMap::from_iter([(Status::GRPC_STATUS, HeaderValue::from_static("0"))]);
+        Ok(Response::new(Body::new(Full::new(answer).with_trailers(std::future::ready(Some(Ok(ok)))))))
     }
 }
 
-/// Whether an answer is the refusal of a token.
-fn is_token_refused(headers: &HeaderMap) -> bool {
-    let header = |name| headers.get(name).map_or(&[][..], HeaderValue::as_bytes);
-    Code::from_bytes(header("grpc-status")) == Code::Unauthenticated
-        || String::from_utf8_lossy(header("grpc-message")).contains(OLD_TOKEN)
+fn with_token(mut head: Parts, token: Option<HeaderValue>) -> Parts {
+    if let Some(token) = token {
+        head.headers.insert("token", token);
+    }
+    head
 }
 
 impl Service<Request<Body>> for UserChannel {

@@ -118,7 +118,7 @@ async fn page(sockets: &Sockets, address: SocketAddr) -> Option<String> {
 
 /// Returns the mean of each histogram of a metric, in seconds. Those without a value are left out.
 fn means_s(page: &str, metric: &str) -> Vec<f64> {
-    let entries: Vec<_> = metrics_page::wanted(page).collect();
+    let entries: Vec<_> = metrics_page::entries(page).collect();
     let of =
         |suffix: &'static str| entries.iter().filter(move |entry| entry.metric.strip_prefix(metric) == Some(suffix));
     let count = |label| of("_count").find(|count| count.label == label).map(|count| count.value);
