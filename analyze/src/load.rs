@@ -27,7 +27,7 @@ use crate::tables::RunInfo;
 use crate::tables::factors::Factors;
 use crate::tables::imported;
 use crate::tables::leader_periods::Leadership;
-use crate::tables::runs::Listed;
+use crate::tables::runs::{FAULT_COLUMNS_NEEDED, Listed};
 use crate::tables::status_replies;
 use crate::{Error, Messages, Result, interruption};
 
@@ -150,11 +150,14 @@ fn unfinished(folder: &RunFolder) -> String {
     format!("unfinished; if its recorder is gone, make it whole with `recorder recover {dir}`")
 }
 
-/// Reads manifests and faults, also of unfinished and failed runs, about which there are notes.
+/// Reads manifests, and of the faults what the list shows, also of unfinished and failed runs, about which there are notes.
 pub fn list(folders: &[RunFolder], messages: &mut Messages) -> Vec<Listed> {
     let read = each(folders, |folder| {
         let manifest = folder.manifest()?;
-        let faults = if manifest.status == Status::Running { Ok(Vec::new()) } else { reader::faults(folder) };
+        let faults = match manifest.status {
+            Status::Running => Ok(Vec::new()),
+            _ => reader::faults_with(folder, &FAULT_COLUMNS_NEEDED),
+        };
         Ok((manifest, faults))
     });
     let mut listed = Vec::new();
@@ -208,23 +211,27 @@ impl Run {
     }
 
     /// Calls `take` with `columns` of the operations, one part after the other. Memory is bounded by a few parts,
-    /// however long the run is.
+    /// however long the run is. `runs` is the number of runs that [`each`] works on, this one included.
     pub fn operations_in_parts(
         &self,
         columns: &[&str],
+        runs: usize,
         mut take: impl FnMut(&DataFrame) -> PolarsResult<()>,
     ) -> Result<()> {
         let mut frames = self.operations_in_frames(columns, self.is_asked())?;
-        // The next parts are decoded while `take` runs, up to a limit.
+        let take = |part: Result<DataFrame>| {
+            interruption::check()?;
+            Ok(take(&part?)?)
+        };
+        if runs >= cpus() {
+            return frames.try_for_each(take);
+        }
+        // A CPU is idle, which decodes the next parts while `take` runs, up to a limit.
         std::thread::scope(|scope| {
             let (decoded, parts) = mpsc::sync_channel(PARTS_AHEAD);
             // Sending fails after `take` has failed.
             scope.spawn(move || frames.try_for_each(|part| decoded.send(part)));
-            for part in parts {
-                interruption::check()?;
-                take(&part?)?;
-            }
-            Ok(())
+            parts.into_iter().try_for_each(take)
         })
     }
 
@@ -332,10 +339,14 @@ fn undamaged<T>(path: &Path, read: impl FnOnce() -> Result<T>) -> Result<T> {
 /// Limit on the memory: a run is held as a whole while it is processed.
 const THREADS_MAX: usize = 8;
 
+fn cpus() -> usize {
+    std::thread::available_parallelism().map_or(1, NonZero::get)
+}
+
 /// Applies `work` to every run (or folder) in parallel, on as many threads as there are CPUs, and returns the results
 /// in the order of the runs.
 pub fn each<R: Sync, T: Send>(runs: &[R], work: impl Fn(&R) -> Result<T> + Sync) -> Vec<Result<T>> {
-    let threads = std::thread::available_parallelism().map_or(1, NonZero::get).min(runs.len()).min(THREADS_MAX);
+    let threads = cpus().min(runs.len()).min(THREADS_MAX);
     let interruption = interruption::current();
     let next = AtomicUsize::new(0);
     let work_on_next = || {
@@ -350,4 +361,29 @@ pub fn each<R: Sync, T: Send>(runs: &[R], work: impl Fn(&R) -> Result<T> + Sync)
     });
     results.sort_unstable_by_key(|(at, _)| *at);
     results.into_iter().map(|(_, result)| result).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use chrono::DateTime;
+    use run_folder::synthetic::{sweep, write_run};
+    use run_folder::{FaultEvent, FaultsWriter};
+
+    use super::*;
+    use crate::tables::runs::rows;
+
+    #[test]
+    fn the_list_is_the_same_as_with_all_columns_of_the_faults() {
+        let results = tempfile::tempdir().unwrap();
+        let folder = write_run(results.path(), &sweep(4, 100, 1)[3], DateTime::UNIX_EPOCH).unwrap();
+        let main = reader::faults(&folder).unwrap().remove(0);
+        let main = FaultEvent { fault_id: 1, loss_percent: Some(5.0), peer: Some(2), confirmed: Some(false), ..main };
+        let faults = vec![FaultEvent { fault_id: 0, number: Some(1), target: 1, ..main.clone() }, main];
+        let mut writer = FaultsWriter::create(&folder).unwrap();
+        faults.iter().for_each(|fault| writer.push(fault).unwrap());
+        writer.finish().unwrap();
+        let listed = list(&[folder], &mut Messages::default());
+        assert_ne!(listed[0].faults, faults, "some columns are not read");
+        assert_eq!(rows(&listed), rows(&[Listed { faults, ..listed[0].clone() }]));
+    }
 }

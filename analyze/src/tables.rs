@@ -177,18 +177,19 @@ fn codes<T: Copy>(column: &StringChunked, mut code_of: impl FnMut(&str) -> Polar
     for array in column.downcast_iter() {
         // Views of long strings are comparable within one array only.
         let mut kept: Vec<(u128, T)> = Vec::with_capacity(KEPT);
-        for (at, view) in array.views().iter().enumerate() {
-            let view = view.as_u128();
+        let first = codes.len();
+        for equal in array.views().chunk_by(|one, next| one.as_u128() == next.as_u128()) {
+            let view = equal[0].as_u128();
             let code = match kept.iter().find(|(known, _)| *known == view) {
                 Some(&(_, code)) => code,
                 None => {
-                    let code = code_of(array.get(at).unwrap_or_default())?;
+                    let code = code_of(array.get(codes.len() - first).unwrap_or_default())?;
                     kept.truncate(KEPT - 1);
                     kept.insert(0, (view, code));
                     code
                 }
             };
-            codes.push(code);
+            codes.resize(codes.len() + equal.len(), code);
         }
     }
     Ok(codes)
@@ -235,6 +236,14 @@ fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_string_gets_its_code_in_every_chunk() {
+        let texts = ["a", "a", "bb", "a", "longer than a view holds", "longer than a view holds", "bb", "bb"];
+        let mut column = StringChunked::new("text".into(), &texts[..3]);
+        column.append(&StringChunked::new("text".into(), &texts[3..])).expect("both are texts");
+        assert_eq!(codes(&column, |text| Ok(text.len())).expect("all have a code"), texts.map(str::len));
+    }
 
     #[test]
     fn a_row_without_an_outcome_is_refused() {

@@ -49,7 +49,7 @@ impl Query for Summary {
         let rows = map(&runs, messages, |run| {
             let facts = run.facts_beforehand()?;
             let mut parts = summary::Parts::new(&facts);
-            run.operations_in_parts(&summary::COLUMNS_NEEDED, |operations| parts.add(operations))?;
+            run.operations_in_parts(&summary::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
             Ok([parts.rows(), rows_not_of_mix(run, &facts)?].concat())
         })?;
         let rows = rows.concat();
@@ -70,7 +70,9 @@ impl Query for Throughput {
         let rows = map(&runs, messages, |run| {
             let facts = run.facts_beforehand()?;
             let mut parts = throughput::Parts::new(&facts, self.by);
-            run.operations_in_parts(throughput::columns_needed(self.by), |operations| parts.add(operations))?;
+            run.operations_in_parts(throughput::columns_needed(self.by), runs.len(), |operations| {
+                parts.add(operations)
+            })?;
             Ok(parts.rows())
         })?;
         let frame = throughput::frame(&rows.concat(), self.by)?;

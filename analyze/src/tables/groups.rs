@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use polars::prelude::*;
+use polars_arrow::array::Int64Array;
 use run_folder::operation::{Kind, Outcome};
 
 use super::{Counts, RunInfo, codes, integers, outcomes};
@@ -83,7 +84,14 @@ struct Unsorted {
     response_ns: Values,
 }
 
+/// The groups of one kind, in the order of [`Phase::ALL`].
+type ByPhase = [Unsorted; Phase::ALL.len()];
+
 impl Unsorted {
+    fn is_empty(&self) -> bool {
+        self.group.counts.due() == 0 && self.group.under_way == 0
+    }
+
     fn sorted(self) -> Group {
         let Self { group, service_ns, response_ns } = self;
         // Runs of a sweep are sorted in parallel; for a single long run, its two kinds of times are.
@@ -117,7 +125,7 @@ pub(super) fn by_kind_and_phase(
 pub struct Parts<'a> {
     pub(super) facts: &'a RunInfo,
     kinds: Vec<String>,
-    found: Vec<[Option<Unsorted>; Phase::ALL.len()]>,
+    found: Vec<ByPhase>,
 }
 
 impl<'a> Parts<'a> {
@@ -142,32 +150,14 @@ impl<'a> Parts<'a> {
             }))
         })?;
         found.resize_with(kinds.len(), Default::default);
-        let phases = &facts.phases;
-        let due_ns = integers(rows, "intended_ns")?.cont_slice()?;
-        let ends_ns = integers(rows, "end_ns")?.cont_slice()?;
-        let starts_ns = rows.column("start_ns")?.i64()?.downcast_as_array();
-        let cells = kinds_at.into_iter().zip(outcomes(rows)?).zip(due_ns).zip(ends_ns);
-        for (at, (((kind_at, outcome), &intended_ns), &end_ns)) in cells.enumerate() {
-            let of_kind = &mut found[kind_at];
-            let is_ok = outcome == Outcome::Ok;
-            let (due_in, phase) = (phases.of(intended_ns), phases.of_operation(intended_ns, end_ns));
-            if phases.end_of(due_in).is_some_and(|over_ns| end_ns > over_ns) {
-                let group = of_kind[due_in as usize].get_or_insert_default();
-                group.group.under_way += 1;
-                group.group.ok_at_edge += u64::from(phase != due_in && is_ok);
-            }
-            let group = of_kind[phase as usize].get_or_insert_default();
-            group.group.counts.add(outcome);
-            group.group.at_end += u64::from(end_ns > phases.end_ns());
-            if is_ok {
-                let Some(start_ns) = starts_ns.get(at) else {
-                    polars_bail!(ComputeError: "an ok operation, due at {intended_ns} ns, has no start_ns");
-                };
-                group.response_ns.push(end_ns.saturating_sub(intended_ns));
-                group.service_ns.push(end_ns.saturating_sub(start_ns));
-            }
-        }
-        Ok(())
+        let cells = Cells {
+            kinds_at: &kinds_at,
+            outcomes: &outcomes(rows)?,
+            due_ns: integers(rows, "intended_ns")?.cont_slice()?,
+            starts_ns: rows.column("start_ns")?.i64()?.downcast_as_array(),
+            ends_ns: integers(rows, "end_ns")?.cont_slice()?,
+        };
+        cells.add_to(found, facts.phases)
     }
 
     /// Returns the groups, as [`by_kind_and_phase`] does.
@@ -176,20 +166,57 @@ impl<'a> Parts<'a> {
         let mut groups = BTreeMap::new();
         for (kind_at, phases) in self.found.into_iter().enumerate() {
             let key = (kind_at, self.kinds[kind_at].clone());
-            if phases.iter().any(Option::is_some) {
+            if !phases.iter().all(Unsorted::is_empty) {
                 // Every kind has a row for each phase of the run, even without operations in it.
                 for phase in partition(facts) {
                     groups.insert((key.clone(), phase), Group::default());
                 }
             }
             for (phase, group) in Phase::ALL.into_iter().zip(phases) {
-                if let Some(group) = group {
+                if !group.is_empty() {
                     groups.insert((key.clone(), phase), group.sorted());
                 }
             }
         }
         add_totals(&mut groups, facts);
         groups
+    }
+}
+
+/// The columns of some operations, all of one length.
+struct Cells<'a> {
+    kinds_at: &'a [usize],
+    outcomes: &'a [Outcome],
+    due_ns: &'a [i64],
+    starts_ns: &'a Int64Array,
+    ends_ns: &'a [i64],
+}
+
+impl Cells<'_> {
+    /// A function of its own: after many `?`, the compiler takes a loop for rarely reached, and inlines nothing into it.
+    fn add_to(&self, found: &mut [ByPhase], phases: Phases) -> PolarsResult<()> {
+        let cells = self.kinds_at.iter().zip(self.outcomes).zip(self.due_ns).zip(self.ends_ns);
+        for (at, (((&kind_at, &outcome), &intended_ns), &end_ns)) in cells.enumerate() {
+            let of_kind = &mut found[kind_at];
+            let is_ok = outcome == Outcome::Ok;
+            let (due_in, phase) = (phases.of(intended_ns), phases.of_operation(intended_ns, end_ns));
+            if phases.end_of(due_in).is_some_and(|over_ns| end_ns > over_ns) {
+                let Unsorted { group, .. } = &mut of_kind[due_in as usize];
+                group.under_way += 1;
+                group.ok_at_edge += u64::from(phase != due_in && is_ok);
+            }
+            let Unsorted { group, service_ns, response_ns } = &mut of_kind[phase as usize];
+            group.counts.add(outcome);
+            group.at_end += u64::from(end_ns > phases.end_ns());
+            if is_ok {
+                let Some(start_ns) = self.starts_ns.get(at) else {
+                    polars_bail!(ComputeError: "an ok operation, due at {intended_ns} ns, has no start_ns");
+                };
+                response_ns.push(end_ns.saturating_sub(intended_ns));
+                service_ns.push(end_ns.saturating_sub(start_ns));
+            }
+        }
+        Ok(())
     }
 }
 

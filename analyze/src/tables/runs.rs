@@ -12,6 +12,10 @@ use crate::tables::table_row::{TableRow, table_row};
 use crate::tables::{grouped, imported};
 use run_folder::phases::Phases;
 
+/// Optional columns of `faults` that the list shows, or that decide on the window of the fault.
+pub const FAULT_COLUMNS_NEEDED: [&str; 8] =
+    ["number", "delay_us", "loss_percent", "peer", "asked_clear_ns", "applied_ns", "cleared_ns", "confirmed"];
+
 /// A run in the list.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Listed {

@@ -82,7 +82,8 @@ impl RunFolder {
         for entry in fs::read_dir(results).map_err(Error::io(results, problem))? {
             let entry = entry.map_err(Error::io(results, problem))?;
             if let Some((stamp, label)) = entry.file_name().to_str().and_then(split_name)
-                && entry.path().is_dir()
+                // The entry's type needs no system call, but does not follow links.
+                && (entry.file_type().is_ok_and(|kind| kind.is_dir()) || entry.path().is_dir())
             {
                 runs.push(Self { dir: entry.path(), stamp: stamp.to_owned(), label });
             }

@@ -61,7 +61,15 @@ pub fn each_sample(folder: &RunFolder, take: impl FnMut(Sample)) -> Result<()> {
 
 /// Reads all of `faults.parquet`.
 pub fn faults(folder: &RunFolder) -> Result<Vec<FaultEvent>> {
-    all_rows(folder, &folder.faults_parquet())
+    all_rows(folder, &folder.faults_parquet(), |_| true)
+}
+
+/// As [`faults`], but of the columns that may be null only `optional`; the other fields are `None`. A table has few rows,
+/// so that the time to read it grows with its columns.
+pub fn faults_with(folder: &RunFolder, optional: &[&str]) -> Result<Vec<FaultEvent>> {
+    all_rows(folder, &folder.faults_parquet(), |field| {
+        !field.is_nullable() || optional.contains(&field.name().as_str())
+    })
 }
 
 /// Returns the phases of a finished run.
@@ -73,15 +81,17 @@ pub fn phases(folder: &RunFolder, manifest: &Manifest) -> Result<Phases> {
 /// Reads all of `final_state.parquet`; `None` where there is none.
 pub fn final_state(folder: &RunFolder) -> Result<Option<Vec<FinalKey>>> {
     let path = folder.final_state_parquet();
-    if path.exists() { all_rows(folder, &path).map(Some) } else { Ok(None) }
+    if path.exists() { all_rows(folder, &path, |_| true).map(Some) } else { Ok(None) }
 }
 
 /// Reads a small table from the disk at once: column by column, each would take several system calls.
-fn all_rows<Row: TableRow>(folder: &RunFolder, path: &Path) -> Result<Vec<Row>> {
+fn all_rows<Row: TableRow>(folder: &RunFolder, path: &Path, is_wanted: impl Fn(&Field) -> bool) -> Result<Vec<Row>> {
     let content = std::fs::read(path).map_err(Error::io(path, "cannot open the table"))?;
     let table = checked::<Row, _>(folder, path, Bytes::from(content))?;
+    let wanted = table.schema().fields().iter().enumerate().filter(|(_, field)| is_wanted(field));
+    let mask = ProjectionMask::roots(table.parquet_schema(), wanted.map(|(at, _)| at));
     let mut all = Vec::new();
-    each_row_of(folder, path, table, |row| all.push(row))?;
+    each_row_of(folder, path, table.with_projection(mask), |row| all.push(row))?;
     Ok(all)
 }
 
@@ -152,13 +162,16 @@ fn batches<R: ChunkReader + 'static>(
     if let Some(unknown) = columns.iter().find(|column| table.schema().index_of(column).is_err()) {
         return Err(damaged(folder, path, format!("has no column {unknown}")));
     }
-    let mask = match columns {
-        [] => ProjectionMask::all(),
-        columns => ProjectionMask::columns(table.parquet_schema(), columns.iter().copied()),
+    let table = match columns {
+        [] => table,
+        columns => {
+            let mask = ProjectionMask::columns(table.parquet_schema(), columns.iter().copied());
+            table.with_projection(mask)
+        }
     };
     let broken = |folder: &RunFolder, path: &Path, error: String| damaged(folder, path, format!("is damaged: {error}"));
     let is_empty = row_count(&table) == 0;
-    let reader = table.with_projection(mask).with_batch_size(BATCH_ROWS).build();
+    let reader = table.with_batch_size(BATCH_ROWS).build();
     let reader = reader.map_err(|error| broken(folder, path, error.to_string()))?;
     let columns_alone = is_empty.then(|| Ok(RecordBatch::new_empty(reader.schema())));
     let (folder, path) = (folder.clone(), path.to_path_buf());

@@ -49,11 +49,12 @@ macro_rules! table_row {
         impl $crate::table_row::TableRow for $row {
             fn schema() -> arrow::datatypes::SchemaRef {
                 use $crate::table_row::Cell;
-                std::sync::Arc::new(arrow::datatypes::Schema::new(vec![$(arrow::datatypes::Field::new(
-                    stringify!($column),
-                    <$cell>::TYPE,
-                    <$cell>::NULLABLE,
-                ),)*]))
+                use arrow::datatypes::{Field, Schema, SchemaRef};
+                // Every table that is opened is compared with it.
+                static SCHEMA: std::sync::LazyLock<SchemaRef> = std::sync::LazyLock::new(|| {
+                    Schema::new(vec![$(Field::new(stringify!($column), <$cell>::TYPE, <$cell>::NULLABLE),)*]).into()
+                });
+                SCHEMA.clone()
             }
 
             fn batch(rows: &[Self]) -> arrow::array::RecordBatch {
