@@ -82,11 +82,12 @@ $(TESTED)/made: pybindings/tests/requirements.txt
 python-env: wheel $(TESTED)/made ## Make an environment with the wheel and all that its tests need
 	$(TESTED)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps $(NEWEST_WHEEL)
 
-test-python: python-env ## Test `import laggard`: types, pytest, notebooks
+test-python: python-env ## Test `import laggard`: lints, types, pytest, notebooks
 	cargo build --workspace --bins --example generate-runs
 ifdef TEST
 	$(TESTED)/bin/python -m pytest -q pybindings/tests -k '$(TEST)'
 else
+	$(TESTED)/bin/ruff check --no-cache --select E4,E7,E9,F pybindings tests/speed/{*.py,bindings,client,compare}
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy --package laggard
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
 	$(TESTED)/bin/python -m pytest -q --numprocesses 2 --dist loadfile pybindings/tests
