@@ -171,7 +171,8 @@ notebooks: needs-demo build python-env ## Record the data of the notebooks anew 
 	cd notebooks && $(abspath $(TESTED))/bin/python run *.ipynb
 
 bench-pacing: needs-demo ## How exactly the open loop starts operations against a stub, beside a bare thread
-	cargo run --release --package recorder --example pacing
+	cargo build --profile release-lto --workspace --example pacing
+	$(TARGET)/release-lto/examples/pacing
 
 bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measured from outside, as the Markdown of docs/trust.md (5 minutes; PARTS='--only delay': a part of it)
 	@cargo run --quiet --release --package recorder --example shaper -- $(PARTS)

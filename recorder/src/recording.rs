@@ -37,8 +37,7 @@ enum Note {
 /// State shared by the sinks and the writer thread.
 #[derive(Debug, Default)]
 struct Shared {
-    /// Not a bounded channel, which would write to all of its 17 MB at the start, and each row to memory that is in no
-    /// cache.
+    /// Not a bounded channel, which would touch all its memory at the start, and put each row where no cache has it.
     operations: Mutex<Vec<Operation>>,
     lost: AtomicU64,
     closing: AtomicBool,

@@ -1,7 +1,7 @@
 //! Measures how exactly the open loop starts operations when the cluster costs nothing: start minus intended start in
 //! the run's rows, compared with a bare thread that only sleeps until each time with `clock_nanosleep`:
 //!
-//!     cargo run --release --package recorder --example pacing
+//!     make bench-pacing
 //!
 //! Everything of a recorded run is active (sandbox, pacer, clients, recording, samplers, probes) except etcd, which
 //! this program replaces: see [`stub`]. Both measurements alternate, so that changes of the machine's speed affect

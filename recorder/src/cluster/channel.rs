@@ -300,18 +300,19 @@ mod tests {
     }
 
     /// Calls a server that answers with this HTTP status, payload and gRPC status, which is in the headers if there is no
-    /// payload.
+    /// payload. Then it also resets the stream, whose request it has not read.
     async fn call(http: u16, parts: &[usize], grpc: Option<&'static str>) -> Result<usize, Code> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap(), None);
         let serving = async {
             let mut connection = h2::server::handshake(listener.accept().await.unwrap().0).await.unwrap();
-            let (_request, mut respond) = connection.accept().await.unwrap().unwrap();
+            let (request, mut respond) = connection.accept().await.unwrap().unwrap();
             let status = grpc.map(|code| (Status::GRPC_STATUS, code.parse().unwrap())).into_iter().collect();
             let mut head = Response::builder().status(http).body(()).unwrap();
             if parts.is_empty() {
                 *head.headers_mut() = status;
                 respond.send_response(head, true).unwrap();
+                drop((request, respond));
             } else {
                 let mut payload = respond.send_response(head, false).unwrap();
                 parts.iter().for_each(|bytes| payload.send_data(vec![7; *bytes].into(), false).unwrap());
@@ -321,7 +322,7 @@ mod tests {
         };
         tokio::select! {
             () = serving => panic!("the connection has ended"),
-            answer = channel.call(Request::new(()).into_parts().0, Bytes::new(), 8 << 20) => {
+            answer = channel.call(Request::new(()).into_parts().0, vec![0; 1 << 20].into(), 8 << 20) => {
                 answer.map(|payload| payload.len()).map_err(|status| status.code())
             }
         }
@@ -333,7 +334,7 @@ mod tests {
             // More than the member may send before it is read.
             assert_eq!(call(200, &[5, 6 << 20], Some("0")).await, Ok(5 + (6 << 20)));
             assert_eq!(call(200, &[8 << 20, 1], Some("0")).await, Err(Code::OutOfRange));
-            assert_eq!(call(200, &[], Some("14")).await, Err(Code::Unavailable));
+            assert_eq!(call(200, &[], Some("8")).await, Err(Code::ResourceExhausted));
             assert_eq!(call(200, &[5], Some("7")).await, Err(Code::PermissionDenied));
             assert_eq!(call(200, &[5], None).await, Err(Code::Unknown));
             assert_eq!(call(404, &[5], None).await, Err(Code::Unimplemented));
