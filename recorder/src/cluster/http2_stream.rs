@@ -91,14 +91,14 @@ mod tests {
             let (mut member, _) = listener.accept().await.unwrap();
             let mut stream = Http2Stream::new(Either::Left(stream), Arc::default());
             let other = [&PING_ANSWER[..9], b"12345678"].concat();
-            for answer in [&PING_ANSWER[..], &other] {
+            for answer in [&other[..], &PING_ANSWER, &other] {
                 stream.write_all(answer).await.unwrap();
             }
             sleep(2 * PING_WAIT).await;
             stream.flush().await.unwrap();
-            let mut received = [0; 2 * PING_ANSWER.len()];
+            let mut received = [0; 3 * PING_ANSWER.len()];
             member.read_exact(&mut received).await.unwrap();
-            assert_eq!(received[..], [&other[..], &PING_ANSWER].concat());
+            assert_eq!(received[..], [&other[..], &other, &PING_ANSWER].concat());
         });
     }
 }
