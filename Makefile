@@ -38,7 +38,7 @@ NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
 # Folder of the distributed files. Those of other profiles than release-lto are only for tests.
 DIST = $(TARGET)/dist$(if $(filter-out release-lto,$(PROFILE)),-$(PROFILE))
 
-.PHONY: help demo test test-all test-python test-python-older python-env wheel dist test-dist notebooks needs-python test-netem lint lint-workflows build images needs-demo needs-etcd needs-test needs-images needs-bench-analyze bench-recording bench-client bench-fsync bench-pacing bench-shaper bench-sweep bench-analyze pictures bench-python
+.PHONY: help demo test test-all test-python test-python-older python-env wheel dist test-dist notebooks needs-python test-netem lint check-packages lint-workflows build images needs-demo needs-etcd needs-test needs-images needs-bench-analyze bench-recording bench-client bench-fsync bench-pacing bench-shaper bench-sweep bench-analyze pictures bench-python
 
 help: ## Say what there is
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
@@ -62,7 +62,7 @@ test: needs-test ## Install what the tests need and run them (TEST=name: only th
 ifdef TEST
 	.ci/test '$(TEST)'
 else
-	$(MAKE) lint
+	$(MAKE) lint check-packages
 	.ci/all-tests $(TOGETHER)
 	$(MAKE) test-python
 endif
@@ -122,6 +122,11 @@ test-netem: needs-test ## Prove kernel netem in a virtual machine, beside the qu
 lint: ## Formatting and lints
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets -- --deny warnings
+
+# A build of the whole workspace hides a feature that one package uses and only another one enables.
+check-packages: ## Check that each program compiles alone, as `cargo install` builds it
+	cargo check --locked --package recorder
+	cargo check --locked --package analyze
 
 lint-workflows: ## Lint the workflows of GitHub Actions (needs Go)
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
