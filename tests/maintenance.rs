@@ -128,3 +128,35 @@ fn a_sweep_fills_its_database_once() {
     }
     assert!(!home.place.results().join(".laggard-data").exists(), "the copies are removed");
 }
+
+#[test]
+fn db_value_size_sets_the_number_of_revisions() {
+    let _turn = beside_others();
+    let home = Home::new();
+    let plan = "baselines = 0\n[run]\nrate = 20\nduration = \"1s\"\nwarm-up = \"500ms\"\ndb-size = \"4MB\"\n\
+                [[experiment]]\nlabel = \"v{db-value-size}\"\ndb-value-size = [\"1kB\", \"100kB\"]\n";
+    std::fs::write(home.place.path().join("values.toml"), plan).unwrap();
+    let swept = home.recorder("sweep values.toml --cluster sandbox").expect_code(0);
+    assert_eq!(swept.stderr.matches("filling the database").count(), 2, "{}", swept.stderr);
+
+    let members = Foreign::start(1, "");
+    let small = Recorded::labelled(&home.place.results(), "v1kB");
+    let mut command = home.command("reproduce");
+    run(command.arg(small.folder.dir()).args(["--endpoints", &members.typed()])).expect_code(0);
+    // The run has deleted its keys, but their history remains. 4,000 values take 250 transactions.
+    let history = etcdctl(&members.endpoints[0], "get --prefix laggard/run/fill/ --rev 251 --limit 1 -w json");
+    let history: Value = serde_json::from_str(&history.expect_code(0).stdout).unwrap();
+    assert_eq!(history["count"], 4000);
+    assert_eq!(history["kvs"][0]["value"].as_str().unwrap().len(), 1000_usize.div_ceil(3) * 4, "1 kB in base64");
+
+    for (options, problem) in [
+        ("--db-value-size 1kB", "--db-size"),
+        ("--db-size 1GB --db-value-size 0kB", "between 0.1kB and 1MB"),
+        ("--db-size 1GB --db-value-size 2MB", "between 0.1kB and 1MB"),
+        ("--db-size 1GB --db-value-size small", "--db-value-size"),
+        ("--db-size 2GB --db-value-size 0.1kB", "at least 0.2kB"),
+    ] {
+        let refused = home.recorder(&format!("run refused {options}")).expect_code(2);
+        assert!(refused.stderr.contains(problem), "{options}: {}", refused.stderr);
+    }
+}

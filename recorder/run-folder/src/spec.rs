@@ -140,12 +140,27 @@ pub struct ClusterSpec {
 }
 
 /// A database that is filled before the run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct DatabaseSpec {
-    /// Its size.
+    /// Total size of its values.
     pub bytes: u64,
     /// Share of it that is history: earlier values of keys, which a compaction deletes.
     pub history_percent: u8,
+    /// Size of each value.
+    #[serde(default = "DatabaseSpec::default_value_bytes")]
+    pub value_bytes: u64,
+}
+
+impl DatabaseSpec {
+    /// Returns the default of `--db-value-size`, which also applies to manifests without the field.
+    pub fn default_value_bytes() -> u64 {
+        16 << 10
+    }
+
+    /// Returns the number of values that are written, old revisions included.
+    pub fn revisions(self) -> u64 {
+        self.bytes / self.value_bytes.max(1)
+    }
 }
 
 /// How the cluster's members are run.

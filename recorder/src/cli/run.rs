@@ -264,9 +264,12 @@ pub struct SharedOptions {
     /// Fill the database to this size before the run, as in 1GB
     #[arg(long, value_name = "SIZE", help_heading = "Cluster")]
     pub db_size: Option<String>,
-    /// Share of that which is history: earlier values of keys, which a compaction deletes [default: 0%]
+    /// Percentage of --db-size that is old revisions, which a compaction deletes [default: 0%]
     #[arg(long, value_name = "PERCENT", requires = "db_size", help_heading = "Cluster")]
     pub db_history: Option<String>,
+    /// Size of each value that --db-size writes, 0.1kB to 1MB; smaller values mean more revisions [default: 16.384kB]
+    #[arg(long, value_name = "SIZE", requires = "db_size", help_heading = "Cluster")]
+    pub db_value_size: Option<String>,
     /// Number of members, 3 to 7; ignored for containers that already run
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=7), help_heading = "Cluster")]
     pub nodes: u8,

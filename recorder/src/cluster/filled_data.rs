@@ -23,7 +23,7 @@ impl FilledData {
             return None;
         }
         let mut hasher = DefaultHasher::new();
-        (database.bytes, database.history_percent).hash(&mut hasher);
+        database.hash(&mut hasher);
         programs.iter().for_each(|program| (&program.version, program.flags()).hash(&mut hasher));
         Some(Self(folder.join(format!("{:x}", hasher.finish()))))
     }

@@ -1,5 +1,7 @@
 //! Parses the parts of a run that are not about faults.
 
+use std::ops::RangeInclusive;
+
 use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, Mix, Pacing, Peer, Target, WorkloadSpec};
 
 use super::other_clients;
@@ -17,6 +19,9 @@ const DEADLINE_MS_MAX: u64 = 600_000;
 const DB_BYTES_MIN: u64 = 1_000_000;
 /// Below the quota that the recorder gives its members, with room for the workload.
 const DB_BYTES_MAX: u64 = 7_000_000_000;
+const DB_VALUE_BYTES: RangeInclusive<u64> = 100..=1_000_000;
+/// Every member keeps an index of all revisions in memory.
+const DB_REVISIONS_MAX: u64 = 10_000_000;
 /// etcd refuses requests of more than 1.5 MiB; the difference is room for the key and the message's overhead.
 pub(super) const VALUE_BYTES_MAX: u32 = 1_500_000;
 
@@ -126,7 +131,23 @@ pub(super) fn database(shared: &SharedOptions) -> Result<Option<DatabaseSpec>> {
         )));
     }
     let history = shared.db_history.as_ref().map_or(Ok(0.0), |share| units::percent("--db-history", share))?;
-    Ok(Some(DatabaseSpec { bytes, history_percent: history.round() as u8 }))
+    let value_bytes = shared.db_value_size.as_deref().map_or(Ok(DatabaseSpec::default_value_bytes()), db_value_bytes)?;
+    let database = DatabaseSpec { bytes, history_percent: history.round() as u8, value_bytes };
+    if database.revisions() > DB_REVISIONS_MAX {
+        return Err(Error::usage(format!(
+            "--db-value-size: {size} in values of {value_bytes} bytes is more than {DB_REVISIONS_MAX} revisions; use at least {}kB",
+            bytes.div_ceil(DB_REVISIONS_MAX) as f64 / 1e3
+        )));
+    }
+    Ok(Some(database))
+}
+
+fn db_value_bytes(text: &str) -> Result<u64> {
+    let bytes = units::bytes("--db-value-size", text)?;
+    if !DB_VALUE_BYTES.contains(&bytes) {
+        return Err(Error::usage(format!("--db-value-size {text} is not between 0.1kB and 1MB")));
+    }
+    Ok(bytes)
 }
 
 /// Returns the limit on concurrent operations, or the default for a pacing.

@@ -3,9 +3,10 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use etcd_client::{GetOptions, KvClient};
+use etcd_client::{GetOptions, GetResponse, KvClient, Txn, TxnOp};
 use futures_util::future::join_all;
 use run_folder::RunSpec;
+use run_folder::spec::DatabaseSpec;
 
 use super::client::clients_of;
 use super::failover::Failover;
@@ -15,9 +16,12 @@ use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use crate::system::units::bytes_in_words;
 
-/// Length of a value. Members keep thousands of entries of their log in memory, so that larger ones would need gigabytes.
-const VALUE_BYTES: u64 = 16 << 10;
-/// Number of concurrent puts.
+/// Small values are batched into transactions of this size. Members keep thousands of log entries in memory, so larger
+/// ones would need gigabytes.
+const BATCH_BYTES: u64 = 16 << 10;
+/// etcd's default for `--max-txn-ops`.
+const BATCH_PUTS_MAX: u64 = 128;
+/// Number of concurrent transactions.
 const FILLERS: u64 = 64;
 /// Share of the asked size, in percent, that a database which was filled before must still hold.
 const HELD_PERCENT: u64 = 90;
@@ -25,12 +29,14 @@ const HELD_PERCENT: u64 = 90;
 /// Fills the database, unless an earlier run on this cluster did so and nothing was deleted since. Returns whether it did.
 pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     let Some(database) = spec.cluster.database else { return Ok(false) };
-    let puts = database.bytes / VALUE_BYTES;
+    let puts = database.revisions();
     let keys = (puts * u64::from(100 - database.history_percent) / 100).max(1);
+    // A transaction must not write a key twice.
+    let batch_puts = (BATCH_BYTES / database.value_bytes).clamp(1, BATCH_PUTS_MAX).min(keys);
     let prefix = format!("{}fill/", spec.workload.key_prefix);
     let members = Failover::new(clients_of(cluster, None).await?);
     let is_large = cluster.used_bytes().await >= database.bytes / 100 * HELD_PERCENT;
-    if is_large && cluster.client.run(count(members.clone(), prefix.clone())).await? == Some(keys) {
+    if is_large && cluster.client.run(count_intact_keys(members.clone(), prefix.clone(), database)).await? == Some(keys) {
         return Ok(false);
     }
     let mut quota = Quota::of(cluster).await?;
@@ -41,18 +47,23 @@ pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
         let (members, next, prefix) = (members.clone(), next.clone(), prefix.clone());
         cluster.client.spawn(async move {
             let mut members = members;
+            let value = vec![b'x'; database.value_bytes as usize];
             loop {
-                let number = next.fetch_add(1, Ordering::Relaxed);
-                if number >= puts {
+                let first = next.fetch_add(batch_puts, Ordering::Relaxed);
+                if first >= puts {
                     return Ok(());
                 }
-                // Each key again and again, so that its earlier values are history.
-                let key = format!("{prefix}{:08}", number % keys);
-                let put = |mut member: KvClient| {
-                    let key = key.clone();
-                    async move { member.put(key, vec![b'x'; VALUE_BYTES as usize], None).await }
-                };
-                members.ask(put).await?;
+                // Keys are overwritten in turn, so that their earlier values become history.
+                let batch: Vec<_> = (first..puts.min(first + batch_puts))
+                    .map(|number| TxnOp::put(format!("{prefix}{:08}", number % keys), value.clone(), None))
+                    .collect();
+                let txn = Txn::new().and_then(batch);
+                members
+                    .ask(|mut member: KvClient| {
+                        let txn = txn.clone();
+                        async move { member.txn(txn).await }
+                    })
+                    .await?;
             }
         })
     });
@@ -69,11 +80,22 @@ pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     }
 }
 
-/// Returns the number of keys with a prefix; `None` if no member answers.
-async fn count(mut members: Failover, prefix: String) -> Option<u64> {
-    let counted = members.ask(|mut member| {
-        let prefix = prefix.clone();
-        async move { member.get(prefix, Some(GetOptions::new().with_prefix().with_count_only())).await }
+/// Returns the number of keys that an earlier fill left under `prefix`. `None` if their values have another size, their
+/// history was compacted, or no member responds.
+async fn count_intact_keys(mut members: Failover, prefix: String, database: DatabaseSpec) -> Option<u64> {
+    let response = get(&mut members, &prefix, GetOptions::new().with_prefix().with_limit(1)).await?;
+    let first = response.kvs().first().filter(|first| first.value().len() as u64 == database.value_bytes)?;
+    if database.history_percent > 0 {
+        // The database's size does not show a compaction reliably, because small values have much overhead.
+        get(&mut members, &prefix, GetOptions::new().with_revision(first.mod_revision())).await?;
+    }
+    Some(response.count().unsigned_abs())
+}
+
+async fn get(members: &mut Failover, key: &str, options: GetOptions) -> Option<GetResponse> {
+    let response = members.ask(|mut member| {
+        let options = options.clone();
+        async move { member.get(key, Some(options)).await }
     });
-    Some(counted.await.ok()?.count().unsigned_abs())
+    response.await.ok()
 }
