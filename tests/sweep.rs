@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, signal, wait_until};
-use end_to_end::{Finished, Workplace, beside_one, run, skip, with_full_load, workspace, wrapped};
+use end_to_end::{Finished, Workplace, beside_one, beside_others, run, skip, with_full_load, workspace, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::manifest::Role;
 use run_folder::{Manifest, RunFolder, Status, SweepManifest};
@@ -444,4 +444,36 @@ fn versions_and_flags_of_etcd_are_factors_and_members_may_differ() {
         row.split(',').nth(column).unwrap().to_owned()
     };
     assert_eq!([elections("500"), elections("9000")], ["1", "0"], "{table}");
+}
+
+#[test]
+fn labels_have_versions_instead_of_paths_and_older_labels_are_resumed() {
+    let _turn = beside_others();
+    let place = place_with(
+        "baselines = 0\nshuffle = false\n[run]\nduration = \"1s\"\nwarm-up = \"0.3s\"\nrate = 20\n\
+         [[experiment]]\nlabel = \"idle\"\n[[etcd]]\netcd = [\"a/etcd\", \"b/etcd\"]\n",
+    );
+    let program = run(Command::new("sh").args(["-c", "readlink -f $(command -v etcd)"])).expect_code(0).stdout;
+    for folder in ["a", "b"] {
+        std::fs::create_dir(place.path().join(folder)).expect("a folder");
+        std::os::unix::fs::symlink(program.trim(), place.path().join(folder).join("etcd")).expect("a link");
+    }
+    sweep(&place, "").expect_code(0);
+    let version = manifests(&place)[0].cluster.etcd_version.clone();
+    let labels = |place| manifests(place).iter().map(|manifest| manifest.spec.label.to_string()).collect::<Vec<_>>();
+    assert_eq!(labels(&place), [format!("idle_etcd{version}"), format!("idle_etcd{version}+2")]);
+
+    // The same sweep as an earlier release left it when it was killed before its first run.
+    let mut older = SweepManifest::list(&place.results()).expect("sweeps").remove(0);
+    std::fs::remove_dir_all(place.results()).expect("the runs are removed");
+    let older_labels = ["idle_etcdaetcd", "idle_etcdbetcd"];
+    for (run, label) in older.runs.iter_mut().zip(older_labels) {
+        run.spec.label = label.parse().expect("a label");
+        run.attempts.clear();
+    }
+    older.ended_unix_ns = None;
+    std::fs::create_dir_all(SweepManifest::folder(&place.results())).expect("a folder");
+    older.write(&place.results()).expect("the sweep is written");
+    sweep(&place, "--resume").expect_code(0);
+    assert_eq!(labels(&place), older_labels);
 }

@@ -61,7 +61,7 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     }
     if let Some((scheduler, of)) = typed.print.zip(typed.parts) {
         let asked = Asked { duration: typed.duration.clone(), repeat: typed.repeat, seed: typed.seed };
-        let plan = SweepPlan::new(&file, &asked)?;
+        let plan = SweepPlan::new(&file.with_versions_in_labels(), &asked)?;
         parts::check(plan.repeat, of)?;
         terminal::data(job_file::text(typed, scheduler, &name, &plan, &text, of)?);
         return Ok(0);
@@ -90,7 +90,8 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
         Some(_) => Some(until::most(asked.repeat)?.max(made.unwrap_or(0))),
         None => asked.repeat,
     };
-    let mut plan = SweepPlan::new(&file, &Asked { seed, repeat, ..asked.clone() })?;
+    let shared = common.as_ref().and_then(|common| SweepManifest::read(results, &common.id(&name)).ok());
+    let mut plan = resume::plan(&file, &Asked { seed, repeat, ..asked.clone() }, earlier.as_ref().or(shared.as_ref()))?;
     Choice::make(&typed.places, plan.runs.iter().any(|run| run.spec.has_fault()))?
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));

@@ -1,10 +1,12 @@
 //! Parses the options for etcd and its flags, which may be for single members.
 
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use run_folder::spec::{EtcdSpec, is_version};
 
 use crate::cli::EtcdOptions;
+use crate::cluster::etcd::Program;
 use crate::cluster::member_name;
 use crate::system::error::{Error, Result};
 use crate::system::etcd_flags;
@@ -62,6 +64,40 @@ pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec> {
         etcd.set_flag(None, name, value);
     }
     Ok(etcd)
+}
+
+/// Maps those values of `etcd` that contain a binary's path to their text in labels, which has its version instead. If
+/// a version is already taken by another path or by a literal version, a number is added: `3.7.4+2`.
+pub fn label_texts(values: &[&str]) -> BTreeMap<String, String> {
+    let programs: Vec<_> = values.iter().flat_map(|value| by_member(value)).map(|(_, program)| program).collect();
+    let mut taken: BTreeSet<String> = programs.iter().cloned().collect();
+    let mut names = BTreeMap::new();
+    for path in programs.iter().filter(|program| program.contains('/')) {
+        if names.contains_key(path) {
+            continue;
+        }
+        // An image keeps its name, and a missing binary is reported before the first run.
+        let Ok(Program { version, .. }) = Program::find(Some(Path::new(path)), None) else { continue };
+        let mut name = version.clone();
+        let mut number = 1;
+        while !taken.insert(name.clone()) {
+            number += 1;
+            name = format!("{version}+{number}");
+        }
+        names.insert(path, name);
+    }
+    let mut texts = BTreeMap::new();
+    for value in values {
+        let parts = by_member(value);
+        if parts.iter().any(|(_, program)| names.contains_key(program)) {
+            let parts = parts.iter().map(|(member, program)| {
+                let name = names.get(program).unwrap_or(program);
+                member.map_or_else(|| name.clone(), |member| format!("{member}: {name}"))
+            });
+            texts.insert((*value).to_owned(), parts.collect::<Vec<_>>().join(", "));
+        }
+    }
+    texts
 }
 
 /// Splits `3.7, etcd1: 3.6` into what is for all members and for single ones. Paths may contain commas.

@@ -1,5 +1,6 @@
 //! Parses plan files: TOML with the line number of each value, for messages. [`super::sweep`] interprets the values.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::path::Path;
 
@@ -110,6 +111,8 @@ pub struct PlanFile {
     pub etcd: Vec<Vec<Factor>>,
     /// The blocks, experiments first.
     pub blocks: Vec<Block>,
+    /// Replacements for values of `etcd` in labels; empty until [`Self::with_versions_in_labels`].
+    pub etcd_label_texts: BTreeMap<String, String>,
 }
 
 impl PlanFile {
@@ -124,6 +127,15 @@ impl PlanFile {
     pub fn places(&self, typed: &Places) -> Places {
         let is_other = !typed.hosts.is_empty() || typed.endpoints.is_some() || typed.cluster != ClusterKind::Auto;
         Places { hosts: if is_other { typed.hosts.clone() } else { self.hosts.clone() }, ..typed.clone() }
+    }
+
+    /// Returns the plan with the versions of etcd binaries in its labels instead of their paths. Runs the binaries.
+    pub fn with_versions_in_labels(&self) -> Self {
+        let in_blocks = self.blocks.iter().flat_map(|block| &block.factors);
+        let factors = self.common.iter().chain(self.etcd.iter().flatten()).chain(in_blocks);
+        let values = factors.filter(|factor| factor.name == "etcd").flat_map(|factor| &factor.values);
+        let values: Vec<_> = values.map(|value| value.text.as_str()).collect();
+        Self { etcd_label_texts: super::etcd::label_texts(&values), ..self.clone() }
     }
 
     /// Returns the place of all runs' clients.
@@ -147,6 +159,7 @@ impl PlanFile {
             common: Vec::new(),
             etcd: Vec::new(),
             blocks: Vec::new(),
+            etcd_label_texts: BTreeMap::new(),
         };
         for (key, value) in in_order(table.get_ref()) {
             match key.get_ref().as_ref() {

@@ -95,7 +95,7 @@ impl SweepPlan {
                 let base = without_fault(&options);
                 let base_spec = RunSpec { seed: 0, ..parse_run(file, block, BASELINE, &base)? };
                 if !bases.iter().any(|(_, known)| *known == base_spec) {
-                    bases.push((base, base_spec));
+                    bases.push((for_labels(file, &base), base_spec));
                 }
                 kinds.push((block.role, spec, block));
             }
@@ -300,12 +300,24 @@ fn with_window(file: &PlanFile, mut options: Options) -> Result<Options> {
     Ok(options)
 }
 
+/// Returns the options as labels show them.
+fn for_labels(file: &PlanFile, options: &Options) -> Options {
+    let mut shown = options.clone();
+    for (_, value) in shown.iter_mut().filter(|(name, _)| name == "etcd") {
+        if let Some(text) = file.etcd_label_texts.get(&value.text) {
+            value.text.clone_from(text);
+        }
+    }
+    shown
+}
+
 fn spec_of(file: &PlanFile, block: &Block, options: &Options) -> Result<RunSpec> {
-    let mut text = label(file, &block.label, options)?;
+    let shown = for_labels(file, options);
+    let mut text = label(file, &block.label, &shown)?;
     // So that a plan needs nothing but an `[[etcd]]` block to compare versions.
     let is_named = |name: &str| block.label.text.contains(&format!("{{{name}"));
     let etcds = etcds(file)?;
-    text += &differing(etcds.iter(), options.iter().filter(|(name, _)| !is_named(name)));
+    text += &differing(etcds.iter(), shown.iter().filter(|(name, _)| !is_named(name)));
     if let Err(error) = Label::new(text.as_str()) {
         return Err(at_line(file, block.label.line, &error.to_string()));
     }

@@ -1,17 +1,35 @@
 //! Merges a plan with an earlier sweep, to resume it.
 
+use std::collections::BTreeSet;
+
 use run_folder::SweepManifest;
 use run_folder::manifest::Role;
 use run_folder::spec::RunSpec;
-use run_folder::sweep::SweepRun;
+use run_folder::sweep::{Asked, SweepRun};
 use serde_json::Value;
 
 use crate::cli::SweepCommand;
+use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
 use crate::system::error::{Error, Result};
 
 /// Maximum number of differences that are listed.
 const LISTED_MAX: usize = 20;
+
+/// Plans the sweep. Earlier releases put the paths of etcd binaries into labels; a sweep that has such labels keeps
+/// them, so that its remaining runs are repeats of the finished ones.
+pub(super) fn plan(file: &PlanFile, asked: &Asked, earlier: Option<&SweepManifest>) -> Result<SweepPlan> {
+    let with_versions = SweepPlan::new(&file.with_versions_in_labels(), asked)?;
+    let Some(earlier) = earlier else { return Ok(with_versions) };
+    let mut unmatched: BTreeSet<_> = earlier.runs.iter().map(|run| &run.spec.label).collect();
+    for run in &with_versions.runs {
+        unmatched.remove(&run.spec.label);
+    }
+    match SweepPlan::new(file, asked) {
+        Ok(with_paths) if with_paths.runs.iter().any(|run| unmatched.contains(&run.spec.label)) => Ok(with_paths),
+        _ => Ok(with_versions),
+    }
+}
 
 /// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders.
 /// `etcd_version` is that of the installed etcd, if it matters. Fails with a list of the differences, unless `--force`.
