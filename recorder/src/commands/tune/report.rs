@@ -37,7 +37,7 @@ struct Row {
     /// Rounds, and those with a needless election.
     rounds: u64,
     needless: u64,
-    /// Bounds of the probability of a needless election in a round, each with 95 % probability.
+    /// One-sided 95 % bounds of the probability of a needless election in a round; together a 90 % interval.
     needless_at_least: f64,
     needless_at_most: f64,
     /// Median time that writes waited after a leader's death, with its 95 % interval; absent where it is not known.
@@ -72,13 +72,14 @@ impl Row {
         }
     }
 
-    /// Formats the probability of a needless election, as in `at most 10 %`.
+    /// Formats the probability of a needless election, as in `at most 10 % with 95 % confidence`. Each bound
+    /// is wrong 5 % of the time, so two of them have only 90 % confidence.
     fn probability(&self) -> String {
         let (low, high) = (100.0 * self.needless_at_least, 100.0 * self.needless_at_most);
         match self.needless {
-            0 => format!("at most {high:.0} %"),
-            all if all == self.rounds => format!("at least {low:.0} %"),
-            _ => format!("{low:.0} to {high:.0} %"),
+            0 => format!("at most {high:.0} % with 95 % confidence"),
+            all if all == self.rounds => format!("at least {low:.0} % with 95 % confidence"),
+            _ => format!("{low:.0} to {high:.0} % with 90 % confidence"),
         }
     }
 
@@ -127,7 +128,7 @@ impl Report {
     }
 
     pub(super) fn text(&self) -> String {
-        let heading = ["election", "heartbeat", "needless elections (95 % sure)", "writes wait after a death", ""];
+        let heading = ["election", "heartbeat", "needless elections (probability)", "writes wait after a death", ""];
         let mut cells = vec![heading.map(str::to_owned)];
         let recommended = self.recommended.as_ref().map(|row| row.timeouts);
         for row in &self.tried {
@@ -165,7 +166,7 @@ impl Report {
         let mut lines = vec![
             format!("recommended: --heartbeat-interval={heartbeat_ms} --election-timeout={election_ms}"),
             format!(
-                "Needless elections: {} rounds with {}: {} with 95 % probability.",
+                "Needless elections: {} rounds with {}: {}.",
                 row.count(),
                 self.survive,
                 row.probability()
@@ -198,8 +199,8 @@ mod tests {
             Row::of(&Tried { timeouts: ETCD_DEFAULTS, resilience: Resilience { disturbed, needless, failovers_ns } })
         };
         let shown = |row: Row| [row.count(), row.probability(), row.failover()];
-        assert_eq!(shown(row(0, 30)), ["none in 30", "at most 10 %", "1.5 s (1.0 to 2.1)"]);
-        assert_eq!(shown(row(3, 10)), ["3 of 10", "9 to 61 %", "0.5 s (0.2 to 0.9)"]);
-        assert_eq!(shown(row(5, 5)), ["5 of 5", "at least 55 %", "0.3 s"]);
+        assert_eq!(shown(row(0, 30)), ["none in 30", "at most 10 % with 95 % confidence", "1.5 s (1.0 to 2.1)"]);
+        assert_eq!(shown(row(3, 10)), ["3 of 10", "9 to 61 % with 90 % confidence", "0.5 s (0.2 to 0.9)"]);
+        assert_eq!(shown(row(5, 5)), ["5 of 5", "at least 55 % with 95 % confidence", "0.3 s"]);
     }
 }
