@@ -143,7 +143,9 @@ pub fn text(rows: &[TimeoutsRow]) -> TextTable {
         .under("writes wait after a death")
         .table();
     text.note("disturbed: terms in which a fault hit the cluster; an election is needless when no leader had died");
-    text.note("at least, at most: one-sided 95 % bounds, together a 90 % interval; from, to: 95 % interval of the median");
+    text.note(
+        "at least, at most: one-sided 95 % bounds, together a 90 % interval; from, to: 95 % interval of the median",
+    );
     text
 }
 

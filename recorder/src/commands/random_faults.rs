@@ -12,8 +12,6 @@ mod outcome;
 pub mod random_timeline;
 mod report;
 
-use std::time::{Duration, Instant};
-
 use run_folder::manifest::Role;
 use run_folder::{Label, SweepManifest};
 
@@ -22,7 +20,7 @@ use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::commands::sweep::adaptive::{AdaptiveSweep, Ended};
 use crate::plan::{PlannedRun, drawn_seed};
 use crate::run::cluster_choice::Choice;
-use crate::run::progress::SweepProgress;
+use crate::run::progress::{Estimate, SweepProgress};
 use crate::run::requirements;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::{terminal, units};
@@ -116,7 +114,8 @@ impl RunningTimelines<'_> {
                 number: at + 1,
                 total,
                 failed: self.outcomes.iter().filter(|outcome| !outcome.is_well()).count(),
-                ends: Instant::now() + Duration::from_millis((total - at) as u64 * run_ms),
+                left: Estimate::from_ms((total - at) as u64 * run_ms),
+                after: Estimate::from_ms((total - at - 1) as u64 * run_ms),
             };
             match self.make(run, sweep_progress) {
                 Ok(None) => {}

@@ -9,8 +9,6 @@ mod bisect;
 pub mod measured;
 mod report;
 
-use std::time::{Duration, Instant};
-
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::manifest::Role;
@@ -24,7 +22,7 @@ use crate::plan::find::SearchPlan;
 use crate::plan::sweep::length_ms;
 use crate::run::cluster_choice::Choice;
 use crate::run::invocation;
-use crate::run::progress::SweepProgress;
+use crate::run::progress::{Estimate, SweepProgress};
 use crate::run::requirements;
 use crate::system::access_options;
 use crate::system::error::{Error, Result, exit_code};
@@ -190,7 +188,8 @@ impl RunningSearch<'_> {
             number,
             total: number - 1 + left,
             failed: self.sweep.failed(),
-            ends: Instant::now() + Duration::from_millis(left as u64 * self.run_ms),
+            left: Estimate::from_ms(left as u64 * self.run_ms),
+            after: Estimate::from_ms((left - 1) as u64 * self.run_ms),
         }
     }
 

@@ -4,6 +4,7 @@
 //! could contradict them after `kill -9`. So a sweep that was killed at any moment can be resumed.
 
 pub(crate) mod adaptive;
+mod estimate;
 mod job_file;
 mod parts;
 mod plan_table;
@@ -122,7 +123,7 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     }
     let mut sweep = RunningSweep::new(typed, manifest, repeats);
     if typed.dry_run {
-        terminal::data(plan_table::table(&sweep.manifest, BETWEEN_RUNS_MS));
+        terminal::data(plan_table::table(&sweep.manifest, sweep.time_left()));
         sweep.outlook().iter().for_each(terminal::data);
         return Ok(0);
     }

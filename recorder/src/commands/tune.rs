@@ -27,7 +27,7 @@ use crate::commands::sweep::adaptive::{AdaptiveSweep, Ended};
 use crate::plan::tune::{ETCD_DEFAULTS, Timeouts, TunePlan};
 use crate::plan::{PlannedRun, drawn_seed, sweep};
 use crate::run::cluster_choice::Choice;
-use crate::run::progress::SweepProgress;
+use crate::run::progress::{Estimate, SweepProgress};
 use crate::run::requirements;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::{terminal, units};
@@ -288,7 +288,8 @@ impl Tuning<'_> {
             number,
             total: number - 1 + (room as usize).max(1),
             failed: self.sweep.failed(),
-            ends: self.ends,
+            left: Estimate::from_ms(left.as_millis() as u64),
+            after: Estimate::from_ms(left.saturating_sub(run_time(self.plan, timeouts, rounds)).as_millis() as u64),
         };
         let made = self.sweep.make(planned, Role::Experiment, repeat, sweep_progress)?;
         Ok((made.ended, made.finished(self.sweep.results())?))

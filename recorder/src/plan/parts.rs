@@ -131,7 +131,8 @@ pub(super) fn database(shared: &SharedOptions) -> Result<Option<DatabaseSpec>> {
         )));
     }
     let history = shared.db_history.as_ref().map_or(Ok(0.0), |share| units::percent("--db-history", share))?;
-    let value_bytes = shared.db_value_size.as_deref().map_or(Ok(DatabaseSpec::default_value_bytes()), db_value_bytes)?;
+    let value_bytes =
+        shared.db_value_size.as_deref().map_or(Ok(DatabaseSpec::default_value_bytes()), db_value_bytes)?;
     let database = DatabaseSpec { bytes, history_percent: history.round() as u8, value_bytes };
     if database.revisions() > DB_REVISIONS_MAX {
         return Err(Error::usage(format!(

@@ -2,14 +2,14 @@
 
 use std::io::{IsTerminal, Write};
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use run_folder::{Label, RunSpec};
 use tokio::sync::watch;
 
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
-use crate::system::terminal;
+use crate::system::{terminal, units};
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Without a terminal, a line is printed at the end of each phase, and after this many intervals without one.
@@ -29,6 +29,34 @@ pub enum FaultPhase {
     Healed,
 }
 
+/// An estimated duration.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Estimate {
+    /// The duration in milliseconds.
+    pub ms: u64,
+    /// Whether databases have to be filled too, which takes a time that has not been measured yet.
+    pub omits_filling: bool,
+}
+
+impl Estimate {
+    /// Returns an estimate that omits nothing.
+    pub fn from_ms(ms: u64) -> Self {
+        Self { ms, omits_filling: false }
+    }
+
+    /// Returns the sum of two estimates.
+    pub fn plus(self, other: Self) -> Self {
+        Self { ms: self.ms + other.ms, omits_filling: self.omits_filling || other.omits_filling }
+    }
+}
+
+impl std::fmt::Display for Estimate {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let filling = if self.omits_filling { " plus filling time" } else { "" };
+        write!(f, "{}{filling}", units::in_words(self.ms / 1000))
+    }
+}
+
 /// Position of a run in its sweep.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SweepProgress {
@@ -38,8 +66,10 @@ pub struct SweepProgress {
     pub total: usize,
     /// Runs that have failed so far.
     pub failed: usize,
-    /// When the sweep is expected to end.
-    pub ends: Instant,
+    /// Time for this run and the later ones.
+    pub left: Estimate,
+    /// Time for the later runs alone. Unlike a fixed end time, it stays right when this run is slow to start.
+    pub after: Estimate,
 }
 
 impl SweepProgress {
@@ -49,17 +79,20 @@ impl SweepProgress {
         format!("[{:>width$}/{}]", self.number, self.total)
     }
 
-    /// Returns the remaining time and the failures, as in `9 min 20 s left, 1 failed`.
+    /// Returns the time that remains after the run, and the failures, as in `9 min 20 s left, 1 failed`.
     pub fn outlook(self) -> String {
-        let left_s = self.ends.saturating_duration_since(Instant::now()).as_secs();
+        self.outlook_with(self.after)
+    }
+
+    fn outlook_with(self, left: Estimate) -> String {
         let failed = if self.failed > 0 { format!(", {} failed", self.failed) } else { String::new() };
-        format!("{} left{failed}", crate::system::units::in_words(left_s))
+        format!("{left} left{failed}")
     }
 
     /// Shows on a terminal that the run is being prepared, until [`clear_line`] is called.
     pub fn announce(self, label: &Label) {
         if std::io::stderr().is_terminal() {
-            show_line(&format!("{} {} | {label}  starting", self.numbered(), self.outlook()));
+            show_line(&format!("{} {} | {label}  starting", self.numbered(), self.outlook_with(self.left)));
         }
     }
 }
@@ -153,11 +186,13 @@ impl Display {
         let now_s = self.clock.now_ns() as f64 / 1e9;
         let (recent, counts) = (self.sink.live().recent(), self.sink.live().counts());
         let p99 = recent.p99_ms.map_or_else(|| "-".into(), |p99_ms| format!("{p99_ms:.1} ms"));
+        let planned_s = self.spec.planned_ms().map(|ms| ms as f64 / 1000.0);
         // The end is cut off on a narrow terminal, so the most important part comes first.
         let before = self.sweep_progress.map_or_else(String::new, |progress| {
-            format!("{} {} | {} ", progress.numbered(), progress.outlook(), self.spec.label)
+            let rest_of_run = Estimate::from_ms(((planned_s.unwrap_or(0.0) - now_s).max(0.0) * 1000.0) as u64);
+            let outlook = progress.outlook_with(progress.after.plus(rest_of_run));
+            format!("{} {outlook} | {} ", progress.numbered(), self.spec.label)
         });
-        let planned_s = self.spec.planned_ms().map(|ms| ms as f64 / 1000.0);
         let left = match (planned_s, self.spec.workload.operations) {
             _ if self.sweep_progress.is_some() => String::new(),
             (Some(planned_s), _) if now_s <= planned_s => format!("{:.0} s left", planned_s - now_s),

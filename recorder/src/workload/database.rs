@@ -36,7 +36,8 @@ pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     let prefix = format!("{}fill/", spec.workload.key_prefix);
     let members = Failover::new(clients_of(cluster, None).await?);
     let is_large = cluster.used_bytes().await >= database.bytes / 100 * HELD_PERCENT;
-    if is_large && cluster.client.run(count_intact_keys(members.clone(), prefix.clone(), database)).await? == Some(keys) {
+    if is_large && cluster.client.run(count_intact_keys(members.clone(), prefix.clone(), database)).await? == Some(keys)
+    {
         return Ok(false);
     }
     let mut quota = Quota::of(cluster).await?;

@@ -5,20 +5,19 @@ use run_folder::sweep::SweepRun;
 use run_folder::{RunSpec, SweepManifest};
 
 use crate::plan::sweep::length_ms;
+use crate::run::progress::Estimate;
 use crate::system::columns::aligned;
-use crate::system::units;
 
-/// Returns a line for each run, and the total time with `between_ms` between two runs.
-pub(super) fn table(sweep: &SweepManifest, between_ms: u64) -> String {
+/// Returns a line for each run, and the total time.
+pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
     let runs = &sweep.runs;
     let heading = ["run", "repeat", "for", "label", "fault", "on", "window", "workload", "clients at", "seconds", ""];
     let mut rows = vec![heading.map(str::to_owned)];
     rows.extend(runs.iter().enumerate().map(|(at, run)| row(at, run)));
     let mut text = aligned(&rows, &[]).join("\n") + "\n";
     let left: Vec<_> = runs.iter().filter(|run| run.finished().is_none()).collect();
-    let total_s = left.iter().map(|run| length_ms(&run.spec) + between_ms).sum::<u64>() / 1000;
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
-    text += &format!("\n{} runs to make, about {}", left.len(), units::in_words(total_s));
+    text += &format!("\n{} runs to make, about {total}", left.len());
     if unknown > 0 {
         text += &format!("; {unknown} of them are limited by operations alone and come on top");
     }

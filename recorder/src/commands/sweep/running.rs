@@ -9,17 +9,17 @@ use std::time::{Duration, Instant};
 use run_folder::manifest::{Role, Status, SweepPlace};
 use run_folder::spec::{Backend, FaultSpec};
 use run_folder::sweep::{Attempt, SweepRun};
-use run_folder::{Manifest, RunFolder, RunSpec, SweepManifest};
+use run_folder::{Manifest, RunFolder, SweepManifest};
 
-use super::BETWEEN_RUNS_MS;
 use super::adaptive::Ended;
+use super::estimate::Estimator;
 use super::until::Until;
 use crate::cli::SweepCommand;
 use crate::cluster::data::DataDir;
 use crate::plan::PlannedRun;
-use crate::plan::sweep::{is_capacity_of, length_ms};
+use crate::plan::sweep::is_capacity_of;
 use crate::run::invocation::{self, Batch, EndMessage};
-use crate::run::progress::SweepProgress;
+use crate::run::progress::{Estimate, SweepProgress};
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::subprocess::Supervisor;
 use crate::system::{clock, terminal, units};
@@ -83,9 +83,7 @@ pub(super) struct RunningSweep<'a> {
     filled_databases: Option<DataDir>,
     began: Instant,
     began_unix_ns: i64,
-    /// Total planned length of the runs that this process has made, and their number.
-    made_ms: u64,
-    made: u64,
+    estimator: Estimator,
 }
 
 impl<'a> RunningSweep<'a> {
@@ -99,8 +97,7 @@ impl<'a> RunningSweep<'a> {
             filled_databases: None,
             began: Instant::now(),
             began_unix_ns: clock::unix_ns(),
-            made_ms: 0,
-            made: 0,
+            estimator: Estimator::default(),
         }
     }
 
@@ -114,15 +111,16 @@ impl<'a> RunningSweep<'a> {
         terminal::line(format_args!(
             "sweep {}: {left} of {total} runs to make, about {}",
             self.manifest.id,
-            units::in_words(self.left_s())
+            self.time_left()
         ));
         self.outlook().iter().for_each(terminal::line);
         self.filled_databases = self.place_for_filled_databases()?;
         let mut supervisor = Supervisor::new()?;
         loop {
             while let Some(batch) = self.next_batch() {
+                let began = Instant::now();
                 let code = supervisor.run(|| invocation::record_batch(&batch))?;
-                self.read_results(&batch)?;
+                self.read_results(&batch, began.elapsed())?;
                 let ended = Ended::of(code, &supervisor);
                 if ended.is_some() {
                     return self.conclude(ended);
@@ -173,23 +171,14 @@ impl<'a> RunningSweep<'a> {
     }
 
     /// Returns the estimated remaining time.
-    fn left_s(&self) -> u64 {
-        self.time_ms(self.pending().into_iter().map(|run| &run.spec)) / 1000
+    pub(super) fn time_left(&self) -> Estimate {
+        self.estimator.total(self.pending().into_iter().map(|run| &run.spec))
     }
 
     /// Returns the estimated time of a repeat.
     fn repeat_ms(&self) -> u64 {
         let is_of_last = |run: &&SweepRun| run.repeat == self.manifest.repeat && run.role != Role::Capacity;
-        self.time_ms(self.manifest.runs.iter().filter(is_of_last).map(|run| &run.spec))
-    }
-
-    /// Returns the estimated time of runs, from the planned lengths and the measured time between runs.
-    fn time_ms<'b>(&self, runs: impl Iterator<Item = &'b RunSpec>) -> u64 {
-        let between_ms = match self.made {
-            0 => BETWEEN_RUNS_MS,
-            made => (self.began.elapsed().as_millis() as u64).saturating_sub(self.made_ms) / made,
-        };
-        runs.map(|spec| length_ms(spec) + between_ms).sum()
+        self.estimator.total(self.manifest.runs.iter().filter(is_of_last).map(|run| &run.spec)).ms
     }
 
     /// Returns the next run, or all runs that can use the same cluster if clusters are shared. Skips runs whose
@@ -200,10 +189,15 @@ impl<'a> RunningSweep<'a> {
         let failed = self.manifest.runs.iter().filter(|run| run.finished().is_none() && self.was_tried(run)).count();
         let expected = self.until.as_ref().map_or(&[][..], Until::expected);
         let total = self.manifest.runs.len() + expected.len();
-        let left_s = self.left_s() + self.time_ms(expected.iter().map(|run| &run.spec)) / 1000;
-        let ends = Instant::now() + Duration::from_secs(left_s);
         let pending: Vec<SweepRun> = self.pending().into_iter().cloned().collect();
-        for run in pending {
+        let specs = pending.iter().map(|run| &run.spec).chain(expected.iter().map(|run| &run.spec));
+        // Element i becomes the time from the start of run i to the end of the sweep.
+        let mut left = self.estimator.each(specs);
+        left.push(Estimate::default());
+        for index in (1..left.len()).rev() {
+            left[index - 1] = left[index - 1].plus(left[index]);
+        }
+        for (run, left) in pending.into_iter().zip(left.windows(2)) {
             let shares = |first: &SweepRun| {
                 let both_measure = (run.role == Role::Capacity) == (first.role == Role::Capacity);
                 let same_place = run.spec.workload.client_at == first.spec.workload.client_at;
@@ -215,7 +209,8 @@ impl<'a> RunningSweep<'a> {
             match self.resolved(&run) {
                 Ok(planned) => {
                     let at = self.manifest.runs.iter().position(|other| other.number == run.number);
-                    let progress = SweepProgress { number: at.unwrap_or(0) + 1, total, failed, ends };
+                    let progress =
+                        SweepProgress { number: at.unwrap_or(0) + 1, total, failed, left: left[0], after: left[1] };
                     runs.push((planned, EndMessage::OfSweep(progress)));
                     first.get_or_insert(run);
                 }
@@ -268,10 +263,11 @@ impl<'a> RunningSweep<'a> {
     }
 
     /// Reads the results of a batch, and marks its runs as tried.
-    fn read_results(&mut self, batch: &Batch) -> Result<()> {
+    fn read_results(&mut self, batch: &Batch, elapsed: Duration) -> Result<()> {
         let attempts: BTreeMap<_, _> = self.manifest.runs.iter().map(|run| (run.number, run.attempts.len())).collect();
         self.manifest.ended_unix_ns = None;
         self.refresh()?;
+        let mut finished = Vec::new();
         for (planned, _) in &batch.runs {
             let number = planned.sweep.as_ref().map(|place| place.number);
             let Some(run) = self.manifest.runs.iter().find(|run| Some(run.number) == number) else { continue };
@@ -282,12 +278,15 @@ impl<'a> RunningSweep<'a> {
                 break;
             }
             self.tried.insert(number, String::new());
-            self.made_ms += length_ms(&planned.spec);
-            self.made += 1;
             if run.finished().is_none() {
                 // This run ended the batch, so the following ones were not tried.
                 break;
             }
+            finished.push(&planned.spec);
+        }
+        // The time of a failed run says nothing about the others.
+        if finished.len() == batch.runs.len() {
+            self.estimator.add(&finished, elapsed.as_millis() as u64);
         }
         Ok(())
     }
@@ -349,13 +348,14 @@ impl<'a> RunningSweep<'a> {
     /// Requires a confirmation before a very long sweep.
     pub(super) fn ask_if_long(&self) -> Result<()> {
         let later = self.until.as_ref().map_or(&[][..], Until::later);
-        let left_s = self.left_s() + self.time_ms(later.iter().map(|run| &run.spec)) / 1000;
-        if left_s <= ASK_ABOVE_S || self.typed.yes {
+        let specs = self.pending().into_iter().map(|run| &run.spec).chain(later.iter().map(|run| &run.spec));
+        let left = self.estimator.total(specs);
+        if left.ms / 1000 <= ASK_ABOVE_S || self.typed.yes {
             return Ok(());
         }
         let at_most = if later.is_empty() { "" } else { "at most " };
         let runs = self.pending().len() + later.len();
-        let long = format!("{at_most}{runs} runs take about {}", units::in_words(left_s));
+        let long = format!("{at_most}{runs} runs take about {left}");
         let (input, error) = (std::io::stdin(), std::io::stderr());
         if !(input.is_terminal() && error.is_terminal()) {
             return Err(Error::usage(format!("{long}; add --yes to begin, or see --dry-run, --duration and --repeat")));

@@ -165,12 +165,7 @@ impl Report {
         let Timeouts { election_ms, heartbeat_ms } = row.timeouts;
         let mut lines = vec![
             format!("recommended: --heartbeat-interval={heartbeat_ms} --election-timeout={election_ms}"),
-            format!(
-                "Needless elections: {} rounds with {}: {}.",
-                row.count(),
-                self.survive,
-                row.probability()
-            ),
+            format!("Needless elections: {} rounds with {}: {}.", row.count(), self.survive, row.probability()),
         ];
         if row.failover_s.is_some() {
             lines.push(format!("When the leader dies, new writes wait {} until another one leads.", row.failover()));
