@@ -24,6 +24,7 @@ mod maintenance;
 mod members;
 mod netem;
 mod older_scripts;
+mod outside_leader;
 mod parts;
 mod persistent_cluster;
 mod plots;

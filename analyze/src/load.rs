@@ -21,12 +21,14 @@ use run_folder::manifest::{Role, SweepPlace};
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::sample::metric;
+use run_folder::spec::Backend;
 use run_folder::{Manifest, RunFolder, Status, reader};
 
 use crate::tables::RunInfo;
 use crate::tables::factors::Factors;
 use crate::tables::imported;
-use crate::tables::leader_periods::Leadership;
+use crate::tables::leader_periods::{Coverage, Leadership};
+use crate::tables::outside_leaders;
 use crate::tables::runs::{FAULT_COLUMNS_NEEDED, Listed};
 use crate::tables::status_replies;
 use crate::{Error, Messages, Result, interruption};
@@ -292,6 +294,13 @@ impl Run {
 
     /// Returns the changes of leader from time 0 to the end of the workload, from the samples.
     pub fn leader_changes(&self, facts: &RunInfo) -> Result<Vec<LeaderChange>> {
+        let coverage = self.coverage()?;
+        if coverage.is_no_leader_ambiguous {
+            let replies = self.leadership(facts)?.replies;
+            let reported =
+                replies.iter().filter_map(|reply| Some((reply.time_ns, reply.member as i8, reply.names()? as i64)));
+            return Ok(leaders::changes(reported.collect(), facts.members.len().saturating_sub(coverage.unsampled)));
+        }
         let samples = self.samples(&["time_ns", "member", "metric", "value"])?;
         let reported = || -> PolarsResult<Vec<(i64, i8, i64)>> {
             let (times_ns, members) = (samples.column("time_ns")?.i64()?, samples.column("member")?.i8()?);
@@ -303,7 +312,7 @@ impl Run {
                 .collect())
         };
         let reported = reported().map_err(Error::unreadable(self.folder.samples_parquet()))?;
-        let mut changes = leaders::changes(reported, facts.members.len());
+        let mut changes = leaders::changes(reported, self.listed.manifest.cluster.deciding_members());
         changes.retain(|change| change.time_ns < facts.phases.end_ns());
         Ok(changes)
     }
@@ -314,7 +323,28 @@ impl Run {
         let samples = self.samples(&status_replies::COLUMNS_NEEDED)?;
         let members = facts.members.len();
         let replies = status_replies::replies(&samples, members, facts.phases.end_ns());
-        Ok(Leadership::of(replies.map_err(Error::unreadable(&path))?, members))
+        let mut replies = replies.map_err(Error::unreadable(&path))?;
+        let coverage = self.coverage()?;
+        if coverage.is_no_leader_ambiguous {
+            outside_leaders::infer(&mut replies, members);
+        }
+        Ok(Leadership::new(replies, members, coverage))
+    }
+
+    /// Returns how much of the cluster the samples cover.
+    fn coverage(&self) -> Result<Coverage> {
+        let manifest = &self.listed.manifest;
+        let cluster = &manifest.cluster;
+        let is_endpoints = manifest.spec.cluster.backend == Backend::Endpoints;
+        if cluster.voters.is_some() || !(is_endpoints || cluster.adopted) {
+            return Ok(Coverage { unsampled: cluster.unsampled_voters(), is_no_leader_ambiguous: false });
+        }
+        let samples = self.samples(&["time_ns", "member", "metric", "label", "value"])?;
+        let peers = outside_leaders::unsampled_peers(&samples, cluster);
+        // A proxy reports no peers, and may hide any number of members.
+        let assumed = if is_endpoints { cluster.members.len() } else { 0 };
+        let unsampled = peers.map_err(Error::unreadable(self.folder.samples_parquet()))?.unwrap_or(assumed);
+        Ok(Coverage { unsampled, is_no_leader_ambiguous: unsampled > 0 })
     }
 
     /// Reads `columns` of the samples.

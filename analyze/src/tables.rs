@@ -17,6 +17,7 @@ pub mod imported;
 pub mod latency;
 pub mod leader_periods;
 pub mod levels;
+pub mod outside_leaders;
 pub mod placement;
 pub mod recovery;
 pub mod repeats;
@@ -54,6 +55,13 @@ pub struct RunInfo {
     pub deadline_ms: f64,
     /// Names of the members, by index.
     pub members: Vec<String>,
+}
+
+impl RunInfo {
+    /// Returns the name of a leader by index, which may be outside the members.
+    pub fn leader_name(&self, index: usize) -> String {
+        self.members.get(index).cloned().unwrap_or_else(|| run_folder::leaders::outside_name(index, self.members.len()))
+    }
 }
 
 /// Concatenates frames with equal columns, in order; `None` without frames.

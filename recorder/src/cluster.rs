@@ -16,6 +16,7 @@ pub mod http;
 mod http2_stream;
 pub mod identity;
 pub mod in_use;
+pub mod leader_index;
 pub mod local;
 pub mod local_process;
 pub mod maintenance;
@@ -76,6 +77,10 @@ pub fn member_name(index: impl std::fmt::Display) -> String {
 pub struct Cluster {
     /// The members, by index.
     pub members: Vec<Member>,
+    /// Indices of reported leaders.
+    pub leader_index: leader_index::LeaderIndex,
+    /// Number of voting members that an external cluster lists, which may exceed `members`.
+    pub voters: Option<usize>,
     /// Where the clients are.
     pub client: NetworkLocation,
     /// The member whose network namespace the clients share, if any.
@@ -281,6 +286,8 @@ impl Cluster {
     /// Returns a fresh cluster without further facts.
     fn new(members: Vec<Member>, client: NetworkLocation, platform: Platform) -> Self {
         Self {
+            leader_index: leader_index::LeaderIndex::new(&members),
+            voters: None,
             members,
             client,
             client_member: None,
@@ -412,8 +419,8 @@ impl Cluster {
     }
 
     /// Returns the index of the current leader: the one that a majority reports for one term, else the one reported for
-    /// the highest term. So an injection does not wait for a member that another fault slows down. Fails when no member
-    /// answers.
+    /// the highest term. So an injection does not wait for a member that another fault slows down. An index beyond
+    /// `members` is a leader outside them. Fails when no member responds.
     pub async fn leader(&self) -> Result<Option<usize>> {
         let mut asked: FuturesUnordered<_> = self.members.iter().map(|member| member.status(STATUS_TIMEOUT)).collect();
         let mut statuses: Vec<StatusResponse> = Vec::new();
@@ -422,7 +429,7 @@ impl Cluster {
             let reported = |status: &StatusResponse| (status.leader(), status.raft_term());
             let agreeing = statuses.iter().filter(|other| reported(other) == reported(&status)).count() + 1;
             if status.leader() != 0 && agreeing > self.members.len() / 2 {
-                return Ok(self.index_of(status.leader()));
+                return Ok(self.leader_index.resolve(status.leader()));
             }
             statuses.push(status);
         }
@@ -430,12 +437,7 @@ impl Cluster {
             return Err(Error::run("no member says who leads"));
         }
         let newest = statuses.iter().filter(|status| status.leader() != 0).max_by_key(|status| status.raft_term());
-        Ok(newest.and_then(|status| self.index_of(status.leader())))
-    }
-
-    /// Index of a member by etcd's id.
-    pub fn index_of(&self, id: u64) -> Option<usize> {
-        self.members.iter().position(|member| member.id.get() == id)
+        Ok(newest.and_then(|status| self.leader_index.resolve(status.leader())))
     }
 
     /// Returns the condition of each process, and why it cannot answer if it is the cause. `None` outside of the

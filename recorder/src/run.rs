@@ -17,7 +17,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use run_folder::manifest::{Manifest, Status, Store};
-use run_folder::spec::{FaultSpec, RunSpec, Scope};
+use run_folder::spec::{Attachment, FaultSpec, RunSpec, Scope};
 use run_folder::{RunFolder, older_files};
 use tokio::sync::watch;
 
@@ -28,6 +28,7 @@ use self::timeline::probe::Probes;
 use self::timeline::{EndSignals, PREPARE_AHEAD_NS, Ready};
 use crate::cluster::Cluster;
 use crate::cluster::containers;
+use crate::cluster::member_status::hexadecimal;
 use crate::cluster::quota::Quota;
 use crate::faults::placement;
 use crate::plan::{self, PlannedRun};
@@ -99,6 +100,7 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
     record_final_state(&planned.spec, &cluster, &folder, &mut manifest, setting.signals.clone()).await;
     manifest.cluster.hosts = cluster.member_hosts();
     manifest.leaders.end = cluster.leader().await.ok().flatten();
+    manifest.cluster.outside_leaders = cluster.leader_index.outside_ids().into_iter().map(hexadecimal).collect();
     // A cluster is not reused after a failed run, because it may be the cause.
     if setting.keeps_cluster && ended.is_ok() {
         *kept = Some(cluster);
@@ -155,7 +157,14 @@ async fn execute(
     setting: &Setting<'_>,
 ) -> Result<()> {
     let leader = leader_at_start(cluster).await?;
-    let route = Arc::new(start::route(spec, cluster, leader.unwrap_or(0)));
+    let reachable_leader = leader.filter(|leader| *leader < cluster.members.len());
+    if reachable_leader != leader && spec.workload.attachment == Attachment::Leader {
+        let name = manifest.member_name(0);
+        manifest
+            .warnings
+            .push(format!("--attach leader: the leader is not among the endpoints, so the clients use {name}"));
+    }
+    let route = Arc::new(start::route(spec, cluster, reachable_leader.unwrap_or(0)));
     let sink = recording.sink();
     // If a signal interrupts these, dropping the cluster's clients ends their requests.
     let preparing = Workload::prepare(spec, cluster, route.clone(), sink.clone());

@@ -83,6 +83,10 @@ impl Recorded {
         self.facts.members.get(member).map_or("?", String::as_str)
     }
 
+    fn leader_name(&self, leader: usize) -> String {
+        self.facts.leader_name(leader)
+    }
+
     fn title(&self, what: &str) -> String {
         format!("{what} in {}", self.facts.run)
     }
@@ -93,6 +97,12 @@ impl Recorded {
         match self.leadership.recorded_ns {
             None => notes.push("No member was ever sampled: nothing is known of its leaders and terms.".to_owned()),
             Some(_) => notes.push(SAMPLED.to_owned()),
+        }
+        let unknown = self.leadership.unknown_ns.iter().filter(|(_, to_ns)| *to_ns > 0);
+        let unknown: Vec<_> =
+            unknown.map(|&(from_ns, to_ns)| format!("{} to {}", time(from_ns), time(to_ns))).collect();
+        if !unknown.is_empty() {
+            notes.push(format!("The endpoints do not show whether there was a leader: {}.", listed(&unknown, LISTED)));
         }
         let never: Vec<String> = (0..self.leadership.role_periods.len())
             .filter(|&at| self.leadership.role_periods[at].is_empty())
@@ -106,8 +116,8 @@ impl Recorded {
 
     fn leader_and_term(&self, period: &LeaderPeriod) -> String {
         match period.term {
-            Some(term) => format!("{} in term {term}", self.name(period.leader)),
-            None => format!("{} (term not known)", self.name(period.leader)),
+            Some(term) => format!("{} in term {term}", self.leader_name(period.leader)),
+            None => format!("{} (term not known)", self.leader_name(period.leader)),
         }
     }
 
@@ -133,6 +143,12 @@ impl Recorded {
         }
     }
 
+    /// Whether the samples cover the time between the two leaders of a change.
+    fn is_measured(&self, change: &Change) -> bool {
+        let from_ns = change.old.map_or(i64::MIN, |old| old.last_ns);
+        self.leadership.is_measured(from_ns, change.new.map_or(i64::MAX, |new| new.from_ns))
+    }
+
     /// How long there was no leader, as a majority saw it, and no acknowledged write.
     fn leaderless(&self, change: &Change) -> String {
         let leaderless = match change.leaderless_ns {
@@ -144,6 +160,7 @@ impl Recorded {
                     length(to_ns - from_ns)
                 )
             }
+            _ if !self.is_measured(change) => "The time without a leader is not known.".to_owned(),
             _ => "The time in which no majority named a leader is shorter than the samples can show, 0.1 s.".to_owned(),
         };
         // It may have happened at any time since the answers before the first that shows it.
@@ -186,8 +203,8 @@ impl Recorded {
 
     /// What the old leader itself said of the end of its period.
     fn end_of_leadership(&self, change: &Change) -> String {
-        let Some(old) = change.old else { return String::new() };
-        let name = self.name(old.leader);
+        let Some(old) = change.old.filter(|old| old.leader < self.facts.members.len()) else { return String::new() };
+        let name = self.leader_name(old.leader);
         let is_same = change.new.is_some_and(|new| new.leader == old.leader);
         match (change.gave_up, change.denied_ns()) {
             (_, Some((from_ns, to_ns))) if to_ns - from_ns >= SAMPLING_NS => {
@@ -206,6 +223,9 @@ impl Recorded {
         let changes = &self.leadership.changes;
         if changes.iter().any(|change| change.outcome == Outcome::Elected) {
             return None;
+        }
+        if self.leadership.recorded_ns.is_some() && !self.leadership.is_measured(0, i64::MAX) {
+            return Some("Whether there was an election is not known.".to_owned());
         }
         Some(match self.leadership.leader_periods.first() {
             None => "No leader was seen in this run.".to_owned(),

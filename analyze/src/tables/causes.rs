@@ -185,8 +185,9 @@ pub fn rows(samples: &DataFrame, scene: &Scene<'_>) -> PolarsResult<Vec<CausesRo
             }
             Of::Lag(of) => members.map(|member| (Some(member), lag_values(&lags, member, of))).collect(),
             Of::Cluster(of) => {
-                let value =
-                    |part: Part| scene.leadership.recorded_ns.map(|_| of(scene.leadership, part.from_ns, part.to_ns));
+                let value = |Part { from_ns, to_ns, .. }| {
+                    scene.leadership.is_measured(from_ns, to_ns).then(|| of(scene.leadership, from_ns, to_ns))
+                };
                 vec![(None, values(scene, value))]
             }
             Of::Host(source) => vec![(None, sampled(source, None))],

@@ -153,7 +153,7 @@ pub fn row(
         SinceInjection::Back(at_ns) => (Some(at_ns), None, None),
         SinceInjection::NotBack(since_ns) => (None, Some(since_ns), Some(NOT_SEEN)),
     };
-    let member = |index: usize| facts.members.get(index).cloned();
+    let member = |index: usize| Some(facts.leader_name(index));
     let breached = breach.as_ref().ok();
     Ok(DetectionRow {
         run: facts.run.clone(),

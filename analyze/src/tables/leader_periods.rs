@@ -9,7 +9,7 @@ use super::status_replies::StatusReply;
 /// A period in which a majority of the members reported the same leader in the same term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct LeaderPeriod {
-    /// The leader, as an index into the manifest's members.
+    /// The leader, as an index into the manifest's members followed by its outside leaders.
     pub leader: usize,
     /// Its term; `None` when no entry of this term was reported as applied.
     pub term: Option<u64>,
@@ -90,6 +90,17 @@ pub struct Leadership {
     pub changes: Vec<Change>,
     /// The time from the first to the last sample; `None` without samples.
     pub recorded_ns: Option<(i64, i64)>,
+    /// Times in which the samples do not show whether the cluster had a leader.
+    pub unknown_ns: Vec<(i64, i64)>,
+}
+
+/// How much of a cluster was sampled; by default all of it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Coverage {
+    /// Number of voting members that were not sampled.
+    pub unsampled: usize,
+    /// Whether a reply without a leader may also mean a leader outside the sampled members.
+    pub is_no_leader_ambiguous: bool,
 }
 
 impl Leadership {
@@ -101,11 +112,22 @@ impl Leadership {
     /// first term that appears in it, not the one reported at its beginning. A higher term with the same leader starts a
     /// new period.
     pub fn of(replies: Vec<StatusReply>, members: usize) -> Self {
+        Self::new(replies, members, Coverage::default())
+    }
+
+    /// As [`Self::of`], for members that may be a subset of their cluster.
+    pub fn new(replies: Vec<StatusReply>, members: usize, coverage: Coverage) -> Self {
         let role_periods = role_periods(&replies, members);
-        let (leader_periods, gaps) = leader_periods(&replies, members);
+        let History { leader_periods, gaps, unknown_ns } = history(&replies, members, coverage);
         let changes = changes(&leader_periods, &gaps, &role_periods);
         let recorded_ns = replies.first().zip(replies.last()).map(|(first, last)| (first.time_ns, last.time_ns));
-        Self { replies, role_periods, leader_periods, changes, recorded_ns }
+        Self { replies, role_periods, leader_periods, changes, recorded_ns, unknown_ns }
+    }
+
+    /// Whether the samples show the leadership throughout this time.
+    pub fn is_measured(&self, from_ns: i64, to_ns: i64) -> bool {
+        self.recorded_ns.is_some()
+            && self.unknown_ns.iter().all(|&(since_ns, until_ns)| until_ns <= from_ns || to_ns <= since_ns)
     }
 
     /// Returns the leader at a time.
@@ -119,8 +141,15 @@ impl Leadership {
 /// yet.
 const SETTLING_NS: i64 = 1_000_000_000;
 
-/// Returns the leaders over time, and the times without one.
-fn leader_periods(replies: &[StatusReply], members: usize) -> (Vec<LeaderPeriod>, Vec<(i64, i64)>) {
+/// The leaders over time, the times without one, and the times for which that is not known.
+struct History {
+    leader_periods: Vec<LeaderPeriod>,
+    gaps: Vec<(i64, i64)>,
+    unknown_ns: Vec<(i64, i64)>,
+}
+
+fn history(replies: &[StatusReply], members: usize, coverage: Coverage) -> History {
+    let mut unknown_ns: Vec<(i64, i64)> = Vec::new();
     let mut seen: Vec<Option<&StatusReply>> = vec![None; members];
     let mut leader_periods: Vec<LeaderPeriod> = Vec::new();
     let mut gaps: Vec<(i64, i64)> = Vec::new();
@@ -130,11 +159,24 @@ fn leader_periods(replies: &[StatusReply], members: usize) -> (Vec<LeaderPeriod>
     for reply in replies {
         let time_ns = reply.time_ns;
         seen[reply.member] = Some(reply);
-        let leader = majority(&seen);
+        let current = leader_periods.last().map(|period| period.leader);
+        let leader = majority(&seen, coverage.unsampled, current);
+        let is_unknown = leader.is_none() && !shows_no_leader(&seen, coverage);
+        let was_unknown = unknown_ns.last().is_some_and(|unknown| unknown.1 == i64::MAX);
+        if is_unknown {
+            if !was_unknown && seen.iter().all(Option::is_some) {
+                unknown_ns.push((time_ns, i64::MAX));
+                close_last(&mut gaps, time_ns);
+            }
+            continue;
+        }
+        close_last(&mut unknown_ns, time_ns);
         let named_by = |leader| seen.iter().flatten().filter(move |reply| reply.names() == Some(leader));
         let term = leader.and_then(|leader| named_by(leader).filter_map(|reply| reply.answer?.term).max());
         if let (true, Some(period)) = (is_open, leader_periods.last_mut()) {
-            period.to_ns = time_ns;
+            if !was_unknown || leader == Some(period.leader) {
+                period.to_ns = time_ns;
+            }
             let is_settling = earlier_term.is_none() && time_ns - period.from_ns < SETTLING_NS;
             let is_higher = period.term.is_some() && term > period.term && !is_settling;
             if leader == Some(period.leader) && !is_higher {
@@ -152,9 +194,7 @@ fn leader_periods(replies: &[StatusReply], members: usize) -> (Vec<LeaderPeriod>
             (Some(leader), _) => {
                 let term = if leader_periods.is_empty() { term } else { term.filter(|_| term > earlier_term) };
                 leader_periods.push(LeaderPeriod { leader, term, from_ns: time_ns, last_ns: time_ns, to_ns: time_ns });
-                if let Some(gap) = gaps.last_mut().filter(|gap| gap.1 == i64::MAX) {
-                    gap.1 = time_ns;
-                }
+                close_last(&mut gaps, time_ns);
             }
             (None, Some(gap)) if gap.1 == i64::MAX => {}
             // At the very beginning there is no majority because too few members have been asked.
@@ -164,16 +204,37 @@ fn leader_periods(replies: &[StatusReply], members: usize) -> (Vec<LeaderPeriod>
     }
     keep_terms(&mut leader_periods);
     let end_ns = replies.last().map_or(0, |last| last.time_ns);
-    gaps.iter_mut().for_each(|gap| gap.1 = gap.1.min(end_ns));
-    (leader_periods, gaps)
+    close_last(&mut gaps, end_ns);
+    close_last(&mut unknown_ns, end_ns);
+    History { leader_periods, gaps, unknown_ns }
 }
 
-/// Returns the leader that more than half of the members reported in their latest answer.
-fn majority(seen: &[Option<&StatusReply>]) -> Option<usize> {
-    (0..seen.len()).find(|&leader| {
-        let naming = seen.iter().flatten().filter(|reply| reply.names() == Some(leader)).count();
-        2 * naming > seen.len()
-    })
+/// Ends the last interval if it is still open.
+fn close_last(intervals: &mut [(i64, i64)], time_ns: i64) {
+    if let Some(last) = intervals.last_mut() {
+        last.1 = last.1.min(time_ns);
+    }
+}
+
+/// Returns the leader that has a majority in the members' latest replies if the `unsampled` voters agree. Of several,
+/// the one with most reports wins, then the higher term, then the `current` one.
+fn majority(seen: &[Option<&StatusReply>], unsampled: usize, current: Option<usize>) -> Option<usize> {
+    let candidates = seen.iter().flatten().filter_map(|reply| {
+        let leader = reply.names()?;
+        let reports = seen.iter().flatten().filter(|other| other.names() == Some(leader)).count();
+        Some((reports, reply.answer?.term, current == Some(leader), leader))
+    });
+    let (reports, .., leader) = candidates.max()?;
+    (2 * reports + unsampled > seen.len()).then_some(leader)
+}
+
+/// Whether replies without a [`majority`] show that there is no leader. Silence does so only if the unsampled voters
+/// are too few to have one.
+fn shows_no_leader(seen: &[Option<&StatusReply>], coverage: Coverage) -> bool {
+    if seen.iter().flatten().any(|reply| reply.answer.is_some_and(|answer| answer.leader.is_none())) {
+        return !coverage.is_no_leader_ambiguous;
+    }
+    coverage.unsampled < seen.len()
 }
 
 /// A leader that returns without a higher term keeps its term.
@@ -201,9 +262,9 @@ fn changes(leader_periods: &[LeaderPeriod], gaps: &[(i64, i64)], role_periods: &
             (Some(old), Some(new)) if (old.leader, old.term) == (new.leader, new.term) => Outcome::FoundAgain,
             (_, Some(_)) => Outcome::Elected,
         };
-        let claimed_ns = new.and_then(|new| claimed(&role_periods[new.leader], new.from_ns));
+        let claimed_ns = new.and_then(|new| claimed(role_periods.get(new.leader)?, new.from_ns));
         let is_same = old.map(|old| old.leader) == new.map(|new| new.leader);
-        let gave_up = old.and_then(|old| gave_up(&role_periods[old.leader], &old));
+        let gave_up = old.and_then(|old| gave_up(role_periods.get(old.leader)?, &old));
         // A leader that leads again may have stepped down only later, which belongs to another change.
         let gave_up = gave_up.filter(|(at_ns, _)| !is_same || new.is_some_and(|new| *at_ns <= new.from_ns));
         let lost_ns = leaderless_ns.map(|(from_ns, _)| from_ns);
@@ -354,6 +415,29 @@ mod tests {
         assert_eq!(change.denied_ns().map(|(from_ns, to_ns)| (from_ns / MS, to_ns / MS)), Some((9100, 11_500)));
         assert_eq!(change.first_sign_ns / MS, 9100);
         assert_eq!(change.terms_between(), 5);
+    }
+
+    #[test]
+    fn a_silent_minority_leaves_the_leadership_unknown() {
+        let rows = [(0, [(1, 2)]), (2000, [(-2, 0)]), (3000, [(1, 2)]), (4000, [(-1, 2)]), (4500, [(2, 3)])];
+        let coverage = Coverage { unsampled: 2, is_no_leader_ambiguous: false };
+        let found = Leadership::new(leadership(&rows).replies, 1, coverage);
+        assert_eq!(found.unknown_ns, [(2000 * MS, 3000 * MS)]);
+        assert_eq!(found.changes.iter().map(leaderless_ms).collect::<Vec<_>>(), [Some((4000, 4500))]);
+        assert!(!found.is_measured(0, 5000 * MS) && found.is_measured(3000 * MS, 5000 * MS));
+
+        let older = Leadership::new(found.replies, 1, Coverage { is_no_leader_ambiguous: true, ..coverage });
+        assert_eq!(older.unknown_ns, [(2000 * MS, 3000 * MS), (4000 * MS, 4500 * MS)]);
+        assert_eq!(older.changes.iter().map(leaderless_ms).collect::<Vec<_>>(), [None]);
+    }
+
+    #[test]
+    fn one_follower_shows_the_leader_when_two_of_three_members_are_sampled() {
+        let replies =
+            leadership(&[(0, [(2, 2), (2, 2)]), (2000, [(-2, 0), (2, 2)]), (3000, [(-2, 0), (2, 2)])]).replies;
+        let found = Leadership::new(replies, 2, Coverage { unsampled: 1, is_no_leader_ambiguous: false });
+        assert_eq!(periods(&found), [(2, Some(2), 0, 3000)]);
+        assert!(found.changes.is_empty() && found.unknown_ns.is_empty());
     }
 
     #[test]

@@ -75,7 +75,7 @@ impl Placement {
         }
         let typed = &manifest.spec.workload.attachment;
         let member = match typed {
-            Attachment::Leader => manifest.leaders.start,
+            Attachment::Leader => manifest.leaders.start.filter(|leader| *leader < manifest.cluster.members.len()),
             Attachment::Member(name) => manifest.cluster.members.iter().position(|member| member.name == *name),
             Attachment::RoundRobin | Attachment::Target | Attachment::HealthyFollower => None,
         };

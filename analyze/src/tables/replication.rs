@@ -96,9 +96,10 @@ pub(super) fn lag_of(
 ) -> Option<(i64, Option<i64>)> {
     let index = reply.answer?.index?;
     let leader = leadership.leader_at(reply.time_ns).filter(|&leader| leader != reply.member)?;
-    let ahead = index_at(&indices[leader], reply.time_ns)?;
+    let leader_indices = indices.get(leader)?;
+    let ahead = index_at(leader_indices, reply.time_ns)?;
     let missing = (ahead - index as f64).round().max(0.0) as i64;
-    let since_ns = if missing == 0 { Some(reply.time_ns) } else { reached(&indices[leader], index) };
+    let since_ns = if missing == 0 { Some(reply.time_ns) } else { reached(leader_indices, index) };
     Some((missing, since_ns.map(|since_ns| (reply.time_ns - since_ns).max(0) / 1000)))
 }
 

@@ -105,7 +105,7 @@ fn row(run: &Listed) -> RunRow {
     let (cluster, workload, leaders) = (&manifest.cluster, &manifest.spec.workload, &manifest.leaders);
     let (fault, event, place) = (manifest.spec.fault.as_ref(), run.first_fault(), manifest.sweep.as_ref());
     let (from_s, to_s) = phases(run).window().map(|window| window.seconds()).unzip();
-    let leader = |index: Option<usize>| index.map(|index| manifest.member_name(index).to_owned());
+    let leader = |index: Option<usize>| index.map(|index| manifest.leader_name(index));
     RunRow {
         run: run.run.clone(),
         label: run.label.clone(),

@@ -205,7 +205,7 @@ pub fn roles(periods: &[Vec<RolePeriod>], facts: &RunInfo) -> Vec<RoleRow> {
     let row = |period: &RolePeriod| {
         let (standing, leader) = match period.standing {
             ReportedLeader::Leads => ("leads", None),
-            ReportedLeader::Follows(leader) => ("follows", facts.members.get(leader).cloned()),
+            ReportedLeader::Follows(leader) => ("follows", Some(facts.leader_name(leader))),
             ReportedLeader::Leaderless => ("leaderless", None),
             ReportedLeader::Silent => ("silent", None),
         };

@@ -28,7 +28,7 @@ pub struct StatusReply {
 /// The answer of a member to a status request.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
 pub struct Answer {
-    /// The member that it reports as the leader; `None` when it reports none.
+    /// The member that it reports as the leader, which may be outside the sampled ones; `None` when it reports none.
     pub leader: Option<usize>,
     /// The term of the last entry that it has applied. A new term appears here once its first entry is committed.
     pub term: Option<u64>,
@@ -69,10 +69,7 @@ pub fn replies(samples: &DataFrame, members: usize, end_ns: i64) -> PolarsResult
         }
         let answer = entry.get_or_insert_default();
         match name {
-            metric::LEADER => {
-                let leader = whole.and_then(|leader| usize::try_from(leader).ok());
-                answer.leader = leader.filter(|&leader| leader < members);
-            }
+            metric::LEADER => answer.leader = whole.and_then(|leader| usize::try_from(leader).ok()),
             metric::RAFT_TERM => answer.term = whole.and_then(|term| u64::try_from(term).ok()),
             metric::RAFT_INDEX => answer.index = whole,
             _ => answer.applied = whole,

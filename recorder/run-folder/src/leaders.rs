@@ -7,10 +7,15 @@ use std::collections::BTreeMap;
 pub struct LeaderChange {
     /// When a majority of the members first named the new leader, in nanoseconds after the run's time 0.
     pub time_ns: i64,
-    /// The leader before, as an index into the manifest's members.
+    /// The leader before, as an index into the manifest's members followed by its outside leaders.
     pub from: i64,
     /// The new leader, likewise.
     pub to: i64,
+}
+
+/// Returns the name of a leader whose index is beyond the `members` that were sampled.
+pub fn outside_name(index: usize, members: usize) -> String {
+    format!("outside member {}", index.saturating_sub(members).saturating_add(1))
 }
 
 /// Returns the leader changes in the samples of the metric [`crate::sample::metric::LEADER`].
@@ -18,14 +23,18 @@ pub struct LeaderChange {
 /// A sample is its time, the member, and the leader that it reports (-1 for none); they may have any order. A leader
 /// counts once more than half of the `members` report it in their latest sample, so that a single member with an
 /// outdated view, such as a partitioned former leader, causes no change. Losing the leader and returning to the same one
-/// is no change either. Changes before time 0 are not returned.
+/// is no change either. Changes before time 0 are not returned. For a subset of a cluster, `members` is
+/// [`crate::manifest::Cluster::deciding_members`].
 pub fn changes(mut samples: Vec<(i64, i8, i64)>, members: usize) -> Vec<LeaderChange> {
     samples.sort_unstable();
     let mut seen = BTreeMap::new();
     let mut leader: Option<i64> = None;
     let mut changes = Vec::new();
     for (time_ns, member, named) in samples {
-        seen.insert(member, named);
+        // Where a single report decides, a repeated outdated one must not undo a change.
+        if seen.insert(member, named) == Some(named) {
+            continue;
+        }
         let agreeing = seen.values().filter(|&&other| other == named).count();
         if named < 0 || 2 * agreeing <= members || leader == Some(named) {
             continue;
@@ -58,6 +67,12 @@ mod tests {
     fn an_outdated_view_and_a_leader_found_again_are_no_change() {
         check(&[(0, 0, 0), (0, 1, 0), (3, 2, 1), (4, 2, 0)], &[]);
         check(&[(0, 0, 0), (0, 1, 0), (3, 0, -1), (3, 1, -1), (5, 0, 0), (5, 1, 0)], &[]);
+    }
+
+    #[test]
+    fn one_report_decides_when_two_of_three_members_are_sampled() {
+        let samples = vec![(0, 0, 0), (0, 1, 0), (5, 1, 2), (6, 0, 0), (7, 1, 2)];
+        assert_eq!(changes(samples, 1), [LeaderChange { time_ns: 5, from: 0, to: 2 }]);
     }
 
     #[test]

@@ -187,6 +187,25 @@ pub struct Cluster {
     /// The machines of the members, in their order; empty where they ran on that of the recorder.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub hosts: Vec<MemberHost>,
+    /// Number of voting members of an external cluster, of which `members` may be a subset; absent where not known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub voters: Option<usize>,
+    /// Ids of the leaders that are not among `members`, in hexadecimal. Their indices follow those of `members`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub outside_leaders: Vec<String>,
+}
+
+impl Cluster {
+    /// Returns the number of voting members that are known not to be among `members`.
+    pub fn unsampled_voters(&self) -> usize {
+        self.voters.map_or(0, |voters| voters.saturating_sub(self.members.len()))
+    }
+
+    /// Returns the `members` argument of [`crate::leaders::changes`]. Unsampled voters are assumed to agree with any
+    /// reported leader, so each of them makes one report unnecessary.
+    pub fn deciding_members(&self) -> usize {
+        self.members.len().saturating_sub(self.unsampled_voters())
+    }
 }
 
 /// The machine of a member that ran elsewhere than the recorder.
@@ -213,7 +232,8 @@ pub struct Member {
     pub peer_url: String,
 }
 
-/// The leader at certain times, as an index into the members; absent where there was none or it was not queried.
+/// The leader at certain times, as an index into the members followed by [`Cluster::outside_leaders`]; absent where
+/// there was none or it is not known.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Leaders {
     /// When the clients were attached, just before the warm-up.
@@ -358,6 +378,14 @@ impl Manifest {
     /// Whether the value of a field (named as in [`Imported::unknown`]) is known. Recorded runs have no unknown fields.
     pub fn knows(&self, field: &str) -> bool {
         self.imported.as_ref().is_none_or(|imported| !imported.lacks(field))
+    }
+
+    /// Returns the name of a leader by index, which may be outside the members.
+    pub fn leader_name(&self, index: usize) -> String {
+        let members = &self.cluster.members;
+        members
+            .get(index)
+            .map_or_else(|| crate::leaders::outside_name(index, members.len()), |member| member.name.clone())
     }
 
     /// Returns the name of a member by index, or `?` if the cluster has no such member.

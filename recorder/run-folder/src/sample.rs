@@ -37,7 +37,8 @@ macro_rules! names {
 /// Metrics that do not come from etcd's `/metrics` page.
 pub mod metric {
     names! {
-        /// Index of the member that this member reports as the leader; -1 for none. 10 Hz.
+        /// Index of the member that this member reports as the leader; -1 for none. Indices beyond the manifest's members
+        /// are its outside leaders. 10 Hz.
         LEADER = "leader";
         /// Raft term. 10 Hz.
         RAFT_TERM = "raft_term";

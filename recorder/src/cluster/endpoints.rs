@@ -88,6 +88,7 @@ impl Cluster {
         if let Some(seen) = seen.first() {
             seen.status.version().clone_into(&mut self.version);
         }
+        self.voters = count_voters(seen.iter().copied());
         let mut identities = Vec::new();
         for (member, answer) in self.members.iter_mut().zip(&answers) {
             let Ok(seen) = answer else { continue };
@@ -110,6 +111,12 @@ fn peer_address(url: &str, client: SocketAddr) -> SocketAddr {
     let address = url.rsplit("://").next().unwrap_or_default().trim_end_matches('/');
     let port = || address.rsplit(':').next()?.parse().ok();
     address.parse().unwrap_or_else(|_| SocketAddr::new(client.ip(), port().unwrap_or(client.port())))
+}
+
+/// Returns the number of voting members; `None` if no member lists them.
+pub fn count_voters<'a>(answers: impl Iterator<Item = &'a Answer>) -> Option<usize> {
+    let lists = answers.filter_map(|answer| answer.list.as_ref());
+    lists.map(|list| list.members().iter().filter(|member| !member.is_learner()).count()).max()
 }
 
 fn knows_leader(answer: &Answer) -> bool {

@@ -54,6 +54,9 @@ impl Cluster {
         if leader == member {
             return Ok(Err(format!("{name} led already")));
         }
+        if leader >= self.members.len() {
+            return Ok(Err("only the leader can transfer leadership, and it is not among the endpoints".into()));
+        }
         let id = self.members[member].id.get();
         let asked = ask(&self.members[leader], async move |client: Client| {
             client.maintenance_client().move_leader(id).await.map_err(|error| reason(&error))?;

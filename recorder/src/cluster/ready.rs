@@ -96,6 +96,7 @@ impl Cluster {
             )));
         }
         let Some(list) = answers.iter().flatten().find_map(|answer| answer.list.as_ref()) else { return Ok(()) };
+        self.voters = super::endpoints::count_voters(answers.iter().flatten());
         let is_known = |id: u64| identities.iter().any(|(_, identity)| identity.member == id);
         let missing: Vec<_> = list
             .members()

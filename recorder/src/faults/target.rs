@@ -3,10 +3,10 @@
 use run_folder::spec::{Peer, Target};
 
 /// Returns the indices of the members that `target` selects while `leader` leads; `None` when that depends on the
-/// leader and there is none.
+/// leader and there is none, or selects a leader that is not among `names`.
 pub fn resolve(target: &Target, names: &[String], leader: Option<usize>) -> Option<Vec<usize>> {
     match target {
-        Target::Leader => Some(vec![leader?]),
+        Target::Leader => Some(vec![leader.filter(|leader| *leader < names.len())?]),
         Target::Follower => Some(vec![follower(names.len(), leader?)]),
         Target::Member(name) => Some(names.iter().position(|known| known == name).into_iter().collect()),
         Target::All => Some((0..names.len()).collect()),
@@ -24,7 +24,7 @@ pub fn follower(members: usize, leader: usize) -> usize {
 pub fn resolve_peer(peer: &Peer, names: &[String], leader: Option<usize>, target: usize) -> Option<usize> {
     let members = names.len();
     match peer {
-        Peer::Leader => leader,
+        Peer::Leader => leader.filter(|leader| *leader < members),
         // A neighbour, because probes go from each member to a neighbour. Wherever the clients are attached, this link
         // carries little traffic, so it serves as a control.
         Peer::OtherFollower => {

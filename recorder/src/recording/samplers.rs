@@ -6,7 +6,6 @@ pub mod metrics_page;
 mod signs;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::{ResponseHeader, StatusResponse};
@@ -15,8 +14,9 @@ use run_folder::Sample;
 use run_folder::sample::metric;
 use tokio::time::MissedTickBehavior;
 
+use crate::cluster::leader_index::LeaderIndex;
 use crate::cluster::sockets::Sockets;
-use crate::cluster::{self, Cluster, MemberId, client};
+use crate::cluster::{self, Cluster, client};
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
 use crate::system::host_info;
@@ -36,7 +36,6 @@ pub struct Samplers {
 impl Samplers {
     /// Starts sampling all members and the recorder.
     pub fn start(cluster: &Cluster, clock: RunClock, sink: &RowSink) -> Self {
-        let ids: Arc<[MemberId]> = cluster.members.iter().map(|member| member.id.clone()).collect();
         let mut tasks = Vec::new();
         for (index, member) in cluster.members.iter().enumerate() {
             let at = Place {
@@ -46,7 +45,7 @@ impl Samplers {
                 sockets: member.location.sockets().clone(),
                 address: member.own_address,
             };
-            tasks.push(member.location.spawn(sample_status(at.clone(), ids.clone())).abort_handle());
+            tasks.push(member.location.spawn(sample_status(at.clone(), cluster.leader_index.clone())).abort_handle());
             tasks.push(member.location.spawn(sample_metrics(at)).abort_handle());
         }
         tasks.push(tokio::spawn(sample_recorder(clock, sink.clone())).abort_handle());
@@ -90,7 +89,7 @@ fn ticks(interval: Duration) -> tokio::time::Interval {
     ticks
 }
 
-async fn sample_status(place: Place, ids: Arc<[MemberId]>) {
+async fn sample_status(place: Place, leaders: LeaderIndex) {
     let Ok(mut client) = cluster::client(&place.sockets, place.address).await else { return };
     let mut ticks = ticks(STATUS_INTERVAL);
     loop {
@@ -99,17 +98,15 @@ async fn sample_status(place: Place, ids: Arc<[MemberId]>) {
         let answer = client::status(&mut client, STATUS_TIMEOUT).await;
         let time_ns = place.clock.now_ns();
         let values = match answer {
-            Ok(status) => status_values(&status, &ids, (time_ns - asked_ns) as f64 / 1000.0),
+            Ok(status) => status_values(&status, &leaders, (time_ns - asked_ns) as f64 / 1000.0),
             Err(_) => vec![(metric::STATUS_FAILED, 1.0)],
         };
         place.sink.samples(values.into_iter().map(|(name, value)| place.sample(time_ns, name, value)).collect());
     }
 }
 
-fn status_values(status: &StatusResponse, ids: &[MemberId], time_us: f64) -> Vec<(&'static str, f64)> {
-    // Id 0 stands for members that have not reported their id yet.
-    let leader =
-        ids.iter().position(|id| id.get() == status.leader() && id.get() != 0).map_or(-1.0, |index| index as f64);
+fn status_values(status: &StatusResponse, leaders: &LeaderIndex, time_us: f64) -> Vec<(&'static str, f64)> {
+    let leader = leaders.resolve(status.leader()).map_or(-1.0, |index| index as f64);
     vec![
         (metric::LEADER, leader),
         (metric::RAFT_TERM, status.raft_term() as f64),

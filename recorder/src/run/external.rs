@@ -7,7 +7,7 @@ use crate::cli::Places;
 use crate::cluster::access::Access;
 use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::client::Answer;
-use crate::cluster::endpoints::{check, voters};
+use crate::cluster::endpoints::{check, count_voters, voters};
 use crate::cluster::local_process::{self, LocalProcess};
 use crate::faults::{Mechanism, kinds};
 use crate::system::error::{Error, Result};
@@ -66,9 +66,7 @@ pub(super) fn find(places: &Places) -> Result<Found> {
     let answers = || voters.iter().filter_map(|(_, answer)| answer.as_ref().ok());
     let version = answers().next().map_or("", |answer| answer.status.version()).to_owned();
     let cluster_id = answers().next().map_or(0, |answer| answer.identity().cluster);
-    let lists = answers().filter_map(|answer| answer.list.as_ref());
-    let count =
-        lists.map(|list| list.members().iter().filter(|member| !member.is_learner()).count()).max().unwrap_or(0);
+    let count = count_voters(answers()).unwrap_or(0);
     let names: Vec<_> = voters.iter().map(|(_, answer)| name_of(answer.as_ref().ok()?)).collect();
     let is_own = |name: &String| !name.is_empty() && names.iter().flatten().filter(|other| *other == name).count() == 1;
     let named = voters.into_iter().zip(&names).map(|((endpoint, _), name)| match name {

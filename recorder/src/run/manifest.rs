@@ -57,6 +57,8 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         image: cluster.image.clone(),
         engine: cluster.engine.clone(),
         hosts: Vec::new(),
+        voters: cluster.voters,
+        outside_leaders: Vec::new(),
     };
     manifest.warnings.extend(cluster.notes.iter().cloned());
     let known = known_faults::in_run(&cluster.version, &manifest.spec);
@@ -88,7 +90,7 @@ fn fault(manifest: &mut Manifest, number: usize, injected: Injected) {
         && let (Attachment::Leader, Some(leader)) = (&manifest.spec.workload.attachment, injected.leader)
         && manifest.leaders.start != Some(leader)
     {
-        let now = manifest.member_name(leader).to_owned();
+        let now = manifest.leader_name(leader);
         manifest
             .warnings
             .push(format!("the clients stayed where the leader was at the start; {now} led at the injection"));

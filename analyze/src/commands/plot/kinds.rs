@@ -369,7 +369,7 @@ pub(in crate::commands) fn plotted<T>(
     table: T,
 ) -> Result<PlottedRun<T>> {
     let manifest = &run.listed.manifest;
-    let member = |index: i64| usize::try_from(index).map_or("?", |index| manifest.member_name(index)).to_owned();
+    let member = |index: i64| usize::try_from(index).map_or("?".to_owned(), |index| manifest.leader_name(index));
     let leader_changes = run.leader_changes(facts)?.into_iter().map(|change| LeaderChange {
         at_s: change.time_ns as f64 / 1e9,
         from: member(change.from),

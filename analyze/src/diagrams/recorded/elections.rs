@@ -31,7 +31,9 @@ impl Recorded {
             for period in periods.iter().skip(1) {
                 let said = match period.standing {
                     ReportedLeader::Leads => format!("leads, {}", term(period.term)),
-                    ReportedLeader::Follows(leader) => format!("follows {}, {}", self.name(leader), term(period.term)),
+                    ReportedLeader::Follows(leader) => {
+                        format!("follows {}, {}", self.leader_name(leader), term(period.term))
+                    }
                     ReportedLeader::Leaderless => "knows of no leader".to_owned(),
                     ReportedLeader::Silent => "does not answer".to_owned(),
                 };

@@ -17,7 +17,9 @@ impl Recorded {
             let lags: Vec<&Lag> = self.lags.iter().filter(|lag| lag.phase == phase).collect();
             let leader = lags.iter().max_by_key(|lag| lag.led).filter(|lag| lag.led > 0).map(|lag| lag.member);
             let Some(leader) = leader else {
-                steps.push(Step::Note { first: 0, last: members, text: "no leader was seen".to_owned() });
+                let is_outside = self.leadership.leader_periods.iter().any(|period| period.leader >= members);
+                let text = if is_outside { "no leader among the endpoints" } else { "no leader was seen" };
+                steps.push(Step::Note { first: 0, last: members, text: text.to_owned() });
                 continue;
             };
             let shared: Vec<String> = lags

@@ -80,8 +80,10 @@ impl Recorded {
     fn start_in_words(&self, period: &RolePeriod) -> String {
         let at = time(period.from_ns);
         match (period.standing, period.term) {
-            (ReportedLeader::Follows(leader), Some(term)) => format!("at {at} ({}, term {term})", self.name(leader)),
-            (ReportedLeader::Follows(leader), None) => format!("at {at} ({})", self.name(leader)),
+            (ReportedLeader::Follows(leader), Some(term)) => {
+                format!("at {at} ({}, term {term})", self.leader_name(leader))
+            }
+            (ReportedLeader::Follows(leader), None) => format!("at {at} ({})", self.leader_name(leader)),
             (ReportedLeader::Leads, Some(term)) => format!("at {at} (term {term})"),
             _ => format!("at {at}"),
         }

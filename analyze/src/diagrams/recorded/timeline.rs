@@ -14,7 +14,7 @@ impl Recorded {
             .leader_periods
             .iter()
             .map(|period| {
-                let text = format!("{}, {}", self.name(period.leader), term(period.term));
+                let text = format!("{}, {}", self.leader_name(period.leader), term(period.term));
                 span((period.from_ns, period.to_ns), Kind::Leads, text)
             })
             .collect();
@@ -28,7 +28,7 @@ impl Recorded {
             let of_period = |period: &RolePeriod| {
                 let (kind, text) = match period.standing {
                     ReportedLeader::Leads => (Kind::Leads, format!("leads, {}", term(period.term))),
-                    ReportedLeader::Follows(leader) => (Kind::Follows, format!("follows {}", self.name(leader))),
+                    ReportedLeader::Follows(leader) => (Kind::Follows, format!("follows {}", self.leader_name(leader))),
                     ReportedLeader::Leaderless => (Kind::Leaderless, "no leader".to_owned()),
                     ReportedLeader::Silent => (Kind::Silent, "no answer".to_owned()),
                 };
@@ -43,8 +43,9 @@ impl Recorded {
             notes.push(format!("{}. {}", self.change_in_words(change, &mut number), self.change_in_sentences(change)));
             if let (Outcome::Elected, Some(new)) = (change.outcome, change.new) {
                 let (from_ns, to_ns) = change.leaderless_ns.unwrap_or_default();
-                let leader = self.name(new.leader);
-                let words = format!("{leader}, {} (no leader for {})", term(new.term), length(to_ns - from_ns));
+                let leader = self.leader_name(new.leader);
+                let gap = if self.is_measured(change) { length(to_ns - from_ns) } else { "an unknown time".to_owned() };
+                let words = format!("{leader}, {} (no leader for {gap})", term(new.term));
                 marks.push((seconds(new.from_ns), words));
             }
         }

@@ -112,7 +112,7 @@ fn fact(name: &str, value: &str) -> Markup {
 
 fn leaders(run: &ReportedRun) -> String {
     let manifest = &run.listed.manifest;
-    let name = |index: Option<usize>| index.map_or("none", |index| manifest.member_name(index));
+    let name = |index: Option<usize>| index.map_or("unknown".to_owned(), |index| manifest.leader_name(index));
     let leaders = &manifest.leaders;
     let mut words = format!("{} at the start", name(leaders.start));
     if manifest.spec.fault.is_some() {

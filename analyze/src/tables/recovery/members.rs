@@ -15,6 +15,11 @@ const BEHIND_US: i64 = 500_000;
 pub(super) fn caught_up(leadership: &Leadership, facts: &RunInfo, rule: &Rule) -> Option<(RecoveryTime, usize)> {
     let window = facts.phases.window()?;
     let end_ns = facts.phases.end_ns();
+    // The lag behind a leader that was not sampled is unknown.
+    let periods = &leadership.leader_periods;
+    if periods.iter().any(|period| period.leader >= facts.members.len() && period.to_ns >= window.to_ns) {
+        return None;
+    }
     let indices = indices(&leadership.replies, facts.members.len());
     let lag_us = |reply: &StatusReply| match lag_of(reply, leadership, &indices) {
         // The age of a missing entry is unknown when the leader had it before the first sample.

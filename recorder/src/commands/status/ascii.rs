@@ -15,6 +15,7 @@ pub(super) fn lines(status: &ClusterStatus) -> Vec<(Option<&str>, String)> {
     let of_leader = match (leader, &status.leader) {
         (Some(leader), _) => leader_lines(leader),
         (None, Some(leader)) => vec![format!("{leader}  LEADER"), "was not asked".to_owned()],
+        (None, None) if status.answering() == 0 => vec!["leader unknown".to_owned()],
         (None, None) => vec!["no member leads".to_owned()],
     };
     let leader = leader.map(|leader| leader.member.as_str());

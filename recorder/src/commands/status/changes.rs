@@ -32,6 +32,8 @@ pub(super) struct Observer {
     /// The last known leader with its term, and the time since when there is none.
     old_leader: Option<(String, u64)>,
     leaderless_since: Option<Instant>,
+    /// Number of members that the cluster last listed, which may exceed the endpoints.
+    cluster_size: usize,
 }
 
 /// The member that an event concerns, and its description.
@@ -65,7 +67,9 @@ impl Observer {
 
     fn compare_leader(&mut self, status: &ClusterStatus, now: Instant) -> Option<Event> {
         let Some(leader) = &status.leader else {
-            if self.leaderless_since.is_some() {
+            // A minority that does not respond says nothing about the leader.
+            let is_unknown = status.answering() == 0 && 2 * status.members.len() <= self.cluster_size;
+            if is_unknown || self.leaderless_since.is_some() {
                 return None;
             }
             self.leaderless_since = Some(now);
@@ -73,6 +77,7 @@ impl Observer {
             let (old, _) = self.old_leader.as_ref()?;
             return Some((None, format!("no member leads any more (the leader was {old})")));
         };
+        self.cluster_size = status.members.iter().map(|row| row.identity.listed).max().unwrap_or(0);
         // Only of members that know a leader: a candidate's term is ahead of it.
         let with_leader = status.members.iter().filter(|row| row.leader_id.is_some());
         let term = with_leader.filter_map(|row| row.raft_term).max().unwrap_or(0);

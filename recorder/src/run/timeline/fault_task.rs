@@ -157,7 +157,10 @@ pub(super) async fn choose_targets<'a>(
         match resolve(fault, &names, stretch.leader)? {
             Some(found) => break found,
             None if context.clock.now_ns() > deadline_ns || over.is_stopped() => {
-                return Err(Error::run("the cluster has no leader, so the fault's target is not defined"));
+                return Err(Error::run(match stretch.leader {
+                    Some(_) => "the fault needs the leader, which is not among the endpoints; name all members",
+                    None => "the cluster has no leader, so the fault's target is not defined",
+                }));
             }
             None => tokio::time::sleep(LEADER_POLL).await,
         }

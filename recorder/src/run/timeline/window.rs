@@ -288,7 +288,7 @@ async fn another_leads(stretch: &Stretch<'_>, context: &Context<'_>) {
     loop {
         tokio::time::sleep(LEADER_INTERVAL).await;
         let leader = context.cluster.leader().await.ok().flatten();
-        if leader.is_some_and(|leader| !stretch.targets.contains(&leader)) {
+        if leader.is_some_and(|leader| leader < context.cluster.members.len() && !stretch.targets.contains(&leader)) {
             return;
         }
     }

@@ -127,7 +127,7 @@ impl RunResult {
             let member = sample.member.filter(|_| sample.metric == metric::LEADER);
             reported.extend(member.map(|member| (sample.time_ns, member, sample.value as i64)));
         })?;
-        let changes = leaders::changes(reported, manifest.cluster.members.len());
+        let changes = leaders::changes(reported, manifest.cluster.deciding_members());
         let (workload, cluster, etcd_version) = manifest.comparable();
         Ok(Self {
             before: level(Phase::Before),
