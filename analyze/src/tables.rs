@@ -10,6 +10,7 @@ pub mod columns;
 pub mod compare;
 pub mod delta;
 pub mod detection;
+pub mod disk_latency;
 pub mod etcd;
 pub mod factors;
 mod groups;
@@ -214,7 +215,7 @@ fn ms(ns: i64) -> f64 {
     ns as f64 / 1e6
 }
 
-fn seconds(ns: i64) -> f64 {
+pub(crate) fn seconds(ns: i64) -> f64 {
     ns as f64 / 1e9
 }
 

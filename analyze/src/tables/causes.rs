@@ -5,7 +5,8 @@
 //! among runs that should show no difference (baselines between their thirds, null faults), and when the difference is
 //! not negligible, which depends on the metric. A value whose reference is 0 has no ratio and is raised when the
 //! difference is not negligible. Every other value is *normal*; metrics that were not sampled on both sides are not
-//! judged.
+//! judged. A stalled disk completes too few calls for a percentile: its value is then a lower bound, which can be raised
+//! but never normal, see [`is_lower_bound`].
 //!
 //! The rule finds what changed with the fault. It does not prove cause and effect: with a slow follower, all members
 //! make fewer fsyncs, and so their quantiles may change too.
@@ -20,6 +21,7 @@ use run_folder::sample::etcd::*;
 use run_folder::sample::metric::*;
 use run_folder::sample::sign;
 
+use super::disk_latency::{Calls, DiskHistogram};
 use super::factors::Factors;
 use super::leader_periods::{Leadership, Outcome};
 use super::replication::{self, Lag};
@@ -49,6 +51,8 @@ struct Metric {
 #[derive(Clone, Copy)]
 enum Of {
     Member(Source),
+    /// The 99th percentile of a histogram of a member's disk, and the metric that counts its calls if they are few.
+    Disk(&'static str, &'static str),
     /// How far a member was behind the leader.
     Lag(fn(&Lag) -> Option<f64>),
     /// The cluster as a whole, from one time to another.
@@ -66,8 +70,8 @@ use Statistic::{Max, Quantile};
 
 /// Every metric, in the order of the table.
 const METRICS: [Metric; 21] = [
-    metric("wal_fsync_p99_ms", 2.0, Member(P99(WAL_FSYNC))),
-    metric("backend_commit_p99_ms", 5.0, Member(P99(BACKEND_COMMIT))),
+    metric("wal_fsync_p99_ms", 2.0, Of::Disk(WAL_FSYNC, "wal_fsyncs")),
+    metric("backend_commit_p99_ms", 5.0, Of::Disk(BACKEND_COMMIT, "backend_commits")),
     metric("peer_rtt_p99_ms", 1.0, Member(P99(PEER_RTT))),
     metric("probe_connect_p50_ms", 1.0, Member(Values(PROBE_CONNECT_US, MEDIAN, 1e3))),
     metric("probe_connect_p90_ms", 5.0, Member(Values(PROBE_CONNECT_US, Quantile(0.9), 1e3))),
@@ -123,7 +127,8 @@ table_row! {
         is_faulted: Option<bool>, "yes/no", "whether the fault is on the member, or on the link";
         metric: &'static str, "text", "what was sampled, its unit last, as in wal_fsync_p99_ms";
         before: Option<f64>, "number", "its value before the fault, in the metric's unit; null without enough samples";
-        during: Option<f64>, "number", "under the fault";
+        during: Option<f64>, "number",
+            "under the fault; of a disk a lower bound if a row wal_fsyncs or backend_commits counts the member's few calls";
         after: Option<f64>, "number", "after it";
         all: Option<f64>, "number", "in the whole run, without the warm-up";
         least: f64, "number", "the difference that is a trifle";
@@ -133,7 +138,7 @@ table_row! {
         reference: Option<f64>, "number", "what during is compared with";
         ratio: Option<f64>, "factor", "during / reference; null where the reference is 0 or either is missing";
         noise: Option<f64>, "factor", "the largest such ratio of baselines and null faults; null where there are none";
-        judged: Option<Judgement>, "text", "raised or normal; null where either side is missing";
+        judged: Option<Judgement>, "text", "raised or normal; null where either side is missing, or a lower bound is not raised";
     }
 }
 
@@ -183,6 +188,10 @@ pub fn rows(samples: &DataFrame, scene: &Scene<'_>) -> PolarsResult<Vec<CausesRo
             Of::Member(source) => {
                 members.map(|member| (Some(member), sampled(source, i8::try_from(member).ok()))).collect()
             }
+            Of::Disk(histogram, count_metric) => {
+                rows.extend(disk_rows(metric, histogram, count_metric, samples, scene, &series)?);
+                continue;
+            }
             Of::Lag(of) => members.map(|member| (Some(member), lag_values(&lags, member, of))).collect(),
             Of::Cluster(of) => {
                 let value = |Part { from_ns, to_ns, .. }| {
@@ -196,6 +205,41 @@ pub fn rows(samples: &DataFrame, scene: &Scene<'_>) -> PolarsResult<Vec<CausesRo
         rows.extend(found.map(|(member, values)| row(metric, member, values, scene, &series)));
     }
     Ok(rows)
+}
+
+/// Returns the rows of a disk metric. A member with few calls under the fault gets a second row with their number.
+fn disk_rows(
+    metric: &Metric,
+    histogram: &'static str,
+    count_metric: &'static str,
+    samples: &DataFrame,
+    scene: &Scene<'_>,
+    series: &SampleSeries,
+) -> PolarsResult<Vec<CausesRow>> {
+    let mut rows = Vec::new();
+    for (member, disk) in DiskHistogram::by_member(samples, histogram, scene.facts.members.len())?.iter().enumerate() {
+        let [before, _, after, all] =
+            values(scene, |part| series.value(P99(histogram), i8::try_from(member).ok(), part));
+        let calls = scene.facts.phases.window().and_then(|window| disk.calls(&(window.from_ns..window.to_ns)));
+        let p99_ms = [before, calls.as_ref().and_then(Calls::p99_ms), after, all];
+        if p99_ms.iter().any(Option::is_some) {
+            rows.push(row(metric, Some(member), p99_ms, scene, series));
+        }
+        if let Some(calls) = calls.filter(Calls::are_few) {
+            let count = row(metric, Some(member), [None, Some(calls.count()), None, None], scene, series);
+            rows.push(CausesRow { metric: count_metric, least: 1.0, ..count });
+        }
+    }
+    Ok(rows)
+}
+
+/// Whether `during` and `ratio` of `row` are lower bounds because the disk completed few calls. `rows` must include
+/// all rows of its run.
+pub fn is_lower_bound(row: &CausesRow, rows: &[CausesRow]) -> bool {
+    METRICS.iter().filter(|metric| metric.name == row.metric).any(|metric| {
+        let Of::Disk(_, count_metric) = metric.of else { return false };
+        rows.iter().any(|other| other.metric == count_metric && other.run == row.run && other.member == row.member)
+    })
 }
 
 fn values(scene: &Scene<'_>, of: impl Fn(Part) -> Option<f64>) -> ByPart {

@@ -70,11 +70,11 @@ pub(super) struct Part {
 }
 
 /// Fewest values in a histogram for which a quantile is interpolated.
-const OBSERVATIONS_MIN: f64 = 20.0;
+pub(super) const OBSERVATIONS_MIN: f64 = 20.0;
 /// Smaller counts are rounding errors of the interpolation.
 const LEAST_COUNT: f64 = 1e-6;
 /// Maximum distance between two samples of a counter for interpolation.
-const BETWEEN_MAX_NS: i64 = 2_500_000_000;
+pub(super) const BETWEEN_MAX_NS: i64 = 2_500_000_000;
 /// Maximum distance of the first and the last sample from an edge that they are used for.
 const EDGE_NS: i64 = 500_000_000;
 
@@ -233,7 +233,7 @@ fn counter_at(points: &Points, time_ns: i64) -> Option<(i64, f64)> {
 }
 
 /// Returns the upper edge of a bucket from its label, as in `le=0.001`.
-fn label_edge(label: &str) -> Option<f64> {
+pub(super) fn label_edge(label: &str) -> Option<f64> {
     match label.split(',').find_map(|pair| pair.trim().strip_prefix("le="))? {
         "+Inf" => Some(f64::INFINITY),
         edge => edge.parse().ok(),
@@ -241,7 +241,7 @@ fn label_edge(label: &str) -> Option<f64> {
 }
 
 /// Returns a quantile of a cumulative histogram, see [`Source::P99`].
-fn interpolated(buckets: &[(f64, f64)], q: f64) -> Option<f64> {
+pub(super) fn interpolated(buckets: &[(f64, f64)], q: f64) -> Option<f64> {
     let count = buckets.last().map(|&(_, count)| count).filter(|&count| count >= OBSERVATIONS_MIN)?;
     let (mut low, mut below) = (0.0, 0.0);
     for &(high, upto) in buckets {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use run_folder::manifest::Role;
 
-use super::{CausesRow, Judgement, RATIO_LEAST, Seen};
+use super::{CausesRow, Judgement, RATIO_LEAST, Seen, is_lower_bound};
 use crate::tables::factors::Comparable;
 
 /// Metrics that are judged by their values both under the fault and after it.
@@ -35,7 +35,10 @@ pub fn judged(runs: &[Seen]) -> Vec<CausesRow> {
         let has_before = run.rows.iter().any(|row| row.before.is_some());
         let none = Quiet::default();
         let quiet = |row: &CausesRow| quiet.get(&(run.factors.cohort.as_str(), row.metric)).unwrap_or(&none);
-        run.rows.iter().map(|row| judged_row(row, has_before, quiet(row))).collect::<Vec<_>>()
+        run.rows
+            .iter()
+            .map(|row| judged_row(row, has_before, is_lower_bound(row, &run.rows), quiet(row)))
+            .collect::<Vec<_>>()
     };
     runs.iter().filter(|run| run.is_shown).flat_map(judge).collect()
 }
@@ -73,7 +76,7 @@ fn ratio(later: f64, before: f64) -> Option<f64> {
     (before > 0.0 && later >= 0.0).then(|| later / before)
 }
 
-fn judged_row(row: &CausesRow, has_before: bool, quiet: &Quiet<'_>) -> CausesRow {
+fn judged_row(row: &CausesRow, has_before: bool, is_bound: bool, quiet: &Quiet<'_>) -> CausesRow {
     // A member that is paused reports nothing, and its lag only shows when it continues.
     let lasting = row.after.filter(|_| LASTING.contains(&row.metric));
     let during = row.during.into_iter().chain(lasting).reduce(f64::max);
@@ -92,5 +95,6 @@ fn judged_row(row: &CausesRow, has_before: bool, quiet: &Quiet<'_>) -> CausesRow
         let is_beyond = ratio.is_none_or(|ratio| ratio >= RATIO_LEAST.max(noise) && ratio > noise);
         if is_much && is_beyond { Judgement::Raised } else { Judgement::Normal }
     });
+    let judged = judged.filter(|judgement| !is_bound || *judgement == Judgement::Raised);
     CausesRow { compared, reference, ratio, noise, judged, ..row.clone() }
 }

@@ -2,7 +2,7 @@
 
 use polars::prelude::PolarsResult;
 
-use super::{CausesRow, Judgement, RATIO_LEAST};
+use super::{CausesRow, Judgement, RATIO_LEAST, is_lower_bound};
 use crate::output::text::{Column as Shown, MISSING, TextTable, number, or_missing};
 use crate::tables::delta::ratio_in_words;
 use crate::tables::table_row::TableRow;
@@ -16,7 +16,8 @@ pub fn text(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable> {
     let is_shown = |row: &&CausesRow| match row.judged {
         Some(Judgement::Raised) => true,
         Some(Judgement::Normal) => row.metric == "wal_fsync_p99_ms",
-        None => false,
+        // Otherwise the fsyncs of the other members would pass for those of the cluster.
+        None => row.metric == "wal_fsync_p99_ms" && row.reference.is_some(),
     };
     let shown: Vec<&CausesRow> = causes.iter().filter(is_shown).collect();
     let value = |value: Option<f64>| value.map_or(MISSING.to_owned(), number);
@@ -29,7 +30,11 @@ pub fn text(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable> {
         .right("from", |row| value(row.reference))
         .under("value")
         // Metrics without a value under the fault are judged by the value after it.
-        .right("to", |row| value(row.during.or(row.after)))
+        .right("to", |row| match row.during {
+            Some(during) if is_lower_bound(row, causes) => format!(">= {}", number(during)),
+            None if row.judged.is_some() => value(row.after),
+            during => value(during),
+        })
         .under("value")
         .right("ratio", |row| ratio(row.ratio))
         .under("value")
