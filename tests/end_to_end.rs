@@ -14,6 +14,7 @@ mod detection;
 mod diagrams;
 mod docs;
 mod edges;
+mod gate;
 mod hosts;
 mod import;
 mod interface;

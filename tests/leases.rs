@@ -57,6 +57,8 @@ fn leases_are_renewed_and_those_that_etcd_ends_are_lost() {
     assert_eq!(puts["count"], 400, "renewals are not among them");
     run(&mut home.place.analyze("gate --rule all.lease.lost<=2 --rule all.lease.p90<1s")).expect_code(0);
     run(&mut home.place.analyze("gate --rule all.lease.lost<=1")).expect_code(4);
+    run(&mut home.place.analyze("gate --rule leases_lost==2 --rule lease.lost==2")).expect_code(0);
+    run(&mut home.place.analyze("gate --rule leases_lost==0")).expect_code(4);
 }
 
 #[test]

@@ -156,6 +156,8 @@ def test_gates_and_checks(runs: laggard.Runs) -> None:
     some = runs.filter(label="delay50_mid")
     assert some.gate("put.p99 <= 100s").verdict == "pass"
     assert some.gate(["during.put.p50 <= 1.1 * before"]).verdict == "fail"
+    assert some.gate(["leader_changes == 0", "fsync.p99 < 10s"]).verdict == "pass"
+    assert some.gate("leases_lost == 0").verdict == "cannot tell"
     assert some.summary().verdict is None
     with pytest.raises(errors.ArgumentError, match='rule="put": has no'):
         some.gate("put")

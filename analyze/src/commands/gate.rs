@@ -4,17 +4,21 @@ use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
+use run_folder::sample::etcd::{BACKEND_COMMIT, WAL_FSYNC};
 
-use super::open_runs::{measured, unmeasured};
+use super::causes::seen_by;
+use super::open_runs::{map_compared, measured, unmeasured};
 use super::recovery::recoveries;
 use super::{Answer, CANNOT_TELL, FAILED};
-use crate::gate::evaluate::{self, GateRow, Verdict};
-use crate::gate::rule::{Rule, Source};
+use crate::gate::evaluate::{self, GateRow, Health, Verdict};
+use crate::gate::rule::{Limit, Reference, Rule, Source};
 use crate::gate::{file, report};
-use crate::load::{Run, Selection};
+use crate::load::{self, Run, Selection};
 use crate::output::{self, Destination, Format};
 use crate::tables::delta::Measured;
+use crate::tables::disk_latency::DiskHistogram;
 use crate::tables::recovery::{self, RecoveryRow};
+use crate::tables::samples;
 use crate::tables::table_row::TableRow;
 use crate::{Error, Messages, Result};
 
@@ -23,8 +27,9 @@ A rule is QUANTITY OP LIMIT:
 
   during.put.response.p99 <= 3 * before      put.p99_ms <= 50
   during.throughput >= 0.8 * baseline        error_rate <= 0.1%
+  leader_changes == 0                        fsync.p99 < 10ms
 
-  QUANTITY  [PHASE.][KIND.][TIME.]METRIC
+  QUANTITY  [PHASE.][KIND.][TIME.]METRIC, or [PHASE.]HEALTH
     PHASE   before, during, after (the fault), all; default all
     KIND    put, get, get_serializable, txn, delete, list, all; default all of these;
             lease, lock, watch, and put_attempt and the like, which are in no total
@@ -34,14 +39,19 @@ A rule is QUANTITY OP LIMIT:
             of no PHASE and no TIME, see `analyze recovery`:
             recovery, first_write, backlog_drained, member.caught_up, response_p50_recovery,
             response_p99_recovery, longest_gap, unavailable (s), ops_lost
-  OP        <=, <, >=, >
+    HEALTH  leader_changes, leaderless_s;
+            fsync.p99, commit.p99 (ms): of the slowest member; without a PHASE the higher of
+            the whole run and the time under the fault; only these two take a FACTOR;
+            of no PHASE, see `analyze verdict`:
+            leases_lost, lock_lost, lock_free_s, watch_late_s, watch_missed
+  OP        <=, <, >=, >, ==
   LIMIT     a number with or without a unit (us, ms, s, ops/s, %),
             or FACTOR * PHASE, or FACTOR * baseline
 
 A rules file is TOML; what stands above the rules holds of all that say nothing else:
 
   of = \"run\"              # each run by itself (the default), or \"label\": its repeats pooled
-                           # (longest_gap, unavailable, ops_lost: the worst of them)
+                           # (longest_gap, unavailable, ops_lost, HEALTH: the worst of them)
   [[rule]]
   rule = \"during.put.p99 <= 3 * before\"
   name = \"puts stay usable\"
@@ -50,7 +60,8 @@ A rules file is TOML; what stands above the rules holds of all that say nothing 
   sure = true             # the whole 95 % interval over repeats has to keep the limit
 
 pass: the limit is kept. fail: it is not. cannot tell: there is no value (no such part or operation, nothing \
-acknowledged, no baseline, no run, a run that failed or is unfinished), only a lower bound that does not decide, a latency \
+acknowledged, no baseline, no run, a run that failed or is unfinished, a member or leader that was not sampled), \
+only a lower bound that does not decide, a limit inside the bucket of etcd's histogram that holds the p99, a latency \
 whose response_due is a lower bound, a label of which some run cannot be judged or was not seen to end, or, with `sure`, an \
 interval around the limit. The exit code says which: 0, 4 or 5.";
 
@@ -138,11 +149,12 @@ impl Gate {
         }
         let (measured, runs) = measured(selection, messages)?;
         let absent = unmeasured(selection, &measured)?;
+        let health = health_by_run(&rules, selection, &runs, messages)?;
         let recoveries = match rules.iter().any(|rule| rule.condition.quantity.source == Source::Recovery) {
             true => recoveries_by_run(runs, &measured, messages)?,
             false => HashMap::new(),
         };
-        let rows = evaluate::judge(&rules, &measured, &recoveries, &absent)?;
+        let rows = evaluate::judge(&rules, &measured, &recoveries, &health, &absent)?;
         messages.verdict = match Verdict::overall(rows.iter().map(|row| row.verdict)) {
             Verdict::Pass => None,
             Verdict::Fail => Some(FAILED),
@@ -150,6 +162,42 @@ impl Gate {
         };
         Ok(rows)
     }
+}
+
+/// Reads the health of the runs, and of their baselines, as far as the rules need it.
+fn health_by_run(
+    rules: &[Rule],
+    selection: &Selection,
+    runs: &[Run],
+    messages: &mut Messages,
+) -> Result<HashMap<String, Health>> {
+    let conditions = rules.iter().map(|rule| &rule.condition);
+    let limits: Vec<Limit> = conditions
+        .filter(|condition| matches!(condition.quantity.source, Source::Health(_)))
+        .map(|condition| condition.limit)
+        .collect();
+    if limits.is_empty() {
+        return Ok(HashMap::new());
+    }
+    let needs_baselines = limits.iter().any(|limit| matches!(limit, Limit::Relative { to: Reference::Baseline, .. }));
+    // Problems with the baselines were reported when they were measured.
+    let baselines =
+        if needs_baselines { load::companions(selection, runs, &mut Messages::default())? } else { Vec::new() };
+    let health = map_compared(runs, &baselines, messages, |run, _| read_health(run))?;
+    Ok(health.into_iter().map(|health| (health.run.run.clone(), health)).collect())
+}
+
+fn read_health(run: &Run) -> Result<Health> {
+    let info = run.facts_beforehand()?;
+    let samples = run.samples(&samples::COLUMNS_NEEDED)?;
+    Ok(Health {
+        causes: seen_by(run, info.clone(), true)?.rows,
+        leader_changes: run.leader_changes(&info)?,
+        fsyncs: DiskHistogram::by_member(&samples, WAL_FSYNC, info.members.len())?,
+        commits: DiskHistogram::by_member(&samples, BACKEND_COMMIT, info.members.len())?,
+        other_clients: run.other_clients()?,
+        run: info,
+    })
 }
 
 /// Returns the recovery of each run that could be measured; there is an error about each of the others already.

@@ -8,6 +8,7 @@
 //! Repeats pass together only where each of them could be judged and was observed to its end. A latency of acknowledged
 //! operations passes only where the unacknowledged ones could not have been this quantile.
 
+mod health;
 mod pooled;
 mod readings;
 mod references;
@@ -25,6 +26,7 @@ use crate::tables::recovery::RecoveryRow;
 use crate::tables::table_row::{enum_cells, table_row};
 use crate::{Error, Result};
 
+pub(crate) use health::Health;
 use pooled::{pooled, recovered};
 use readings::Level;
 use references::References;
@@ -78,19 +80,21 @@ table_row! {
         kind: Option<&'static str>, "text", "kind of operation that the rule names; null for all together";
         phase: &'static str, "text", "phase that the rule is about";
         observed: Option<f64>, "number",
-            "the value, in unit; of repeats the geometric mean, of counts the mean, of shares over all operations together";
+            "the value, in unit; of repeats the geometric mean, of counts the mean, of shares over all operations together, \
+             of the cluster's health the worst";
         observed_is_bound: Option<bool>, "yes/no", "whether the value is only known to be at least that much";
         observed_low: Option<f64>, "number", "lower end of its 95 % interval, in unit; null where there is none";
         observed_high: Option<f64>, "number", "upper end likewise";
         interval: Option<IntervalKind>, "text", "between-run (over repeats) or within-run";
-        op: Op, "text", "<=, <, >= or >";
+        op: Op, "text", "<=, <, >=, > or ==";
         limit: Option<f64>, "number", "the limit, in unit; null where what it is relative to is missing";
         limit_factor: Option<f64>, "factor", "how many times what it is relative to; null where it is a number";
         limit_of: Option<Reference>, "text", "what it is relative to: before, during, after, all or baseline";
-        unit: Unit, "text", "ms, s, ops/s, share or operations";
+        unit: Unit, "text", "ms, s, ops/s, share, operations or events";
         sure: bool, "yes/no", "whether the whole interval has to keep the limit";
         verdict: Verdict, "text", "pass, fail or cannot tell";
         why: Option<String>, "text", "what a reader should know about the verdict";
+        observed_at_most: Option<f64>, "number", "upper edge of the histogram bucket that holds the value, in unit; else null";
     }
 }
 
@@ -111,14 +115,15 @@ impl Rule {
 ///
 /// `runs` are those to judge and those that they are compared with, see [`Measured::is_shown`]; `recoveries` has the
 /// [`crate::tables::recovery::rows`] of each run to judge, by run, and is needed for rules about recovery; `absent` are runs that
-/// cannot be judged, for which no rule passes.
+/// cannot be judged, for which no rule passes. `health`, by run, is needed for rules about the cluster.
 pub(crate) fn judge(
     rules: &[Rule],
     runs: &[Measured],
     recoveries: &HashMap<String, Vec<RecoveryRow>>,
+    health: &HashMap<String, Health>,
     absent: &[Absent],
 ) -> Result<Vec<GateRow>> {
-    let mut references = References::of(runs, recoveries)?;
+    let mut references = References::of(runs, recoveries, health)?;
     let mut shown: Vec<&Measured> = runs.iter().filter(|run| run.is_shown).collect();
     shown.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.run.cmp(&b.run)));
     let mut judged = Vec::new();
@@ -179,6 +184,7 @@ fn nothing(rule: &Rule, why: String) -> GateRow {
         phase: quantity.phase.as_str(),
         observed: None,
         observed_is_bound: None,
+        observed_at_most: None,
         observed_low: None,
         observed_high: None,
         interval: None,
@@ -224,6 +230,12 @@ fn judge_group(rule: &Rule, group: &[&Measured], references: &References<'_>) ->
         ..nothing(rule, why)
     };
     let pooled = match rule.condition.quantity.source {
+        Source::Health(metric) => {
+            return match health::judge(rule, metric, group, references, named(String::new())) {
+                Err(Error::Nothing(why)) => Ok(named(why)),
+                judged => judged,
+            };
+        }
         Source::Recovery => recovered(rule, group, references),
         Source::Summary | Source::NotOkShare => pooled(rule, group, references),
     };
@@ -265,7 +277,7 @@ fn judge_group(rule: &Rule, group: &[&Measured], references: &References<'_>) ->
         Verdict::CannotTell if level.is_bound || is_limit_bound => {
             let why = match rule.condition.quantity.source {
                 Source::Recovery => "it was not seen to end",
-                Source::Summary | Source::NotOkShare => "some operations had no answer",
+                _ => "some operations had no answer",
             };
             Some(format!("{why}, so that there is a lower bound only, which does not decide"))
         }
@@ -289,6 +301,9 @@ fn judge_group(rule: &Rule, group: &[&Measured], references: &References<'_>) ->
 
 /// Decides a rule; `value` and `limit` are ranges that contain the true values.
 fn decide(op: Op, value: (f64, f64), limit: (f64, f64)) -> Verdict {
+    if op == Op::Equal {
+        return decide(Op::AtMost, value, limit).max(decide(Op::AtLeast, value, limit));
+    }
     let (best, worst) = match op.is_upper() {
         true => ((value.0, limit.1), (value.1, limit.0)),
         false => ((value.1, limit.0), (value.0, limit.1)),
@@ -305,9 +320,10 @@ fn decide(op: Op, value: (f64, f64), limit: (f64, f64)) -> Verdict {
 fn how_far(op: Op, level: Level, limit: f64) -> String {
     let times = number(level.value / limit);
     let at_least = if level.is_bound { "at least " } else { "" };
-    match op.is_upper() {
-        true => format!("{at_least}x{times} the limit"),
-        false => format!("x{times} of what it should be at least"),
+    match op {
+        Op::AtMost | Op::Below => format!("{at_least}x{times} the limit"),
+        Op::AtLeast | Op::Above => format!("x{times} of what it should be at least"),
+        Op::Equal => format!("{at_least}x{times} the expected value"),
     }
 }
 

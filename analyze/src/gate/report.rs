@@ -24,8 +24,8 @@ pub(crate) fn overall(rows: &[GateRow]) -> String {
 fn with_unit(value: f64, unit: Unit) -> String {
     match unit {
         Unit::Share => format!("{} %", number(value * 100.0)),
-        Unit::Count if value.fract() == 0.0 => format!("{value:.0}"),
-        Unit::Count => number(value),
+        Unit::Count | Unit::Events if value.fract() == 0.0 => format!("{value:.0}"),
+        Unit::Count | Unit::Events => number(value),
         unit => format!("{} {}", number(value), unit.as_str()),
     }
 }
@@ -54,6 +54,9 @@ impl GateRow {
     }
 
     fn observed_in_words(&self) -> String {
+        if let Some((low, high)) = self.observed.zip(self.observed_at_most) {
+            return between(low, high, self.unit);
+        }
         let bound = if self.observed_is_bound == Some(true) { ">= " } else { "" };
         self.observed.map_or(MISSING.to_owned(), |value| format!("{bound}{}", with_unit(value, self.unit)))
     }

@@ -20,7 +20,10 @@ pub(crate) enum Unit {
     PerS,
     /// A share between 0 and 1.
     Share,
+    /// A number of operations.
     Count,
+    /// A number of anything else, such as leader changes.
+    Events,
 }
 
 impl Unit {
@@ -32,6 +35,7 @@ impl Unit {
             Self::PerS => ("ops/s", "", "100 ops/s"),
             Self::Share => ("share", "", "0.1% or 0.001"),
             Self::Count => ("operations", "", "1000"),
+            Self::Events => ("events", "", "0 or 3"),
         }
     }
 
@@ -70,6 +74,33 @@ pub(crate) enum Source {
     NotOkShare,
     /// A column of [`crate::tables::recovery`], of one kind of operation.
     Recovery,
+    /// A metric of the cluster, not of the operations of the mix.
+    Health(HealthMetric),
+}
+
+/// A metric of the cluster's leader or disks, or of its clients' leases, lock or watches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum HealthMetric {
+    LeaderChanges,
+    Leaderless,
+    FsyncP99,
+    CommitP99,
+    LeasesLost,
+    LockLost,
+    LockFree,
+    WatchLate,
+    WatchMissed,
+}
+
+impl HealthMetric {
+    /// Only the latencies of disks can be compared with a reference: the other metrics are normally 0.
+    fn is_disk(self) -> bool {
+        matches!(self, Self::FsyncP99 | Self::CommitP99)
+    }
+
+    fn has_phases(self) -> bool {
+        self.is_disk() || matches!(self, Self::LeaderChanges | Self::Leaderless)
+    }
 }
 
 /// The quantity that a rule is about.
@@ -90,10 +121,11 @@ pub(crate) enum Op {
     Below,
     AtLeast,
     Above,
+    Equal,
 }
 
 impl Op {
-    const ALL: [Self; 4] = [Self::AtMost, Self::AtLeast, Self::Below, Self::Above];
+    const ALL: [Self; 5] = [Self::AtMost, Self::AtLeast, Self::Below, Self::Above, Self::Equal];
 
     pub(crate) fn as_str(self) -> &'static str {
         match self {
@@ -101,6 +133,7 @@ impl Op {
             Self::Below => "<",
             Self::AtLeast => ">=",
             Self::Above => ">",
+            Self::Equal => "==",
         }
     }
 
@@ -110,12 +143,22 @@ impl Op {
             Self::Below => value < limit,
             Self::AtLeast => value >= limit,
             Self::Above => value > limit,
+            Self::Equal => value == limit,
         }
     }
 
-    /// Whether the limit is an upper one.
+    /// Whether a value can be too high.
     pub(crate) fn is_upper(self) -> bool {
-        matches!(self, Self::AtMost | Self::Below)
+        matches!(self, Self::AtMost | Self::Below | Self::Equal)
+    }
+
+    /// Returns how far a value is on the wrong side of the limit; negative on the right side.
+    pub(crate) fn excess(self, value: f64, limit: f64) -> f64 {
+        match self {
+            Self::AtMost | Self::Below => value - limit,
+            Self::AtLeast | Self::Above => limit - value,
+            Self::Equal => (value - limit).abs(),
+        }
     }
 }
 

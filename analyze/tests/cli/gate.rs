@@ -10,7 +10,7 @@ use crate::planted::{MS, S, analyze, analyze_in, lost, plant, plant_leaders, put
 use crate::{results, same};
 
 /// The rows of the rules' verdicts, and the exit code.
-fn gate(results: &Path, args: &[&str]) -> (i32, Vec<serde_json::Value>, String) {
+pub(crate) fn gate(results: &Path, args: &[&str]) -> (i32, Vec<serde_json::Value>, String) {
     let (code, out, err) = analyze_in(results, &[&["gate", "--format", "json"], args].concat());
     assert!(!out.contains("NaN") && !out.contains("inf"), "{out}");
     let rows = if out.is_empty() { Vec::new() } else { serde_json::from_str(&out).expect("json") };
@@ -18,7 +18,7 @@ fn gate(results: &Path, args: &[&str]) -> (i32, Vec<serde_json::Value>, String) 
 }
 
 /// A single rule's exit code, verdicts and reasons.
-fn check(results: &Path, rule: &str, code: i32, verdict: &str, why: &str) {
+pub(crate) fn check(results: &Path, rule: &str, code: i32, verdict: &str, why: &str) {
     let (found, rows, err) = gate(results, &["--rule", rule]);
     assert_eq!(found, code, "{rule}: {rows:?} {err}");
     assert!(rows.iter().any(|row| row["verdict"] == verdict), "{rule}: {rows:?}");
@@ -43,6 +43,9 @@ fn verdicts_on_planted_runs() {
     check(dir, "during.error_rate <= 0.1%", 4, "fail", "");
     check(dir, "during.p99 <= 11.5 * baseline", 0, "pass", "");
     check(dir, "during.p99 <= 5 * baseline", 4, "fail", "");
+    check(dir, "during.failed == 1", 0, "pass", "");
+    check(dir, "during.failed == 0", 4, "fail", "");
+    check(dir, "during.failed == 2", 4, "fail", "x0.500 the expected value");
     // What is not there passes nothing.
     check(dir, "during.get.p99 <= 1s", 5, "cannot tell", "no get operations");
     let (code, rows, _) = gate(dir, &["--rule", "during.p99 <= 1s", "--pattern", "baseline"]);
@@ -79,6 +82,8 @@ fn a_bound_may_fail_a_rule_and_never_passes_it() {
     check(dir, "mean <= 6s", 0, "pass", "60 of 3000 were not, see response_due");
     check(dir, "response_due.p99 <= 6s", 5, "cannot tell", "lower bound only");
     check(dir, "response_due.p99 <= 4s", 4, "fail", "at least x1.250 the limit");
+    check(dir, "response_due.p99 == 5s", 5, "cannot tell", "lower bound only");
+    check(dir, "response_due.p99 == 4s", 4, "fail", "");
     check(dir, "response_due.p50 <= 3ms", 0, "pass", "");
     check(dir, "response_due.p99 >= 4s", 0, "pass", "");
     let (_, rows, _) = gate(dir, &["--rule", "response_due.p99 <= 6s"]);
@@ -176,6 +181,7 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
     judged(open.path(), "longest_gap <= 60s", "cannot tell", 10.0, "1 of 3 not seen to end");
     judged(open.path(), "unavailable <= 60s", "cannot tell", 10.0, "1 of 3 not seen to end");
     judged(open.path(), "ops_lost <= 5000", "cannot tell", 1000.0, "1 of 3 not seen to end");
+    judged(open.path(), "ops_lost == 1000", "cannot tell", 250.0, "1 of 3 not seen to end");
     judged(open.path(), "ops_lost <= 900", "fail", 1000.0, "at least");
     judged(dead.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 cannot be judged: 2027");
     judged(dead.path(), "recovery <= 1s", "fail", 3.0, "the limit");
@@ -329,7 +335,7 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
     assert!(err.contains("did you mean during?"), "{err}");
     for (args, expected) in [
         (&["gate"][..], "name a rules file (RULES.toml), or give rules with --rule"),
-        (&["gate", "--rule", "p99 50"], "has no <=, <, >= or >"),
+        (&["gate", "--rule", "p99 50"], "has no <=, <, >=, > or =="),
         (&["gate", "/nowhere/rules.toml"], "/nowhere/rules.toml: cannot read the rules"),
     ] {
         let (code, out, err) = analyze_in(nowhere, args);

@@ -4,6 +4,7 @@ mod bundles;
 mod columns;
 mod diagrams;
 mod gate;
+mod health;
 mod pictures;
 mod placements;
 mod planted;

@@ -114,8 +114,6 @@ pub(crate) fn plant_sweep(results: &Path, shape: &SweepShape, days: i64) {
 
 /// Gives a run other samples: at each time, every member names this leader.
 pub(crate) fn plant_leaders(folder: &RunFolder, leaders: &[(i64, i8)]) {
-    fs::remove_file(folder.samples_parquet()).expect("samples");
-    let mut writer = SamplesWriter::create(folder).expect("a writer");
     let rows: Vec<Sample> = leaders
         .iter()
         .flat_map(|&(time_ns, leader)| {
@@ -128,7 +126,14 @@ pub(crate) fn plant_leaders(folder: &RunFolder, leaders: &[(i64, i8)]) {
             })
         })
         .collect();
-    writer.push(&rows).expect("rows");
+    plant_samples(folder, &rows);
+}
+
+/// Replaces the samples of a run.
+pub(crate) fn plant_samples(folder: &RunFolder, rows: &[Sample]) {
+    fs::remove_file(folder.samples_parquet()).expect("samples");
+    let mut writer = SamplesWriter::create(folder).expect("a writer");
+    writer.push(rows).expect("rows");
     let mut manifest = folder.manifest().expect("a manifest");
     manifest.rows.samples = writer.finish().expect("a table");
     manifest.write(&folder.manifest_json()).expect("a manifest");

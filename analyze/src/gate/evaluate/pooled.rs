@@ -4,7 +4,7 @@ use polars::prelude::*;
 
 use super::readings::{Level, Reading, read, together};
 use super::references::References;
-use crate::gate::rule::{Quantity, Rule, Unit};
+use crate::gate::rule::{Limit, Quantity, Rule, Unit};
 use crate::tables::delta::{self, Measured};
 use crate::tables::recovery::{self, LabelRecoveryRow, RecoveryRow};
 use crate::tables::table_row::TableRow;
@@ -67,7 +67,7 @@ fn mean_interval(levels: &[Level], unit: Unit) -> Option<(f64, f64)> {
 
 /// Returns the values of the runs that have one, and adds to `unjudged` why others have none. It is an error if none has
 /// one.
-fn values<'a, T>(
+pub(super) fn values<'a, T>(
     group: &[&'a Measured],
     unjudged: &mut Vec<String>,
     value: impl Fn(&Measured) -> Result<T>,
@@ -103,7 +103,7 @@ pub(super) fn pooled(rule: &Rule, group: &[&Measured], references: &References<'
 }
 
 /// Explains why repeats do not pass when some of them could not be judged.
-fn without_all(unjudged: &[String], of: usize) -> Option<String> {
+pub(super) fn without_all(unjudged: &[String], of: usize) -> Option<String> {
     unjudged.first().map(|first| format!("{} of {of} cannot be judged: {first}", unjudged.len()))
 }
 
@@ -128,8 +128,10 @@ pub(super) fn recovered(rule: &Rule, group: &[&Measured], references: &Reference
     let mut unjudged = Vec::new();
     let levels = values(group, &mut unjudged, level_of)?;
     let numbers = levels.iter().map(|(_, level)| level.value);
-    let worst =
-        if op.is_upper() { numbers.fold(f64::NEG_INFINITY, f64::max) } else { numbers.fold(f64::INFINITY, f64::min) };
+    let limit = if let Limit::Number(limit) = rule.condition.limit { limit } else { 0.0 };
+    let worst = numbers
+        .max_by(|a, b| op.excess(*a, limit).total_cmp(&op.excess(*b, limit)))
+        .expect("`values` fails without values");
     let open: Vec<&str> = levels.iter().filter(|(_, level)| level.is_bound).map(|(run, _)| run.run.as_str()).collect();
     let is_time = !matches!(quantity.column.as_str(), "longest_gap_s" | "unavailable_s" | "ops_lost");
     let (mut value, mut is_bound, mut interval) = (worst, !open.is_empty(), None);

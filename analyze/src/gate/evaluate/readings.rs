@@ -83,7 +83,7 @@ pub(super) fn level(quantity: &Quantity, phase: Phase, run: &Measured) -> Result
     let (due, ok) = (count("count")?, count("ok")?);
     let value = match quantity.source {
         Source::NotOkShare => (due > 0).then(|| (due - ok) as f64 / due as f64),
-        Source::Recovery => None,
+        Source::Recovery | Source::Health(_) => None,
         Source::Summary if quantity.unit == Unit::Count => Some(count(&quantity.column)? as f64),
         Source::Summary => run.summary.column(&quantity.column)?.f64()?.get(row),
     };

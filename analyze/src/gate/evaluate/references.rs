@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use super::Health;
 use super::readings::{Level, level};
 use crate::gate::rule::{Limit, Reference, Rule};
 use crate::tables::delta::{self, Compared, DeltaRow, IntervalKind, Measured};
@@ -10,7 +11,7 @@ use crate::tables::recovery::RecoveryRow;
 use crate::{Error, Result};
 use run_folder::phases::Phase;
 
-const NO_BASELINE: &str = "no baseline: record a run without a fault in the same sweep (or beside it, if it is in none), with \
+pub(super) const NO_BASELINE: &str = "no baseline: record a run without a fault in the same sweep (or beside it, if it is in none), with \
                            the same workload and cluster; runs in which the leader changed are not used";
 
 /// Data for judging single runs besides their own summaries. It is computed once, so that the time does not grow with
@@ -24,10 +25,16 @@ pub(super) struct References<'a> {
     effects: HashMap<String, Vec<DeltaRow>>,
     /// Recovery tables of the runs to judge.
     pub(super) recoveries: &'a HashMap<String, Vec<RecoveryRow>>,
+    /// The health of the runs, if a rule is about it.
+    pub(super) health: &'a HashMap<String, Health>,
 }
 
 impl<'a> References<'a> {
-    pub(super) fn of(runs: &'a [Measured], recoveries: &'a HashMap<String, Vec<RecoveryRow>>) -> Result<Self> {
+    pub(super) fn of(
+        runs: &'a [Measured],
+        recoveries: &'a HashMap<String, Vec<RecoveryRow>>,
+        health: &'a HashMap<String, Health>,
+    ) -> Result<Self> {
         let mut baselines: HashMap<Comparable<'_>, Vec<&Measured>> = HashMap::new();
         for run in runs.iter().filter(|run| delta::is_reference(run)) {
             baselines.entry(run.factors.comparable()).or_default().push(run);
@@ -36,7 +43,7 @@ impl<'a> References<'a> {
         for row in delta::by_run(runs)? {
             effects.entry(row.run.clone().unwrap_or_default()).or_default().push(row);
         }
-        Ok(Self { baselines, levels: HashMap::new(), effects, recoveries })
+        Ok(Self { baselines, levels: HashMap::new(), effects, recoveries, health })
     }
 
     /// Reads a rule's quantity from the baselines, where the rule is relative to them.
@@ -56,6 +63,12 @@ impl<'a> References<'a> {
             }
         }
         Ok(())
+    }
+
+    /// Returns the baselines that a run is compared with, without the run itself.
+    pub(super) fn baseline_runs(&self, run: &'a Measured) -> impl Iterator<Item = &'a Measured> {
+        let all = self.baselines.get(&run.factors.comparable()).into_iter().flatten();
+        all.copied().filter(|baseline| baseline.run != run.run)
     }
 
     /// Returns the values of the baselines that a run is compared with, without the run itself.

@@ -2,19 +2,20 @@
 //!
 //! ```text
 //! rule      = quantity op limit
-//! quantity  = [phase "."] [kind "."] [time "."] metric
+//! quantity  = [phase "."] [kind "."] [time "."] metric | [phase "."] health
 //! phase     = "before" | "during" | "after" | "all"                          default: all
 //! kind      = a kind of operation, as in "put" or "lease" | "all"            default: all of the mix together
 //! time      = "response" | "service" | "response_due" | "delay"              default: response
 //! metric    = a name of METRICS, with or without its unit, as in p99 or p99_ms
-//! op        = "<=" | "<" | ">=" | ">"
+//! health    = a name of HEALTH_METRICS, likewise
+//! op        = "<=" | "<" | ">=" | ">" | "=="
 //! limit     = number [unit] | [factor "*"] reference
 //! reference = phase | "baseline"
 //! ```
 
 use std::str::FromStr;
 
-use super::{Condition, Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
+use super::{Condition, HealthMetric, Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 
@@ -66,13 +67,28 @@ const METRICS: [(&str, Source, &str, Unit); 19] = [
     ("ops_lost", Source::Recovery, "ops_lost", Unit::Count),
 ];
 
+/// The metrics of the cluster, named like the columns of `analyze verdict` and the rows of `analyze causes`.
+const HEALTH_METRICS: [(&str, HealthMetric, Unit); 11] = [
+    ("leader_changes", HealthMetric::LeaderChanges, Unit::Events),
+    ("leaderless", HealthMetric::Leaderless, Unit::S),
+    ("fsync.p99", HealthMetric::FsyncP99, Unit::Ms),
+    ("wal_fsync_p99", HealthMetric::FsyncP99, Unit::Ms),
+    ("commit.p99", HealthMetric::CommitP99, Unit::Ms),
+    ("backend_commit_p99", HealthMetric::CommitP99, Unit::Ms),
+    ("leases_lost", HealthMetric::LeasesLost, Unit::Events),
+    ("lock_lost", HealthMetric::LockLost, Unit::Events),
+    ("lock_free", HealthMetric::LockFree, Unit::S),
+    ("watch_late", HealthMetric::WatchLate, Unit::S),
+    ("watch_missed", HealthMetric::WatchMissed, Unit::Events),
+];
+
 /// Returns the kinds of operation, and `all`.
 fn kinds() -> impl Iterator<Item = &'static str> {
     Kind::ALL.iter().map(|kind| kind.as_str()).chain(["all"])
 }
 
 fn metrics() -> Vec<&'static str> {
-    LATENCIES.into_iter().chain(METRICS.map(|metric| metric.0)).collect()
+    LATENCIES.into_iter().chain(METRICS.map(|metric| metric.0)).chain(HEALTH_METRICS.map(|metric| metric.0)).collect()
 }
 
 impl FromStr for Condition {
@@ -81,12 +97,17 @@ impl FromStr for Condition {
     fn from_str(text: &str) -> Result<Self, String> {
         let found = Op::ALL.into_iter().filter_map(|op| Some((text.find(op.as_str())?, op))).min_by_key(|(at, _)| *at);
         let Some((at, op)) = found else {
-            return Err("has no <=, <, >= or >; expected a rule such as during.put.p99 <= 3 * before".to_owned());
+            return Err("has no <=, <, >=, > or ==; expected a rule such as during.put.p99 <= 3 * before".to_owned());
         };
         let (quantity, limit) = (text[..at].trim(), text[at + op.as_str().len()..].trim());
         let (quantity, names_phase) = parse_quantity(quantity)?;
         let limit = parse_limit(limit, &quantity)?;
-        if let (Limit::Relative { to, .. }, Source::Recovery) = (limit, quantity.source) {
+        let has_reference = match quantity.source {
+            Source::Summary | Source::NotOkShare => true,
+            Source::Recovery => false,
+            Source::Health(metric) => metric.is_disk(),
+        };
+        if let (Limit::Relative { to, .. }, false) = (limit, has_reference) {
             let examples = quantity.unit.examples();
             return Err(format!(
                 "compares {} with {}, which has none; expected {examples}",
@@ -117,6 +138,10 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
     let metric = parts.pop().unwrap_or_default();
     let mut parts = parts.into_iter().peekable();
     let phase = PHASES.into_iter().find(|phase| parts.next_if_eq(&phase.as_str()).is_some());
+    let rest: Vec<&str> = parts.clone().chain([metric]).collect();
+    if let Some(quantity) = parse_health(&rest, phase)? {
+        return Ok((quantity, phase.is_some()));
+    }
     let kind = kinds().find(|kind| parts.next_if_eq(kind).is_some());
     let time = TIMES.into_iter().find(|time| parts.next_if_eq(time).is_some());
     if let Some(part) = parts.next() {
@@ -147,6 +172,30 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
         return Err(format!("has {:?} before {name}, which is of no phase; expected KIND.{name}", phase.as_str()));
     }
     Ok((Quantity { source, column: column.to_owned(), unit, phase: phase_or_all, kind }, phase.is_some()))
+}
+
+/// Parses the parts after the phase as a metric of the cluster; `None` if they do not name one.
+fn parse_health(parts: &[&str], phase: Option<Phase>) -> Result<Option<Quantity>, String> {
+    for (name, metric, unit) in HEALTH_METRICS {
+        let (prefix, tail) = parts.split_at(parts.len().saturating_sub(name.split('.').count()));
+        if !names(&tail.join("."), name, unit) {
+            continue;
+        }
+        let expected = if metric.has_phases() { format!("{name} or PHASE.{name}") } else { name.to_owned() };
+        if let Some(part) = prefix.first() {
+            return Err(format!("has {part:?} before {name}; expected {expected}"));
+        }
+        let phase = phase.unwrap_or(Phase::All);
+        if phase != Phase::All && !metric.has_phases() {
+            return Err(format!("has {:?} before {name}, which covers the whole run; expected {name}", phase.as_str()));
+        }
+        let column = format!("{name}{}", unit.suffix());
+        return Ok(Some(Quantity { source: Source::Health(metric), column, unit, phase, kind: None }));
+    }
+    match parts {
+        [disk @ ("fsync" | "commit"), ..] => Err(format!("has {:?}; expected {disk}.p99", parts.join("."))),
+        _ => Ok(None),
+    }
 }
 
 /// Whether a typed name is a metric's, with or without its unit.
@@ -225,7 +274,71 @@ pub(in crate::gate) fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a
 
 #[cfg(test)]
 mod tests {
+    use stats::bootstrap::Random;
+
     use super::*;
+
+    fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
+        choices[random.below(choices.len() as u64) as usize]
+    }
+
+    /// Returns a valid rule and its meaning.
+    fn generate(random: &mut Random) -> (String, (Source, Phase, Op, Limit)) {
+        let (name, source, unit, has_phases) = match random.below(3) {
+            0 => (pick(random, &LATENCIES), Source::Summary, Unit::Ms, true),
+            1 => {
+                let (name, source, _, unit) = pick(random, &METRICS);
+                (name, source, unit, source != Source::Recovery)
+            }
+            _ => {
+                let (name, metric, unit) = pick(random, &HEALTH_METRICS);
+                (name, Source::Health(metric), unit, metric.has_phases())
+            }
+        };
+        let phase = if has_phases { pick(random, &PHASES) } else { Phase::All };
+        let prefix = if phase == Phase::All { String::new() } else { format!("{}.", phase.as_str()) };
+        let kind = if matches!(source, Source::Health(_)) { "" } else { pick(random, &["", "put.", "lease."]) };
+        let suffix = pick(random, &["", unit.suffix()]);
+        let op = pick(random, &Op::ALL);
+        let number = random.below(5) as f64 / 4.0;
+        let (limit_text, limit) = match (unit, phase, random.below(3)) {
+            (Unit::Ms, Phase::During, 0) => {
+                ("3 * before".to_owned(), Limit::Relative { factor: 3.0, to: Reference::Phase(Phase::Before) })
+            }
+            (Unit::Ms, _, 1) => (format!("{number}s"), Limit::Number(number * 1e3)),
+            (Unit::S, _, 1) => (format!("{number} min"), Limit::Number(number * 60.0)),
+            _ => (number.to_string(), Limit::Number(number)),
+        };
+        let space = pick(random, &["", " ", "  "]);
+        (format!("{prefix}{kind}{name}{suffix}{space}{}{space}{limit_text}", op.as_str()), (source, phase, op, limit))
+    }
+
+    #[test]
+    fn generated_rules_keep_their_meaning() {
+        let mut random = Random::new(1);
+        for _ in 0..3000 {
+            let (text, expected) = generate(&mut random);
+            let Condition { quantity, op, limit } = parse(&text);
+            assert_eq!((quantity.source, quantity.phase, op, limit), expected, "{text}");
+        }
+    }
+
+    #[test]
+    fn mutated_rules_are_valid_or_explained() {
+        let mut random = Random::new(2);
+        for _ in 0..3000 {
+            let (mut text, _) = generate(&mut random);
+            let start = random.below(text.len() as u64) as usize;
+            let end = text.len().min(start + random.below(4) as usize);
+            text.replace_range(start..end, pick(&mut random, &["", ".", "=", "<", "*", "-", "µ", "fsync.", "inf"]));
+            match text.parse::<Condition>().map(|condition| condition.limit) {
+                Ok(Limit::Number(number) | Limit::Relative { factor: number, .. }) => {
+                    assert!(number >= 0.0 && number.is_finite(), "{text}");
+                }
+                Err(problem) => assert!(problem.contains("; expected "), "{text}: {problem}"),
+            }
+        }
+    }
 
     fn parse(text: &str) -> Condition {
         text.parse().unwrap_or_else(|problem| panic!("{text}: {problem}"))
@@ -244,6 +357,8 @@ mod tests {
             ("error_rate <= 1%", "not_ok_share", Phase::All, None),
             ("txn.count > 5", "count", Phase::All, Some("txn")),
             ("recovery <= 5s", "recovery_s", Phase::All, None),
+            ("lease.lost == 0", "failed", Phase::All, Some("lease")),
+            ("during.leaderless_s == 0", "leaderless_s", Phase::During, None),
             ("put.longest_gap_s <= 5", "longest_gap_s", Phase::All, Some("put")),
         ] {
             let quantity = parse(text).quantity;
@@ -273,7 +388,15 @@ mod tests {
     #[test]
     fn what_is_wrong_is_said_with_what_was_expected() {
         for (text, expected) in [
-            ("p99 50", "has no <=, <, >= or >"),
+            ("p99 50", "has no <=, <, >=, > or =="),
+            ("leader_changes = 0", "has no <=, <, >=, > or =="),
+            ("leader_change <= 0", "did you mean leader_changes?"),
+            ("put.leader_changes <= 0", "\"put\" before leader_changes; expected leader_changes or PHASE."),
+            ("leader_changes <= 1s", "does not fit leader_changes; expected 0 or 3"),
+            ("during.leader_changes <= before", "compares leader_changes with before, which has none"),
+            ("during.leases_lost == 0", "covers the whole run; expected leases_lost"),
+            ("fsync.p50 < 10ms", "\"fsync.p50\"; expected fsync.p99"),
+            ("fsync.p99 <= 3 * before", "expected a phase in front"),
             ("p98 <= 1", "\"p98\", which is not a metric; expected one of p50, p90"),
             ("throughputt >= 1", "did you mean throughput?"),
             ("durin.p99 <= 1", "did you mean during?"),

@@ -1,0 +1,47 @@
+//! The rules on which chaos jobs usually fail, on real etcd.
+
+use end_to_end::{Workplace, beside_one, run};
+
+const WORKLOAD: &str = "--cluster sandbox --warm-up 1 --target leader";
+
+#[test]
+fn gate_fails_on_an_election() {
+    let _turn = beside_one();
+    let place = Workplace::new();
+    let fault = "--fault pause --at 1 --for 4 --duration 7 --rate 20";
+    let clients = "--leases 3 --ttl 60s --renew 1s --candidates 2 --watchers 3";
+    run(&mut place.recorder(&format!("run leader_paused {fault} {clients} {WORKLOAD}"))).expect_code(0);
+
+    let rules = "[[rule]]\nname = \"the leader stays\"\nrule = \"leader_changes <= 0\"\n\n\
+                 [[rule]]\nname = \"the disks are fast\"\nrule = \"fsync.p99 < 10s\"\n";
+    std::fs::write(place.path().join("rules.toml"), rules).expect("the rules are written");
+    let junit = run(&mut place.analyze("gate rules.toml --format junit")).expect_code(4).stdout;
+    // The paused member reported nothing about its disk.
+    assert!(junit.contains(r#"tests="2" failures="1" errors="1""#), "{junit}");
+    run(&mut place.analyze("gate --rule before.leader_changes==0 --rule lease.lost==0")).expect_code(0);
+
+    let verdict = &place.table("verdict")[0];
+    for column in
+        ["leader_changes", "leaderless_s", "leases_lost", "lock_lost", "lock_free_s", "watch_late_s", "watch_missed"]
+    {
+        let gate = &place.table(&format!("gate --rule {column}>=0"))[0];
+        assert_eq!(gate["observed"].as_f64().expect(column), verdict[column].as_f64().expect(column), "{column}");
+    }
+}
+
+#[test]
+fn gate_and_causes_find_a_stalled_disk() {
+    let _turn = beside_one();
+    let place = Workplace::new();
+    let fault = "--fault fsync --value 3s --at 3 --for 4 --duration 10 --rate 50";
+    run(&mut place.recorder(&format!("run stall {fault} {WORKLOAD}"))).expect_code(0);
+
+    let causes = place.table("causes");
+    let stalled = causes.iter().find(|row| row["metric"] == "wal_fsync_p99_ms" && row["is_faulted"] == true);
+    let stalled = stalled.expect("a row of the stalled member");
+    assert_eq!(stalled["judged"], "raised", "{stalled}");
+    assert!(stalled["during"].as_f64().is_some_and(|ms| ms > 2000.0), "{stalled}");
+    run(&mut place.analyze("gate --rule fsync.p99<2s")).expect_code(4);
+    run(&mut place.analyze("gate --rule during.commit.p99<1s")).expect_code(4);
+    run(&mut place.analyze("gate --rule before.fsync.p99<2s")).expect_code(0);
+}
