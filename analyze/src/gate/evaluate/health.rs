@@ -42,25 +42,25 @@ pub(crate) struct Health {
 struct Bounds {
     low: f64,
     high: f64,
-    /// The member that has the value, or why the range is open.
-    note: Option<String>,
+    /// Where the lower bound comes from.
+    origin: Option<String>,
+    /// The missing data that leaves the range without an upper bound.
+    why_open: Option<String>,
 }
 
 impl Bounds {
     fn exact(value: f64) -> Self {
-        Self { low: value, high: value, note: None }
+        Self { low: value, high: value, origin: None, why_open: None }
     }
 
-    /// Returns the bounds of the larger of two values, with the notes that explain its lower bound and an open end.
+    fn at_least(low: f64, why: String) -> Self {
+        Self { low, high: f64::INFINITY, origin: Some(why.clone()), why_open: Some(why) }
+    }
+
+    /// Returns the bounds of the larger of two values.
     fn max(self, other: Self) -> Self {
         let (higher, lower) = if other.low > self.low { (other, self) } else { (self, other) };
-        let note = match (higher.note, lower.note) {
-            (Some(first), Some(second)) if lower.high.is_infinite() && higher.high.is_finite() => {
-                Some(format!("{first}; {second}"))
-            }
-            (note, _) => note,
-        };
-        Self { low: higher.low, high: higher.high.max(lower.high), note }
+        Self { high: higher.high.max(lower.high), why_open: higher.why_open.or(lower.why_open), ..higher }
     }
 }
 
@@ -94,8 +94,8 @@ impl Health {
                 let watches = watches?;
                 require_watch_events(measured)?;
                 if watches.missed > 0 {
-                    let note = Some(format!("{} events never arrived", watches.missed));
-                    return Ok(Bounds { low: seconds(watches.late_ns), high: f64::INFINITY, note });
+                    let why = format!("{} events never arrived", watches.missed);
+                    return Ok(Bounds::at_least(seconds(watches.late_ns), why));
                 }
                 seconds(watches.late_ns)
             }
@@ -133,13 +133,11 @@ impl Health {
         let in_phase = self.slowest_member(histograms, calls, phase)?;
         // A stalled disk completes so few calls that they vanish in the percentile of the whole run.
         let Some(window) = self.run.phases.window().filter(|_| phase == Phase::All) else { return Ok(in_phase) };
-        let mut during = self.slowest_member(histograms, calls, Phase::During).unwrap_or_else(|why| Bounds {
-            low: 0.0,
-            high: f64::INFINITY,
-            note: Some(why.to_string()),
-        });
+        let mut during = self
+            .slowest_member(histograms, calls, Phase::During)
+            .unwrap_or_else(|why| Bounds::at_least(0.0, why.to_string()));
         if window.to_ns - window.from_ns < SCRAPED_FAULT_MIN_NS && during.high.is_infinite() {
-            during.high = during.low;
+            during = Bounds { high: during.low, why_open: None, ..during };
         }
         Ok(in_phase.max(during))
     }
@@ -149,17 +147,18 @@ impl Health {
         let when = if phase == Phase::All { String::new() } else { format!(" {} the fault", phase.as_str()) };
         let members = self.run.members.iter().zip(histograms).map(|(member, histogram)| {
             let sampled = histogram.calls(&span_ns).and_then(|sampled| Some((sampled.p99_bounds_ms()?, sampled)));
-            let (low, high, note) = match sampled {
-                None => (0.0, f64::INFINITY, format!("no {calls} of {member} were measured{when}")),
+            match sampled {
+                None => Bounds::at_least(0.0, format!("no {calls} of {member} were measured{when}")),
                 Some(((low, _), sampled)) if sampled.are_few() => {
-                    (low, f64::INFINITY, format!("{member} completed few {calls}{when} ({})", sampled.count()))
+                    Bounds::at_least(low, format!("{member} completed few {calls}{when} ({})", sampled.count()))
                 }
                 Some(((low, _), _)) if !histogram.covers(&span_ns) => {
-                    (low, f64::INFINITY, format!("{member} did not report all the time{when}"))
+                    Bounds::at_least(low, format!("{member} did not report all the time{when}"))
                 }
-                Some(((low, high), _)) => (low, high, format!("{member} was the slowest{when}")),
-            };
-            Bounds { low, high, note: Some(note) }
+                Some(((low, high), _)) => {
+                    Bounds { low, high, origin: Some(format!("{member} was the slowest{when}")), why_open: None }
+                }
+            }
         });
         let slowest = members.reduce(Bounds::max).filter(|bounds| bounds.low > 0.0);
         slowest.ok_or_else(|| not_measured(format!("no {calls} were measured{when}")))
@@ -212,7 +211,7 @@ fn baseline(metric: HealthMetric, run: &Measured, references: &References<'_>) -
         .map(|bounds| (bounds.low, bounds.high))
         .unzip();
     let low = stats::geometric_mean(&lows).ok_or_else(|| not_measured(NO_BASELINE))?;
-    Ok(Bounds { low, high: stats::geometric_mean(&highs).unwrap_or(f64::INFINITY), note: None })
+    Ok(Bounds { low, high: stats::geometric_mean(&highs).unwrap_or(f64::INFINITY), origin: None, why_open: None })
 }
 
 /// Completes `row` with the worst run of `group`.
@@ -244,7 +243,7 @@ pub(super) fn judge(
         notes.push(doubt.unwrap_or_else(|| explain_overlap(&value, &limit)));
     }
     if verdict != Verdict::Pass {
-        notes.extend(value.note);
+        notes.extend(if verdict == Verdict::Fail { value.origin } else { value.why_open.or(value.origin) });
         notes.extend((group.len() > 1).then(|| format!("worst run: {}", run.run)));
     }
     let is_bound = value.low < value.high;
@@ -264,7 +263,7 @@ fn explain_overlap(value: &Bounds, limit: &Bounds) -> String {
     if value.high.is_infinite() {
         "only a lower bound is known".to_owned()
     } else if limit.high.is_infinite() {
-        let note = limit.note.as_ref().map_or(String::new(), |note| format!(" ({note})"));
+        let note = limit.why_open.as_ref().map_or(String::new(), |note| format!(" ({note})"));
         format!("only a lower bound of the limit is known{note}")
     } else if limit.low < limit.high {
         format!("etcd's histogram only shows that the limit is {} to {} ms", number(limit.low), number(limit.high))
