@@ -101,6 +101,12 @@ impl Check {
         }
     }
 
+    /// Whether a violation is a wrong response of etcd, not a flaw of the recording or a sign of other writers.
+    pub const fn is_about_responses(self) -> bool {
+        use Check::*;
+        !matches!(self, Rows | RowFields | OlderFiles | Concurrency | RevisionGrowth | RaftCounters | LittlesLaw)
+    }
+
     /// What the check guarantees when it holds.
     pub const fn guarantee(self) -> &'static str {
         match self {

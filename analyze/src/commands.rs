@@ -9,6 +9,7 @@ mod delta;
 mod detection;
 mod diagram;
 mod etcd;
+mod evidence;
 mod gate;
 mod import;
 mod open_runs;
@@ -32,7 +33,9 @@ use crate::cli::{self, Cli, EXIT_CODES, with_exit_codes};
 use crate::load::{Run, Selection};
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
+use crate::tables::finding_rows::{self, FindingRow};
 use crate::tables::runs;
+use crate::tables::table_row::TableRow;
 use crate::{Error, Messages, Result};
 
 pub use plot::{Data, Drawn, PlotKind, ValueEnum, draw};
@@ -107,13 +110,13 @@ pub(crate) enum TableCommand {
     /// Show how soon a fault slowed clients, appeared in members' logs or metrics, and caused an election
     #[command(after_help = with_exit_codes(detection::HELP))]
     Detection(Table<detection::Detection>),
-    /// Compare etcd's versions and flags under the same fault: elections, recovery, and which of them does not recover
+    /// Compare etcd's versions and flags under the same fault: which is worse, in what, and how certainly
     #[command(after_help = with_exit_codes(etcd::HELP))]
     Etcd(Table<etcd::Etcd>),
     /// Show which measurements of the members changed during a fault
     #[command(after_help = with_exit_codes(causes::HELP))]
     Causes(Table<causes::Causes>),
-    /// Describe the effect of a fault in one sentence, by run, label or sweep
+    /// Describe the effect of a fault in one sentence and a list of findings, by run, label or sweep
     #[command(after_help = with_exit_codes(verdict::HELP))]
     Verdict(Table<verdict::Verdict>),
     /// Check whether the cluster's answers are consistent with etcd's guarantees, and whether recordings are complete
@@ -201,6 +204,10 @@ pub struct Answer {
 impl Answer {
     fn new(frame: DataFrame, text: TextTable) -> Self {
         Self { frame, text, beside: Vec::new() }
+    }
+
+    fn from_findings(rows: &[FindingRow]) -> Result<Self> {
+        Ok(Self::new(FindingRow::frame(rows)?, finding_rows::text(rows)))
     }
 
     /// Adds a note about runs in which the clients were the bottleneck.

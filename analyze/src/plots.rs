@@ -10,6 +10,7 @@ pub(crate) mod compare;
 pub(crate) mod delta;
 pub(crate) mod latency;
 pub(crate) mod members;
+pub(crate) mod overview;
 mod panels;
 pub(crate) mod phases;
 pub(crate) mod placement;

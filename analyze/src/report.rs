@@ -23,12 +23,12 @@ use crate::plots::members::Sampled;
 use crate::tables::check::CheckRow;
 use crate::tables::detection::DetectionRow;
 use crate::tables::latency::LatencyRow;
+use crate::tables::observed::RunContext;
 use crate::tables::recovery::RecoveryRow;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::runs::Listed;
 use crate::tables::summary::SummaryRow;
 use crate::tables::throughput::ThroughputRow;
-use crate::tables::verdict::RunContext;
 
 pub(crate) use page::html;
 pub(crate) use tables::Tables;

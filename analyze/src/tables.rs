@@ -13,11 +13,13 @@ pub mod detection;
 pub mod disk_latency;
 pub mod etcd;
 pub mod factors;
+pub mod finding_rows;
 mod groups;
 pub mod imported;
 pub mod latency;
 pub mod leader_periods;
 pub mod levels;
+pub mod observed;
 pub mod outside_leaders;
 pub mod placement;
 pub mod recovery;
@@ -35,9 +37,11 @@ pub mod summary;
 pub mod table_row;
 pub mod throughput;
 pub mod timeouts;
+pub mod variants;
 pub mod verdict;
 pub mod writes;
 
+use findings::summary::{Counts, Timing};
 use polars::prelude::*;
 use run_folder::operation::Outcome;
 
@@ -79,41 +83,6 @@ pub fn stack(frames: impl IntoIterator<Item = DataFrame>) -> PolarsResult<Option
 
 const NS_PER_S: i64 = 1_000_000_000;
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-struct Counts {
-    ok: u64,
-    failed: u64,
-    unknown: u64,
-    unsent: u64,
-}
-
-impl Counts {
-    fn add(&mut self, outcome: Outcome) {
-        match outcome {
-            Outcome::Ok => self.ok += 1,
-            Outcome::Failed => self.failed += 1,
-            Outcome::Unknown => self.unknown += 1,
-            Outcome::Unsent => self.unsent += 1,
-        }
-    }
-
-    fn merge(&mut self, other: Self) {
-        self.ok += other.ok;
-        self.failed += other.failed;
-        self.unknown += other.unknown;
-        self.unsent += other.unsent;
-    }
-
-    fn due(self) -> u64 {
-        self.ok + self.failed + self.unknown + self.unsent
-    }
-
-    fn not_ok_share(self) -> Option<f64> {
-        let due = self.due();
-        (due > 0).then(|| (due - self.ok) as f64 / due as f64)
-    }
-}
-
 fn outcomes(operations: &DataFrame) -> PolarsResult<Vec<Outcome>> {
     codes(operations.column("outcome")?.str()?, |text| {
         Outcome::ALL.iter().copied().find(|outcome| outcome.as_str() == text).ok_or_else(
@@ -134,6 +103,11 @@ struct Operation<'a> {
 }
 
 impl Operation<'_> {
+    fn timing(&self) -> Timing {
+        let Self { intended_ns, end_ns, outcome, .. } = *self;
+        Timing { intended_ns, start_ns: self.start_ns.unwrap_or(intended_ns), end_ns, outcome }
+    }
+
     fn is_ok(&self) -> bool {
         self.outcome == Outcome::Ok
     }

@@ -2,11 +2,9 @@
 
 pub mod cluster_choice;
 pub mod external;
-pub mod headline;
 mod host_guard;
 pub mod invocation;
 mod manifest;
-pub mod phase_results;
 pub mod progress;
 mod report;
 pub mod requirements;

@@ -7,7 +7,7 @@ use run_folder::known_faults;
 
 use super::open_runs::{map, open};
 use super::{Answer, CANNOT_TELL, FAILED, Query};
-use crate::check::recording::{Intake, Known};
+use crate::check::recording::{Intake, Known, OlderFiles};
 use crate::check::{self, Finding, Verdict};
 use crate::load::{self, CapacityRuns, Run, Selection, Terms};
 use crate::tables::check::CheckRow;
@@ -62,6 +62,17 @@ impl Query for Check {
 
 /// Returns the findings of one run.
 pub(super) fn findings(run: &Run) -> Result<Vec<Finding>> {
+    judge(run, &run.older_files()?)
+}
+
+/// Returns the results of the checks of etcd's responses, which do not need the older scripts' files.
+pub(super) fn of_responses(run: &Run) -> Result<Vec<Finding>> {
+    let mut results = judge(run, &OlderFiles { latency: None, throughput: None, anomalies: None })?;
+    results.retain(|result| result.check.is_about_responses());
+    Ok(results)
+}
+
+fn judge(run: &Run, older_files: &OlderFiles) -> Result<Vec<Finding>> {
     let manifest = &run.listed.manifest;
     let names_members = manifest.knows("operations.endpoint") && manifest.knows("cluster.members");
     let known = Known {
@@ -75,7 +86,7 @@ pub(super) fn findings(run: &Run) -> Result<Vec<Finding>> {
         last_due_ns = row.intended_ns.max(last_due_ns);
         intake.take(row);
     })?;
-    let (mut history, recording) = intake.finish(run.is_recovered(), &run.older_files()?);
+    let (mut history, recording) = intake.finish(run.is_recovered(), older_files);
     // The first grant of each lease, and its end.
     history.logged_without_effect += 2 * manifest.spec.workload.leases.map_or(0, |leases| u64::from(leases.count));
     let subject = run.check_subject(last_due_ns)?;

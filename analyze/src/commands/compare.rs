@@ -8,15 +8,18 @@ use clap::Args;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
 
+use super::evidence::Evidence;
 use super::open_runs::{map, map_compared, measure, measured, one};
 use super::per_run::cdf_of_run;
 use super::{Answer, TableOutput};
 use crate::load::{self, Run, Selection};
 use crate::output::{self, Destination};
 use crate::plots;
+use crate::tables::compare::conclusion::Conclusion;
 use crate::tables::compare::sets::{self, Set};
 use crate::tables::compare::{self, CompareRow, differences};
 use crate::tables::delta::{self, METRICS};
+use crate::tables::recovery::Rule;
 use crate::tables::runs::Listed;
 use crate::tables::table_row::TableRow;
 use crate::{Error, Messages, Result};
@@ -27,6 +30,9 @@ pub(super) const HELP: &str = "\
 A and B are each the first of these that there is: a run (its folder, its name within --dir, or BUNDLE:NAME); a results folder or a bundle, with \
 all its runs; a sweep (its manifest sweeps/ID.json, the file of its plan, its id, or `latest`); a pattern of labels within --dir, as in \
 'loss*_mid'. Where a name could be two of these, the choice is said on standard error.
+
+The first sentence says which side is worse in anything that was recorded, by the rules of `analyze etcd`. It compares the \
+values under the fault themselves, so a slower machine makes its side worse; the table compares effects, which allow for that.
 
 Effects (during and after the fault relative to before, of full runs relative to the baselines of their own set; the level itself \
 where there is nothing to relate it to) are put in relation. agree: the whole 95 % interval of that ratio lies within the margin; \
@@ -59,6 +65,9 @@ pub(crate) struct Compare {
     /// The metric to compare sets by, as its column in `analyze delta` is named; can be given several times
     #[arg(long = "metric", value_name = "NAME", default_values = sets::USUAL, value_parser = metric)]
     metrics: Vec<&'static str>,
+    /// Print one row for each finding of B against A instead
+    #[arg(long)]
+    findings: bool,
     /// Include failed runs whose files are complete
     #[arg(long)]
     include_failed: bool,
@@ -120,6 +129,7 @@ impl Compare {
             Ok::<_, Error>(compare::Side::new(&operations, &run.facts(&operations)?)?)
         };
         let floors = floors(&a, &b, messages)?;
+        let evidence = [run_evidence(&a)?, run_evidence(&b)?];
         let rows = compare::compare_runs(&side(&a)?, &side(&b)?, self.margin, |kind, compared, metric| {
             floors.iter().find(|floor| floor.is_of(kind, compared, metric)).map(|floor| floor.factor)
         });
@@ -129,21 +139,46 @@ impl Compare {
             write_plot(&rows, (&a.listed.run, &b.listed.run), curves, path)?;
         }
         // Rows have a verdict each; the overall verdict is printed beside the table.
-        let beside = vec![compare::overall(&rows)];
-        Ok(Answer { frame: compare::frame_of_runs(&rows)?, text, beside })
+        let answer = Answer { frame: compare::frame_of_runs(&rows)?, text, beside: vec![compare::overall(&rows)] };
+        self.with_conclusion(answer, &self.conclude(&evidence, &rows)?)
+    }
+
+    fn conclude(&self, sides: &[Evidence; 2], rows: &[CompareRow]) -> Result<Conclusion> {
+        Ok(Conclusion::new(sides.each_ref().map(|side| (&side.contexts[..], side.tables())), rows, self.margin)?)
+    }
+
+    /// Puts the conclusion in front of the table of effects, or returns its findings instead.
+    fn with_conclusion(&self, mut answer: Answer, conclusion: &Conclusion) -> Result<Answer> {
+        if self.findings {
+            return Answer::from_findings(&conclusion.rows());
+        }
+        let sentences = conclusion.sentences();
+        answer.text.leads.splice(..0, [sentences.clone(), conclusion.lines(), vec![String::new()]].concat());
+        answer.beside.extend(sentences);
+        Ok(answer)
     }
 
     fn two_sets(&self, a: (String, Selection), b: (String, Selection), messages: &mut Messages) -> Result<Answer> {
-        let mut measured = |side: &str, (name, selection): (String, Selection)| -> Result<(Set, Vec<Run>)> {
+        let mut measured = |side: &str, (name, selection): (String, Selection)| -> Result<(Set, Evidence)> {
             let (measured, runs) = measured(&selection, messages).map_err(|error| match error {
                 Error::Nothing(problem) => Error::Nothing(format!("{side}, {name}: {problem}")),
                 other => other,
             })?;
-            Ok((Set { name, measured }, runs))
+            let mut repeated = Messages::default();
+            let evidence = Evidence::complete(&selection, measured.clone(), runs, &Rule::default(), &mut repeated)?;
+            repeated.errors.into_iter().for_each(|error| messages.add(error));
+            Ok((Set { name, measured }, evidence))
         };
-        let ((a, runs_a), (b, runs_b)) = (measured("A", a)?, measured("B", b)?);
+        let (a, evidence_a) = measured("A", a)?;
+        let (b, evidence_b) = measured("B", b)?;
+        let evidence = [evidence_a, evidence_b];
+        let [runs_a, runs_b] = evidence.each_ref().map(|side| side.runs.clone());
         let compared = sets::compare_sets(&a, &b, &self.metrics, self.margin)?;
-        if compared.rows.is_empty() {
+        let conclusion = self.conclude(&evidence, &compared.rows)?;
+        // Effects are not compared where the leader changed on one side only, but that is itself a difference.
+        let differ_in_elections =
+            evidence[0].has_elections() != evidence[1].has_elections() && conclusion.has_difference();
+        if compared.rows.is_empty() && !(differ_in_elections && self.plot.is_none()) {
             return Err(Error::Nothing(nothing_in_common((&a, &runs_a), (&b, &runs_b))));
         }
         let compared_of = |mut runs: Vec<Run>, label: fn(&CompareRow) -> &Option<String>| -> Vec<Run> {
@@ -179,8 +214,17 @@ impl Compare {
             }
             write_plot(&compared.rows, (&a.name, &b.name), (&curves_a, &curves_b), path)?;
         }
-        Ok(Answer { frame: CompareRow::frame(&compared.rows)?, text, beside })
+        self.with_conclusion(Answer { frame: CompareRow::frame(&compared.rows)?, text, beside }, &conclusion)
     }
+}
+
+/// Loads the tables of a single run; fails if any cannot be read.
+fn run_evidence(run: &Run) -> Result<Evidence> {
+    let mut messages = Messages::default();
+    let selection = Selection { include_failed: true, ..Selection::of(run.folder.dir()) };
+    let evidence =
+        Evidence::complete(&selection, vec![measure(run, true)?], vec![run.clone()], &Rule::default(), &mut messages);
+    evidence.map_err(|error| messages.errors.pop().unwrap_or(error))
 }
 
 /// Draws the comparison from its tables.

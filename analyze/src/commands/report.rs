@@ -14,10 +14,10 @@ use run_folder::{RunFolder, SweepManifest};
 use super::causes::seen_by;
 use super::check::findings;
 use super::detection::of_run as detection_of_run;
+use super::evidence::context;
 use super::open_runs::{as_if_faulted, map, measure_rows, opened, rows_not_of_mix};
 use super::plot;
 use super::recovery::of_run as recovery_of_run;
-use super::verdict::context;
 use crate::load::{self, CapacityRuns, Run, Selection, SweepChoice};
 use crate::plots;
 use crate::report::{self, Part, ReportedRun, Tables};
@@ -30,7 +30,7 @@ use crate::{Error, Messages, Result, bundle};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
-The page has the experiment in words, tables, plots, every run with its evidence and warnings, how each number was \
+The page opens with the answer: one sentence, one plot and one table. Then follow the experiment in words, tables, plots, every run with its evidence and warnings, how each number was \
 computed, and a glossary. Runs of several sweeps get a part for each sweep; choose one with --sweep. It needs no \
 network and has no script; printed, everything that is folded is unfolded.";
 
@@ -157,6 +157,7 @@ fn reported(run: &Run, bin_ns: i64, is_example: bool) -> Result<(ReportedRun, Co
     let (compared, summary) = Compared::new(run, &operations, &facts, true)?;
     let as_if = as_if_faulted(run, facts.clone());
     let rule = Rule::default();
+    let checks = findings(run)?;
     let reported = ReportedRun {
         listed: run.listed.clone(),
         plotted: plot::plotted(run, &operations, &facts, ())?,
@@ -171,8 +172,8 @@ fn reported(run: &Run, bin_ns: i64, is_example: bool) -> Result<(ReportedRun, Co
         recovery: recovery_of_run(run, &operations, &as_if, &rule)?,
         recovery_curve: curve::rows(&operations, &as_if, &rule)?,
         detection: detection_of_run(run, &operations, &as_if)?,
-        context: context(run, compared.measured.leader_changes)?,
-        checks: tables::check::rows(&run.listed.run, &run.listed.label, &findings(run)?),
+        context: context(run, compared.measured.leader_changes, &checks)?,
+        checks: tables::check::rows(&run.listed.run, &run.listed.label, &checks),
     };
     Ok((reported, compared))
 }

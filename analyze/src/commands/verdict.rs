@@ -1,29 +1,35 @@
-//! `analyze verdict`: writes one sentence for a run, a label or a sweep.
+//! `analyze verdict`: states the findings of a run, a label or a sweep.
 
 use clap::{Args, ValueEnum};
-use run_folder::in_words::Condition;
 
-use super::open_runs::measured;
-use super::recovery::{RuleArgs, recoveries};
-use super::{Answer, Query, causes};
-use crate::load::{Run, Selection};
-use crate::tables::delta;
+use super::evidence::Evidence;
+use super::recovery::RuleArgs;
+use super::{Answer, Query};
+use crate::load::Selection;
 use crate::tables::factors::Factors;
 use crate::tables::table_row::TableRow;
-use crate::tables::verdict::{self, RunContext, SweepVerdictRow, Tables, VerdictRow};
+use crate::tables::verdict::{self, SweepVerdictRow};
+use crate::tables::{delta, finding_rows};
 use crate::{Messages, Result};
 
 pub(super) const HELP: &str = "\
-x6.0 [4.8, 7.1]: ratio and its 95 % interval over repeats; intervals from a single run, which do not contain what runs \
-differ by, are marked within-run. Effects no larger than the noise floor of baselines and null faults are said to be within \
-it, and others not to be significant where Holm's test over the sweep does not call them so. Clients are told by where they were beside the slow member; fsync by the members' own histograms, see `analyze causes`; \
-back to normal by throughput and latency, see `analyze recovery`.";
+The headline names the worst one or two findings: wrong answers, a member that does not recover, lost locks and leases, failed \
+requests, a slower tail, a slower median. The list has one finding per line, with its value against that before the fault, or \
+against the baselines if the fault lasts all the time.
+
+A latency or throughput changed if it moved by more than x1.25 and the noise floor with p < 0.01 over the repeats, or if every \
+run shows a large effect by itself. It is unchanged only if its whole 95 % interval lies within x1.25. Otherwise the line says \
+`cannot tell`, and why. Each interval belongs to the number in front of it. `analyze check`, `recovery` and `causes` have the \
+details of wrong answers, recovery and disks.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Verdict {
     /// Subject of a sentence
     #[arg(long, value_enum, default_value = "label")]
     by: By,
+    /// Print one row for each finding instead
+    #[arg(long)]
+    findings: bool,
     #[command(flatten)]
     rule: RuleArgs,
 }
@@ -40,41 +46,29 @@ enum By {
 
 impl Query for Verdict {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (measured, runs) = measured(selection, messages)?;
-        let recovery = recoveries(&runs, &self.rule.rule(), messages)?;
-        let causes = causes::judged(selection, &runs, messages)?;
-        let changes =
-            |run: &Run| measured.iter().find(|other| other.run == run.listed.run).map(|run| run.leader_changes);
-        // Damaged runs are missing in `changes`, and get no verdict.
-        let contexts = runs.iter().filter_map(|run| Some(context(run, changes(run)?)));
-        let contexts = contexts.collect::<Result<Vec<RunContext>>>()?;
-        if self.by == By::Run {
-            let delta = delta::by_run(&measured)?;
-            let rows = verdict::by_run(&Tables { delta: &delta, recovery: &recovery, causes: &causes }, &contexts);
-            return Ok(Answer::new(VerdictRow::frame(&rows)?, verdict::text(&rows)));
+        let evidence = Evidence::load(selection, &self.rule.rule(), messages)?;
+        let Evidence { measured, contexts, .. } = &evidence;
+        let verdicts = if self.by == By::Run {
+            verdict::by_run(&evidence.tables(), &delta::by_run(measured)?, contexts)?
+        } else {
+            verdict::by_label(&evidence.tables(), &delta::by_label(measured)?, contexts)?
+        };
+        if self.findings {
+            let rows = verdicts.iter().flat_map(|verdict| {
+                let row = &verdict.row;
+                finding_rows::rows(
+                    row.run.as_ref().unwrap_or(&row.label),
+                    row.factors.sweep.as_deref(),
+                    &verdict.findings,
+                )
+            });
+            return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
-        let delta = delta::by_label(&measured)?;
-        let rows = verdict::by_label(&Tables { delta: &delta, recovery: &recovery, causes: &causes }, &contexts);
-        if self.by == By::Label {
-            return Ok(Answer::new(verdict::frame_by_label(&rows)?, verdict::text(&rows)));
+        if self.by != By::Sweep {
+            return Ok(Answer::new(verdict::frame(&verdicts, self.by == By::Run)?, verdict::text(&verdicts)));
         }
         let companions: Vec<&Factors> = measured.iter().filter(|run| !run.is_shown).map(|run| &run.factors).collect();
-        let rows = verdict::by_sweep(&rows, &companions);
+        let rows = verdict::by_sweep(&verdicts, &companions);
         Ok(Answer::new(SweepVerdictRow::frame(&rows)?, verdict::text_by_sweep(&rows)))
     }
-}
-
-/// Returns the data of a run that its verdict needs.
-pub(super) fn context(run: &Run, leader_changes: usize) -> Result<RunContext> {
-    let manifest = &run.listed.manifest;
-    Ok(RunContext {
-        run: run.listed.run.clone(),
-        factors: run.factors.clone(),
-        condition: Condition::of(manifest),
-        clients: verdict::clients_in_words(manifest),
-        leader_changes,
-        client_saturated: manifest.generator.as_ref().and_then(|generator| generator.client_saturated.clone()),
-        is_imported: manifest.imported.is_some(),
-        other_clients: run.other_clients()?,
-    })
 }

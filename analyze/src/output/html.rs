@@ -24,7 +24,7 @@ pub fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
         p .caption id=(id) { (caption) }
         div .scroll tabindex="0" role="group" aria-labelledby=(id) {
             table aria-labelledby=(id) {
-                thead {
+                @if table.has_headings() { thead {
                     @if has_spans { tr {
                         @for (columns, above) in &spans { (span(columns, above)) }
                     } }
@@ -33,7 +33,7 @@ pub fn table(table: &TextTable, id: &str, caption: impl Render) -> Markup {
                             th scope="col" class=[class(table.right[at], begins_span(&spans, at) && has_spans)] { (heading) }
                         }
                     }
-                }
+                } }
                 @for rows in groups(&table.rows) {
                     tbody {
                         @if let (true, Some(group)) = (is_grouped, &rows[0].0) {
@@ -66,7 +66,7 @@ const STYLE: &str = "div.laggard.laggard .caption{display:none}div.laggard.lagga
     div.laggard.laggard table{border-collapse:collapse;font-variant-numeric:tabular-nums}\
     div.laggard.laggard table tr th,div.laggard.laggard table tr td{padding:.15em .6em;text-align:left;white-space:nowrap;border:0;font-weight:normal}\
     div.laggard.laggard table tr .num{text-align:right}div.laggard.laggard table thead tr th{border-bottom:1px solid;font-weight:bold}\
-    div.laggard.laggard table tr.group th{padding-top:.8em;font-weight:bold}div.laggard.laggard .notes{opacity:.75;font-size:.9em}";
+    div.laggard.laggard table tr.group th{padding-top:.8em;font-weight:bold;white-space:pre-wrap}div.laggard.laggard .notes{opacity:.75;font-size:.9em}";
 
 /// Groups neighbouring rows.
 fn groups(rows: &[(Option<String>, Vec<String>)]) -> impl Iterator<Item = &[(Option<String>, Vec<String>)]> {

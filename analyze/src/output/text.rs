@@ -177,6 +177,10 @@ impl TextTable {
         self
     }
 
+    pub(super) fn has_headings(&self) -> bool {
+        self.headings.iter().any(|heading| !heading.is_empty())
+    }
+
     fn widths(&self) -> Vec<usize> {
         let width = |text: &String| text.chars().count();
         let mut widths: Vec<usize> = self.headings.iter().map(width).collect();
@@ -227,11 +231,15 @@ impl fmt::Display for TextTable {
         let widths = self.widths();
         write_wrapped(f, &self.leads)?;
         self.write_spans(f, &widths)?;
-        self.write_line(f, &self.headings, &widths)?;
+        let has_headings = self.has_headings();
+        if has_headings {
+            self.write_line(f, &self.headings, &widths)?;
+        }
         let mut group_before = &None;
         for (group, cells) in &self.rows {
             if let Some(name) = group.as_ref().filter(|_| group != group_before) {
-                writeln!(f, "\n{name}")?;
+                let gap = if has_headings || group_before.is_some() { "\n" } else { "" };
+                writeln!(f, "{gap}{name}")?;
             }
             group_before = group;
             self.write_line(f, cells, &widths)?;

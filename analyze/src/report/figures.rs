@@ -28,6 +28,19 @@ impl Numbers {
         }
     }
 
+    /// Returns a numbered figure that was drawn twice, for wide and for narrow screens.
+    pub(super) fn responsive_figure(&self, svgs: &[String], caption: &str) -> Markup {
+        let number = next(&self.figures);
+        html! {
+            figure id={ "figure-" (number) } {
+                @for (svg, class) in svgs.iter().zip(["wide", "narrow"]) {
+                    div class=(class) { (PreEscaped(with_ids(svg, &format!("f{number}-{class}-")))) }
+                }
+                figcaption { b { "Figure " (number) ". " } (caption) }
+            }
+        }
+    }
+
     /// Returns a numbered table with `caption` above.
     pub(super) fn table(&self, table: &TextTable, caption: &str) -> Markup {
         let number = next(&self.tables);

@@ -10,6 +10,7 @@ const INTERVALS: &str = include_str!("../../stats/src/intervals.rs");
 /// Titles in the order in which numbers are made, each with a source file and the declarations whose documentation is
 /// shown; without any it is the file's own.
 const METHODS: &[(&str, &str, &[&str])] = &[
+    ("Findings: changed, unchanged, or cannot be told", include_str!("../../findings/src/assessment.rs"), &[]),
     ("Phases", PHASES, &[]),
     ("The fault's window", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),

@@ -49,15 +49,17 @@ pub(crate) fn html(report: &Report) -> Result<String> {
             body {
                 a .skip href="#content" { "Skip to the content" }
                 header {
-                    p .maker { "Laggard" }
-                    h1 { "What slow members did to an etcd cluster" }
+                    h1 { "Laggard report" }
                     p .subject { (report.subject) }
                 }
-                nav aria-label="Contents" { (contents(&parts, &last, several)) }
                 main id="content" {
-                    @for part in &parts {
+                    @for (number, part) in parts.iter().enumerate() {
                         @if several { h2 .part id=(part.prefix.trim_end_matches('-')) { (part.title) } }
-                        @for section in &part.sections { (written(section, &part.prefix, several)) }
+                        @for (at, section) in part.sections.iter().enumerate() {
+                            (written(section, &part.prefix, several))
+                            // The answer comes before the table of contents.
+                            @if number == 0 && at == 0 { nav aria-label="Contents" { (contents(&parts, &last, several)) } }
+                        }
                     }
                     @for section in &last { (written(section, "", false)) }
                 }

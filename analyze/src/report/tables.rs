@@ -4,11 +4,13 @@ use super::ReportedRun;
 use crate::Result;
 use crate::tables::causes::{self, CausesRow, Seen};
 use crate::tables::delta::{self, DeltaRow, Measured};
+use crate::tables::etcd::{self, Experiment};
 use crate::tables::factors::Factors;
+use crate::tables::observed::{self, RunContext};
 use crate::tables::recovery::{self, LabelRecoveryRow, RecoveryRow};
 use crate::tables::severity::crossings::{self, CrossingRow};
 use crate::tables::severity::{self, Aim, SeverityRow};
-use crate::tables::verdict::{self, RunContext, SweepVerdictRow, VerdictRow};
+use crate::tables::verdict::{self, SweepVerdictRow, Verdict};
 
 /// The tables over all runs of a part.
 pub(crate) struct Tables {
@@ -29,9 +31,11 @@ pub(crate) struct Tables {
     /// What members' samples show in the runs.
     pub(super) causes: Vec<CausesRow>,
     /// [`verdict::by_run`].
-    pub(super) verdicts_by_run: Vec<VerdictRow>,
+    pub(super) verdicts_by_run: Vec<Verdict>,
     /// [`verdict::by_label`].
-    pub(super) verdicts: Vec<VerdictRow>,
+    pub(super) verdicts: Vec<Verdict>,
+    /// [`etcd::experiments`], those with the most harmful difference first.
+    pub(super) variants: Vec<Experiment>,
     /// [`verdict::by_sweep`].
     pub(super) verdict: Vec<SweepVerdictRow>,
 }
@@ -45,16 +49,27 @@ impl Tables {
         let recovery_by_label = recovery::by_label(&recovery);
         let causes = causes::judged(seen);
         let contexts: Vec<RunContext> = runs.iter().map(|run| run.context.clone()).collect();
-        let of_labels = verdict::Tables { delta: &effects, recovery: &recovery, causes: &causes };
-        let of_runs = verdict::Tables { delta: &effects_by_run, recovery: &recovery, causes: &causes };
-        let verdicts = verdict::by_label(&of_labels, &contexts);
+        let tables = observed::Tables { measured, recovery: &recovery, causes: &causes };
+        let verdicts = verdict::by_label(&tables, &effects, &contexts)?;
+        let mut variants = etcd::experiments(&tables, &contexts)?;
+        variants.sort_by_key(|experiment| {
+            experiment
+                .pairs
+                .iter()
+                .flat_map(|pair| &pair.findings)
+                .filter(|finding| finding.is_harm())
+                .map(|finding| finding.quantity)
+                .min()
+                .ok_or(())
+        });
         let companions: Vec<&Factors> = measured.iter().filter(|run| !run.is_shown).map(|run| &run.factors).collect();
         let aims: Vec<Aim> = runs.iter().filter_map(|run| Aim::of(&run.listed)).collect();
         Ok(Self {
             notes: delta::notes(measured)?,
             severity: severity::rows(measured, &aims, &severity::USUAL)?,
             crossings: crossings::rows(measured, &aims, &severity::USUAL, crossings::USUAL_PERCENT)?,
-            verdicts_by_run: verdict::by_run(&of_runs, &contexts),
+            verdicts_by_run: verdict::by_run(&tables, &effects_by_run, &contexts)?,
+            variants,
             verdict: verdict::by_sweep(&verdicts, &companions),
             verdicts,
             effects,

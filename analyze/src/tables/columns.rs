@@ -112,6 +112,8 @@ pub const TABLES: &[DocumentedTable] = &[
             VERDICT_EFFECTS.1, verdict::SweepVerdictRow::COLUMNS])
         .with(&[("{effect}", &["throughput", "response_p50", "response_p99"]),
             ("{latency}", &["response_p50", "response_p99"])]),
+    table_of("findings", "analyze verdict, etcd or compare with --findings",
+        "one row a finding of a run, a label or a pair of variants", &[finding_rows::FindingRow::COLUMNS]),
     table_of("check", "analyze check", "one row a run and check", &[check::CheckRow::COLUMNS]),
     table_of("gate", "analyze gate", "one row a rule and run, or a rule and label", &[GateRow::COLUMNS]),
     table_of("columns", "analyze columns", "one row a column of a table", &[ColumnRow::COLUMNS]),

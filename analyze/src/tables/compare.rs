@@ -1,5 +1,6 @@
 //! Compares two runs: each effect with an interval and a margin.
 
+pub mod conclusion;
 pub mod differences;
 pub mod sets;
 mod text;

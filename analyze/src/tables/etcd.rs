@@ -1,12 +1,19 @@
-//! Compares etcd's versions and flags under the same fault: elections, how long no write was possible, and how long
-//! clients and members needed to recover.
+//! Compares etcd's versions and flags under the same fault, and says which is worse.
 
+use findings::text::{Variants, variants_headline};
+use findings::{MARGIN, Quantity};
+use polars::prelude::PolarsResult;
 use run_folder::known_faults;
+use run_folder::manifest::Role;
+use run_folder::other_clients::OtherClients;
 
-use super::recovery::{Pooled, RecoveryRow, in_words, pooled};
+use super::delta::{main_kind_of, percent};
+use super::observed::{RunContext, Tables};
+use super::recovery::{Pooled, RecoveryRow, in_words, median, pooled};
 use super::table_row::table_row;
+use super::variants::{self, Variant};
 use super::{distinct, grouped};
-use crate::output::text::TextTable;
+use crate::output::text::{TextTable, or_missing};
 
 table_row! {
     /// What a fault did to one version of etcd with the same flags.
@@ -23,169 +30,162 @@ table_row! {
         observed_s: Option<f64>, "s", "length of what was recorded after the fault's end; the median over the runs";
         recovery: Pooled;
         member_caught_up: Pooled;
+        response_p50_ms: Option<f64>, "ms", "median response time under the fault; the median over the runs";
+        not_ok_share: Option<f64>, "share", "operations not acknowledged under the fault; the median over the runs";
+        leases: Option<u64>, "count", "leases of all runs; null without leases";
+        leases_lost: Option<u64>, "count", "those that were lost";
+        lock_lost: Option<u64>, "count", "how often a holder lost the lock, in all runs; null without candidates";
+        watch_late_s: Option<f64>, "s", "longest delay of a watch event in any run; null without watchers";
+        watch_missed: Option<u64>, "count", "writes that some watcher never received, in all runs; null likewise";
+        headline: String, "text", "which variant of this experiment is worse, in what, and how certainly; the same in all its rows";
     }
 }
 
-/// A time that is censored at this share of the recording after the fault, or later, stands for no recovery at all.
-const NEVER_SHARE: f64 = 0.9;
-
-/// A run to compare.
-#[derive(Debug)]
-pub struct Compared<'a> {
-    /// What was done to which member, as in `pause on follower`.
-    pub fault: String,
-    /// What it has in common with runs of another etcd, see [`super::factors::Factors::without_etcd`].
-    pub experiment: String,
-    /// Its recovery, for operations of all kinds.
-    pub recovery: &'a RecoveryRow,
-    /// 99th percentile of the response time under the fault.
-    pub response_p99_ms: Option<f64>,
+/// A fault that was recorded with several variants of etcd.
+#[derive(Debug, Clone)]
+pub struct Experiment {
+    /// One for each variant.
+    pub rows: Vec<EtcdRow>,
+    /// Each variant against each other one.
+    pub pairs: Vec<Variants>,
 }
 
-/// Returns the rows of each experiment that was made with several etcds, one after the other.
-pub fn rows(runs: &[Compared<'_>]) -> Vec<Vec<EtcdRow>> {
-    let of_experiments = grouped(runs, |a, b| a.experiment == b.experiment);
-    let of_experiment = |runs: &Vec<&Compared<'_>>| {
-        let of_etcds = grouped(runs, |a, b| a.recovery.factors.etcd == b.recovery.factors.etcd);
-        of_etcds.iter().map(|runs| row(runs)).collect::<Vec<_>>()
-    };
-    of_experiments.iter().map(of_experiment).filter(|rows| rows.len() > 1).collect()
+/// Returns each experiment that was recorded with several variants.
+pub fn experiments(tables: &Tables<'_>, contexts: &[RunContext]) -> PolarsResult<Vec<Experiment>> {
+    let mut runs: Vec<&RunContext> =
+        contexts.iter().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some()).collect();
+    runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
+    // In a sweep, two programs of one version differ only in their labels.
+    let experiments = grouped(runs, |a, b| a.experiment == b.experiment).into_iter().map(|runs| {
+        grouped(runs, |a, b| {
+            a.factors.etcd == b.factors.etcd && (a.factors.sweep.is_none() || a.factors.label == b.factors.label)
+        })
+    });
+    experiments.filter(|groups| groups.len() > 1).map(|groups| Experiment::new(&groups, tables)).collect()
 }
 
-fn row(runs: &[&&Compared<'_>]) -> EtcdRow {
-    let recoveries: Vec<&RecoveryRow> = runs.iter().map(|run| run.recovery).collect();
-    let pooled = pooled(&recoveries);
-    let times_ms: Vec<f64> = runs.iter().filter_map(|run| run.response_p99_ms).collect();
+impl Experiment {
+    fn new(groups: &[Vec<&RunContext>], tables: &Tables<'_>) -> PolarsResult<Self> {
+        let mut variants = Vec::new();
+        for runs in groups {
+            let factors = &runs[0].factors;
+            let is_ambiguous = groups.iter().filter(|other| other[0].factors.etcd == factors.etcd).count() > 1;
+            let name = if is_ambiguous {
+                factors.label.clone()
+            } else {
+                format!("etcd {}", or_missing(factors.etcd.as_deref()))
+            };
+            variants.push(Variant::new(name, runs, tables)?);
+        }
+        let pairs = variants::compare(&variants, 1, MARGIN);
+        let headline = variants_headline(&pairs);
+        let rows = groups.iter().zip(&variants).map(|(runs, variant)| row(runs, variant, tables.recovery, &headline));
+        Ok(Self { rows: rows.collect(), pairs })
+    }
+
+    /// Returns which variant is worse.
+    pub fn headline(&self) -> &str {
+        &self.rows[0].headline
+    }
+
+    /// Returns what the variants' labels have in common, and the fault.
+    pub fn name(&self) -> String {
+        let first = &self.rows[0];
+        let shared =
+            self.rows.iter().map(|row| first.label.chars().zip(row.label.chars()).take_while(|(a, b)| a == b).count());
+        let common: String = first.label.chars().take(shared.min().unwrap_or(0)).collect();
+        // What differs is a part of its own, as in `pause_etcd3.6`.
+        match common.rsplit_once('_') {
+            _ if self.rows.iter().all(|row| row.label == common) => format!("{common}: {}", first.fault),
+            Some((label, _)) => format!("{label}: {}", first.fault),
+            None => first.fault.clone(),
+        }
+    }
+}
+
+fn row(runs: &[&RunContext], variant: &Variant, recovery: &[RecoveryRow], headline: &str) -> EtcdRow {
+    let mut recoveries: Vec<&RecoveryRow> =
+        recovery.iter().filter(|row| runs.iter().any(|run| run.run == row.run)).collect();
+    let kind = main_kind_of(recoveries.iter().map(|row| row.kind.as_str())).to_owned();
+    recoveries.retain(|row| row.kind == kind);
+    let pooled = if recoveries.is_empty() { Default::default() } else { pooled(&recoveries) };
+    let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.other_clients);
+    let factors = &runs[0].factors;
     EtcdRow {
-        label: pooled.label,
-        sweep: pooled.sweep,
+        label: factors.label.clone(),
+        sweep: factors.sweep.clone(),
         fault: runs[0].fault.clone(),
-        etcd: pooled.etcd.unwrap_or_default(),
-        runs: pooled.runs,
-        runs_with_election: recoveries.iter().filter(|run| run.leader_changes > 0).count() as u64,
-        response_p99_ms: super::recovery::median(times_ms),
+        etcd: factors.etcd.clone().unwrap_or_default(),
+        runs: runs.len() as u64,
+        runs_with_election: runs.iter().filter(|run| run.leader_changes > 0).count() as u64,
+        response_p99_ms: median_of(variant, Quantity::P99),
         longest_gap_s: pooled.levels.longest_gap_s,
         observed_s: pooled.levels.observed_s,
         recovery: pooled.recovery,
         member_caught_up: pooled.member_caught_up,
+        response_p50_ms: median_of(variant, Quantity::Median),
+        not_ok_share: median_of(variant, Quantity::Failed),
+        leases: others.leases.map(|leases| leases.count),
+        leases_lost: others.leases.map(|leases| leases.lost),
+        lock_lost: others.lock.map(|lock| lock.lost),
+        watch_late_s: others.watches.map(|watches| watches.late_ns as f64 / 1e9),
+        watch_missed: others.watches.map(|watches| watches.missed),
+        headline: headline.to_owned(),
     }
 }
 
-/// Returns the printed table, which begins with those that did not recover.
-pub fn text(experiments: &[Vec<EtcdRow>]) -> TextTable {
-    let rows: Vec<&EtcdRow> = experiments.iter().flatten().collect();
-    let names = experiments.iter().flat_map(|rows| vec![name(rows); rows.len()]).collect::<Vec<_>>();
-    let named: Vec<_> = rows.iter().zip(&names).collect();
-    let mut text = TextTable::of_groups(&named, |(_, name)| (*name).clone())
-        .text("etcd", |(row, _)| row.etcd.clone())
-        .count("runs", |(row, _)| Some(row.runs))
-        .right("elections", |(row, _)| format!("{} of {}", row.runs_with_election, row.runs))
-        .number("p99, ms", |(row, _)| row.response_p99_ms)
-        .number("no write, s", |(row, _)| row.longest_gap_s)
-        .right("clients", |(row, _)| in_words(row.recovery.median))
+fn median_of(variant: &Variant, quantity: Quantity) -> Option<f64> {
+    median(variant.runs.iter().filter_map(|run| Some(run.get(quantity)?.value)).collect())
+}
+
+/// Returns the printed table below the conclusion of each experiment.
+pub fn text(experiments: &[Experiment]) -> TextTable {
+    let rows: Vec<(&Experiment, &EtcdRow)> =
+        experiments.iter().flat_map(|experiment| experiment.rows.iter().map(move |row| (experiment, row))).collect();
+    let mut text = TextTable::of_groups(&rows, |(experiment, _)| experiment.name())
+        .text("etcd", |(_, row)| row.etcd.clone())
+        .count("runs", |(_, row)| Some(row.runs))
+        .right("elections", |(_, row)| format!("{} of {}", row.runs_with_election, row.runs));
+    if rows.iter().any(|(_, row)| row.leases.is_some()) {
+        text = text.right("leases lost", |(_, row)| {
+            or_missing(row.leases_lost.zip(row.leases).map(|(lost, all)| format!("{lost} of {all}")).as_deref())
+        });
+    }
+    if rows.iter().any(|(_, row)| row.lock_lost.is_some()) {
+        text = text.count("lock lost", |(_, row)| row.lock_lost);
+    }
+    if rows.iter().any(|(_, row)| row.watch_late_s.is_some()) {
+        text = text.number("watch, s", |(_, row)| row.watch_late_s);
+    }
+    let mut text = text
+        .right("failed", |(_, row)| or_missing(row.not_ok_share.map(percent).as_deref()))
+        .number("p50, ms", |(_, row)| row.response_p50_ms)
+        .number("p99, ms", |(_, row)| row.response_p99_ms)
+        .number("no write, s", |(_, row)| row.longest_gap_s)
+        .right("clients", |(_, row)| in_words(row.recovery.median))
         .under("back to normal after, s")
-        .right("members", |(row, _)| in_words(row.member_caught_up.median))
+        .right("members", |(_, row)| in_words(row.member_caught_up.median))
         .under("back to normal after, s")
         .table();
-    experiments.iter().flat_map(|rows| not_recovered(rows)).for_each(|sentence| text.lead(&sentence));
-    text.note("elections: runs in which the leader changed; p99: response time under the fault, medians over the runs");
+    for experiment in experiments {
+        let name = if experiments.len() > 1 { format!("{}: ", experiment.name()) } else { String::new() };
+        text.lead(&format!("{name}{}", experiment.headline()));
+        text.lead("");
+    }
+    if let [experiment] = experiments {
+        variants::lines(&experiment.pairs).iter().for_each(|line| text.note(line));
+        text.note("");
+    }
+    text.note("elections: runs in which the leader changed; failed, p50, p99: under the fault, medians over the runs");
     text.note(
         "back to normal: from the fault's end, see `analyze recovery`; members: until none was behind the leader",
     );
     text.note("> : not seen within the recording, and so certainly longer");
+    text.hint("every finding of every pair: --findings");
     // As in `3.7.4 max-wals=2`, or `3.7.4, 3.6.17, 3.7.4`.
-    let versions = rows.iter().flat_map(|row| row.etcd.split(", ")).filter_map(|part| part.split(' ').next());
-    let versions = distinct(versions);
-    for version in versions {
+    let versions = rows.iter().flat_map(|(_, row)| row.etcd.split(", ")).filter_map(|part| part.split(' ').next());
+    for version in distinct(versions) {
         known_faults::of(version).for_each(|fault| text.note(&format!("known of etcd {version}: {fault}")));
     }
     text
-}
-
-/// Returns the name of an experiment: what its labels have in common, and the fault.
-fn name(rows: &[EtcdRow]) -> String {
-    let first = &rows[0];
-    let shared = |other: &EtcdRow| first.label.chars().zip(other.label.chars()).take_while(|(a, b)| a == b).count();
-    let length = rows.iter().map(shared).min().unwrap_or(0);
-    // What differs is a part of its own, as in `pause_etcd3.6`.
-    let common: String = first.label.chars().take(length).collect();
-    match common.rsplit_once('_') {
-        Some((label, _)) if length < first.label.len() => format!("{label}: {}", first.fault),
-        _ if length == first.label.len() => format!("{common}: {}", first.fault),
-        _ => first.fault.clone(),
-    }
-}
-
-/// Says which etcds did not recover where others did.
-fn not_recovered(rows: &[EtcdRow]) -> Vec<String> {
-    let of_members = lost(rows, |row| &row.member_caught_up, "a member did not catch up with the leader");
-    let of_clients = lost(rows, |row| &row.recovery, "clients were not served as before");
-    [of_members, of_clients].concat()
-}
-
-fn lost(rows: &[EtcdRow], time: fn(&EtcdRow) -> &Pooled, what: &str) -> Vec<String> {
-    let others: Vec<_> = rows.iter().filter(|row| time(row).runs > 0 && time(row).seen == time(row).runs).collect();
-    let Some(most_s) = others.iter().filter_map(|row| time(row).most_s).reduce(f64::max) else { return Vec::new() };
-    let others = others.iter().map(|row| row.etcd.as_str()).collect::<Vec<_>>().join(", ");
-    let is_lost = |row: &&EtcdRow| {
-        let (time, observed_s) = (time(row), row.observed_s.unwrap_or_default());
-        // A recovery shortly before the end of the recording was not held for long enough to be one.
-        time.seen < time.runs && time.bound_s().is_none_or(|s| s >= NEVER_SHARE * observed_s)
-    };
-    let sentence = |row: &EtcdRow| {
-        let (EtcdRow { label, etcd, fault, observed_s, .. }, time) = (row, time(row));
-        format!(
-            "etcd {etcd} does not recover from {fault}: {what} within {:.0} s, in {} of {} runs; with {others} that took \
-             {most_s:.1} s at most ({label}).",
-            observed_s.unwrap_or_default(),
-            time.runs - time.seen,
-            time.runs
-        )
-    };
-    rows.iter().filter(is_lost).map(sentence).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::super::recovery::RecoveryTime::{self, Exactly, Longer};
-    use super::*;
-
-    fn row(etcd: &str, caught_up: &[RecoveryTime]) -> EtcdRow {
-        EtcdRow {
-            label: format!("pause_etcd{etcd}"),
-            sweep: None,
-            fault: "pause on follower".to_owned(),
-            etcd: etcd.to_owned(),
-            runs: caught_up.len() as u64,
-            runs_with_election: 0,
-            response_p99_ms: Some(5.0),
-            longest_gap_s: Some(0.1),
-            observed_s: Some(30.0),
-            recovery: Pooled::of(&vec![Exactly(0.0); caught_up.len()]),
-            member_caught_up: Pooled::of(caught_up),
-        }
-    }
-
-    #[test]
-    fn what_does_not_recover_where_others_do_comes_first() {
-        let never = row("3.7.2", &[Longer(28.5), Longer(29.0), Longer(28.9)]);
-        let [slow, fast] = [row("3.5.37", &[Exactly(8.2), Exactly(7.9)]), row("3.7.4", &[Exactly(6.0), Exactly(6.1)])];
-        let all = [never.clone(), slow, fast.clone()];
-        assert_eq!(
-            not_recovered(&all),
-            [
-                "etcd 3.7.2 does not recover from pause on follower: a member did not catch up with the leader within 30 s, in 3 \
-              of 3 runs; with 3.5.37, 3.7.4 that took 8.2 s at most (pause_etcd3.7.2)."
-            ]
-        );
-        let text = text(&[all.to_vec()]);
-        assert!(text.leads[0].contains("etcd 3.7.2 does not recover"));
-        assert!(text.notes.iter().any(|note| note.starts_with("known of etcd 3.7.2: the leader sends raft messages")));
-        assert_eq!(name(&all), "pause: pause on follower");
-        assert_eq!(not_recovered(&[never.clone(), never]), [""; 0], "there is nothing to compare with");
-        // Recovered shortly before the end of the recording.
-        assert_eq!(not_recovered(&[row("3.6.17", &[Longer(3.0)]), fast.clone()]), [""; 0]);
-        let sentences = not_recovered(&[row("3.6.17", &[Exactly(3.0), Exactly(3.1), Longer(29.0)]), fast]);
-        assert!(sentences[0].contains("in 1 of 3 runs"), "{sentences:?}");
-    }
 }

@@ -1,8 +1,9 @@
 //! Summarises runs: one row for each run, kind of operation and phase.
 
+use findings::summary::PhaseSummary;
 use polars::prelude::*;
 
-use super::groups::{self, Group, KindKey};
+use super::groups::{self, KindKey};
 use super::table_row::{TableRow, enum_cells, table_row};
 use super::{RunInfo, ms};
 use crate::output::text::{Column as Shown, TextTable, number, or_missing};
@@ -89,10 +90,8 @@ impl Parts<'_> {
     }
 }
 
-fn row(kind: &KindKey, phase: Phase, group: &Group, facts: &RunInfo) -> SummaryRow {
+fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> SummaryRow {
     let length_s = facts.phases.length_s(phase);
-    // Edges last for milliseconds and include operations that were due long before: a rate has no meaning.
-    let rate_s = length_s.filter(|_| phase != Phase::Edge);
     SummaryRow {
         run: facts.run.clone(),
         label: facts.label.clone(),
@@ -105,7 +104,7 @@ fn row(kind: &KindKey, phase: Phase, group: &Group, facts: &RunInfo) -> SummaryR
         unknown: group.counts.unknown,
         unsent: group.counts.unsent,
         in_flight: group.in_flight(phase),
-        ops_per_s: rate_s.map(|length_s| group.ok_due(phase) as f64 / length_s),
+        ops_per_s: group.ops_per_s(&facts.phases, phase),
         times: [Times::of(&group.service_ns), Times::of(&group.response_ns)],
         due: DueTimes::of(group, facts.deadline_ms),
     }
@@ -142,7 +141,7 @@ impl DueTimes {
     /// Names of the columns, as `bound_from` has them.
     const NAMES: [&'static str; 6] = ["p50", "p90", "p95", "p99", "p99_9", "max"];
 
-    fn of(group: &Group, deadline_ms: f64) -> Self {
+    fn of(group: &PhaseSummary, deadline_ms: f64) -> Self {
         // Older files do not contain the timeout. Operations without an answer rank above the slowest one with an
         // answer.
         let known_ms = Some(deadline_ms).filter(|&deadline_ms| deadline_ms > 0.0);

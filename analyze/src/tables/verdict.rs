@@ -1,63 +1,19 @@
-//! Summarises the effect of a fault in one sentence: for a run, for the repeats of a label, and for a sweep.
+//! States the findings of a run, of the repeats of a label, and of a sweep.
 //!
-//! Sentences only combine results of other tables ([`super::delta`], [`super::recovery`], [`super::causes`]) with the
-//! location of the clients; nothing is measured here. Each number of a sentence is also in a column.
+//! Nothing is measured here: [`findings`] judges and words what [`super::observed`] collects from the other tables.
 
-mod headline;
-mod numbers;
+mod columns;
 mod rows;
-mod sentence;
 mod sweep;
-#[cfg(test)]
-mod tests;
 mod text;
 
 use run_folder::Manifest;
-use run_folder::other_clients::OtherClients;
 use run_folder::spec::Attachment;
 
-use super::causes::CausesRow;
-use super::delta::DeltaRow;
-use super::factors::Factors;
-use super::recovery::RecoveryRow;
-use run_folder::in_words::Condition;
-
-pub(super) use numbers::{EFFECT_COLUMNS, TIME_COLUMNS};
-pub use rows::{VerdictRow, by_label, by_run, frame_by_label};
+pub(super) use columns::{EFFECT_COLUMNS, TIME_COLUMNS};
+pub use rows::{Verdict, VerdictRow, by_label, by_run, frame, is_repeat};
 pub use sweep::{SweepVerdictRow, by_sweep};
 pub use text::{text, text_by_sweep};
-
-/// What a verdict needs to know about a run besides its tables.
-#[derive(Debug, Clone, PartialEq)]
-pub struct RunContext {
-    /// Name of the run folder.
-    pub run: String,
-    /// The run's factors.
-    pub factors: Factors,
-    /// The condition that the fault caused.
-    pub condition: Condition,
-    /// Where the clients were, as in `clients on the slow member`.
-    pub clients: String,
-    /// Changes of leader from time 0 to the end of the workload.
-    pub leader_changes: usize,
-    /// Why the load generator, not the cluster, was the limit; absent when it was not.
-    pub client_saturated: Option<String>,
-    /// Whether the run was imported from older files.
-    pub is_imported: bool,
-    /// What became of leases, the lock and watches.
-    pub other_clients: OtherClients,
-}
-
-/// The tables that verdicts are derived from, all of the same runs.
-#[derive(Debug, Clone, Copy)]
-pub struct Tables<'a> {
-    /// [`super::delta::by_run`] or [`super::delta::by_label`].
-    pub delta: &'a [DeltaRow],
-    /// The recovery of the runs.
-    pub recovery: &'a [RecoveryRow],
-    /// [`super::causes::judged`].
-    pub causes: &'a [CausesRow],
-}
 
 /// Returns the location of a run's clients relative to the members with the fault; empty where that is not known.
 pub fn clients_in_words(manifest: &Manifest) -> String {

@@ -18,6 +18,12 @@ pub struct Tested {
 }
 
 impl Tested {
+    /// Tests a sum or difference of independent means, each with its spread.
+    pub fn from_spreads(mean: f64, spreads: &[Spread]) -> Option<Self> {
+        let (standard_error, freedom) = summed(spreads);
+        Self::new(mean, standard_error, freedom)
+    }
+
     fn new(mean: f64, standard_error: f64, degrees_of_freedom: f64) -> Option<Self> {
         let Ok(t) = StudentsT::new(0.0, 1.0, degrees_of_freedom) else { return None };
         // Runs with identical values leave no doubt, either way.
@@ -80,7 +86,8 @@ pub fn half_width(parts: &[Spread]) -> f64 {
     if standard_error == 0.0 { 0.0 } else { t_quantile(freedom) * standard_error }
 }
 
-fn mean(values: &[f64]) -> f64 {
+/// Returns the arithmetic mean; NaN without values.
+pub fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
@@ -95,8 +102,7 @@ pub fn student(values: &[f64]) -> Option<Tested> {
 /// degrees of freedom are those of B. L. Welch, "The generalization of 'Student's' problem when several different
 /// population variances are involved", Biometrika 34(1-2), 1947. `None` with fewer than two values on a side.
 pub fn welch(changed: &[f64], reference: &[f64]) -> Option<Tested> {
-    let (standard_error, freedom) = summed(&[Spread::of(changed)?, Spread::of(reference)?]);
-    Tested::new(mean(changed) - mean(reference), standard_error, freedom)
+    Tested::from_spreads(mean(changed) - mean(reference), &[Spread::of(changed)?, Spread::of(reference)?])
 }
 
 /// Returns p values corrected for multiple tests, so that with 95 % probability none of those below 0.05 is a false

@@ -1,7 +1,6 @@
 //! Sums up what became of a run's leases, lock and watches, whose clients are beside those of the mix.
 
 use std::collections::BTreeSet;
-use std::fmt;
 use std::ops::Add;
 
 use arrow::array::AsArray;
@@ -96,14 +95,6 @@ impl OtherClients {
         }
         Ok(found)
     }
-
-    /// Returns a sentence for each kind of client that the run has.
-    pub fn sentences(&self) -> impl Iterator<Item = String> {
-        let Self { leases, lock, watches } = *self;
-        [leases.map(|it| it.to_string()), lock.map(|it| it.to_string()), watches.map(|it| it.to_string())]
-            .into_iter()
-            .flatten()
-    }
 }
 
 impl Add for OtherClients {
@@ -132,43 +123,4 @@ impl Add for OtherClients {
             }),
         }
     }
-}
-
-impl fmt::Display for Leases {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match (self.lost, self.count) {
-            (0, count) => write!(f, "None of {count} leases was lost."),
-            (1, count) => write!(f, "1 of {count} leases was lost."),
-            (lost, count) => write!(f, "{lost} of {count} leases were lost."),
-        }
-    }
-}
-
-impl fmt::Display for Lock {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.lost {
-            0 => f.write_str("The lock was not lost")?,
-            1 => f.write_str("The lock was lost once")?,
-            lost => write!(f, "The lock was lost {lost} times")?,
-        }
-        match self.free_ns {
-            0 => f.write_str("."),
-            free_ns => write!(f, "; no candidate had it for {}.", in_words(free_ns)),
-        }
-    }
-}
-
-impl fmt::Display for Watches {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Writes reached watchers up to {} late", in_words(self.late_ns))?;
-        match self.missed {
-            0 => f.write_str("."),
-            1 => f.write_str(", and one never."),
-            missed => write!(f, ", and {missed} never."),
-        }
-    }
-}
-
-fn in_words(ns: i64) -> String {
-    crate::in_words::time(ns as f64 / 1e6)
 }

@@ -1,25 +1,23 @@
 //! Prints a description of a run before it starts, and its results afterwards.
 
-use run_folder::in_words::beside_the_mix;
-use run_folder::other_clients::OtherClients;
+use findings::text::{self, Subject};
+use run_folder::in_words::{Condition, beside_the_mix};
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
 
-use crate::run::headline::headline;
 use crate::run::progress::SweepProgress;
 use crate::system::error::Result;
 use crate::system::terminal;
 
 /// The line of a run in a sweep names each fault, unless there are more.
 const FAULTS_NAMED: usize = 4;
+/// Findings of a longer run would take seconds and over 100 MB; `analyze verdict` has them for any run.
+const OPERATIONS_MAX: u64 = 5_000_000;
 
 /// Prints what was recorded: the folder on standard output, everything else on standard error.
 pub(super) fn print_result(folder: &RunFolder) -> Result<()> {
     let manifest = folder.manifest()?;
-    if let Some(headline) = headline(folder, &manifest)? {
-        terminal::line(headline);
-    }
-    OtherClients::of(folder, &manifest)?.sentences().for_each(terminal::line);
+    print_findings(folder, &manifest)?;
     for event in run_folder::reader::faults(folder)? {
         let member = manifest.member_name(event.target as usize);
         if event.mechanism == Mechanism::Request.as_str() {
@@ -57,6 +55,25 @@ pub(super) fn print_result(folder: &RunFolder) -> Result<()> {
     }
     terminal::line(totals(&manifest));
     terminal::data(folder.dir().display());
+    Ok(())
+}
+
+/// Prints what the run's clients experienced, the worst first.
+fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
+    let hint = format!("`analyze verdict --pattern {}`", manifest.spec.label);
+    if manifest.rows.operations > OPERATIONS_MAX {
+        terminal::line(format_args!("the run is too long to evaluate here; use {hint}"));
+        return Ok(());
+    }
+    let (findings, kind) = findings::recording::client_findings(folder, manifest)?;
+    let has_latency = findings.iter().any(|finding| finding.quantity == findings::Quantity::Median);
+    if has_latency || findings.iter().any(findings::Finding::is_harm) {
+        terminal::line(text::fault_headline(&findings, Subject { kind, condition: &Condition::of(manifest).by_name }));
+    }
+    text::list(&findings).into_iter().for_each(terminal::line);
+    if has_latency {
+        terminal::line(format_args!("  {hint} adds wrong answers, elections, recovery and disks"));
+    }
     Ok(())
 }
 

@@ -22,8 +22,7 @@ pub(in crate::report) fn left_out(report: &Report) -> Option<Section> {
 /// How the numbers were computed.
 pub(in crate::report) fn methods() -> Section {
     let content = html! {
-        p { "These are the words that stand beside the code which computes the numbers." }
-        (methods::all())
+        details { summary { "The documentation of the code that computes them" } (methods::all()) }
     };
     Section { anchor: "methods", title: "How each number was computed", content }
 }

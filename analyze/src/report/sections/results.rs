@@ -14,20 +14,25 @@ use crate::tables::detection::DetectionRow;
 use crate::tables::levels::{self, Summarised};
 use crate::tables::recovery::Rule;
 use crate::tables::severity::crossings;
-use crate::tables::{causes, delta, detection, latency, recovery, runs, severity, throughput};
+use crate::tables::{causes, delta, detection, etcd, latency, recovery, runs, severity, throughput, verdict};
 
-pub(super) fn verdicts(part: &Part, _: &Numbers) -> Result<Option<Markup>> {
+pub(super) fn verdicts(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let verdicts = &part.tables.verdicts;
     Ok((!verdicts.is_empty()).then(|| html! {
-        dl .verdicts { @for verdict in verdicts { div {
-            dt { (verdict.label) " " small { (counted(verdict.runs as usize, "run")) } }
-            dd { (verdict.in_full()) }
-        } } }
-        p .aside {
-            "×, x: ratio to before or to the baselines. [..]: 95 % interval. Client saturated: the generator, not the cluster, was \
-             the limit of what was measured. The verdict on each run stands with its evidence."
+        @if !part.tables.variants.is_empty() {
+            (numbers.table(&etcd::text(&part.tables.variants), "Versions and flags of etcd under the same fault."))
         }
+        dl .verdicts { @for verdict in verdicts { div {
+            dt { (verdict.title()) }
+            dd { (verdict.headline()) details { summary { "All findings" } (list(verdict)) } }
+        } } }
+        @for note in findings::text::notes(verdicts.iter().flat_map(|verdict| &verdict.findings)) { p .aside { (note) } }
     }))
+}
+
+/// Returns the findings of a verdict, one per line.
+pub(super) fn list(verdict: &verdict::Verdict) -> Markup {
+    html! { dl .facts { @for (title, text) in &verdict.lines { div { dt { (title) } dd { (text) } } } } }
 }
 
 pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
@@ -48,8 +53,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         }
         (numbers.figure(
             &svg,
-            "Ratios by label, on logarithmic scales: right of 1 is more, left is less. Dots within the grey bands are no larger \
-             than what runs without a fault show.",
+            "Ratios by label; grey bands are the noise floor.",
         ))
         (numbers.table(&table, "Effects by label: repeats pooled."))
     }))
@@ -68,7 +72,7 @@ pub(super) fn severity(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
             "Lost is what the fault took: half the throughput, or twice the time, is 50 %. The danger zone begins at the value of \
              the fault at which " (begins) " % are lost, and is certain at " (certain) " %."
         }
-        (numbers.figure(&svg, "What is lost against the value of the fault, with 95 % intervals and the danger zone."))
+        (numbers.figure(&svg, "Performance lost at each value of the fault."))
         (numbers.table(&crossings::text(&tables.crossings, false)?, &caption))
         details { summary { "What is lost at each value" }
             (numbers.table(&severity::text(&tables.severity, false)?, "What is lost at each value of a fault."))
@@ -108,7 +112,7 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
         @if let Some(svg) = svg {
             (numbers.figure(
                 &svg,
-                "The time around the fault's end: acknowledged operations relative to before, and operations due and not ended.",
+                "Throughput and backlog around the end of the fault.",
             ))
         }
         (numbers.table(&by_label, "Recovery and availability by label."))
@@ -123,7 +127,7 @@ pub(super) fn causes(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     Ok((!part.tables.causes.is_empty()).then(|| html! {
         p {
             "What else changed with the fault, as the members said of themselves: disks, links, how far they were behind, \
-             elections, CPU. Something that is raised need not be a cause, but what is normal is none."
+             elections, CPU. Something that is raised need not be a cause."
         }
         details { summary { "What members' samples show in each run" }
             (numbers.table(&table, "What is raised under the fault, beside what is normal."))
@@ -181,7 +185,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let svg = plots::phases::draw_svg(&levels::by_label(&runs), &levels::by_run(&runs), &part.subject())?;
     let table = delta::text_by_run(by_run, false)?;
     Ok(Some(html! {
-        (numbers.figure(&svg, "Response time before, during and after, label by label; faint marks are single runs."))
+        (numbers.figure(&svg, "Response time before, during and after the fault."))
         p {
             "Both sides of each comparison, run by run. Every run's percentiles by kind of operation and phase stand with \
              its evidence, below."
@@ -196,11 +200,7 @@ pub(super) fn throughput(part: &Part, numbers: &Numbers) -> Result<Option<Markup
     let runs = part.plotted(|run| run.throughput.clone());
     let across = plots::combine_repeats(&runs, throughput::across);
     let svg = plots::throughput::draw_svg(&runs, &across, &part.subject())?;
-    Ok(Some(numbers.figure(
-        &svg,
-        "Operations acknowledged in each second, while the fault held shaded. In an open loop answers that come late are \
-         counted when they come: a dip is followed by a peak.",
-    )))
+    Ok(Some(numbers.figure(&svg, "Operations acknowledged in each second; late responses make a peak after a dip.")))
 }
 
 pub(super) fn latency(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
@@ -208,20 +208,13 @@ pub(super) fn latency(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let across = plots::combine_repeats(&runs, latency::across);
     let summaries: Vec<_> = part.runs.iter().map(|run| run.summary.clone()).collect();
     let svg = plots::latency::draw_svg(&runs, &summaries, &across, &part.subject())?;
-    Ok(Some(numbers.figure(
-        &svg,
-        "Latency against the time at which operations were due, on a logarithmic scale, while the fault held shaded.",
-    )))
+    Ok(Some(numbers.figure(&svg, "Latency over time; the fault is shaded.")))
 }
 
 pub(super) fn distribution(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let runs = part.plotted(|run| run.cdf.clone());
     let svg = plots::cdf::draw_svg(&runs, &part.references, Scale::default(), &part.subject())?;
-    Ok(Some(numbers.figure(
-        &svg,
-        "Distribution of response time by phase. Upwards run the percentiles, at equal distances for each nine, so that \
-         the slowest operations are as easy to read as the others.",
-    )))
+    Ok(Some(numbers.figure(&svg, "Distribution of response time by phase.")))
 }
 
 /// One run of each label with a fault.
@@ -230,7 +223,7 @@ pub(super) fn members(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     for run in &part.runs {
         let Some(sampled) = &run.members else { continue };
         let svg = plots::members::draw_svg(&run.plotted.clone().with(run.throughput.clone()), sampled)?;
-        let caption = format!("Members of {}, under the same time axis as its clients.", run.listed.run);
+        let caption = format!("Members and clients of {}.", run.listed.run);
         figures.push((&run.listed.run, numbers.figure(&svg, &caption)));
     }
     Ok((!figures.is_empty()).then(|| html! {

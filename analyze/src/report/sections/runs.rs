@@ -9,7 +9,7 @@ use super::experiment::time;
 use crate::output::text::{counted, grouped};
 use crate::report::figures::Numbers;
 use crate::report::{Part, ReportedRun};
-use crate::tables::verdict::VerdictRow;
+use crate::tables::verdict::Verdict;
 use crate::tables::{runs, summary};
 use crate::{Result, output};
 
@@ -28,7 +28,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
 }
 
 /// A run, folded.
-fn details(run: &ReportedRun, verdicts: &[VerdictRow]) -> Result<Markup> {
+fn details(run: &ReportedRun, verdicts: &[Verdict]) -> Result<Markup> {
     let (name, manifest) = (&run.listed.run, &run.listed.manifest);
     let table = summary::text(&run.summary, false)?.bare();
     let changes = run.plotted.leader_changes.len();
@@ -43,7 +43,7 @@ fn details(run: &ReportedRun, verdicts: &[VerdictRow]) -> Result<Markup> {
                     " " span .flag { (counted(manifest.warnings.len(), "warning")) }
                 }
             }
-            @for verdict in verdicts.iter().filter(|verdict| verdict.run.as_ref() == Some(name)) { p .verdict { (verdict.in_full()) } }
+            @for verdict in verdicts.iter().filter(|verdict| verdict.row.run.as_ref() == Some(name)) { p .verdict { (verdict.headline()) } (super::results::list(verdict)) }
             (evidence(run))
             (output::html::table(&table, &format!("numbers-{name}"), format!("Counts and percentiles of {name}")))
         }

@@ -1,32 +1,143 @@
-//! Section: a summary of the main results.
+//! The section that opens a part with its answer: one sentence, one plot and one table.
 
+use findings::text::numbers;
+use findings::{Finding, Quantity, Unit};
 use maud::{Markup, html};
 use run_folder::manifest::Role;
 
 use crate::Result;
-use crate::output::text::{counted, grouped};
-use crate::report::Part;
+use crate::output::text::{TextTable, counted, grouped, or_missing};
+use crate::plots::overview;
 use crate::report::figures::Numbers;
-use crate::tables::delta::{self, Compared, DeltaRow, Effect, IntervalKind};
+use crate::report::{Part, ReportedRun};
+use crate::tables::delta::main_kind_of;
+use crate::tables::summary::{SummaryRow, Times};
+use crate::tables::variants;
+use crate::tables::verdict::{self, Verdict};
+use run_folder::phases::Phase;
 
-/// Metric, what it is called, and whether more of it is worse.
-const KEY: [(&str, &str, bool); 3] = [
-    ("response_p99_ms", "p99 of response time", true),
-    ("response_p50_ms", "p50 of response time", true),
-    ("ops_per_s", "throughput", false),
-];
+/// Widths of the plot on laptops and on phones.
+const WIDTHS: [f64; 2] = [760.0, 350.0];
+/// The plot shows only this many experiments, the worst ones.
+const ROWS_MAX: usize = 16;
 
-pub(super) fn section(part: &Part, _: &Numbers) -> Result<Option<Markup>> {
-    let labels = &part.tables.effects;
-    Ok(Some(html! {
-        @for verdict in &part.tables.verdict { p .verdict { (verdict.sentence) } }
-        (size(part))
-        dl .key {
-            @for (metric, name, more_is_worse) in KEY {
-                (key_figure(labels, metric, name, more_is_worse))
-            }
+pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+    let tables = &part.tables;
+    let mut verdicts: Vec<&Verdict> = tables.verdicts.iter().collect();
+    verdicts.sort_by(|a, b| {
+        (a.row.factors.role != Role::Experiment).cmp(&(b.row.factors.role != Role::Experiment)).then(a.cmp_by_harm(b))
+    });
+    let Some(first) = verdicts.first() else { return Ok(None) };
+    let headline = match (tables.variants.first(), tables.verdict.first()) {
+        (Some(experiment), _) if tables.variants.len() > 1 => {
+            format!("{}: {}", experiment.name(), experiment.headline())
         }
+        (Some(experiment), _) => experiment.headline().to_owned(),
+        (None, Some(sweep)) if first.row.factors.role == Role::Experiment => sweep.headline.clone(),
+        _ => first.headline().to_owned(),
+    };
+    Ok(Some(html! {
+        p .answer { (headline) }
+        @if let Some((svgs, caption)) = plot(part, &verdicts)? { (numbers.responsive_figure(&svgs, &caption)) }
+        (numbers.table(&table(part, &verdicts), "Response time in milliseconds, the most harmful experiment first."))
+        @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }
+        (size(part))
     }))
+}
+
+/// Draws what the headline is about, at each of [`WIDTHS`], and returns it with its caption.
+fn plot(part: &Part, verdicts: &[&Verdict]) -> Result<Option<(Vec<String>, String)>> {
+    let first = verdicts[0];
+    let mut rows: Vec<(String, &Finding)> = Vec::new();
+    let variants = part.tables.variants.first();
+    let worst = variants
+        .and_then(|experiment| variants::worst(&experiment.pairs))
+        .map_or(&first.findings, |pair| &pair.findings);
+    let quantity = worst
+        .first()
+        .filter(|finding| finding.is_harm() || finding.is_suspect())
+        .map_or(Quantity::P99, |finding| finding.quantity);
+    if let Some(experiment) = variants {
+        rows.extend(
+            experiment.pairs.iter().filter_map(|pair| Some((pair.name.clone(), measured(&pair.findings, quantity)?))),
+        );
+        rows.dedup_by(|a, b| a.0 == b.0);
+    } else {
+        let experiments = verdicts.iter().filter(|verdict| verdict.row.factors.role == Role::Experiment);
+        rows.extend(
+            experiments.filter_map(|verdict| Some((name(verdict, verdicts), measured(&verdict.findings, quantity)?))),
+        );
+    }
+    let has_before = runs(part, first).any(|run| run.summary.iter().any(|row| row.phase == Phase::Before));
+    if rows.len() > 1 || (rows.len() == 1 && !has_before) {
+        let which = if rows.len() > ROWS_MAX {
+            format!("the {ROWS_MAX} worst experiments")
+        } else {
+            "each experiment".to_owned()
+        };
+        rows.truncate(ROWS_MAX);
+        let has_references = variants.is_none() && rows.iter().any(|(_, finding)| finding.reference.is_some());
+        let svgs = WIDTHS.iter().map(|&width| overview::draw_rows(&rows, has_references, width));
+        return Ok(Some((svgs.collect::<Result<_>>()?, format!("The worst finding, in {which}."))));
+    }
+    let Some(run) = runs(part, first).next() else { return Ok(None) };
+    let plotted = run.plotted.clone().with(run.latency.clone());
+    let svgs = WIDTHS.iter().map(|&width| overview::draw_timeline(&plotted, width));
+    Ok(Some((svgs.collect::<Result<_>>()?, format!("Run {}.", run.listed.run))))
+}
+
+fn measured(findings: &[Finding], quantity: Quantity) -> Option<&Finding> {
+    findings.iter().find(|finding| finding.quantity == quantity && finding.level.is_some())
+}
+
+/// Returns a verdict's label, marked if its runs are apart from others of that label because the leader changed.
+fn name(verdict: &Verdict, all: &[&Verdict]) -> String {
+    let is_split = all.iter().filter(|other| other.row.label == verdict.row.label).count() > 1;
+    let mark = if is_split && verdict.row.leader_changes > 0 { ", leader changed" } else { "" };
+    format!("{}{mark}", verdict.row.label)
+}
+
+fn runs<'a>(part: &'a Part, verdict: &'a Verdict) -> impl Iterator<Item = &'a ReportedRun> {
+    part.runs.iter().filter(|run| verdict::is_repeat(&run.context, &verdict.row))
+}
+
+fn table(part: &Part, verdicts: &[&Verdict]) -> TextTable {
+    let mut table = TextTable::of_rows(verdicts).text("experiment", |verdict| name(verdict, verdicts));
+    let percentiles: [(&str, fn(&Times) -> Option<f64>); 2] =
+        [("p99", |times| times.p99_ms), ("median", |times| times.p50_ms)];
+    for (title, percentile) in percentiles {
+        for phase in [Phase::Before, Phase::During, Phase::After] {
+            table = table.right(phase.as_str(), |verdict| {
+                let times: Vec<f64> =
+                    summaries(part, verdict, phase).filter_map(|row| percentile(row.response())).collect();
+                or_missing(
+                    stats::geometric_mean(&times)
+                        .map(|ms| if ms < 10.0 { format!("{ms:.1}") } else { format!("{ms:.0}") })
+                        .as_deref(),
+                )
+            });
+            table = table.under(title);
+        }
+    }
+    let mut table = table
+        .right("failed", |verdict| {
+            let (due, ok) =
+                summaries(part, verdict, Phase::During).fold((0, 0), |(due, ok), row| (due + row.count, ok + row.ok));
+            or_missing((due > 0).then(|| numbers::value(Unit::Share, (due - ok) as f64 / due as f64)).as_deref())
+        })
+        .count("runs", |verdict| Some(verdict.row.runs))
+        .table();
+    table.note("acknowledged requests, geometric mean over the runs; failed: not acknowledged during the fault");
+    table
+}
+
+/// Returns each run's summary of a phase. A run without a fault counts as a whole, as `during`.
+fn summaries<'a>(part: &'a Part, verdict: &'a Verdict, phase: Phase) -> impl Iterator<Item = &'a SummaryRow> {
+    let phase = if verdict.row.factors.fault.is_none() && phase == Phase::During { Phase::All } else { phase };
+    runs(part, verdict).filter_map(move |run| {
+        let kind = main_kind_of(run.summary.iter().map(|row| row.kind.as_str()));
+        run.summary.iter().find(|row| row.kind == kind && row.phase == phase)
+    })
 }
 
 /// How much was recorded.
@@ -58,53 +169,4 @@ fn size(part: &Part) -> Markup {
             @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings, see the evidence." }
         }
     }
-}
-
-/// The largest effect on a metric that is sure; where none is, the largest outside of the noise. The title says which
-/// of them it is.
-fn key_figure(labels: &[DeltaRow], metric: &str, name: &str, more_is_worse: bool) -> Markup {
-    let effects = effects(labels, metric);
-    let badness = |ratio: f64| if more_is_worse { ratio } else { -ratio };
-    let is_worse = |ratio: f64| if more_is_worse { ratio > 1.0 } else { ratio < 1.0 };
-    let worst = |is_counted: fn(&Effect) -> bool| {
-        let counted = effects.iter().filter(|(_, effect, ratio)| is_counted(effect) && is_worse(*ratio));
-        counted.max_by(|(.., a), (.., b)| badness(*a).total_cmp(&badness(*b)))
-    };
-    let most =
-        worst(|effect| effect.significant == Some(true)).or_else(|| worst(|effect| effect.within_noise != Some(true)));
-    let title = match most {
-        Some((_, effect, _)) if effect.significant == Some(true) => format!("Worst significant {name}"),
-        Some(_) => format!("Worst {name}, not significant"),
-        None => format!("Worst {name}"),
-    };
-    html! { div {
-        dt { (title) }
-        @if let Some((row, effect, ratio)) = most {
-            dd {
-                b { @if row.is_at_least(metric) { "≥\u{a0}" } "×" (delta::ratio_in_words(*ratio)) }
-                @if let Some((low, high)) = effect.ratio_interval() {
-                    " [" (delta::ratio_in_words(low)) ", " (delta::ratio_in_words(high)) "]"
-                    @if row.interval == Some(IntervalKind::WithinRun) { " within-run" }
-                } @else { " (no interval)" }
-                " in " (row.label) ", " (row.compared.as_str()) ", " (counted(row.runs as usize, "run"))
-                @if row.is_at_least(metric) { "; a bound, for more operations were not acknowledged than the percentile leaves out" }
-            }
-        } @else if effects.is_empty() {
-            dd { "nothing to compare" }
-        } @else {
-            dd { "no worse than the noise floor in any of " (counted(effects.len(), "comparison")) }
-        }
-    } }
-}
-
-/// Returns the effects of experiments on a metric, under the fault, with their ratios; of percentiles only what enough
-/// operations support.
-fn effects<'a>(labels: &'a [DeltaRow], metric: &str) -> Vec<(&'a DeltaRow, Effect, f64)> {
-    let main = delta::main_kind_of(labels.iter().map(|row| row.kind.as_str()));
-    let is_it = |row: &&DeltaRow| {
-        let is_main = row.role == Role::Experiment && row.kind == main;
-        is_main && row.compared != Compared::AfterBefore && row.is_supported(metric)
-    };
-    let of_row = |row: &'a DeltaRow| Some((row, row.effect(metric), row.effect(metric).ratio?));
-    labels.iter().filter(is_it).filter_map(of_row).collect()
 }

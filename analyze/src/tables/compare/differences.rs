@@ -92,7 +92,7 @@ fn compared(a: &[Listed], b: &[Listed]) -> Vec<Field> {
 
 fn fields(run: &Listed) -> BTreeMap<String, String> {
     let manifest = &run.manifest;
-    let leader = |index: Option<usize>| index.map(|index| manifest.member_name(index));
+    let leader = |index: Option<usize>| index.map(|index| manifest.leader_name(index));
     let targets: Vec<&str> = manifest.fault_targets.iter().map(|&index| manifest.member_name(index)).collect();
     let whole = json!({
         "spec": manifest.spec,

@@ -2,7 +2,8 @@
 
 use super::{Compared, Comparison, Effect, Level, METRICS, is_time, values};
 use crate::tables::table_row::named_enum;
-use stats::intervals::{Bounded, Tested, student, welch};
+use findings::Contrast;
+use stats::intervals::{Bounded, Tested};
 
 named_enum! {
     /// What an interval covers; the more certain one comes first.
@@ -69,15 +70,14 @@ fn tested(group: &[&Comparison<'_>], metric: usize, scale: fn(f64) -> Option<f64
     let scaled = |levels: &[Level]| -> Option<Vec<f64>> { values(levels, metric)?.into_iter().map(scale).collect() };
     let changed = scaled(&group.iter().map(|row| row.changed).collect::<Vec<_>>())?;
     if group[0].shares_references() {
-        return welch(&changed, &scaled(&group[0].references)?);
+        return Contrast::independent(&changed, &scaled(&group[0].references)?)?.test();
     }
     let mean = |row: &&Comparison<'_>| {
         let references = scaled(&row.references).filter(|values| !values.is_empty())?;
         Some(references.iter().sum::<f64>() / references.len() as f64)
     };
     let before = group.iter().map(mean).collect::<Option<Vec<f64>>>()?;
-    let differences: Vec<f64> = changed.iter().zip(&before).map(|(changed, before)| changed - before).collect();
-    student(&differences)
+    Contrast::paired(&changed, &before)?.test()
 }
 
 fn within_run(group: &[&Comparison<'_>], metric: usize) -> Effect {

@@ -1,10 +1,11 @@
 //! Computes the result of one run of a search.
 
+use findings::recording::RunSummary;
 use run_folder::RunFolder;
 use run_folder::phases::Phase;
+use stats::Censored;
 
 use crate::plan::aim::SearchTarget;
-use crate::run::phase_results::phase_results;
 use crate::system::error::{Error, Result};
 
 /// The result of a run.
@@ -28,17 +29,23 @@ impl Measured {
     /// When the folder is incomplete, or the run has nothing to compare.
     pub fn of(folder: &RunFolder, aim: SearchTarget) -> Result<Self> {
         let manifest = folder.manifest()?;
-        let results = phase_results(folder, &manifest)?;
-        let (Some(before), Some(during)) = (results.get(&Phase::Before), results.get(&Phase::During)) else {
+        let run = RunSummary::read(folder, &manifest)?;
+        let (Some(before), Some(during)) = (run.phase(Phase::Before), run.phase(Phase::During)) else {
             return Err(Error::run(format!("{}: there is no time before or during the fault", folder.name())));
         };
-        let (before_per_s, during_per_s) = (before.ops_per_s(), during.ops_per_s());
+        let before_per_s = before.ops_per_s(&run.phases, Phase::Before).unwrap_or_default();
+        let during_per_s = during.ops_per_s(&run.phases, Phase::During).unwrap_or_default();
         if before_per_s == 0.0 {
             return Err(Error::run(format!("{}: nothing was acknowledged before the fault", folder.name())));
         }
         let level = match aim {
             SearchTarget::Throughput { .. } => during_per_s / before_per_s,
-            SearchTarget::ResponseTime { quantile, .. } => during.response_of_due_ms(quantile),
+            SearchTarget::ResponseTime { quantile, .. } => {
+                match during.response_ns.censored_quantile(during.counts.due() as usize, quantile) {
+                    Some(Censored::Exact(ns)) => ns as f64 / 1e6,
+                    Some(Censored::AtLeastDeadline) | None => f64::INFINITY,
+                }
+            }
         };
         let leaders = manifest.leaders;
         let leader_changed = leaders.injection.zip(leaders.end).is_some_and(|(then, now)| then != now);

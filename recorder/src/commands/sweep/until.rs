@@ -11,9 +11,10 @@ mod effects;
 
 use std::path::Path;
 
+use findings::{Contrast, REPEATS_MAX};
 use run_folder::{Label, SweepManifest};
 
-use self::effects::{ESTIMATED_MAX, Effect, Effects, EffectsReader};
+use self::effects::{Effects, EffectsReader};
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
 use crate::system::error::{Error, Result, exit_code};
@@ -131,8 +132,8 @@ impl Until {
     }
 
     /// Returns the number of repeats that all these effects need, if it can be estimated.
-    fn needed<'a>(&self, effects: impl Iterator<Item = &'a Effect>, made: u32) -> Option<u32> {
-        let needed = effects.map(|effect| effect.repeats_needed(made, FIRST, self.precision.half_width()));
+    fn needed<'a>(&self, effects: impl Iterator<Item = &'a Contrast>, made: u32) -> Option<u32> {
+        let needed = effects.map(|effect| repeats_needed(effect, made, self.precision.half_width()));
         needed.collect::<Option<Vec<_>>>()?.into_iter().max()
     }
 
@@ -142,7 +143,7 @@ impl Until {
         self.say_left_out(&effects);
         let (precision, name) = (self.precision, self.precision.measure.name());
         let known = || effects.iter().filter_map(|(label, effect)| Some((label, effect.as_ref().ok()?)));
-        let mut wide: Vec<(&Label, &Effect)> =
+        let mut wide: Vec<(&Label, &Contrast)> =
             known().filter(|(_, effect)| effect.half_width() > precision.half_width()).collect();
         wide.sort_by(|(_, a), (_, b)| b.half_width().total_cmp(&a.half_width()));
         self.is_reached = wide.is_empty() && known().next().is_some();
@@ -195,6 +196,11 @@ impl Until {
     }
 }
 
+/// Returns the number of repeats after which an effect's interval is probably this narrow.
+fn repeats_needed(effect: &Contrast, recorded: u32, half_width: f64) -> Option<u32> {
+    effect.repeats_needed(recorded, FIRST, |expected| expected.half_width() <= half_width)
+}
+
 fn highest_number(sweep: &SweepManifest) -> usize {
     sweep.runs.iter().map(|run| run.number).max().unwrap_or(0)
 }
@@ -203,7 +209,7 @@ fn highest_number(sweep: &SweepManifest) -> usize {
 fn estimate(needed: Option<u32>, repeats: &str, repeat_ms: u64) -> String {
     match needed {
         Some(needed) => format!("probably {needed} {repeats}, about {}", time(needed, repeat_ms)),
-        None => format!("probably over {ESTIMATED_MAX} {repeats}"),
+        None => format!("probably over {REPEATS_MAX} {repeats}"),
     }
 }
 
@@ -227,6 +233,14 @@ mod tests {
 
     use super::*;
 
+    /// The effect of runs against themselves, or against baselines.
+    fn contrast(sides: &[&[f64]]) -> Option<Contrast> {
+        match sides {
+            [runs, baselines] => Contrast::independent(runs, baselines),
+            _ => Contrast::paired(sides[0], &vec![0.0; sides[0].len()]),
+        }
+    }
+
     /// Logarithms of ratios whose true mean is 0, with this standard deviation.
     fn logs(deviation: f64, random: &mut Xoshiro256PlusPlus) -> impl FnMut() -> f64 {
         move || {
@@ -247,7 +261,7 @@ mod tests {
                 let mut next = logs(deviation * narrow, &mut random);
                 let mut found: Vec<f64> = (0..FIRST).map(|_| next()).collect();
                 let half_width = loop {
-                    let effect = Effect::of(&[&found]).unwrap();
+                    let effect = contrast(&[&found]).unwrap();
                     if effect.half_width() <= narrow {
                         break effect.half_width();
                     }
@@ -270,20 +284,20 @@ mod tests {
         // Against itself before, and against two baselines in each repeat.
         let (alone, baselines) = (some(400), some(800));
         for sides in [vec![&alone[..]], vec![&alone[..], &baselines[..]]] {
-            let effect = Effect::of(&sides).unwrap();
-            assert_eq!(effect.repeats_needed(400, FIRST, effect.half_width() * 1.000_001), Some(400));
-            assert_eq!(effect.repeats_needed(400, FIRST, 100.0), Some(FIRST));
-            assert_eq!(effect.repeats_needed(400, FIRST, effect.half_width() / 9.0), None);
+            let effect = contrast(&sides).unwrap();
+            assert_eq!(repeats_needed(&effect, 400, effect.half_width() * 1.000_001), Some(400));
+            assert_eq!(repeats_needed(&effect, 400, 100.0), Some(FIRST));
+            assert_eq!(repeats_needed(&effect, 400, effect.half_width() / 9.0), None);
             // Two thirds of the width take 9/4 of the runs, and those after 400 tell which interval 40 have.
-            let needed = effect.repeats_needed(400, FIRST, effect.half_width() / 1.5).unwrap();
+            let needed = repeats_needed(&effect, 400, effect.half_width() / 1.5).unwrap();
             assert!((895..=900).contains(&needed), "{needed}");
             let early: Vec<&[f64]> = sides.iter().map(|side| &side[..side.len() / 10]).collect();
-            let early = Effect::of(&early).unwrap().half_width();
-            let needed = effect.repeats_needed(400, FIRST, early).unwrap();
+            let early = contrast(&early).unwrap().half_width();
+            let needed = repeats_needed(&effect, 400, early).unwrap();
             assert!((25..60).contains(&needed), "{needed}");
         }
-        let same = Effect::of(&[&[0.5, 0.5, 0.5]]).unwrap();
-        assert_eq!((same.half_width(), same.repeats_needed(3, FIRST, 0.01)), (0.0, Some(FIRST)));
+        let same = contrast(&[&[0.5, 0.5, 0.5]]).unwrap();
+        assert_eq!((same.half_width(), repeats_needed(&same, 3, 0.01)), (0.0, Some(FIRST)));
     }
 
     #[test]

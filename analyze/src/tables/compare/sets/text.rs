@@ -7,7 +7,7 @@ use crate::tables::compare::text::points;
 use crate::tables::compare::{CompareRow, Related, main_rows, overall};
 use crate::tables::delta::{IntervalKind, percent, ratio_in_words as words};
 
-/// How the reason for a verdict ends for runs that acknowledged nothing.
+/// The short reason for a verdict on runs that acknowledged nothing.
 const NOTHING: &str = "acknowledged nothing";
 
 /// Returns notes about how labels were matched, and which have no counterpart.
@@ -60,7 +60,7 @@ pub fn text(
     let margin = |row: &CompareRow| if row.is_share() { (row.margin * 100.0).to_string() } else { words(row.margin) };
     let verdict = |row: &CompareRow| match &row.because {
         None => row.verdict.as_str().to_owned(),
-        Some(why) if why.ends_with(NOTHING) => format!("{}: {NOTHING}", row.verdict.as_str()),
+        Some(_) if row.lost_a + row.lost_b > 0 => format!("{}: {NOTHING}", row.verdict.as_str()),
         Some(why) => format!("{}: {why}", row.verdict.as_str()),
     };
     let mut text = TextTable::of_groups(&rows, group)
@@ -100,7 +100,7 @@ pub fn text(
     text.note("agree: the interval is within 1/margin to margin; differ: it is wholly outside, and outside of the noise floor");
     let mut lost: Vec<String> = Vec::new();
     for row in &rows {
-        let why = row.because.as_ref().filter(|why| why.ends_with(NOTHING));
+        let why = row.because.as_ref().filter(|_| row.lost_a + row.lost_b > 0);
         let note = why.map(|why| format!("{} {}: {why}", group(row), row.compared));
         lost.extend(note.filter(|note| !lost.contains(note)));
     }

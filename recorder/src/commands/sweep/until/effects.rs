@@ -1,57 +1,25 @@
 //! Computes the effects of a sweep's experiments over their repeats, with their 95 % intervals.
 //!
-//! They are those of `analyze delta`, on which the recorder does not depend: the same numbers of each run, see
-//! [`crate::run::phase_results`], and the same intervals from [`stats::intervals`]. `tests/until.rs` compares both.
+//! They are those of `analyze delta`: both use the summaries and contrasts of [`findings`].
 
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use findings::Contrast;
+use findings::recording::RunSummary;
+use findings::summary::Counts;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::sample::metric;
 use run_folder::spec::{ClusterSpec, WorkloadSpec};
 use run_folder::{Label, RunFolder, SweepManifest, leaders, reader};
-use stats::intervals::{Spread, half_width};
 
 use crate::plan::aim::Measure;
-use crate::run::phase_results::{PhaseResult, phase_results};
 use crate::system::error::Error;
 use crate::system::terminal;
 
-/// The largest number of repeats that is estimated.
-pub(super) const ESTIMATED_MAX: u32 = 1_000;
-
-/// How exactly the effect of an experiment, the geometric mean of its runs' ratios, is known: the spreads of the
-/// logarithms that it is the difference of.
-#[derive(Debug, Clone, PartialEq)]
-pub(super) struct Effect(Vec<Spread>);
-
-impl Effect {
-    /// Returns that of logarithms: the differences of each run to itself, or those of the runs and of the baselines.
-    /// `None` with fewer than two on a side.
-    pub(super) fn of(sides: &[&[f64]]) -> Option<Self> {
-        sides.iter().map(|side| Spread::of(side)).collect::<Option<_>>().map(Self)
-    }
-
-    /// Returns the distance from the logarithm of the effect to the ends of its interval.
-    pub(super) fn half_width(&self) -> f64 {
-        half_width(&self.0)
-    }
-
-    /// Returns the number of repeats, at least `least`, after which the interval is probably this narrow, if `made` gave
-    /// the present one. `None` above [`ESTIMATED_MAX`].
-    pub(super) fn repeats_needed(&self, made: u32, least: u32, narrow: f64) -> Option<u32> {
-        let is_enough = |repeats: &u32| {
-            let times = f64::from(*repeats) / f64::from(made);
-            let expected: Vec<Spread> = self.0.iter().map(|spread| spread.with_runs(times)).collect();
-            half_width(&expected) <= narrow
-        };
-        (least..=ESTIMATED_MAX).find(is_enough)
-    }
-}
-
 /// The effect of each experiment, or the reason why it cannot be measured.
-pub(super) type Effects = BTreeMap<Label, Result<Effect, &'static str>>;
+pub(super) type Effects = BTreeMap<Label, Result<Contrast, &'static str>>;
 
 /// Reads the runs of a sweep, each only once.
 #[derive(Debug)]
@@ -92,15 +60,19 @@ impl EffectsReader {
 /// The numbers of one phase of a run.
 #[derive(Debug, Clone, Copy, PartialEq)]
 struct Level {
-    due: usize,
-    ok: usize,
+    counts: Counts,
     /// Absent for times if nothing was acknowledged.
     value: Option<f64>,
 }
 
 impl Level {
-    fn new(result: &PhaseResult, measure: Measure) -> Self {
-        Self { due: result.due, ok: result.ok(), value: result.level(measure) }
+    fn new(run: &RunSummary, phase: Phase, measure: Measure) -> Option<Self> {
+        let summary = run.phase(phase)?;
+        let value = match measure {
+            Measure::Throughput => summary.ops_per_s(&run.phases, phase),
+            Measure::ResponseTime { quantile, .. } => summary.response_ms(quantile),
+        };
+        Some(Self { counts: summary.counts, value })
     }
 }
 
@@ -120,8 +92,8 @@ impl RunResult {
     fn read(path: &Path, measure: Measure) -> Result<Self, Error> {
         let folder = RunFolder::open(path)?;
         let manifest = folder.manifest()?;
-        let phases = phase_results(&folder, &manifest)?;
-        let level = |phase| phases.get(&phase).map(|result| Level::new(result, measure));
+        let run = RunSummary::read(&folder, &manifest)?;
+        let level = |phase| Level::new(&run, phase, measure);
         let mut reported = Vec::new();
         reader::each_sample(&folder, |sample| {
             let member = sample.member.filter(|_| sample.metric == metric::LEADER);
@@ -141,7 +113,7 @@ impl RunResult {
 
 /// Returns the effect over the repeats of an experiment. Repeats in which the leader changed have an effect of their own;
 /// that of the larger group is returned.
-fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Result<Effect, &'static str> {
+fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Result<Contrast, &'static str> {
     let (with_change, without): (Vec<&RunResult>, Vec<_>) = runs.iter().partition(|run| run.leader_changed);
     let runs = if with_change.len() > without.len() { with_change } else { without };
     let [first, _, ..] = runs[..] else { return Err("fewer than two of its runs are finished") };
@@ -174,18 +146,15 @@ fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Re
     };
     let during = logs(&during).ok_or("nothing was acknowledged during the fault in some of its runs")?;
     let reference = logs(&reference).ok_or("nothing was acknowledged without the fault in some runs")?;
-    let effect = match is_paired {
-        true => {
-            Effect::of(&[&during.iter().zip(&reference).map(|(during, before)| during - before).collect::<Vec<_>>()])
-        }
-        false => Effect::of(&[&during, &reference]),
-    };
+    let effect =
+        if is_paired { Contrast::paired(&during, &reference) } else { Contrast::independent(&during, &reference) };
     effect.ok_or("nothing was acknowledged during the fault in most of its runs")
 }
 
 fn not_ok_share(levels: &[Level]) -> Option<f64> {
-    let (due, ok) = levels.iter().fold((0, 0), |(due, ok), level| (due + level.due, ok + level.ok));
-    (due > 0).then(|| (due - ok) as f64 / due as f64)
+    let mut counts = Counts::default();
+    levels.iter().for_each(|level| counts.merge(level.counts));
+    counts.not_ok_share()
 }
 
 #[cfg(test)]
@@ -205,7 +174,7 @@ mod tests {
         during.iter().map(|during| RunResult { during: *during, ..of.clone() }).collect()
     }
 
-    fn effect_of(measure: Measure, runs: &[RunResult], baselines: &[RunResult]) -> Result<Effect, &'static str> {
+    fn effect_of(measure: Measure, runs: &[RunResult], baselines: &[RunResult]) -> Result<Contrast, &'static str> {
         effect(measure, &runs.iter().collect::<Vec<_>>(), &baselines.iter().collect::<Vec<_>>())
     }
 
@@ -234,7 +203,7 @@ mod tests {
 
         // One run without an answer has no time; its throughput has no logarithm.
         let one_silent = runs(&alone, &[level(100, 2.0), level(100, 3.0), level(0, 0.0)]);
-        let reason = |found: Result<Effect, &'static str>| found.unwrap_err();
+        let reason = |found: Result<Contrast, &'static str>| found.unwrap_err();
         assert!(reason(effect_of(P99, &one_silent, &[])).contains("too many requests"));
         let p50 = Measure::ResponseTime { name: "p50", quantile: 0.5 };
         assert_eq!(effect_of(p50, &one_silent, &[]), Ok(Effect::of(&[&logs[..2]]).unwrap()));

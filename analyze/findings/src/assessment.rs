@@ -1,0 +1,318 @@
+//! Decides for each quantity whether it changed, did not change, or cannot be told.
+//!
+//! A latency or a throughput *changed* if it differs from its reference by more than a factor of 1.25 and by more than
+//! the noise floor, and a t test over the repeats has p < 0.01. The level is stricter than that of the 95 % intervals
+//! because several quantities are tested at once. It also changed if every run by itself shows a large effect: for the
+//! tail a factor of 6 in one run, 3 in two, and 2 in three or more; for the median and throughput 2.5, 2 and 1.5. A
+//! single run that is compared with itself also shows a change if its own interval lies wholly beyond the margin.
+//!
+//! It is *unchanged* only if the whole 95 % interval of the ratio lies within the margin. Everything else *cannot be
+//! told*.
+//!
+//! Lost leases and locks, elections and times without service are counted, not estimated, so a fault's finding states
+//! them as they were. Between two variants they differ only if three or more runs of each show it, because such events
+//! often happen by chance in one run and not in the next.
+
+use std::collections::BTreeSet;
+
+use stats::intervals::{Bounded, Tested};
+
+use crate::quantity::Scale;
+use crate::{Answer, Certainty, Contrast, Doubt, Finding, Level, Observation, Observations, Quantity, Unit};
+
+/// Latencies and throughputs within this factor count as unchanged.
+pub const MARGIN: f64 = 1.25;
+/// The level of a test, for one pair of variants.
+const ALPHA: f64 = 0.01;
+/// The fewest runs whose variation is trusted to estimate repeats, and from which counts can differ.
+const RUNS_MIN: usize = 3;
+/// A smaller share of failed operations is no harm.
+const FAILED_SHARE_MIN: f64 = 0.0005;
+
+/// What runs with a fault are compared with.
+#[derive(Debug, Clone, Copy)]
+pub enum Reference<'a> {
+    /// One reference for each run, in the same order: its time before the fault, or the baselines of its repeat.
+    Paired(&'a [Observations]),
+    /// Other runs, possibly none.
+    Independent(&'a [Observations]),
+}
+
+/// Returns what a fault did in these repeats, most harmful first. `noise` is the noise floor of a quantity's ratio.
+pub fn assess(
+    runs: &[Observations],
+    reference: Reference<'_>,
+    noise: impl Fn(Quantity) -> Option<f64>,
+) -> Vec<Finding> {
+    let findings = quantities(runs, &[]).into_iter().map(|quantity| {
+        let compared = if quantity == Quantity::FailedAfter { Quantity::Failed } else { quantity };
+        let sides = Sides::new(quantity, runs, compared, reference);
+        match quantity.scale() {
+            Scale::Ratio { large } => {
+                sides.judge_ratio(large, RatioRule { margin: MARGIN, alpha: ALPHA, noise: noise(quantity) })
+            }
+            Scale::Difference { margin } if compared == Quantity::Failed => sides.judge_failures(margin),
+            Scale::Difference { margin } => sides.judge_observed(|run| run.value > margin, margin),
+            Scale::Sampled => sides.judge_observed(|run| run.is_raised, 0.0),
+        }
+    });
+    ranked(findings)
+}
+
+/// Returns how the runs of a variant differ from those of `other`, most harmful first. `pairs` is the number of pairs
+/// of variants that are compared in all, and `margin` the factor within which latencies count as the same.
+pub fn compare(runs: &[Observations], other: &[Observations], pairs: usize, margin: f64) -> Vec<Finding> {
+    let alpha = ALPHA / pairs.max(1) as f64;
+    let findings = quantities(runs, other).into_iter().filter_map(|quantity| {
+        let sides = Sides::new(quantity, runs, quantity, Reference::Independent(other));
+        match quantity.scale() {
+            _ if sides.runs == 0 || !other.iter().any(|run| run.applies(quantity)) => None,
+            Scale::Ratio { large } => Some(sides.judge_ratio(large, RatioRule { margin, alpha, noise: None })),
+            Scale::Difference { margin } => Some(sides.judge_difference(margin, alpha)),
+            Scale::Sampled => None,
+        }
+    });
+    ranked(findings)
+}
+
+fn ranked(findings: impl Iterator<Item = Finding>) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = findings.collect();
+    findings.sort_by(Finding::cmp_by_harm);
+    findings
+}
+
+/// Returns the quantities that apply to some run, with one percentile for the tail: the highest that all runs support.
+fn quantities(runs: &[Observations], others: &[Observations]) -> BTreeSet<Quantity> {
+    let mut quantities: BTreeSet<Quantity> = runs.iter().chain(others).flat_map(Observations::quantities).collect();
+    let mut p99 = runs.iter().chain(others).filter_map(|run| run.get(Quantity::P99));
+    quantities.remove(if p99.all(|run| is_supported(Quantity::P99, run)) { &Quantity::P90 } else { &Quantity::P99 });
+    quantities
+}
+
+/// Whether a percentile is more than the slowest operation under another name.
+fn is_supported(quantity: Quantity, run: &Observation) -> bool {
+    quantity.quantile().is_none_or(|quantile| stats::is_supported(run.count as usize, quantile))
+}
+
+#[derive(Debug, Clone, Copy)]
+struct RatioRule {
+    margin: f64,
+    alpha: f64,
+    noise: Option<f64>,
+}
+
+impl RatioRule {
+    /// Whether a test of logarithms shows a change, or that there is none beyond the margin.
+    fn is_settled_by(self, test: Tested) -> bool {
+        let margin = self.margin.ln();
+        (test.p < self.alpha && test.mean.abs() > margin) || (test.low >= -margin && test.high <= margin)
+    }
+}
+
+/// The two sides of a comparison of one quantity.
+#[derive(Debug)]
+struct Sides {
+    quantity: Quantity,
+    level: Option<Level>,
+    reference: Option<Level>,
+    is_paired: bool,
+    /// Runs of the changed side to which the quantity applies.
+    runs: usize,
+    /// Whether every run of both sides measured it.
+    is_complete: bool,
+}
+
+impl Sides {
+    fn new(quantity: Quantity, runs: &[Observations], compared: Quantity, reference: Reference<'_>) -> Self {
+        let mut changed = measured(runs, quantity);
+        let (Reference::Paired(others) | Reference::Independent(others)) = reference;
+        let mut references = measured(others, compared);
+        let applicable = runs.iter().filter(|run| run.applies(quantity)).count();
+        let is_complete = changed.len() == applicable
+            && references.len() == others.iter().filter(|run| run.applies(compared)).count();
+        let is_paired = matches!(reference, Reference::Paired(_));
+        if is_paired && matches!(quantity.scale(), Scale::Ratio { .. }) && !references.is_empty() {
+            let pairs = runs.iter().zip(others);
+            (changed, references) =
+                pairs.filter_map(|(run, other)| run.get(quantity).cloned().zip(other.get(compared).cloned())).unzip();
+        }
+        let level = Level::new(quantity, changed);
+        Self { quantity, level, reference: Level::new(quantity, references), is_paired, runs: applicable, is_complete }
+    }
+
+    fn finding(self, answer: Answer, ratio: Option<Bounded>) -> Finding {
+        let Self { quantity, level, reference, runs, .. } = self;
+        Finding { quantity, answer, level, reference, ratio, runs }
+    }
+
+    fn both(&self) -> Result<(&Level, &Level), Doubt> {
+        Ok((self.level.as_ref().ok_or(Doubt::NotMeasured)?, self.reference.as_ref().ok_or(Doubt::NoReference)?))
+    }
+
+    fn judge_ratio(self, large: [f64; 3], rule: RatioRule) -> Finding {
+        let (level, reference) = match self.both() {
+            Ok(both) => both,
+            Err(doubt) => return self.finding(Answer::cannot_tell(doubt), None),
+        };
+        let logs: Vec<f64> = level.values().map(f64::ln).collect();
+        let reference_logs: Vec<f64> = reference.values().map(f64::ln).collect();
+        let contrast = if self.is_paired {
+            Contrast::paired(&logs, &reference_logs)
+        } else {
+            Contrast::independent(&logs, &reference_logs)
+        };
+        let test = contrast.as_ref().and_then(Contrast::test);
+        let interval = test.map(|test| (test.low, test.high)).or_else(|| self.within_run_interval(level, reference));
+        let ratio = level.value / reference.value;
+        let margin = rule.margin.ln();
+        let runs = level.runs().min(reference.runs());
+        let by_interval = if test.is_some() { Certainty::BetweenRuns } else { Certainty::WithinRun };
+
+        let is_shown_by_interval = match test {
+            Some(test) => test.p < rule.alpha && test.mean.abs() > margin,
+            None => interval.is_some_and(|(low, high)| low > margin || high < -margin),
+        };
+        let large = large[runs.min(RUNS_MIN) - 1].max(rule.margin);
+        let is_shown_by_every_run = self.smallest_effect(&logs, &reference_logs) >= large.ln();
+        let is_within_margin = interval.is_some_and(|(low, high)| low >= -margin && high <= margin);
+
+        let answer = if let Some(doubt) = self.bias(level, reference, ratio, is_within_margin) {
+            Answer::cannot_tell(doubt)
+        } else if is_within_margin {
+            Answer::Unchanged { margin: rule.margin, certainty: by_interval }
+        } else if ratio.ln().abs() > margin && rule.noise.is_some_and(|noise| ratio.ln().abs() <= noise.ln()) {
+            Answer::cannot_tell(Doubt::WithinNoise)
+        } else if is_shown_by_interval || is_shown_by_every_run {
+            let certainty = if is_shown_by_interval { by_interval } else { Certainty::EveryRun };
+            changed((ratio > 1.0) != (self.quantity == Quantity::Throughput), certainty)
+        } else {
+            undecided(runs, contrast, |test| rule.is_settled_by(test))
+        };
+        let interval = interval.map(|(low, high)| (low.exp(), high.exp()));
+        self.finding(answer, Some(Bounded { value: ratio, interval }))
+    }
+
+    /// Returns the interval of the ratio's logarithm for a single run that is compared with itself. Two different runs
+    /// have none: their own intervals say nothing about how much runs differ.
+    fn within_run_interval(&self, level: &Level, reference: &Level) -> Option<(f64, f64)> {
+        let level = Bounded { value: level.value, interval: level.interval }.ln()?;
+        let reference = Bounded { value: reference.value, interval: reference.interval }.ln()?;
+        level.less(reference).interval.filter(|_| self.is_paired)
+    }
+
+    /// Returns the size of the smallest effect that any run shows; negative if the runs disagree in direction.
+    fn smallest_effect(&self, values: &[f64], references: &[f64]) -> f64 {
+        let effects: Vec<f64> = if self.is_paired {
+            values.iter().zip(references).map(|(value, reference)| value - reference).collect()
+        } else {
+            values.iter().flat_map(|value| references.iter().map(move |reference| value - reference)).collect()
+        };
+        let lowest = effects.iter().copied().fold(f64::INFINITY, f64::min);
+        lowest.max(-effects.iter().copied().fold(f64::NEG_INFINITY, f64::max))
+    }
+
+    /// Returns why the measured ratio could be an artefact. A value that is too low hides a rise, and one that is too
+    /// high feigns one, so each still allows a conclusion in the other direction.
+    fn bias(&self, level: &Level, reference: &Level, ratio: f64, is_within_margin: bool) -> Option<Doubt> {
+        let (higher, lower) = if ratio > 1.0 { (level, reference) } else { (reference, level) };
+        let is_of_few = |side: &Level| side.observations.iter().any(|run| !is_supported(self.quantity, run));
+        if lower.is_lower_bound() || (is_within_margin && higher.is_lower_bound()) {
+            Some(Doubt::LowerBound)
+        } else if is_of_few(higher) || (is_within_margin && is_of_few(lower)) {
+            Some(Doubt::TooFewOperations)
+        } else {
+            (is_within_margin && !self.is_complete).then_some(Doubt::NotMeasured)
+        }
+    }
+
+    fn judge_failures(self, margin: f64) -> Finding {
+        let Some(level) = &self.level else { return self.finding(Answer::cannot_tell(Doubt::NotMeasured), None) };
+        let usual = self.reference.as_ref().map_or(0.0, |reference| reference.value);
+        let is_beyond_chance = self.reference.as_ref().is_none_or(|reference| {
+            stats::fisher_more((level.events(), level.count()), (reference.events(), reference.count())) < ALPHA
+        });
+        // Failures come in bursts, which Fisher's test does not expect; the factor keeps it from crying wolf.
+        let is_more = level.value >= FAILED_SHARE_MIN.max(2.0 * usual) && is_beyond_chance;
+        let answer = if is_more || (usual == 0.0 && level.value > margin) {
+            Answer::Worse(Certainty::Observed)
+        } else if stats::probability_at_most(level.events(), level.count()) - usual <= margin {
+            Answer::Unchanged { margin, certainty: Certainty::Observed }
+        } else if level.value - usual <= margin {
+            let missing = (3.0 / margin / level.count() as f64 - 1.0) * level.runs() as f64;
+            Answer::CannotTell { doubt: Doubt::TooFewOperations, more_repeats: Some((missing.ceil() as u32).max(1)) }
+        } else {
+            undecided(level.runs(), None, |_| false)
+        };
+        self.finding(answer, None)
+    }
+
+    /// Judges what was counted or timed: one bad run is harm, but only all runs together show that there was none.
+    fn judge_observed(self, is_bad: impl Fn(&Observation) -> bool, margin: f64) -> Finding {
+        let answer = match &self.level {
+            Some(level) if level.observations.iter().any(|run| is_bad(run) || (run.count > 0 && run.value > 0.0)) => {
+                Answer::Worse(Certainty::Observed)
+            }
+            Some(level) if level.is_lower_bound() => Answer::cannot_tell(Doubt::LowerBound),
+            Some(_) if self.is_complete => Answer::Unchanged { margin, certainty: Certainty::Observed },
+            _ => Answer::cannot_tell(Doubt::NotMeasured),
+        };
+        self.finding(answer, None)
+    }
+
+    fn judge_difference(self, margin: f64, alpha: f64) -> Finding {
+        let Ok((level, reference)) = self.both() else {
+            return self.finding(Answer::cannot_tell(Doubt::NotMeasured), None);
+        };
+        let is_worse = level.value > reference.value;
+        let (higher, lower) = if is_worse { (level, reference) } else { (reference, level) };
+        let runs = level.runs().min(reference.runs());
+        let contrast =
+            Contrast::independent(&level.values().collect::<Vec<_>>(), &reference.values().collect::<Vec<_>>());
+        let test = contrast.as_ref().and_then(Contrast::test).filter(|_| runs >= RUNS_MIN);
+        let is_shown = |test: Tested| test.p < alpha && test.mean.abs() > margin && higher.value > MARGIN * lower.value;
+        let is_within_margin = |test: Tested| test.low >= -margin && test.high <= margin;
+        let (least, most) = (higher.range().0, lower.range().1);
+        let is_apart = runs >= RUNS_MIN && least - most > margin && least >= 2.0 * most;
+        let is_exact = self.is_complete && !higher.is_lower_bound();
+        // Shares are estimates unless nothing at all was lost.
+        let negligible = if self.quantity.unit() == Unit::Share { 0.0 } else { margin };
+
+        let answer = if lower.is_lower_bound() {
+            Answer::cannot_tell(Doubt::LowerBound)
+        } else if is_apart {
+            changed(is_worse, Certainty::EveryRun)
+        } else if test.is_some_and(is_shown) {
+            changed(is_worse, Certainty::BetweenRuns)
+        } else if is_exact && level.range().1.max(reference.range().1) <= negligible {
+            Answer::Unchanged { margin, certainty: Certainty::Observed }
+        } else if is_exact && test.is_some_and(is_within_margin) {
+            Answer::Unchanged { margin, certainty: Certainty::BetweenRuns }
+        } else if !self.is_complete {
+            Answer::cannot_tell(Doubt::NotMeasured)
+        } else {
+            undecided(runs, contrast, |test| is_shown(test) || is_within_margin(test))
+        };
+        self.finding(answer, None)
+    }
+}
+
+fn measured(runs: &[Observations], quantity: Quantity) -> Vec<Observation> {
+    runs.iter().filter_map(|run| run.get(quantity)).cloned().collect()
+}
+
+fn changed(is_worse: bool, certainty: Certainty) -> Answer {
+    if is_worse { Answer::Worse(certainty) } else { Answer::Better(certainty) }
+}
+
+/// Returns the answer of runs that show neither a change nor its absence, with the repeats after which a test would
+/// probably be `settled`.
+fn undecided(runs: usize, contrast: Option<Contrast>, is_settled: impl Fn(Tested) -> bool) -> Answer {
+    let recorded = runs as u32;
+    let least = recorded.max(RUNS_MIN as u32 - 1) + 1;
+    let needed = match contrast {
+        Some(contrast) => contrast.repeats_needed(recorded, least, |expected| expected.test().is_some_and(&is_settled)),
+        None => Some(least),
+    };
+    let doubt = if runs < RUNS_MIN { Doubt::TooFewRuns } else { Doubt::RunsVary };
+    Answer::CannotTell { doubt, more_repeats: needed.map(|needed| needed - recorded) }
+}

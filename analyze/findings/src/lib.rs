@@ -1,0 +1,27 @@
+//! Turns recorded runs into conclusions, for both the recorder and the analyzer.
+//!
+//! In the order of the data flow:
+//!
+//! 1. [`summary`] and [`bootstrap`] reduce a run's operations to numbers and intervals for each phase.
+//! 2. [`Observations`] hold one value of each [`Quantity`] for a run.
+//! 3. [`assess`] (a fault against its reference) and [`compare`] (one variant against another) turn the observations of
+//!    repeats into [`Finding`]s, most harmful first. [`Contrast`] is the effect over repeats.
+//! 4. [`text`] renders findings. No other code writes sentences about them.
+//!
+//! [`recording`] does all of this for one run folder.
+
+mod assessment;
+pub mod bootstrap;
+mod contrast;
+mod finding;
+mod observations;
+mod quantity;
+pub mod recording;
+pub mod summary;
+pub mod text;
+
+pub use assessment::{MARGIN, Reference, assess, compare};
+pub use contrast::{Contrast, REPEATS_MAX};
+pub use finding::{Answer, Certainty, Doubt, Finding, Level};
+pub use observations::{Observation, Observations, PhaseLevels};
+pub use quantity::{Quantity, Unit};

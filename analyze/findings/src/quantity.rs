@@ -1,0 +1,172 @@
+//! What findings are about.
+
+/// Something that is measured in a run. The order is that of harm, the worst first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Quantity {
+    /// Responses that violate etcd's guarantees.
+    WrongAnswers,
+    /// 1 if a member was still behind the leader when the recording ended.
+    MemberNotRecovered,
+    /// How often a holder lost the lock.
+    LockLost,
+    /// Share of the leases that were lost.
+    LeasesLost,
+    /// Writes that a watcher never received.
+    WatchMissed,
+    /// Share of the operations that were not acknowledged during the fault.
+    Failed,
+    /// The same after the fault.
+    FailedAfter,
+    /// Longest time without an acknowledged write.
+    LongestGap,
+    /// 99th percentile of the response time.
+    P99,
+    /// 90th percentile of the response time; reported only where too few operations support the 99th.
+    P90,
+    /// Median response time.
+    Median,
+    /// Acknowledged operations per second. Only closed loops have it: an open loop's follows from its failures.
+    Throughput,
+    /// 1 if throughput or latency was still worse than before the fault when the recording ended.
+    ClientsNotRecovered,
+    /// Time in which no candidate held the lock.
+    LockFree,
+    /// Longest delay of a watch event.
+    WatchLate,
+    /// Changes of leader.
+    LeaderChanges,
+    /// Time without a leader.
+    Leaderless,
+    /// Time from the fault's end until no member was behind the leader.
+    CatchUp,
+    /// Time from the fault's end until throughput and latency were as before it.
+    Recovery,
+    /// 99th percentile of the WAL fsync time. This and the following explain harm, but are none themselves.
+    Fsync,
+    /// 99th percentile of the backend commit time.
+    Commit,
+    /// How far a member was behind the leader.
+    Lag,
+    /// Connect time on links that the fault did not touch.
+    OtherLinks,
+    /// CPU cores that the hypervisor withheld from the host.
+    Steal,
+}
+
+/// The unit of a quantity's values.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Unit {
+    /// Events in a run.
+    Count,
+    /// From 0 to 1.
+    Share,
+    /// Milliseconds.
+    Ms,
+    /// Operations per second.
+    PerS,
+    /// CPU cores.
+    Cores,
+}
+
+impl Unit {
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Count => "count",
+            Self::Share => "share",
+            Self::Ms => "ms",
+            Self::PerS => "ops/s",
+            Self::Cores => "cores",
+        }
+    }
+}
+
+/// How two values of a quantity are compared.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) enum Scale {
+    /// By their ratio. `large` are the ratios that count as large in each of 1, 2, and 3 or more runs.
+    Ratio { large: [f64; 3] },
+    /// By their difference, which does not matter below the margin.
+    Difference { margin: f64 },
+    /// By the rule of `analyze causes`, which the caller has applied.
+    Sampled,
+}
+
+impl Quantity {
+    /// Returns the name in tables.
+    pub fn as_str(self) -> &'static str {
+        self.describe().0
+    }
+
+    /// Returns the name in text.
+    pub fn title(self) -> &'static str {
+        self.describe().1
+    }
+
+    /// Returns the unit.
+    pub fn unit(self) -> Unit {
+        self.describe().2
+    }
+
+    fn describe(self) -> (&'static str, &'static str, Unit) {
+        match self {
+            Self::WrongAnswers => ("wrong_answers", "wrong answers", Unit::Count),
+            Self::MemberNotRecovered => ("member_not_recovered", "member not recovered", Unit::Count),
+            Self::LockLost => ("lock_lost", "lock lost", Unit::Count),
+            Self::LeasesLost => ("leases_lost", "leases lost", Unit::Share),
+            Self::WatchMissed => ("watch_missed", "missed watch events", Unit::Count),
+            Self::Failed => ("not_ok_share", "failed requests", Unit::Share),
+            Self::FailedAfter => ("not_ok_share_after", "failed afterwards", Unit::Share),
+            Self::LongestGap => ("longest_gap", "time without a write", Unit::Ms),
+            Self::P99 => ("response_p99", "p99", Unit::Ms),
+            Self::P90 => ("response_p90", "p90", Unit::Ms),
+            Self::Median => ("response_p50", "median", Unit::Ms),
+            Self::Throughput => ("throughput", "throughput", Unit::PerS),
+            Self::ClientsNotRecovered => ("clients_not_recovered", "clients not recovered", Unit::Count),
+            Self::LockFree => ("lock_free", "lock without a holder", Unit::Ms),
+            Self::WatchLate => ("watch_late", "watch delay", Unit::Ms),
+            Self::LeaderChanges => ("leader_changes", "leader changes", Unit::Count),
+            Self::Leaderless => ("leaderless", "time without a leader", Unit::Ms),
+            Self::CatchUp => ("member_caught_up", "member catch-up", Unit::Ms),
+            Self::Recovery => ("recovery", "client recovery", Unit::Ms),
+            Self::Fsync => ("wal_fsync_p99", "fsync p99", Unit::Ms),
+            Self::Commit => ("backend_commit_p99", "backend commit p99", Unit::Ms),
+            Self::Lag => ("raft_behind_max", "replication lag", Unit::Ms),
+            Self::OtherLinks => ("probe_connect_p50", "untouched links", Unit::Ms),
+            Self::Steal => ("host_steal", "CPU steal", Unit::Cores),
+        }
+    }
+
+    pub(crate) fn scale(self) -> Scale {
+        match self {
+            // Between two healthy phases, the tail differs severalfold and the median by up to a half.
+            Self::P99 | Self::P90 => Scale::Ratio { large: [6.0, 3.0, 2.0] },
+            Self::Median | Self::Throughput => Scale::Ratio { large: [2.5, 2.0, 1.5] },
+            Self::Failed | Self::FailedAfter | Self::LeasesLost => Scale::Difference { margin: 0.01 },
+            Self::LockFree | Self::Leaderless => Scale::Difference { margin: 250.0 },
+            Self::LongestGap | Self::WatchLate | Self::CatchUp | Self::Recovery => Scale::Difference { margin: 1000.0 },
+            Self::WrongAnswers
+            | Self::MemberNotRecovered
+            | Self::LockLost
+            | Self::WatchMissed
+            | Self::ClientsNotRecovered
+            | Self::LeaderChanges => Scale::Difference { margin: 0.0 },
+            Self::Fsync | Self::Commit | Self::Lag | Self::OtherLinks | Self::Steal => Scale::Sampled,
+        }
+    }
+
+    /// Whether a change for the worse is harm, not only evidence of its cause.
+    pub fn is_harm(self) -> bool {
+        self.scale() != Scale::Sampled
+    }
+
+    /// Returns the quantile of response times that it is, if any.
+    pub(crate) fn quantile(self) -> Option<f64> {
+        match self {
+            Self::P99 => Some(0.99),
+            Self::P90 => Some(0.9),
+            Self::Median => Some(0.5),
+            _ => None,
+        }
+    }
+}

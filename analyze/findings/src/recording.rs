@@ -1,0 +1,102 @@
+//! Reads summaries and findings directly from a finished run's folder, without the analyzer's tables.
+
+use std::collections::BTreeMap;
+
+use run_folder::operation::Kind;
+use run_folder::other_clients::OtherClients;
+use run_folder::phases::{Phase, Phases};
+use run_folder::spec::Pacing;
+use run_folder::{Manifest, Result, RunFolder, reader};
+use stats::QUANTILES;
+
+use crate::bootstrap::{Bootstrap, PhaseIntervals};
+use crate::summary::{PhaseSummary, Summarizer, Timing};
+use crate::{Finding, Observations, PhaseLevels, Quantity, Reference, assess};
+
+/// The operations of a run's mix, by phase.
+#[derive(Debug)]
+pub struct RunSummary {
+    /// The run's phases.
+    pub phases: Phases,
+    /// Its only kind of operation, or `all`.
+    pub kind: &'static str,
+    summaries: BTreeMap<Phase, PhaseSummary>,
+}
+
+impl RunSummary {
+    /// Reads a finished run.
+    ///
+    /// # Errors
+    /// When the folder cannot be read.
+    pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
+        Self::read_with(folder, reader::phases(folder, manifest)?, |_| {})
+    }
+
+    fn read_with(folder: &RunFolder, phases: Phases, mut inspect: impl FnMut(Timing)) -> Result<Self> {
+        let mut summarizer = Summarizer::default();
+        let mut kinds: Vec<Kind> = Vec::new();
+        reader::each_operation(folder, |operation| {
+            if !operation.kind.is_of_mix() {
+                return;
+            }
+            if !kinds.contains(&operation.kind) {
+                kinds.push(operation.kind);
+            }
+            let timing = Timing {
+                intended_ns: operation.intended_ns,
+                start_ns: operation.start_ns.unwrap_or(operation.intended_ns),
+                end_ns: operation.end_ns,
+                outcome: operation.outcome,
+            };
+            summarizer.add(&phases, timing);
+            inspect(timing);
+        })?;
+        let kind = if let [only] = kinds[..] { only.as_str() } else { "all" };
+        Ok(Self { phases, kind, summaries: summarizer.finish().collect() })
+    }
+
+    /// Returns a part of the run, if it has a length. [`Phase::All`] is a part only without a fault.
+    pub fn phase(&self, phase: Phase) -> Option<&PhaseSummary> {
+        self.phases.length_s(phase).filter(|_| self.phases.parts().contains(&phase))?;
+        self.summaries.get(&phase)
+    }
+
+    fn levels(&self, phase: Phase, intervals: &[(Phase, PhaseIntervals)]) -> Option<PhaseLevels> {
+        let summary = self.phase(phase)?;
+        let intervals =
+            intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, found)| *found).unwrap_or_default();
+        Some(PhaseLevels {
+            length_s: self.phases.length_s(phase)?,
+            due: summary.counts.due(),
+            ok: summary.counts.ok,
+            ops_per_s: (summary.ops_per_s(&self.phases, phase), intervals.ops_per_s),
+            response_ms: std::array::from_fn(|at| {
+                (summary.response_ms(QUANTILES[at].1), intervals.response.quantiles[at])
+            }),
+        })
+    }
+}
+
+/// Returns what a run's clients experienced, and the kind of its operations. The findings lack what only the analyzer
+/// computes: wrong answers, recovery, elections and the members' own measurements.
+///
+/// # Errors
+/// When the folder cannot be read.
+pub fn client_findings(folder: &RunFolder, manifest: &Manifest) -> Result<(Vec<Finding>, &'static str)> {
+    let phases = reader::phases(folder, manifest)?;
+    let bootstrap = Bootstrap::new(phases, false);
+    let mut tally = bootstrap.tally();
+    let run = RunSummary::read_with(folder, phases, |timing| bootstrap.add(&mut tally, timing))?;
+    let intervals = bootstrap.intervals(&tally);
+    let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
+    let [before, during, after] =
+        [Phase::Before, Phase::During, Phase::After].map(|phase| run.levels(phase, &intervals));
+
+    let mut observations = during.map(|levels| Observations::from_phase(&levels, is_closed_loop)).unwrap_or_default();
+    if let Some(after) = after {
+        observations.set(Quantity::FailedAfter, after.failed());
+    }
+    observations.set_other_clients(&OtherClients::of(folder, manifest)?);
+    let before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop)).unwrap_or_default();
+    Ok((assess(&[observations], Reference::Paired(&[before]), |_| None), run.kind))
+}

@@ -1,0 +1,182 @@
+//! Assigns operations to the phases of their run, and summarises each phase.
+
+use run_folder::operation::Outcome;
+use run_folder::phases::{Phase, Phases};
+use stats::sorted::{Sorted, Values};
+
+/// Number of values whose sorting takes some tens of milliseconds.
+const WORTH_A_THREAD: usize = 1_000_000;
+
+/// The times and the outcome of an operation.
+#[derive(Debug, Clone, Copy)]
+pub struct Timing {
+    /// When it was due, in nanoseconds after time 0.
+    pub intended_ns: i64,
+    /// When it was sent; only read if it was acknowledged.
+    pub start_ns: i64,
+    /// When it was answered or timed out.
+    pub end_ns: i64,
+    /// Its outcome.
+    pub outcome: Outcome,
+}
+
+/// Operations by outcome.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Counts {
+    /// Acknowledged.
+    pub ok: u64,
+    /// Certainly not done.
+    pub failed: u64,
+    /// Possibly done.
+    pub unknown: u64,
+    /// Never sent.
+    pub unsent: u64,
+}
+
+impl Counts {
+    /// Counts an operation.
+    #[inline]
+    pub fn add(&mut self, outcome: Outcome) {
+        match outcome {
+            Outcome::Ok => self.ok += 1,
+            Outcome::Failed => self.failed += 1,
+            Outcome::Unknown => self.unknown += 1,
+            Outcome::Unsent => self.unsent += 1,
+        }
+    }
+
+    /// Adds other counts.
+    pub fn merge(&mut self, other: Self) {
+        self.ok += other.ok;
+        self.failed += other.failed;
+        self.unknown += other.unknown;
+        self.unsent += other.unsent;
+    }
+
+    /// Returns the number of all operations.
+    pub fn due(self) -> u64 {
+        self.ok + self.failed + self.unknown + self.unsent
+    }
+
+    /// Returns the share that was not acknowledged; `None` without operations.
+    pub fn not_ok_share(self) -> Option<f64> {
+        let due = self.due();
+        (due > 0).then(|| (due - self.ok) as f64 / due as f64)
+    }
+}
+
+/// The operations of one phase.
+#[derive(Debug, Clone, Default)]
+pub struct PhaseSummary {
+    /// Their outcomes.
+    pub counts: Counts,
+    /// Operations due in the phase's time that were still in flight at its end, including those due in
+    /// [`Phase::Before`] that therefore belong to [`Phase::Edge`].
+    under_way: u64,
+    /// Those of them that belong to [`Phase::Edge`] and were acknowledged.
+    ok_at_edge: u64,
+    /// Operations that were still in flight at the end of the workload.
+    at_end: u64,
+    /// Service times of the acknowledged operations.
+    pub service_ns: Sorted,
+    /// Their response times.
+    pub response_ns: Sorted,
+}
+
+impl PhaseSummary {
+    /// Returns the number of operations due in the phase's time that were still in flight at its end; `None` for edges,
+    /// which have no single end.
+    pub fn in_flight(&self, phase: Phase) -> Option<u64> {
+        match phase {
+            Phase::Edge => None,
+            Phase::All => Some(self.at_end),
+            _ => Some(self.under_way),
+        }
+    }
+
+    /// Returns the acknowledged operations per second. It counts those that were due in the phase although their latency
+    /// belongs to [`Phase::Edge`]. Edges have no rate: they last milliseconds and include operations due long before.
+    pub fn ops_per_s(&self, phases: &Phases, phase: Phase) -> Option<f64> {
+        let ok = self.counts.ok + if phase == Phase::Before { self.ok_at_edge } else { 0 };
+        phases.length_s(phase).filter(|_| phase != Phase::Edge).map(|length_s| ok as f64 / length_s)
+    }
+
+    /// Returns a quantile of the response times of acknowledged operations; `None` without any.
+    pub fn response_ms(&self, quantile: f64) -> Option<f64> {
+        self.response_ns.quantile(quantile).map(|ns| ns as f64 / 1e6)
+    }
+
+    /// Whether no operation was due in the phase's time.
+    pub fn is_empty(&self) -> bool {
+        self.counts.due() == 0 && self.under_way == 0
+    }
+
+    /// Adds the operations of another kind or phase.
+    pub fn merge(&mut self, other: &Self) {
+        self.counts.merge(other.counts);
+        self.under_way += other.under_way;
+        self.ok_at_edge += other.ok_at_edge;
+        self.at_end += other.at_end;
+        self.service_ns.add(&other.service_ns);
+        self.response_ns.add(&other.response_ns);
+    }
+}
+
+/// Collects operations in a single pass.
+#[derive(Debug, Default)]
+pub struct Summarizer([Unsorted; Phase::ALL.len()]);
+
+impl Summarizer {
+    /// Adds an operation.
+    #[inline]
+    pub fn add(&mut self, phases: &Phases, operation: Timing) {
+        let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
+        let is_ok = outcome == Outcome::Ok;
+        let due_in = phases.of(intended_ns);
+        let phase = phases.of_operation(intended_ns, end_ns);
+        if phases.end_of(due_in).is_some_and(|over_ns| end_ns > over_ns) {
+            let summary = &mut self.0[due_in as usize].summary;
+            summary.under_way += 1;
+            summary.ok_at_edge += u64::from(phase != due_in && is_ok);
+        }
+        let Unsorted { summary, service_ns, response_ns } = &mut self.0[phase as usize];
+        summary.counts.add(outcome);
+        summary.at_end += u64::from(end_ns > phases.end_ns());
+        if is_ok {
+            response_ns.push(end_ns.saturating_sub(intended_ns));
+            service_ns.push(end_ns.saturating_sub(start_ns));
+        }
+    }
+
+    /// Returns the summary of every phase. [`Phase::All`] is empty in a run with a fault, where it is a union of others.
+    pub fn finish(self) -> impl Iterator<Item = (Phase, PhaseSummary)> {
+        Phase::ALL.into_iter().zip(self.0.map(Unsorted::sort))
+    }
+}
+
+#[derive(Debug, Default)]
+struct Unsorted {
+    summary: PhaseSummary,
+    service_ns: Values,
+    response_ns: Values,
+}
+
+impl Unsorted {
+    fn sort(self) -> PhaseSummary {
+        let Self { summary, service_ns, response_ns } = self;
+        if service_ns.len() < WORTH_A_THREAD {
+            return PhaseSummary {
+                service_ns: Sorted::new(service_ns),
+                response_ns: Sorted::new(response_ns),
+                ..summary
+            };
+        }
+        // Runs of a sweep are sorted in parallel; for a single long run, its two kinds of times are.
+        std::thread::scope(|scope| {
+            let service_ns = scope.spawn(|| Sorted::new(service_ns));
+            let response_ns = Sorted::new(response_ns);
+            let service_ns = service_ns.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic));
+            PhaseSummary { service_ns, response_ns, ..summary }
+        })
+    }
+}

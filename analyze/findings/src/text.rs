@@ -1,0 +1,52 @@
+//! Renders findings as headlines and lists, for the terminal, the report, JSON, Python and the end of a run.
+
+mod headline;
+mod list;
+pub mod numbers;
+
+pub use headline::{Variants, fault_headline, variants_headline};
+pub use list::{describe, is_listed, list, notes};
+
+use run_folder::operation::Kind;
+
+/// What findings are about.
+#[derive(Debug, Clone, Copy)]
+pub struct Subject<'a> {
+    /// The kind of operation, or `all`.
+    pub kind: &'a str,
+    /// The state of the cluster under the fault, as in `etcd1's disk was slow`; empty without a fault.
+    pub condition: &'a str,
+}
+
+impl Subject<'_> {
+    /// Returns the noun for one operation; its plural adds an s.
+    fn operation(&self) -> &'static str {
+        match Kind::named(self.kind) {
+            Some(Kind::Put) => "put",
+            Some(Kind::Get) => "get",
+            Some(Kind::GetSerializable) => "serializable get",
+            Some(Kind::Txn) => "transaction",
+            Some(Kind::Delete) => "delete",
+            Some(Kind::List) => "list",
+            Some(Kind::Lease) => "lease renewal",
+            Some(Kind::Watch) => "watch event",
+            Some(Kind::Lock) => "lock handover",
+            Some(_) => "attempt",
+            None => "request",
+        }
+    }
+}
+
+/// Joins names as in `a, b and c`, and gives only the number of those after the first `most`.
+pub fn enumerate(names: &[impl AsRef<str>], most: usize) -> String {
+    let mut names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
+    let more = format!("{} more", names.len().saturating_sub(most));
+    if names.len() > most + 1 {
+        names.truncate(most);
+        names.push(&more);
+    }
+    match &names[..] {
+        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        _ => names.concat(),
+    }
+}

@@ -1,0 +1,203 @@
+//! Renders the worst one or two findings as sentences.
+
+use super::list::{doubt, every_run, in_runs, is_listed, recorded};
+use super::numbers::{self, counted, factor, times};
+use super::{Subject, enumerate};
+use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity};
+
+/// The most findings in a headline.
+const NAMED_MAX: usize = 2;
+
+/// Returns the headline of a fault's findings, which must be in the order of harm.
+pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
+    let setting = match subject.condition {
+        "" => "without a fault".to_owned(),
+        condition => format!("when {condition}"),
+    };
+    let harms: Vec<&Finding> = findings.iter().filter(|finding| finding.is_harm()).take(NAMED_MAX).collect();
+    let suspect = findings.iter().find(|finding| finding.is_suspect());
+    let mut sentences = Vec::new();
+    if !harms.is_empty() {
+        let clauses: Vec<String> = harms.iter().filter_map(|finding| clause(finding, subject)).collect();
+        sentences.push(format!("{}, {}.", capitalized(&setting), clauses.join(", and ")));
+    }
+    if let Some(suspect) = suspect.filter(|suspect| harms.len() < NAMED_MAX || suspect.quantity < harms[0].quantity) {
+        let opening = if harms.is_empty() { format!("Possible harm {setting}") } else { "Possibly also".to_owned() };
+        sentences.extend(
+            clause(suspect, subject).map(|clause| format!("{opening}: {clause} (not certain: {}).", doubt(suspect))),
+        );
+    }
+    if sentences.is_empty() { no_harm(findings, subject, &setting) } else { sentences.join(" ") }
+}
+
+fn no_harm(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String {
+    let Some(median) = findings.iter().find(|finding| finding.quantity == Quantity::Median && finding.level.is_some())
+    else {
+        return format!("No latency was measured {setting}.");
+    };
+    if let (Answer::CannotTell { doubt: Doubt::NoReference, .. }, Some(clause)) =
+        (median.answer, clause(median, subject))
+    {
+        return format!("{}, {clause}; there is no baseline to compare that with.", capitalized(setting));
+    }
+    let open = open_questions(
+        findings.iter().filter(|finding| finding.ratio.is_some() || finding.quantity == Quantity::Failed),
+    );
+    match median.answer {
+        _ if !open.is_empty() => format!("No harm was found {setting}, but a change in {open} cannot be ruled out."),
+        Answer::Unchanged { margin, .. } => {
+            format!("No harm was found {setting}: latency did not rise by more than {}.", factor(margin))
+        }
+        _ => format!("No harm was found {setting}."),
+    }
+}
+
+/// Lists the quantities that cannot be told.
+fn open_questions<'a>(findings: impl Iterator<Item = &'a Finding>) -> String {
+    let open = findings.filter(|finding| is_listed(finding) && matches!(finding.answer, Answer::CannotTell { .. }));
+    let titles: Vec<&str> = open.map(|finding| finding.quantity.title()).collect();
+    enumerate(&titles, 3).replace(" and ", " or ")
+}
+
+/// Returns what happened as a clause; `None` for what was not measured, or is no harm.
+fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
+    let level = finding.level.as_ref()?;
+    let operation = subject.operation();
+    let size = numbers::level(finding.quantity, level);
+    let events = level.events();
+    let runs = in_runs(level.values().filter(|value| *value > 0.0).count(), finding);
+    let were = if events == 1 { "was" } else { "were" };
+    let member = level.member().unwrap_or("a member");
+    Some(match finding.quantity {
+        Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
+        Quantity::MemberNotRecovered => {
+            format!("{member} did not catch up within the {} recorded afterwards{runs}", recorded(level))
+        }
+        Quantity::LockLost => format!("the lock was lost {}{runs}", times(events)),
+        Quantity::LeasesLost => format!("{size} leases {were} lost"),
+        Quantity::WatchMissed => format!("watchers missed {}{runs}", counted(events, "event")),
+        Quantity::Failed if events == level.count() => format!("no {operation} was acknowledged"),
+        Quantity::Failed => format!("{size} of {operation}s were not acknowledged"),
+        Quantity::FailedAfter => format!("{size} of {operation}s were not acknowledged after the fault"),
+        Quantity::LongestGap => format!("no write was acknowledged for {}", longest(finding, level)),
+        Quantity::P99 => format!("the slowest 1 % of {operation}s took {}", change(finding, level)),
+        Quantity::P90 => format!("the slowest 10 % of {operation}s took {}", change(finding, level)),
+        Quantity::Median => format!("the median {operation} took {}", change(finding, level)),
+        Quantity::Throughput => format!("throughput was {}", change(finding, level)),
+        Quantity::ClientsNotRecovered => {
+            format!("clients did not recover within the {} recorded afterwards{runs}", recorded(level))
+        }
+        Quantity::LockFree => format!("the lock had no holder for {}", longest(finding, level)),
+        Quantity::WatchLate => {
+            format!("writes reached watchers up to {} late", numbers::value(finding.quantity.unit(), level.range().1))
+        }
+        Quantity::LeaderChanges => format!("the leader changed {}{runs}", times(events)),
+        Quantity::Leaderless => format!("there was no leader for {}", longest(finding, level)),
+        Quantity::CatchUp => format!("{member} needed {size} to catch up"),
+        Quantity::Recovery => format!("clients needed {size} to recover"),
+        Quantity::Fsync | Quantity::Commit | Quantity::Lag | Quantity::OtherLinks | Quantity::Steal => return None,
+    })
+}
+
+fn longest(finding: &Finding, level: &Level) -> String {
+    let up_to = if level.runs() > 1 { "up to " } else { "" };
+    format!("{up_to}{}", numbers::value(finding.quantity.unit(), level.range().1))
+}
+
+/// Describes a latency or throughput with its own interval, and its reference.
+fn change(finding: &Finding, level: &Level) -> String {
+    let unit = finding.quantity.unit();
+    let evidence = match (finding.answer.certainty(), level.interval) {
+        (Some(Certainty::BetweenRuns), Some(interval)) => {
+            format!(" (95 % interval {})", numbers::range(unit, interval))
+        }
+        (Some(Certainty::WithinRun), Some(interval)) => {
+            format!(" (95 % interval {} within this run)", numbers::range(unit, interval))
+        }
+        (Some(_), _) if level.runs() > 1 => {
+            format!(" ({} over {} runs)", numbers::range(unit, level.range()), level.runs())
+        }
+        _ => String::new(),
+    };
+    let reference = finding.reference.as_ref().map(|reference| numbers::level(finding.quantity, reference));
+    let reference = reference.map_or(String::new(), |reference| format!(" instead of {reference}"));
+    format!("{}{evidence}{reference}", numbers::level(finding.quantity, level))
+}
+
+/// Two variants and how the first differs from the second.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Variants {
+    /// Name of the variant that the findings describe.
+    pub name: String,
+    /// Name of their reference.
+    pub other: String,
+    /// The result of [`crate::compare`].
+    pub findings: Vec<Finding>,
+}
+
+/// Returns the headline of a comparison of two or more variants. `pairs` has each pair in both orders.
+pub fn variants_headline(pairs: &[Variants]) -> String {
+    let mut ranked: Vec<(&Variants, &Finding)> =
+        pairs.iter().flat_map(|pair| pair.findings.iter().map(move |finding| (pair, finding))).collect();
+    ranked.sort_by(|(_, a), (_, b)| a.cmp_by_harm(b));
+    let mut sentences = Vec::new();
+    let mut named: Vec<&str> = Vec::new();
+    for (pair, finding) in ranked.iter().filter(|(_, finding)| finding.is_harm()) {
+        if named.len() < NAMED_MAX && !named.contains(&pair.name.as_str()) {
+            named.push(&pair.name);
+            sentences.push(worse(pair, finding.quantity, pairs));
+        }
+    }
+    let worst = ranked.first().map(|(_, finding)| finding.quantity).filter(|_| !named.is_empty());
+    if sentences.is_empty() {
+        let mut names: Vec<&str> = pairs.iter().map(|pair| pair.name.as_str()).collect();
+        names.dedup();
+        let open = pairs.first().map(|pair| open_questions(pair.findings.iter())).filter(|open| !open.is_empty());
+        let open = open.map_or(String::new(), |open| format!(", but one in {open} cannot be ruled out"));
+        sentences.push(format!("No difference was found between {}{open}.", enumerate(&names, 4)));
+    }
+    let suspect =
+        ranked.iter().find(|(_, finding)| finding.is_suspect() && worst.is_none_or(|worst| finding.quantity < worst));
+    if let Some((pair, finding)) = suspect {
+        let difference = format!("{} {}", finding.quantity.title(), sizes(finding));
+        sentences.push(format!("Not settled: {} had {difference} for {} ({}).", pair.name, pair.other, doubt(finding)));
+    }
+    sentences.join(" ")
+}
+
+/// Says in what a variant is worse than another, and than which others it is worse in `quantity` too.
+fn worse(pair: &Variants, quantity: Quantity, pairs: &[Variants]) -> String {
+    let harms = pair.findings.iter().filter(|finding| finding.is_harm()).take(NAMED_MAX);
+    let reasons: Vec<String> = harms
+        .map(|finding| format!("{} {} ({})", finding.quantity.title(), sizes(finding), certainty(finding)))
+        .collect();
+    let others = pairs.iter().filter(|other| {
+        other.name == pair.name
+            && other.other != pair.other
+            && other.findings.iter().any(|finding| finding.is_harm() && finding.quantity == quantity)
+    });
+    let others: Vec<&str> = others.map(|other| other.other.as_str()).collect();
+    let also =
+        if others.is_empty() { String::new() } else { format!(" It is also worse than {}.", enumerate(&others, 3)) };
+    format!("{} is worse than {}: {}.{also}", pair.name, pair.other, reasons.join(", and "))
+}
+
+fn sizes(finding: &Finding) -> String {
+    let sizes = [&finding.level, &finding.reference].into_iter().flatten();
+    sizes.map(|level| numbers::level(finding.quantity, level)).collect::<Vec<_>>().join(" against ")
+}
+
+fn certainty(finding: &Finding) -> String {
+    match (finding.answer.certainty(), finding.ratio.and_then(|ratio| Some((ratio.value, ratio.interval?)))) {
+        (Some(Certainty::EveryRun), _) => every_run(finding),
+        (_, Some((ratio, (low, high)))) => {
+            format!("{}, 95 % interval {} to {}", factor(ratio), factor(low), factor(high))
+        }
+        _ => "p < 0.01 over the runs".to_owned(),
+    }
+}
+
+fn capitalized(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or(String::new(), |first| first.to_uppercase().chain(letters).collect())
+}

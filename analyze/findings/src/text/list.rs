@@ -1,0 +1,170 @@
+//! Renders each finding as one line of a list.
+
+use super::numbers::{self, counted, factor};
+use crate::quantity::Scale;
+use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity, Unit};
+
+/// Shorter recoveries are immediate.
+const IMMEDIATE_MS: f64 = 50.0;
+
+/// Whether a finding gets a line. Those about rare events get one only if there is something to report.
+pub fn is_listed(finding: &Finding) -> bool {
+    use Quantity::*;
+    let is_routine = matches!(
+        finding.quantity,
+        WrongAnswers
+            | LockLost
+            | LeasesLost
+            | Failed
+            | P99
+            | P90
+            | Median
+            | Throughput
+            | WatchLate
+            | LeaderChanges
+            | Recovery
+            | Fsync
+    );
+    is_routine || finding.is_suspect() || matches!(finding.answer, Answer::Worse(_) | Answer::Better(_))
+}
+
+/// Returns the listed findings as indented lines, with their descriptions aligned.
+pub fn list(findings: &[Finding]) -> Vec<String> {
+    let listed: Vec<&Finding> = findings.iter().filter(|finding| is_listed(finding)).collect();
+    let width = listed.iter().map(|finding| finding.quantity.title().len()).max().unwrap_or(0);
+    listed.iter().map(|finding| format!("  {:width$}  {}", finding.quantity.title(), describe(finding))).collect()
+}
+
+/// Describes a finding without its quantity's title: the size, the reference, and how certain the answer is.
+pub fn describe(finding: &Finding) -> String {
+    let Some(level) = &finding.level else { return Doubt::NotMeasured.as_str().to_owned() };
+    let quantity = finding.quantity;
+    let reference = finding
+        .reference
+        .as_ref()
+        .filter(|reference| finding.answer.certainty() != Some(Certainty::Observed) || reference.value > 0.0);
+    let mut text = match reference {
+        Some(reference) => {
+            format!("{} against {}", numbers::level(quantity, level), numbers::level(quantity, reference))
+        }
+        None => observed(finding, level),
+    };
+    if let (Some(ratio), Some(Certainty::BetweenRuns | Certainty::WithinRun)) =
+        (finding.ratio, finding.answer.certainty())
+    {
+        text += &format!(", {}", factor(ratio.value));
+        if let Some((low, high)) = ratio.interval {
+            text += &format!(" (95 % interval {} to {})", factor(low), factor(high));
+        }
+    }
+    match finding.answer {
+        Answer::Worse(Certainty::EveryRun) | Answer::Better(Certainty::EveryRun) => {
+            format!("{text} ({})", every_run(finding))
+        }
+        Answer::Unchanged { margin, certainty } if certainty != Certainty::Observed => match quantity.scale() {
+            Scale::Ratio { .. } => format!("{text}: unchanged within {}", factor(margin)),
+            _ if margin > 0.0 => format!("{text}: unchanged within {}", numbers::value(quantity.unit(), margin)),
+            _ => format!("{text}: the same in every run"),
+        },
+        Answer::CannotTell { .. } => format!("{text}: cannot tell, {}", doubt(finding)),
+        _ => text,
+    }
+}
+
+/// Describes a level that stands by itself.
+fn observed(finding: &Finding, level: &Level) -> String {
+    let quantity = finding.quantity;
+    let size = numbers::level(quantity, level);
+    let highest = numbers::value(quantity.unit(), level.range().1);
+    match quantity {
+        Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered => {
+            let member = level.member().map_or(String::new(), |member| format!("{member}, "));
+            format!(
+                "{member}not within the {} recorded after the fault{}",
+                recorded(level),
+                in_runs(level.events() as usize, finding)
+            )
+        }
+        Quantity::Recovery if level.range().1 < IMMEDIATE_MS && !level.is_lower_bound() => {
+            "immediately after the fault".to_owned()
+        }
+        Quantity::Recovery | Quantity::CatchUp => format!("{size} after the fault"),
+        Quantity::WatchLate => format!("up to {highest}"),
+        Quantity::Failed | Quantity::FailedAfter if level.events() > 0 => {
+            format!("{} of {} ({size})", level.events(), level.count())
+        }
+        _ if !quantity.is_harm() => sampled(finding, level),
+        _ if quantity.unit() == Unit::Count && level.events() == 0 => "none".to_owned(),
+        _ => size,
+    }
+}
+
+/// Describes a measurement of the members by its highest value.
+fn sampled(finding: &Finding, level: &Level) -> String {
+    let unit = finding.quantity.unit();
+    let raised: Vec<_> = level.observations.iter().filter(|run| run.is_raised).collect();
+    let Some(worst) = raised.iter().max_by(|a, b| a.value.total_cmp(&b.value)) else {
+        return format!("not raised (up to {})", numbers::value(unit, level.range().1));
+    };
+    let at_least = if worst.is_lower_bound { "at least " } else { "" };
+    let member = worst.member.as_ref().filter(|_| raised.iter().all(|run| run.member == worst.member));
+    let member = member.map_or(String::new(), |member| format!(" on {member}"));
+    format!("raised to {at_least}{}{member}{}", numbers::value(unit, worst.value), in_runs(raised.len(), finding))
+}
+
+/// Returns the shortest recording after the fault among the runs that did not recover.
+pub(super) fn recorded(level: &Level) -> String {
+    let shortest_ms = level.observations.iter().filter_map(|run| run.recorded_ms).fold(f64::INFINITY, f64::min);
+    numbers::value(Unit::Ms, shortest_ms)
+}
+
+/// Says in how many of several runs something happened.
+pub(super) fn in_runs(affected: usize, finding: &Finding) -> String {
+    if finding.runs > 1 { format!(" in {affected} of {} runs", finding.runs) } else { String::new() }
+}
+
+/// Describes the evidence of [`Certainty::EveryRun`].
+pub(super) fn every_run(finding: &Finding) -> String {
+    let (Some(level), Some(reference)) = (&finding.level, &finding.reference) else { return String::new() };
+    let unit = finding.quantity.unit();
+    match level.runs() {
+        1 => "in a single run".to_owned(),
+        runs => format!(
+            "in each of {runs} runs: {} against {}",
+            numbers::range(unit, level.range()),
+            numbers::range(unit, reference.range())
+        ),
+    }
+}
+
+/// Says why a finding cannot be told, and what would settle it.
+pub(super) fn doubt(finding: &Finding) -> String {
+    let Answer::CannotTell { doubt, more_repeats } = finding.answer else { return String::new() };
+    match (doubt, more_repeats) {
+        (Doubt::NotMeasured, _) => "not measured in every run".to_owned(),
+        (Doubt::LowerBound, _) if matches!(finding.quantity, Quantity::Recovery | Quantity::CatchUp) => {
+            "too little was recorded after the fault".to_owned()
+        }
+        (_, Some(more)) => format!("{}; {} may settle it", doubt.as_str(), counted(more.into(), "more repeat")),
+        (_, None) => doubt.as_str().to_owned(),
+    }
+}
+
+/// Returns the footnotes that these findings need, each once.
+pub fn notes<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<&'static str> {
+    let mut notes: Vec<&str> =
+        findings.into_iter().filter(|finding| is_listed(finding)).flat_map(notes_of).flatten().collect();
+    notes.sort_unstable();
+    notes.dedup();
+    notes
+}
+
+fn notes_of(finding: &Finding) -> [Option<&'static str>; 2] {
+    let is_cut_off = finding.quantity.quantile().is_some() && finding.level.as_ref().is_some_and(Level::is_lower_bound);
+    [
+        is_cut_off
+            .then_some("at least: latencies are those of acknowledged requests, and the slowest requests were not"),
+        (finding.answer.certainty() == Some(Certainty::WithinRun))
+            .then_some("intervals of a single run hold for that run; the next one may lie outside"),
+    ]
+}

@@ -1,0 +1,98 @@
+//! Formats the numbers of findings with the digits that a reader needs.
+
+use crate::{Level, Quantity, Unit};
+
+/// Formats a value in its unit.
+pub fn value(unit: Unit, value: f64) -> String {
+    with_digits(unit, value, 0)
+}
+
+fn with_digits(unit: Unit, value: f64, extra: usize) -> String {
+    let (number, name) = match unit {
+        Unit::Ms if value >= 995.0 => (value / 1e3, " s"),
+        Unit::Ms => (value, " ms"),
+        Unit::Share => (value * 100.0, " %"),
+        Unit::PerS => (value, "/s"),
+        Unit::Cores => (value, " cores"),
+        Unit::Count => return format!("{}", (value * 10.0).round() / 10.0),
+    };
+    let digits = match number {
+        0.0 => 0,
+        // Only a whole is 100 %.
+        99.5..100.0 if unit == Unit::Share => 2,
+        9.95.. => 0,
+        0.095.. => 1,
+        _ => 2,
+    } + extra;
+    format!("{number:.digits$}{name}")
+}
+
+/// Formats a range, with its unit once and with enough digits to tell its ends apart.
+pub fn range(unit: Unit, (low, high): (f64, f64)) -> String {
+    if low == high {
+        return value(unit, low);
+    }
+    let extra = usize::from(value(unit, low) == value(unit, high));
+    let low = with_digits(unit, low, extra);
+    let high = with_digits(unit, high, extra);
+    match (low.split_once(' '), high.split_once(' ')) {
+        (Some((number, one)), Some((_, other))) if one == other => format!("{number} to {high}"),
+        _ => format!("{low} to {high}"),
+    }
+}
+
+/// Formats a ratio, as in `x1.25` and `x44`.
+pub(super) fn factor(ratio: f64) -> String {
+    match ratio {
+        9.95.. => format!("x{ratio:.0}"),
+        2.0.. => format!("x{ratio:.1}"),
+        0.01.. => format!("x{ratio:.2}"),
+        _ => format!("x{ratio:.4}"),
+    }
+}
+
+/// Formats a count with its noun, as in `1 run` and `3 runs`.
+pub fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
+pub(super) fn times(count: u64) -> String {
+    if count == 1 { "once".to_owned() } else { format!("{count} times") }
+}
+
+/// Formats a level: events as totals, latencies and throughput as means, other times as the range of the runs.
+pub fn level(quantity: Quantity, level: &Level) -> String {
+    let unit = quantity.unit();
+    let at_least = if level.is_lower_bound() { "at least " } else { "" };
+    match quantity {
+        Quantity::LeasesLost => format!("{} of {}", level.events(), level.count()),
+        Quantity::Failed | Quantity::FailedAfter if level.events() == 0 => format!("0 of {}", level.count()),
+        Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered => {
+            format!("in {} of {}", level.events(), counted(level.runs() as u64, "run"))
+        }
+        _ if unit == Unit::Count && level.runs() > 1 => format!("{} in {} runs", level.events(), level.runs()),
+        _ if unit == Unit::Ms && quantity.quantile().is_none() => format!("{at_least}{}", range(unit, level.range())),
+        _ => format!("{at_least}{}", value(unit, level.value)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn values_have_two_or_three_digits() {
+        let times = [2.84, 9.96, 103.2, 996.0, 12_345.0].map(|ms| value(Unit::Ms, ms));
+        assert_eq!(times, ["2.8 ms", "10 ms", "103 ms", "1.0 s", "12 s"]);
+        assert_eq!(
+            [0.0007, 0.47, 0.998, 1.0].map(|share| value(Unit::Share, share)),
+            ["0.07 %", "47 %", "99.80 %", "100 %"]
+        );
+    }
+
+    #[test]
+    fn ranges_name_their_unit_once_and_keep_their_ends_apart() {
+        let ranges = [(98.4, 109.0), (900.0, 1200.0), (42.6, 43.4)].map(|ends| range(Unit::Ms, ends));
+        assert_eq!(ranges, ["98 to 109 ms", "900 ms to 1.2 s", "42.6 to 43.4 ms"]);
+    }
+}
