@@ -25,7 +25,7 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
     pandas_agrees(&recorded, row("all"));
 
     let verdict = run(&mut place.analyze("verdict --by run")).expect_code(0).stdout;
-    assert!(verdict.contains("during: put p99 ") && verdict.contains("clients on the slow member"), "{verdict}");
+    assert!(verdict.contains("the median put took ") && verdict.contains("clients on the slow member"), "{verdict}");
 
     let plot = run(&mut place.analyze("plot --pattern delay*_mid")).expect_code(0);
     let svg = std::fs::read_to_string(place.path().join(plot.stdout.trim())).expect("the printed path is a file");
@@ -40,10 +40,11 @@ fn recorder_and_verdict_measure_the_same_time_of_several_faults() {
         place.recorder("run two --fault delay --value 30ms --target leader --at 2 --for 1 --duration 6 --rate 200");
     let recorded = run(record.args(["--also", "delay 30ms target=leader at=3.5s for=1.5s"])).expect_code(0);
     let printed = recorded.stdout + &recorded.stderr;
-    let took = printed.lines().find_map(|line| line.split_once(" while the faults were in force")).expect(&printed).0;
-    assert!(took.contains(" instead of "), "{took}");
-    let verdict = run(&mut place.analyze("verdict")).expect_code(0).stdout;
-    assert!(verdict.contains(took), "{took}: {verdict}");
+    let headline = printed.lines().find(|line| line.starts_with("When the faults were in force")).expect(&printed);
+    assert!(headline.contains(" instead of "), "{headline}");
+    let verdict = &place.table("verdict")[0];
+    let median = printed.lines().find_map(|line| line.trim().strip_prefix("median ")).expect(&printed).trim();
+    assert!(verdict["sentence"].as_str().is_some_and(|sentence| sentence.contains(median)), "{median}: {verdict}");
 }
 
 /// Checks that the older files, read by pandas, agree with the summary.

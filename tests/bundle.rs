@@ -30,7 +30,10 @@ fn a_recording_of_format_1_opens_whole() {
     let bundle = end_to_end::workspace().join(FORMAT_1);
     let of = |command: &str| run(&mut place.analyze(&format!("{command} --dir {}", bundle.display())));
     let verdict = of("verdict --pattern slowleader_mid20ms").expect_code(0);
-    assert!(verdict.stdout.contains("Puts took 42 ms instead of 1.5 ms while etcd0's network was slow"), "{verdict:?}");
+    assert!(
+        verdict.stdout.contains("When etcd0's network was slow") && verdict.stdout.contains("42 ms against 1.5 ms"),
+        "{verdict:?}"
+    );
     for table in ["list", "summary", "throughput", "delta", "recovery", "detection", "samples"] {
         let opened = of(&format!("{table} --format csv")).expect_code(0);
         assert!(opened.stdout.contains("slowleader_mid20ms"), "{table}: {}", opened.stdout);
@@ -46,7 +49,7 @@ fn a_recording_of_format_3_opens_whole() {
     assert!(list.contains("pause and 1 more"), "{list}");
     let leases = of("summary --format csv").stdout.lines().filter(|line| line.contains(",lease,")).count();
     assert!(leases > 3, "each phase has a row for them: {leases}");
-    assert!(of("verdict --format json").stdout.contains("of 3 leases"));
+    assert!(of("verdict --format json").stdout.contains("leases lost: 0 of 3"));
     of("check");
 }
 

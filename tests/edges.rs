@@ -45,6 +45,11 @@ fn the_bindings_record_nothing() {
 }
 
 #[test]
+fn findings_can_be_shared_by_both_programs() {
+    check("findings", &["recorder", "analyze", "polars", "plotters", "tokio"]);
+}
+
+#[test]
 fn the_format_needs_little() {
     check("run-folder", &["recorder", "analyze", "polars", "plotters", "tokio", "nix"]);
 }

@@ -8,6 +8,7 @@ mod bad_input;
 mod bad_runs;
 mod bench;
 mod bundle;
+mod conclusions;
 mod containers;
 mod crashes;
 mod detection;

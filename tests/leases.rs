@@ -40,7 +40,7 @@ fn leases_are_renewed_and_those_that_etcd_ends_are_lost() {
     }
     let ended = recorder.wait_with_output().expect("it ends");
     let said = String::from_utf8_lossy(&ended.stderr).into_owned();
-    assert!(ended.status.success() && said.contains("2 of 6 leases were lost."), "{said}");
+    assert!(ended.status.success() && said.contains("2 of 6 leases were lost"), "{said}");
     assert!(leases(endpoint).is_empty(), "they are ended with the run");
 
     let recorded = Recorded::only_one_in(&home.place.results());
@@ -75,7 +75,7 @@ fn leases_are_lost_through_a_member_that_stands_still() {
     assert_eq!(lost(&renewals(&recorded)), through_it);
     run(&mut home.place.analyze("check")).expect_code(0);
     let verdict = run(&mut home.place.analyze("verdict")).expect_code(0).stdout;
-    assert!(verdict.split_whitespace().collect::<Vec<_>>().join(" ").contains("2 of 6 leases were lost."), "{verdict}");
+    assert!(verdict.split_whitespace().collect::<Vec<_>>().join(" ").contains("2 of 6 leases were lost"), "{verdict}");
     for (options, problem) in [
         ("--leases 5 --ttl 1500ms", "whole seconds"),
         ("--leases 5 --renew 20s", "shorter than --ttl"),
@@ -106,7 +106,7 @@ fn a_lease_of_kubernetes_is_a_key_that_is_updated() {
     etcdctl(endpoint, "put laggard/run/lease/1 another").expect_code(0);
     let ended = recorder.wait_with_output().expect("it ends");
     let said = String::from_utf8_lossy(&ended.stderr).into_owned();
-    assert!(ended.status.success() && said.contains("1 of 3 leases was lost."), "{said}");
+    assert!(ended.status.success() && said.contains("1 of 3 leases was lost"), "{said}");
     let recorded = Recorded::only_one_in(&home.place.results());
     recorded.assert_consistent();
     assert_eq!(lost(&renewals(&recorded)), BTreeSet::from([1]));

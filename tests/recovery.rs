@@ -52,8 +52,7 @@ fn a_slow_follower_is_explained_and_told() {
 
     let verdict = &place.table("verdict --by run")[0];
     let sentence = verdict["sentence"].as_str().expect("a sentence");
-    assert!(sentence.starts_with("during: put p99 x"), "{sentence}");
-    for part in ["throughput unchanged", "; clients on the slow member; ", "no election", "fsync "] {
+    for part in ["median: 126 ms against 3.8 ms", "clients on the slow member", "leader changes: none", "fsync p99: "] {
         assert!(sentence.contains(part), "{part:?} in {sentence}");
     }
     let factor = recorded.median_ms(3.05, 5.95) / recorded.median_ms(0.0, 2.95);

@@ -70,10 +70,11 @@ pub(crate) fn compare(
     b: (String, PyRef<'_, Selection>),
     metric: Vec<String>,
     margin: f64,
+    findings: bool,
 ) -> PyResult<Answer> {
     let ((a, runs_a), (b, runs_b)) = (a, b);
     let mut command = words!["compare", "--margin={margin}", "--", "{a}", "{b}"];
-    command.splice(1..1, metrics(metric));
+    command.splice(1..1, metrics(metric).into_iter().chain(findings.then(|| "--findings".into())));
     answer(py, vec![runs_a.asked.clone(), runs_b.asked.clone()], command)
 }
 

@@ -34,6 +34,7 @@ QUESTIONS = [
     ("detection", {}, ["detection"]),
     ("causes", {}, ["causes"]),
     ("verdict", {}, ["verdict"]),
+    ("findings", {}, ["verdict", "--findings"]),
     ("verdict", {"by": "sweep"}, ["verdict", "--by", "sweep"]),
     ("verdict", {"by": "run"}, ["verdict", "--by", "run"]),
     ("member_samples", {"metric": "raft_lag_max_entries"}, ["samples", "--metric", "raft_lag_max_entries"]),
@@ -192,6 +193,8 @@ def test_versions_of_etcd_are_compared_where_only_they_differ(generate, tmp_path
     rows = laggard.open(tmp_path).etcd().to_arrow().to_pylist()
     assert [row["etcd"] for row in rows] == ["3.5.1", "3.7.4"]
     assert rows == json.loads(analyze("etcd", "--dir", tmp_path, "--format", "json"))
+    findings = laggard.open(tmp_path).etcd(findings=True).to_polars()
+    assert set(findings["subject"]) == set(findings["against"]) == {"etcd 3.5.1", "etcd 3.7.4"}
 
 
 def test_what_a_table_looks_like(runs: laggard.Runs) -> None:

@@ -284,7 +284,7 @@ impl Sides {
         } else if test.is_some_and(is_shown) {
             changed(is_worse, Certainty::BetweenRuns)
         } else if is_exact && level.range().1.max(reference.range().1) <= negligible {
-            Answer::Unchanged { margin, certainty: Certainty::Observed }
+            Answer::Unchanged { margin: negligible, certainty: Certainty::Observed }
         } else if is_exact && test.is_some_and(is_within_margin) {
             Answer::Unchanged { margin, certainty: Certainty::BetweenRuns }
         } else if !self.is_complete {

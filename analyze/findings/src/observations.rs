@@ -3,10 +3,13 @@
 use std::collections::BTreeMap;
 
 use run_folder::other_clients::OtherClients;
+use run_folder::phases::{Phase, Phases};
 use stats::QUANTILES;
 use stats::bootstrap::phase::Interval;
 use stats::intervals::t_quantile;
 
+use crate::bootstrap::PhaseIntervals;
+use crate::summary::PhaseSummary;
 use crate::{Level, Quantity, Unit};
 
 /// The value of a quantity in one run.
@@ -56,6 +59,19 @@ pub struct PhaseLevels {
 }
 
 impl PhaseLevels {
+    /// Combines a phase's summary with its intervals; `None` if the phase has no length.
+    pub fn new(phases: &Phases, phase: Phase, summary: &PhaseSummary, intervals: PhaseIntervals) -> Option<Self> {
+        Some(Self {
+            length_s: phases.length_s(phase)?,
+            due: summary.counts.due(),
+            ok: summary.counts.ok,
+            ops_per_s: (summary.ops_per_s(phases, phase), intervals.ops_per_s),
+            response_ms: std::array::from_fn(|at| {
+                (summary.response_ms(QUANTILES[at].1), intervals.response.quantiles[at])
+            }),
+        })
+    }
+
     /// Returns the share of operations that were not acknowledged.
     pub fn failed(&self) -> Option<Observation> {
         Observation::share(self.due - self.ok, self.due)

@@ -7,7 +7,6 @@ use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Pacing;
 use run_folder::{Manifest, Result, RunFolder, reader};
-use stats::QUANTILES;
 
 use crate::bootstrap::{Bootstrap, PhaseIntervals};
 use crate::summary::{PhaseSummary, Summarizer, Timing};
@@ -62,18 +61,8 @@ impl RunSummary {
     }
 
     fn levels(&self, phase: Phase, intervals: &[(Phase, PhaseIntervals)]) -> Option<PhaseLevels> {
-        let summary = self.phase(phase)?;
-        let intervals =
-            intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, found)| *found).unwrap_or_default();
-        Some(PhaseLevels {
-            length_s: self.phases.length_s(phase)?,
-            due: summary.counts.due(),
-            ok: summary.counts.ok,
-            ops_per_s: (summary.ops_per_s(&self.phases, phase), intervals.ops_per_s),
-            response_ms: std::array::from_fn(|at| {
-                (summary.response_ms(QUANTILES[at].1), intervals.response.quantiles[at])
-            }),
-        })
+        let intervals = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, found)| *found);
+        PhaseLevels::new(&self.phases, phase, self.phase(phase)?, intervals.unwrap_or_default())
     }
 }
 

@@ -59,8 +59,8 @@ pub(crate) fn draw_rows(rows: &[(String, &Finding)], has_references: bool, width
     let is_stacked = width < NARROW || names_width > width / 2.0;
     let (left, row_height) =
         if is_stacked { (10.0, 32.0) } else { (names_width, (220.0 / rows.len() as f64).clamp(17.0, 44.0)) };
-    let height = (row_height * rows.len() as f64).max(70.0);
-    let panel = Panel::new((left, TOP), (width - left - 20.0, height), x, (rows.len() as f64, 0.0));
+    let height = (row_height * rows.len() as f64).max(80.0);
+    let panel = Panel::new((left, TOP), (width - left - 20.0, height), x, (0.0, rows.len() as f64));
     let title = format!("{}, {}", first.quantity.title(), if unit == Unit::Share { "%" } else { unit.as_str() });
     let description: Vec<String> =
         rows.iter().map(|(name, finding)| format!("{name}: {}.", findings::text::describe(finding))).collect();
@@ -72,7 +72,7 @@ pub(crate) fn draw_rows(rows: &[(String, &Finding)], has_references: bool, width
         panel.axes(canvas, &ticks, &[], BOTH_AXES)?;
         draw_key(canvas, &title, has_references)?;
         for (row, (name, finding)) in rows.iter().enumerate() {
-            let y = panel.y.at(row as f64 + if is_stacked { 0.72 } else { 0.5 });
+            let y = panel.y.at((rows.len() - row) as f64 - if is_stacked { 0.72 } else { 0.5 });
             canvas.line(&[(panel.left(), y), (panel.right(), y)], GRID, 1.0, 0.5)?;
             if is_stacked {
                 canvas.text((left, y - 13.0), Anchor::Left, NAME, name)?;

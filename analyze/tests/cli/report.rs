@@ -128,7 +128,7 @@ fn numbers_are_those_of_the_tables() {
     let (_, json, _) = analyze_in(results.path(), &["delta", "--format", "json"]);
     let rows: Vec<serde_json::Value> = serde_json::from_str(&json).expect("JSON");
     let table =
-        named(&tree, "table").find(|table| table.attribute("aria-labelledby") == Some("table-1")).expect("a table");
+        named(&tree, "table").find(|table| table.attribute("aria-labelledby") == Some("table-2")).expect("a table");
     let shown: Vec<Vec<String>> = table
         .descendants()
         .filter(|node| node.has_tag_name("tr"))
@@ -217,7 +217,7 @@ fn sweeps_have_parts_of_their_own() {
     for anchor in ["part1-effects", "part2-effects", "methods"] {
         assert!(tree.descendants().any(|node| node.attribute("id") == Some(anchor)), "no {anchor}");
     }
-    assert_eq!(named(&tree, "svg").count(), 18, "nine figures of each sweep, two of them of members");
+    assert_eq!(named(&tree, "svg").count(), 22, "ten figures of each sweep, the first at two widths");
 }
 
 #[test]

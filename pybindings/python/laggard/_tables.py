@@ -144,13 +144,18 @@ class Tables:
         name = "severity_crossings" if crossings else "severity"
         return _table(name, _core.severity(self._selected(), words("metric", metric), crossings, begins, certain))
 
-    def etcd(self) -> Table:
-        """Versions and flags of etcd under the same fault: elections, and how long clients and members needed to recover.
+    def etcd(self, *, findings: bool = False) -> Table:
+        """Versions and flags of etcd under the same fault: which is worse, in what, and how certainly.
+
+        Args:
+            findings: Whether to return one row for each finding of each pair of variants instead.
 
         Raises:
             NoRunsError: No runs with a fault differ in nothing but etcd.
             UnreadableRunError: All runs are damaged.
         """
+        if findings:
+            return _table("findings", _core.table(self._selected(), ["etcd", "--findings"]))
         return _table("etcd", _core.table(self._selected(), ["etcd"]))
 
     def detection(self) -> Table:
@@ -191,6 +196,16 @@ class Tables:
         """
         return _table("verdict", _core.verdict(self._selected(), by, hold_s, share))
 
+    def findings(self, by: str = "label") -> Table:
+        """The findings behind ``verdict`` of each ``"run"`` or ``"label"``, one per row, the most harmful first.
+
+        Raises:
+            NoRunsError: No run has the data for this; the message has the reasons.
+            UnreadableRunError: All runs are damaged.
+            ArgumentError: An argument is invalid.
+        """
+        return _table("findings", _core.table(self._selected(), ["verdict", "--findings", f"--by={by}"]))
+
     def member_samples(self, metric: str | Iterable[str] | None = None) -> Table:
         """The members' samples by second, as in `analyze samples`: one row per second, member and metric.
 
@@ -223,7 +238,9 @@ class Tables:
         """
         return _table("gate", _core.gate(self._selected(), [rules] if isinstance(rules, str) else list(rules), file))
 
-    def compare(self, other: Run | Runs, *, metric: str | Iterable[str] | None = None, margin: float = 1.25) -> Table:
+    def compare(
+        self, other: Run | Runs, *, metric: str | Iterable[str] | None = None, margin: float = 1.25, findings: bool = False
+    ) -> Table:
         """Whether other runs (B) agree with these (A): ratios of their effects, with 95 % intervals and verdicts.
 
         Args:
@@ -231,6 +248,7 @@ class Tables:
             metric: For sets of runs: ``ops_per_s``, a time as ``response_p99_ms``, or ``not_ok_share``; None takes throughput, p50 and p99
                 of response time, and what was not acknowledged.
             margin: The largest ratio that counts as the same.
+            findings: Whether to return one row for each finding of B against A instead.
 
         Raises:
             NoRunsError: No run has the data for this; the message has the reasons.
@@ -238,7 +256,7 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         a, b = (self._name(), self._selected()), (other._name(), other._selected())
-        return _table("compare", _core.compare(a, b, words("metric", metric), margin))
+        return _table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
     def plot(self, kind: str = "throughput", *, scale: str | None = None) -> Plot:
         """Draws a picture.

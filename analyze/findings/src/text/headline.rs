@@ -14,8 +14,13 @@ pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
         "" => "without a fault".to_owned(),
         condition => format!("when {condition}"),
     };
-    let harms: Vec<&Finding> = findings.iter().filter(|finding| finding.is_harm()).take(NAMED_MAX).collect();
-    let suspect = findings.iter().find(|finding| finding.is_suspect());
+    let mut harms: Vec<&Finding> = findings.iter().filter(|finding| finding.is_harm()).collect();
+    // Failures that outlast the fault are no second kind of harm.
+    harms.dedup_by_key(
+        |finding| if finding.quantity == Quantity::FailedAfter { Quantity::Failed } else { finding.quantity },
+    );
+    harms.truncate(NAMED_MAX);
+    let suspect = findings.iter().find(|finding| finding.is_suspect() && !subject.condition.is_empty());
     let mut sentences = Vec::new();
     if !harms.is_empty() {
         let clauses: Vec<String> = harms.iter().filter_map(|finding| clause(finding, subject)).collect();
@@ -93,15 +98,21 @@ fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
         }
         Quantity::LeaderChanges => format!("the leader changed {}{runs}", times(events)),
         Quantity::Leaderless => format!("there was no leader for {}", longest(finding, level)),
-        Quantity::CatchUp => format!("{member} needed {size} to catch up"),
-        Quantity::Recovery => format!("clients needed {size} to recover"),
+        Quantity::CatchUp => format!("{member} needed {} to catch up", longest(finding, level)),
+        Quantity::Recovery => format!("clients needed {} to recover", longest(finding, level)),
         Quantity::Fsync | Quantity::Commit | Quantity::Lag | Quantity::OtherLinks | Quantity::Steal => return None,
     })
 }
 
+/// Describes a duration by the run in which it was longest.
 fn longest(finding: &Finding, level: &Level) -> String {
-    let up_to = if level.runs() > 1 { "up to " } else { "" };
-    format!("{up_to}{}", numbers::value(finding.quantity.unit(), level.range().1))
+    let longest = numbers::value(finding.quantity.unit(), level.range().1);
+    match (level.is_lower_bound(), level.runs()) {
+        (false, 1) => longest,
+        (false, _) => format!("up to {longest}"),
+        (true, 1) => format!("at least {longest}"),
+        (true, runs) => format!("at least {longest} (worst of {runs} runs)"),
+    }
 }
 
 /// Describes a latency or throughput with its own interval, and its reference.

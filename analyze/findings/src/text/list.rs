@@ -58,14 +58,14 @@ pub fn describe(finding: &Finding) -> String {
         }
     }
     match finding.answer {
-        Answer::Worse(Certainty::EveryRun) | Answer::Better(Certainty::EveryRun) => {
-            format!("{text} ({})", every_run(finding))
-        }
+        Answer::Worse(Certainty::EveryRun) => format!("{text} ({})", every_run(finding)),
+        Answer::Better(Certainty::EveryRun) => format!("{text} ({}): better", every_run(finding)),
         Answer::Unchanged { margin, certainty } if certainty != Certainty::Observed => match quantity.scale() {
             Scale::Ratio { .. } => format!("{text}: unchanged within {}", factor(margin)),
             _ if margin > 0.0 => format!("{text}: unchanged within {}", numbers::value(quantity.unit(), margin)),
             _ => format!("{text}: the same in every run"),
         },
+        Answer::Better(_) => format!("{text}: better"),
         Answer::CannotTell { .. } => format!("{text}: cannot tell, {}", doubt(finding)),
         _ => text,
     }
@@ -146,6 +146,7 @@ pub(super) fn doubt(finding: &Finding) -> String {
             "too little was recorded after the fault".to_owned()
         }
         (_, Some(more)) => format!("{}; {} may settle it", doubt.as_str(), counted(more.into(), "more repeat")),
+        (Doubt::RunsVary | Doubt::TooFewRuns, None) => "the change is too close to the margin".to_owned(),
         (_, None) => doubt.as_str().to_owned(),
     }
 }

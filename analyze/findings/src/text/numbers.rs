@@ -71,7 +71,14 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
             format!("in {} of {}", level.events(), counted(level.runs() as u64, "run"))
         }
         _ if unit == Unit::Count && level.runs() > 1 => format!("{} in {} runs", level.events(), level.runs()),
-        _ if unit == Unit::Ms && quantity.quantile().is_none() => format!("{at_least}{}", range(unit, level.range())),
+        _ if unit == Unit::Ms && quantity.quantile().is_none() => {
+            let (low, high) = level.range();
+            if level.is_lower_bound() && low < high {
+                format!("{} to at least {}", value(unit, low), value(unit, high))
+            } else {
+                format!("{at_least}{}", range(unit, (low, high)))
+            }
+        }
         _ => format!("{at_least}{}", value(unit, level.value)),
     }
 }

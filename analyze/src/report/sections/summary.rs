@@ -39,7 +39,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     Ok(Some(html! {
         p .answer { (headline) }
         @if let Some((svgs, caption)) = plot(part, &verdicts)? { (numbers.responsive_figure(&svgs, &caption)) }
-        (numbers.table(&table(part, &verdicts), "Response time in milliseconds, the most harmful experiment first."))
+        (numbers.table(&table(part, &verdicts), "Response time in milliseconds, the worst first."))
         @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }
         (size(part))
     }))
@@ -53,10 +53,16 @@ fn plot(part: &Part, verdicts: &[&Verdict]) -> Result<Option<(Vec<String>, Strin
     let worst = variants
         .and_then(|experiment| variants::worst(&experiment.pairs))
         .map_or(&first.findings, |pair| &pair.findings);
-    let quantity = worst
-        .first()
-        .filter(|finding| finding.is_harm() || finding.is_suspect())
-        .map_or(Quantity::P99, |finding| finding.quantity);
+    // Of the headline's findings, the one that most experiments share shows best how they compare.
+    let named = worst.iter().filter(|finding| finding.is_harm() || finding.is_suspect()).take(if variants.is_some() {
+        1
+    } else {
+        2
+    });
+    let quantity = named.map(|finding| finding.quantity).min_by_key(|&quantity| {
+        verdicts.iter().filter(|verdict| !measured(&verdict.findings, quantity).is_some_and(Finding::is_harm)).count()
+    });
+    let quantity = quantity.unwrap_or(Quantity::P99);
     if let Some(experiment) = variants {
         rows.extend(
             experiment.pairs.iter().filter_map(|pair| Some((pair.name.clone(), measured(&pair.findings, quantity)?))),
@@ -78,12 +84,15 @@ fn plot(part: &Part, verdicts: &[&Verdict]) -> Result<Option<(Vec<String>, Strin
         rows.truncate(ROWS_MAX);
         let has_references = variants.is_none() && rows.iter().any(|(_, finding)| finding.reference.is_some());
         let svgs = WIDTHS.iter().map(|&width| overview::draw_rows(&rows, has_references, width));
-        return Ok(Some((svgs.collect::<Result<_>>()?, format!("The worst finding, in {which}."))));
+        return Ok(Some((svgs.collect::<Result<_>>()?, format!("Runs of {which}."))));
     }
     let Some(run) = runs(part, first).next() else { return Ok(None) };
     let plotted = run.plotted.clone().with(run.latency.clone());
     let svgs = WIDTHS.iter().map(|&width| overview::draw_timeline(&plotted, width));
-    Ok(Some((svgs.collect::<Result<_>>()?, format!("Run {}.", run.listed.run))))
+    Ok(Some((
+        svgs.collect::<Result<_>>()?,
+        format!("Run {}; × marks requests that were not acknowledged.", run.listed.run),
+    )))
 }
 
 fn measured(findings: &[Finding], quantity: Quantity) -> Option<&Finding> {
@@ -103,32 +112,38 @@ fn runs<'a>(part: &'a Part, verdict: &'a Verdict) -> impl Iterator<Item = &'a Re
 
 fn table(part: &Part, verdicts: &[&Verdict]) -> TextTable {
     let mut table = TextTable::of_rows(verdicts).text("experiment", |verdict| name(verdict, verdicts));
-    let percentiles: [(&str, fn(&Times) -> Option<f64>); 2] =
-        [("p99", |times| times.p99_ms), ("median", |times| times.p50_ms)];
-    for (title, percentile) in percentiles {
+    for (title, percentile) in [("p99", p99 as fn(&Times) -> Option<f64>), ("median", median)] {
         for phase in [Phase::Before, Phase::During, Phase::After] {
-            table = table.right(phase.as_str(), |verdict| {
-                let times: Vec<f64> =
-                    summaries(part, verdict, phase).filter_map(|row| percentile(row.response())).collect();
-                or_missing(
-                    stats::geometric_mean(&times)
-                        .map(|ms| if ms < 10.0 { format!("{ms:.1}") } else { format!("{ms:.0}") })
-                        .as_deref(),
-                )
-            });
-            table = table.under(title);
+            table = table
+                .right(phase.as_str(), |verdict| mean_ms(summaries(part, verdict, phase), percentile))
+                .under(title);
         }
     }
     let mut table = table
-        .right("failed", |verdict| {
-            let (due, ok) =
-                summaries(part, verdict, Phase::During).fold((0, 0), |(due, ok), row| (due + row.count, ok + row.ok));
-            or_missing((due > 0).then(|| numbers::value(Unit::Share, (due - ok) as f64 / due as f64)).as_deref())
-        })
+        .right("failed", |verdict| failed(summaries(part, verdict, Phase::During)))
         .count("runs", |verdict| Some(verdict.row.runs))
         .table();
     table.note("acknowledged requests, geometric mean over the runs; failed: not acknowledged during the fault");
     table
+}
+
+fn p99(times: &Times) -> Option<f64> {
+    times.p99_ms
+}
+
+fn median(times: &Times) -> Option<f64> {
+    times.p50_ms
+}
+
+fn mean_ms<'a>(rows: impl Iterator<Item = &'a SummaryRow>, percentile: fn(&Times) -> Option<f64>) -> String {
+    let times: Vec<f64> = rows.filter_map(|row| percentile(row.response())).collect();
+    let mean = stats::geometric_mean(&times).map(|ms| format!("{ms:.digits$}", digits = usize::from(ms < 10.0)));
+    or_missing(mean.as_deref())
+}
+
+fn failed<'a>(rows: impl Iterator<Item = &'a SummaryRow>) -> String {
+    let (due, ok) = rows.fold((0, 0), |(due, ok), row| (due + row.count, ok + row.ok));
+    or_missing((due > 0).then(|| numbers::value(Unit::Share, (due - ok) as f64 / due as f64)).as_deref())
 }
 
 /// Returns each run's summary of a phase. A run without a fault counts as a whole, as `during`.

@@ -114,6 +114,7 @@ fn tally(experiments: &[&Verdict]) -> String {
     let others = labels(experiments, |verdict| !harmed.contains(&verdict.row.label.as_str()));
     match (harmed.len(), others.len()) {
         (0, _) | (1, 0) => String::new(),
+        (2, 0) => "Harm was found in both experiments.".to_owned(),
         (all, 0) => format!("Harm was found in all {all} experiments."),
         (some, _) => format!(
             "Harm was found in {}; it was not shown in {}.",

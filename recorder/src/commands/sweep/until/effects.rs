@@ -165,8 +165,11 @@ mod tests {
 
     const P99: Measure = Measure::ResponseTime { name: "p99", quantile: 0.99 };
 
-    fn level(ok: usize, value: f64) -> Option<Level> {
-        Some(Level { due: 100, ok, value: Some(value).filter(|_| ok > 0) })
+    fn level(ok: u64, value: f64) -> Option<Level> {
+        Some(Level {
+            counts: Counts { ok, failed: 100 - ok, ..Counts::default() },
+            value: Some(value).filter(|_| ok > 0),
+        })
     }
 
     /// Returns runs with these numbers during the fault.
@@ -183,31 +186,31 @@ mod tests {
         let results = tempfile::tempdir().unwrap();
         let folder = synthetic::write_run(results.path(), &Shape::busy(1_000, 1), Default::default()).unwrap();
         let whole = RunResult::read(folder.dir(), P99).unwrap();
-        assert!(whole.all.is_some_and(|all| all.ok > 0 && all.value.is_some()) && whole.before.is_none());
+        assert!(whole.all.is_some_and(|all| all.counts.ok > 0 && all.value.is_some()) && whole.before.is_none());
         let alone = RunResult { before: level(100, 1.0), all: None, leader_changed: false, ..whole.clone() };
         let lasting = RunResult { before: None, ..alone.clone() };
         let baselines: Vec<_> = [1.0, 1.5].map(|value| RunResult { all: level(100, value), ..lasting.clone() }).into();
 
         let during = [2.0, 3.0, 5.0].map(|value| level(100, value));
         let logs = [2.0, 3.0, 5.0].map(f64::ln);
-        assert_eq!(effect_of(P99, &runs(&alone, &during), &[]), Ok(Effect::of(&[&logs]).unwrap()));
+        assert_eq!(effect_of(P99, &runs(&alone, &during), &[]), Ok(Contrast::paired(&logs, &[0.0; 3]).unwrap()));
         let against = effect_of(P99, &runs(&lasting, &during), &baselines);
-        assert_eq!(against, Ok(Effect::of(&[&logs, &[0.0, 1.5_f64.ln()]]).unwrap()));
+        assert_eq!(against, Ok(Contrast::independent(&logs, &[0.0, 1.5_f64.ln()]).unwrap()));
 
         // Runs in which the leader changed stand for themselves, and count if they are the most.
         let changed = RunResult { leader_changed: true, ..alone.clone() };
         let few = [runs(&alone, &during), runs(&changed, &during[..2])].concat();
-        assert_eq!(effect_of(P99, &few, &[]), Ok(Effect::of(&[&logs]).unwrap()));
+        assert_eq!(effect_of(P99, &few, &[]), Ok(Contrast::paired(&logs, &[0.0; 3]).unwrap()));
         let most = [runs(&alone, &during[..2]), runs(&changed, &during)].concat();
-        assert_eq!(effect_of(P99, &most, &[]), Ok(Effect::of(&[&logs]).unwrap()));
+        assert_eq!(effect_of(P99, &most, &[]), Ok(Contrast::paired(&logs, &[0.0; 3]).unwrap()));
 
         // One run without an answer has no time; its throughput has no logarithm.
         let one_silent = runs(&alone, &[level(100, 2.0), level(100, 3.0), level(0, 0.0)]);
         let reason = |found: Result<Contrast, &'static str>| found.unwrap_err();
         assert!(reason(effect_of(P99, &one_silent, &[])).contains("too many requests"));
         let p50 = Measure::ResponseTime { name: "p50", quantile: 0.5 };
-        assert_eq!(effect_of(p50, &one_silent, &[]), Ok(Effect::of(&[&logs[..2]]).unwrap()));
-        let silent = Some(Level { due: 100, ok: 0, value: Some(0.0) });
+        assert_eq!(effect_of(p50, &one_silent, &[]), Ok(Contrast::paired(&logs[..2], &[0.0; 2]).unwrap()));
+        let silent = level(0, 0.0).map(|level| Level { value: Some(0.0), ..level });
         let throughput = effect_of(Measure::Throughput, &runs(&alone, &[during[0], silent]), &[]);
         assert!(reason(throughput).contains("nothing was acknowledged"));
         assert!(reason(effect_of(P99, &runs(&alone, &during[..1]), &[])).contains("fewer than two of its runs"));

@@ -1,0 +1,129 @@
+//! Headlines of real recordings, checked against the numbers of `analyze summary` and against known bugs of etcd.
+
+use end_to_end::recorded::NOTEBOOKS;
+use end_to_end::{Workplace, run, workspace};
+use serde_json::Value;
+
+/// The three sweeps of docs/results/versions.md.
+const REGRESSIONS: &str = "tests/fixtures/regressions.tar.zst";
+const STALL: &str = "20261225_235008_stall0";
+const COMPACT: &str = "20261226_010253_compact";
+const SAME_VERSION: &str = "20261226_010745_same";
+
+fn table(bundle: &str, command: &str) -> Vec<Value> {
+    Workplace::new().table(&format!("{command} --dir {}", workspace().join(bundle).display()))
+}
+
+fn text<'a>(row: &'a Value, column: &str) -> &'a str {
+    row[column].as_str().unwrap_or_else(|| panic!("no {column} in {row}"))
+}
+
+fn finding<'a>(findings: &'a [Value], quantity: &str) -> &'a Value {
+    findings.iter().find(|row| row["quantity"] == quantity).unwrap_or_else(|| panic!("no {quantity} in {findings:?}"))
+}
+
+/// Returns a column of `analyze summary` for the puts of one phase, a value for each run.
+fn of_runs(summary: &[Value], label: &str, phase: &str, column: &str) -> Vec<f64> {
+    let rows = summary.iter().filter(|row| row["label"] == label && row["phase"] == phase && row["kind"] == "put");
+    rows.filter_map(|row| row[column].as_f64()).collect()
+}
+
+#[test]
+fn the_interval_next_to_a_time_is_that_of_the_time() {
+    let verdict = &table(NOTEBOOKS, "verdict --pattern delay50_mid")[0];
+    // The three medians are 102.5, 102.8 and 103.4 ms.
+    let expected = "the median put took 103 ms (95 % interval 102 to 104 ms) instead of 2.3 ms";
+    assert!(text(verdict, "headline").contains(expected), "{verdict}");
+}
+
+#[test]
+fn a_slow_tail_is_the_headline_although_the_median_hardly_moves() {
+    let verdict = &table(NOTEBOOKS, "verdict --pattern loss5_mid")[0];
+    assert!(text(verdict, "headline").contains("the slowest 1 % of puts took 210 ms"), "{verdict}");
+    let findings = table(NOTEBOOKS, "verdict --pattern loss5_mid --findings");
+    assert_eq!(finding(&findings, "response_p50")["answer"], "cannot tell");
+}
+
+#[test]
+fn every_latency_finding_agrees_with_the_summary() {
+    let summary = table(NOTEBOOKS, "summary");
+    let mut checked = 0;
+    for row in table(NOTEBOOKS, "verdict --findings") {
+        let label = text(&row, "subject");
+        if !text(&row, "quantity").starts_with("response_") || ["baseline", "null_mid"].contains(&label) {
+            continue;
+        }
+        let column = format!("{}_ms", text(&row, "quantity"));
+        let during = of_runs(&summary, label, "during", &column);
+        assert_eq!(row["value_min"].as_f64(), during.iter().copied().reduce(f64::min), "{row}");
+        assert_eq!(row["value_max"].as_f64(), during.iter().copied().reduce(f64::max), "{row}");
+        let before = of_runs(&summary, label, "before", &column);
+        let ratios: Vec<f64> = during.iter().zip(&before).map(|(during, before)| during / before).collect();
+        match text(&row, "answer") {
+            "worse" => assert!(ratios.iter().all(|ratio| *ratio > 1.0), "{ratios:?}: {row}"),
+            "cannot tell" => assert!(ratios.is_empty() || ratios.iter().any(|ratio| *ratio < 5.0), "{ratios:?}: {row}"),
+            _ => assert!(ratios.iter().all(|ratio| *ratio < 1.25), "{ratios:?}: {row}"),
+        }
+        checked += 1;
+    }
+    assert_eq!(checked, 60, "the median and p99 of 30 experiments");
+}
+
+#[test]
+fn two_runs_of_a_compaction_show_its_harm() {
+    let place = Workplace::with_runs(REGRESSIONS, &["compact_etcd3.5.19"]);
+    let first = run_folder::RunFolder::list(&place.results()).expect("runs").remove(0);
+    std::fs::remove_dir_all(first.dir()).expect("a run can be removed");
+    let findings = place.table("verdict --findings");
+    let median = finding(&findings, "response_p50");
+    assert_eq!((text(median, "answer"), median["runs"].as_u64()), ("worse", Some(2)), "{median}");
+    assert!(text(&place.table("verdict")[0], "headline").contains("the median put took"));
+}
+
+#[test]
+fn lost_leases_come_first_and_a_stalled_disk_is_not_normal() {
+    let verdicts = table(REGRESSIONS, &format!("verdict --sweep {STALL}"));
+    for (verdict, lost) in verdicts.iter().zip([36, 8]) {
+        let headline = text(verdict, "headline");
+        assert!(headline.contains(&format!("disk was slow, {lost} of 36 leases were lost")), "{headline}");
+        assert!(text(verdict, "sentence").contains("fsync p99: raised to at least 28 s"), "{verdict}");
+    }
+    assert_eq!(verdicts.len(), 2);
+}
+
+#[test]
+fn the_version_with_a_known_bug_is_named_with_the_reason() {
+    let stall = table(REGRESSIONS, &format!("etcd --sweep {STALL}"));
+    let expected = "etcd 3.5.12 is worse than etcd 3.5.13: leases lost 36 of 36 against 8 of 36";
+    assert!(text(&stall[0], "headline").starts_with(expected), "{}", stall[0]);
+    assert_eq!([&stall[0]["leases_lost"], &stall[1]["leases_lost"]], [36, 8]);
+    let compact = table(REGRESSIONS, &format!("etcd --sweep {COMPACT}"));
+    let expected = "etcd 3.5.18 is worse than etcd 3.5.19: p90 73 ms against 23 ms";
+    assert!(text(&compact[0], "headline").starts_with(expected), "{}", compact[0]);
+}
+
+#[test]
+fn one_version_under_two_names_shows_no_difference() {
+    let rows = table(REGRESSIONS, &format!("etcd --sweep {SAME_VERSION}"));
+    assert_eq!(rows.len(), 2);
+    assert!(text(&rows[0], "headline").starts_with("No difference was found"), "{}", rows[0]);
+}
+
+#[test]
+fn compare_names_the_side_that_loses_leases() {
+    let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
+    let printed = run(&mut place.analyze("compare stall_etcd3.5.13 stall_etcd3.5.12")).expect_code(0).stdout;
+    assert!(printed.starts_with("B is worse than A: leases lost 36 of 36 against 8 of 36"), "{printed}");
+    let findings = place.table("compare stall_etcd3.5.12 stall_etcd3.5.13 --findings");
+    assert_eq!(finding(&findings, "leases_lost")["answer"], "better");
+}
+
+#[test]
+fn the_report_opens_with_the_answer() {
+    let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
+    let printed = run(&mut place.analyze("report")).expect_code(0);
+    let page = std::fs::read_to_string(place.path().join(printed.stdout.trim())).expect("the page");
+    let order =
+        ["etcd 3.5.12 is worse than etcd 3.5.13", "<svg", "<table", "<nav"].map(|part| page.find(part).expect(part));
+    assert!(order.is_sorted(), "{order:?}");
+}
