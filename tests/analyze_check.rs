@@ -262,3 +262,16 @@ fn leader(foreign: &Foreign) -> usize {
     };
     foreign.endpoints.iter().position(leads).expect("a leader")
 }
+
+#[test]
+fn a_wrong_answer_is_the_first_thing_that_a_verdict_says() {
+    let place = Workplace::with_runs(FIXTURE, &["election"]);
+    let folder = Recorded::only_one_in(&place.results()).folder;
+    let stale = tampered(&folder, &place.path().join("stale"), |content| {
+        see_the_first_put(&mut content.operations, |row| row.kind == Kind::Get)
+    });
+    let verdict = &place.table(&format!("verdict --dir {}", stale.display()))[0];
+    let headline = verdict["headline"].as_str().expect("a headline");
+    assert!(headline.starts_with("When etcd0's network was slow, etcd gave 1 wrong answer, and 23 %"), "{headline}");
+    assert!(place.table("verdict")[0]["sentence"].as_str().is_some_and(|list| list.contains("wrong answers: none")));
+}

@@ -58,6 +58,11 @@ fn on_screens(place: &Workplace, text: &str) {
         assert!(seen["smallest_letters"][0].as_f64().expect("a size") >= 10.5, "{name}: {}", seen["smallest_letters"]);
         let sizes = seen["pictures"].as_array().expect("pictures");
         assert_eq!(sizes.len(), pictures, "{name}");
+        // The opening plot is drawn at two widths, of which one is shown.
+        let sizes: Vec<&Value> = sizes.iter().filter(|size| size[0] != 0).collect();
+        assert_eq!(sizes.len(), pictures - 1, "{name}");
+        assert!(sizes[0][0].as_f64() <= seen["width"].as_f64(), "{name}: the opening plot fits: {}", sizes[0]);
+        assert!(seen["first_figure_bottom"].as_f64() < Some(700.0), "{name}: it is on the first screen: {seen}");
         for size in sizes {
             assert!(size[0].as_f64() > Some(300.0) && size[1].as_f64() > Some(100.0), "{name}: {size}");
         }

@@ -74,7 +74,7 @@ pub(crate) fn compare(
 ) -> PyResult<Answer> {
     let ((a, runs_a), (b, runs_b)) = (a, b);
     let mut command = words!["compare", "--margin={margin}", "--", "{a}", "{b}"];
-    command.splice(1..1, metrics(metric).into_iter().chain(findings.then(|| "--findings".into())));
+    command.splice(1..1, metrics(metric).chain(findings.then(|| "--findings".into())));
     answer(py, vec![runs_a.asked.clone(), runs_b.asked.clone()], command)
 }
 

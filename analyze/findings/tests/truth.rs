@@ -153,21 +153,27 @@ impl Experiment {
 
 /// Six experiments of each effect, number of repeats and kind of machine: 420 in all.
 static EXPERIMENTS: LazyLock<Vec<Experiment>> = LazyLock::new(|| {
-    let mut random = Random::seed_from_u64(38);
+    std::thread::scope(|scope| {
+        let threads: Vec<_> =
+            EFFECTS.into_iter().zip(1..).map(|(effect, seed)| scope.spawn(move || experiments(effect, seed))).collect();
+        threads.into_iter().flat_map(|thread| thread.join().unwrap()).collect()
+    })
+});
+
+fn experiments(effect: Effect, seed: u64) -> Vec<Experiment> {
+    let mut random = Random::seed_from_u64(seed);
     let mut experiments = Vec::new();
-    for effect in EFFECTS {
-        for repeats in 1..=5 {
-            for is_noisy in [false, true].repeat(6) {
-                let runs: Vec<Run> = (0..repeats).map(|_| simulate(effect, is_noisy, &mut random)).collect();
-                let before: Vec<_> = runs.iter().map(|run| run.before.clone()).collect();
-                let during: Vec<_> = runs.iter().map(|run| run.during.clone()).collect();
-                let findings = assess(&during, Reference::Paired(&before), |_| None);
-                experiments.push(Experiment { effect, is_noisy, runs, findings });
-            }
+    for repeats in 1..=5 {
+        for is_noisy in [false, true].repeat(6) {
+            let runs: Vec<Run> = (0..repeats).map(|_| simulate(effect, is_noisy, &mut random)).collect();
+            let before: Vec<_> = runs.iter().map(|run| run.before.clone()).collect();
+            let during: Vec<_> = runs.iter().map(|run| run.during.clone()).collect();
+            let findings = assess(&during, Reference::Paired(&before), |_| None);
+            experiments.push(Experiment { effect, is_noisy, runs, findings });
         }
     }
     experiments
-});
+}
 
 /// Returns the runs of an effect on one kind of machine.
 fn pool(effect: Effect, is_noisy: bool) -> Vec<&'static Observations> {

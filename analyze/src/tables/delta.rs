@@ -52,7 +52,7 @@ pub(in crate::tables) use rows::leave_out_without_baseline;
 pub use rows::{DeltaRow, Effect, by_label, by_run, frame_by_label, frame_by_run};
 pub use tail::{is_at_least, is_supported};
 pub use text::ratio as ratio_in_words;
-pub(in crate::tables) use text::{NOTE_BETWEEN_RUN, NOTE_WITHIN_RUN, marked, note_marks, percent};
+pub(in crate::tables) use text::{MarkedRatio, NOTE_BETWEEN_RUN, NOTE_WITHIN_RUN, note_marks, percent};
 pub use text::{text_by_label, text_by_run};
 pub use within::{COLUMNS_NEEDED, within};
 

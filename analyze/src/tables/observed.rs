@@ -150,19 +150,29 @@ fn add_recovery(observations: &mut Observations, row: &RecoveryRow, writes_per_s
         (&clients[..], None, Quantity::Recovery, Quantity::ClientsNotRecovered),
         (row.member_caught_up.as_slice(), row.slowest_member.clone(), Quantity::CatchUp, Quantity::MemberNotRecovered),
     ] {
-        let Some(longest_s) = times.iter().filter_map(|time| time.s().or(time.bound_s())).reduce(f64::max) else {
-            observations.set(duration, None);
-            continue;
-        };
-        let is_never = times.iter().filter_map(|time| time.bound_s()).any(|s| s >= NEVER_SHARE * recorded_s);
-        let is_lower_bound = times.iter().any(|time| time.s().is_none());
-        let evidence = Observation { member, recorded_ms: Some(recorded_s * 1e3), ..Observation::default() };
-        observations.set(
-            never,
-            (is_never || !is_lower_bound).then(|| Observation { value: f64::from(is_never), ..evidence.clone() }),
-        );
-        observations.set(duration, Some(Observation { value: longest_s * 1e3, is_lower_bound, ..evidence }));
+        let (time, has_failed) = recovery(times, member, recorded_s);
+        if time.is_some() {
+            observations.set(never, has_failed);
+        }
+        observations.set(duration, time);
     }
+}
+
+/// Returns the longest of several recovery times, and 1 or 0 for whether a recovery failed to happen, if that is known.
+fn recovery(
+    times: &[RecoveryTime],
+    member: Option<String>,
+    recorded_s: f64,
+) -> (Option<Observation>, Option<Observation>) {
+    let Some(longest_s) = times.iter().filter_map(|time| time.s().or(time.bound_s())).reduce(f64::max) else {
+        return (None, None);
+    };
+    let is_never = times.iter().filter_map(|time| time.bound_s()).any(|s| s >= NEVER_SHARE * recorded_s);
+    let is_lower_bound = times.iter().any(|time| time.s().is_none());
+    let evidence = Observation { member, recorded_ms: Some(recorded_s * 1e3), ..Observation::default() };
+    let has_failed =
+        (is_never || !is_lower_bound).then(|| Observation { value: f64::from(is_never), ..evidence.clone() });
+    (Some(Observation { value: longest_s * 1e3, is_lower_bound, ..evidence }), has_failed)
 }
 
 fn main_kind(run: &Measured) -> PolarsResult<String> {
@@ -211,4 +221,46 @@ fn levels(run: &Measured, phase: Phase) -> PolarsResult<Option<PhaseLevels>> {
         *level = bounded(&format!("response_{name}_ms"))?;
     }
     Ok(Some(levels))
+}
+
+#[cfg(test)]
+mod tests {
+    use findings::text::{Variants, variants_headline};
+
+    use super::RecoveryTime::{Exactly, Longer};
+    use super::*;
+
+    fn runs(caught_up: [RecoveryTime; 3]) -> [Observations; 3] {
+        caught_up.map(|time| {
+            let (duration, has_failed) = recovery(&[time], Some("etcd1".to_owned()), 30.0);
+            let mut observations = Observations::default();
+            observations.set(Quantity::CatchUp, duration);
+            observations.set(Quantity::MemberNotRecovered, has_failed);
+            observations
+        })
+    }
+
+    fn headline(caught_up: [RecoveryTime; 3]) -> String {
+        let healthy = runs([Exactly(6.0), Exactly(6.1), Exactly(5.2)]);
+        let findings = findings::compare(&runs(caught_up), &healthy, 1, findings::MARGIN);
+        variants_headline(&[Variants { name: "3.7.2".to_owned(), other: "3.7.4".to_owned(), findings }])
+    }
+
+    #[test]
+    fn a_version_whose_member_never_catches_up_is_worse() {
+        let never = headline([Longer(28.5), Longer(29.0), Longer(30.0)]);
+        assert!(never.starts_with("3.7.2 is worse than 3.7.4: member not recovered 3 of 3 runs against 0"), "{never}");
+        let once = headline([Exactly(6.0), Exactly(5.9), Longer(29.0)]);
+        assert!(
+            once.contains("Not settled whether 3.7.2 is worse than 3.7.4: member not recovered 1 of 3 runs"),
+            "{once}"
+        );
+    }
+
+    #[test]
+    fn a_recovery_that_was_not_recorded_for_long_enough_is_unknown() {
+        let (duration, has_failed) = recovery(&[Exactly(0.0), Longer(3.0)], None, 30.0);
+        assert_eq!(has_failed, None);
+        assert!(duration.is_some_and(|duration| duration.is_lower_bound && duration.value == 3000.0));
+    }
 }

@@ -125,10 +125,8 @@ fn sweeps_patterns_and_folders_against_each_other() {
     let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare"], args].concat());
     let (code, out, err) = compare(&[FIRST, SECOND]);
     assert_eq!((code, err.as_str()), (0, ""));
-    assert!(
-        out.starts_with(&format!("A: sweep {FIRST}, ")) && out.contains(&format!("\nB: sweep {SECOND}, ")),
-        "{out}"
-    );
+    assert!(out.starts_with("No difference was found between A and B"), "{out}");
+    assert!(out.contains(&format!("\nA: sweep {FIRST}, ")) && out.contains(&format!("\nB: sweep {SECOND}, ")), "{out}");
     assert!(is_narrow(&out), "{out}");
     assert!(!out.contains("\ndiffer: "), "the same made twice: {out}");
     assert!(out.contains("\ndelay20_full\nduring/baseline  ops_per_s          3, 3"), "{out}");

@@ -310,7 +310,8 @@ fn a_run_and_the_one_that_it_repeats() {
     });
     let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name()]);
     assert_eq!((code, err.as_str()), (0, ""));
-    let mut lines = out.lines();
+    assert!(out.starts_with("No difference was found between A and B"), "{out}");
+    let mut lines = out.lines().skip_while(|line| !line.starts_with("A: "));
     assert_eq!(lines.next(), Some(format!("A: {}", repeats[0].name()).as_str()));
     assert_eq!(lines.next(), Some(format!("B: {}", repeats[1].name()).as_str()));
     assert!(lines.next().is_some_and(|line| line.starts_with("agree: all 3 effects")), "{out}");

@@ -118,21 +118,26 @@ fn longest(finding: &Finding, level: &Level) -> String {
 /// Describes a latency or throughput with its own interval, and its reference.
 fn change(finding: &Finding, level: &Level) -> String {
     let unit = finding.quantity.unit();
-    let evidence = match (finding.answer.certainty(), level.interval) {
-        (Some(Certainty::BetweenRuns), Some(interval)) => {
-            format!(" (95 % interval {})", numbers::range(unit, interval))
-        }
-        (Some(Certainty::WithinRun), Some(interval)) => {
-            format!(" (95 % interval {} within this run)", numbers::range(unit, interval))
-        }
-        (Some(_), _) if level.runs() > 1 => {
-            format!(" ({} over {} runs)", numbers::range(unit, level.range()), level.runs())
-        }
-        _ => String::new(),
+    let spread = match (finding.answer.certainty(), level.interval) {
+        (Some(Certainty::BetweenRuns), Some(ends)) => Some(("95 % interval ", ends, String::new())),
+        (Some(Certainty::WithinRun), Some(ends)) => Some(("95 % interval ", ends, " within this run".to_owned())),
+        (Some(_), _) if level.runs() > 1 => Some(("", level.range(), format!(" over {} runs", level.runs()))),
+        _ => None,
     };
-    let reference = finding.reference.as_ref().map(|reference| numbers::level(finding.quantity, reference));
-    let reference = reference.map_or(String::new(), |reference| format!(" instead of {reference}"));
-    format!("{}{evidence}{reference}", numbers::level(finding.quantity, level))
+    let ends = spread.as_ref().map_or((level.value, level.value), |(_, ends, _)| *ends);
+    let value = numbers::value_in_range(unit, level.value, ends);
+    let mut text = match finding.quantity {
+        _ if level.is_lower_bound() => format!("at least {value}"),
+        Quantity::P99 | Quantity::P90 => format!("{value} or more"),
+        _ => value,
+    };
+    if let Some((prefix, ends, suffix)) = spread {
+        text += &format!(" ({prefix}{}{suffix})", numbers::range(unit, ends));
+    }
+    if let Some(reference) = &finding.reference {
+        text += &format!(" instead of {}", numbers::level(finding.quantity, reference));
+    }
+    text
 }
 
 /// Two variants and how the first differs from the second.
@@ -162,6 +167,7 @@ pub fn variants_headline(pairs: &[Variants]) -> String {
     let worst = ranked.first().map(|(_, finding)| finding.quantity).filter(|_| !named.is_empty());
     if sentences.is_empty() {
         let mut names: Vec<&str> = pairs.iter().map(|pair| pair.name.as_str()).collect();
+        names.sort_unstable();
         names.dedup();
         let open = pairs.first().map(|pair| open_questions(pair.findings.iter())).filter(|open| !open.is_empty());
         let open = open.map_or(String::new(), |open| format!(", but one in {open} cannot be ruled out"));
@@ -171,7 +177,12 @@ pub fn variants_headline(pairs: &[Variants]) -> String {
         ranked.iter().find(|(_, finding)| finding.is_suspect() && worst.is_none_or(|worst| finding.quantity < worst));
     if let Some((pair, finding)) = suspect {
         let difference = format!("{} {}", finding.quantity.title(), sizes(finding));
-        sentences.push(format!("Not settled: {} had {difference} for {} ({}).", pair.name, pair.other, doubt(finding)));
+        sentences.push(format!(
+            "Not settled whether {} is worse than {}: {difference} ({}).",
+            pair.name,
+            pair.other,
+            doubt(finding)
+        ));
     }
     sentences.join(" ")
 }

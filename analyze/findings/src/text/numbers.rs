@@ -32,13 +32,22 @@ pub fn range(unit: Unit, (low, high): (f64, f64)) -> String {
     if low == high {
         return value(unit, low);
     }
-    let extra = usize::from(value(unit, low) == value(unit, high));
+    let extra = extra_digits(unit, (low, high));
     let low = with_digits(unit, low, extra);
     let high = with_digits(unit, high, extra);
     match (low.split_once(' '), high.split_once(' ')) {
         (Some((number, one)), Some((_, other))) if one == other => format!("{number} to {high}"),
         _ => format!("{low} to {high}"),
     }
+}
+
+/// Formats a value with the digits of its range, so that rounding cannot move it outside.
+pub(super) fn value_in_range(unit: Unit, value: f64, ends: (f64, f64)) -> String {
+    with_digits(unit, value, extra_digits(unit, ends))
+}
+
+fn extra_digits(unit: Unit, (low, high): (f64, f64)) -> usize {
+    usize::from(low != high && value(unit, low) == value(unit, high))
 }
 
 /// Formats a ratio, as in `x1.25` and `x44`.
@@ -68,7 +77,7 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
         Quantity::LeasesLost => format!("{} of {}", level.events(), level.count()),
         Quantity::Failed | Quantity::FailedAfter if level.events() == 0 => format!("0 of {}", level.count()),
         Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered => {
-            format!("in {} of {}", level.events(), counted(level.runs() as u64, "run"))
+            format!("{} of {}", level.events(), counted(level.runs() as u64, "run"))
         }
         _ if unit == Unit::Count && level.runs() > 1 => format!("{} in {} runs", level.events(), level.runs()),
         _ if unit == Unit::Ms && quantity.quantile().is_none() => {
@@ -101,5 +110,6 @@ mod tests {
     fn ranges_name_their_unit_once_and_keep_their_ends_apart() {
         let ranges = [(98.4, 109.0), (900.0, 1200.0), (42.6, 43.4)].map(|ends| range(Unit::Ms, ends));
         assert_eq!(ranges, ["98 to 109 ms", "900 ms to 1.2 s", "42.6 to 43.4 ms"]);
+        assert_eq!(value_in_range(Unit::Ms, 42.6, (42.55, 42.7)), "42.6 ms");
     }
 }

@@ -87,12 +87,11 @@ fn plot(part: &Part, verdicts: &[&Verdict]) -> Result<Option<(Vec<String>, Strin
         return Ok(Some((svgs.collect::<Result<_>>()?, format!("Runs of {which}."))));
     }
     let Some(run) = runs(part, first).next() else { return Ok(None) };
+    let has_failures = run.latency.iter().any(|bin| bin.not_ok > 0);
+    let crosses = if has_failures { "; × marks failed requests" } else { "" };
     let plotted = run.plotted.clone().with(run.latency.clone());
     let svgs = WIDTHS.iter().map(|&width| overview::draw_timeline(&plotted, width));
-    Ok(Some((
-        svgs.collect::<Result<_>>()?,
-        format!("Run {}; × marks requests that were not acknowledged.", run.listed.run),
-    )))
+    Ok(Some((svgs.collect::<Result<_>>()?, format!("Run {}{crosses}.", run.listed.run))))
 }
 
 fn measured(findings: &[Finding], quantity: Quantity) -> Option<&Finding> {

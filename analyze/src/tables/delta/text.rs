@@ -35,7 +35,7 @@ pub fn text_by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> 
         text = text.count("ldr", |row| Some(row.leader_changes));
     }
     for (metric, heading) in SHOWN {
-        text = text.right("ratio", |row| marked_ratio(row, metric).unwrap_or(MISSING.to_owned())).under(heading);
+        text = text.right("ratio", |row| MarkedRatio::cell(marked_ratio(row, metric))).under(heading);
         if has_intervals {
             text = text.right("95 %", |row| interval(row, metric).unwrap_or(MISSING.to_owned())).under(heading);
         }
@@ -96,7 +96,7 @@ pub fn text_by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
             .under(&above)
             .number("to", |row| row.effect(metric).value)
             .under(&above)
-            .right("ratio", |row| marked_ratio(row, metric).unwrap_or(MISSING.to_owned()))
+            .right("ratio", |row| MarkedRatio::cell(marked_ratio(row, metric)))
             .under(&above);
     }
     let mut text = text.right("not ok", lost).table();
@@ -137,36 +137,47 @@ fn group(row: &DeltaRow, has_sweeps: bool) -> String {
     }
 }
 
-fn marked_ratio(row: &DeltaRow, metric: &str) -> Option<String> {
+fn marked_ratio(row: &DeltaRow, metric: &str) -> Option<MarkedRatio> {
     let Effect { ratio, within_noise, significant, .. } = row.effect(metric);
-    let mark = if significant == Some(true) { '*' } else { ' ' };
-    Some(marked(ratio?, row.is_at_least(metric), row.is_supported(metric), within_noise, mark))
+    Some(MarkedRatio {
+        value: ratio?,
+        is_at_least: row.is_at_least(metric),
+        is_supported: row.is_supported(metric),
+        is_within_noise: within_noise == Some(true),
+        is_significant: significant == Some(true),
+    })
 }
 
-/// Returns a ratio with its marks; `other` is the one of a ratio that has enough operations and is beyond the noise floor.
-pub(in crate::tables) fn marked(
-    value: f64,
-    is_at_least: bool,
-    is_supported: bool,
-    within_noise: Option<bool>,
-    other: char,
-) -> String {
-    let mark = match within_noise {
-        _ if !is_supported => '?',
-        Some(true) => '~',
-        _ => other,
-    };
-    format!("{}{}{mark}", if is_at_least { ">=" } else { "" }, ratio(value))
+/// A ratio with what its marks say about it.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::tables) struct MarkedRatio {
+    pub(in crate::tables) value: f64,
+    pub(in crate::tables) is_at_least: bool,
+    pub(in crate::tables) is_supported: bool,
+    pub(in crate::tables) is_within_noise: bool,
+    pub(in crate::tables) is_significant: bool,
 }
 
-pub(in crate::tables) fn note_marks(text: &mut TextTable, ratios: &[String]) {
-    for (mark, note) in [
-        (">=", ">=: times are of acknowledged operations, and more of them were not than the percentile leaves out"),
-        ("?", "?: of too few operations for that percentile: it is the slowest of them under another name"),
-    ] {
-        if ratios.iter().any(|ratio| ratio.contains(mark)) {
-            text.note(note);
-        }
+impl MarkedRatio {
+    /// Formats a ratio for a table, where it may be missing.
+    pub(in crate::tables) fn cell(marked: Option<Self>) -> String {
+        let Some(marked) = marked else { return MISSING.to_owned() };
+        let mark = match marked {
+            Self { is_supported: false, .. } => '?',
+            Self { is_within_noise: true, .. } => '~',
+            Self { is_significant: true, .. } => '*',
+            _ => ' ',
+        };
+        format!("{}{}{mark}", if marked.is_at_least { ">=" } else { "" }, ratio(marked.value))
+    }
+}
+
+pub(in crate::tables) fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
+    if ratios.iter().any(|ratio| ratio.is_at_least) {
+        text.note(">=: times are of acknowledged operations, and more of them were not than the percentile leaves out");
+    }
+    if ratios.iter().any(|ratio| !ratio.is_supported) {
+        text.note("?: of too few operations for that percentile: it is the slowest of them under another name");
     }
 }
 

@@ -6,7 +6,7 @@ use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
 
 use super::{Placed, PlacementRow};
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::delta::{self, Compared, IntervalKind, main_kind_of, ratio_in_words};
+use crate::tables::delta::{self, Compared, IntervalKind, MarkedRatio, main_kind_of, ratio_in_words};
 use crate::tables::table_row::TableRow;
 
 /// The times in the sentences and the printed table, with their names.
@@ -33,14 +33,14 @@ pub fn text(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable> 
         .text("traffic", |row| row.traffic())
         .text("clients at", |row| row.attachment.to_string())
         .right("runs", |row| format!("{}{}", row.runs, if row.leader_changes > 0 { "†" } else { "" }))
-        .right("ratio", |row| row.ratio("ops_per_s").unwrap_or(MISSING.to_owned()))
+        .right("ratio", |row| MarkedRatio::cell(row.ratio("ops_per_s")))
         .under("throughput");
     for (metric, name) in TIMES {
         let above = format!("response {name}");
         text = text
             .number("ms", |row| row.effect(metric).value)
             .under(&above)
-            .right("ratio", |row| row.ratio(metric).unwrap_or(MISSING.to_owned()))
+            .right("ratio", |row| MarkedRatio::cell(row.ratio(metric)))
             .under(&above)
             .right("95 %", |row| row.interval_in_words(metric).unwrap_or(MISSING.to_owned()))
             .under(&above);
@@ -72,8 +72,9 @@ fn notes(text: &mut TextTable, rows: &[&Placed]) {
         text.note(delta::NOTE_BETWEEN_RUN);
     }
     let shown = ["ops_per_s"].into_iter().chain(TIMES.map(|(metric, _)| metric));
-    let ratios: Vec<String> = shown.flat_map(|metric| rows.iter().filter_map(move |row| row.ratio(metric))).collect();
-    if ratios.iter().any(|ratio| ratio.contains('~')) {
+    let ratios: Vec<MarkedRatio> =
+        shown.flat_map(|metric| rows.iter().filter_map(move |row| row.ratio(metric))).collect();
+    if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.is_supported) {
         text.note("~: within the noise floor, the largest ratio of runs that should show none");
     }
     delta::note_marks(text, &ratios);
@@ -122,10 +123,15 @@ impl Placed {
         }
     }
 
-    fn ratio(&self, metric: &str) -> Option<String> {
+    fn ratio(&self, metric: &str) -> Option<MarkedRatio> {
         let effect = self.effect(metric);
-        let (is_at_least, is_supported) = (self.is_at_least(metric), self.is_supported(metric));
-        Some(delta::marked(effect.ratio?, is_at_least, is_supported, effect.within_noise, ' '))
+        Some(MarkedRatio {
+            value: effect.ratio?,
+            is_at_least: self.is_at_least(metric),
+            is_supported: self.is_supported(metric),
+            is_within_noise: effect.within_noise == Some(true),
+            is_significant: false,
+        })
     }
 
     fn interval_in_words(&self, metric: &str) -> Option<String> {
