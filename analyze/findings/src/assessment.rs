@@ -154,6 +154,12 @@ impl Sides {
             Ok(both) => both,
             Err(doubt) => return self.finding(Answer::cannot_tell(doubt), None),
         };
+        if level.values().chain(reference.values()).any(|value| value == 0.0) {
+            let answer = self.judge_standstill(level, reference);
+            let ratio =
+                (reference.value > 0.0).then(|| Bounded { value: level.value / reference.value, interval: None });
+            return self.finding(answer, ratio);
+        }
         let logs: Vec<f64> = level.values().map(f64::ln).collect();
         let reference_logs: Vec<f64> = reference.values().map(f64::ln).collect();
         let contrast = if self.is_paired {
@@ -190,6 +196,19 @@ impl Sides {
         };
         let interval = interval.map(|(low, high)| (low.exp(), high.exp()));
         self.finding(answer, Some(Bounded { value: ratio, interval }))
+    }
+
+    /// Judges values of which some are 0 and have no logarithm: throughput when clients got nothing done.
+    fn judge_standstill(&self, level: &Level, reference: &Level) -> Answer {
+        let (least, most) = level.range();
+        let (reference_least, reference_most) = reference.range();
+        match self.quantity {
+            Quantity::Throughput if reference_least > 0.0 && (most == 0.0 || self.is_paired) => {
+                Answer::Worse(Certainty::Observed)
+            }
+            Quantity::Throughput if reference_most == 0.0 && least > 0.0 => Answer::Better(Certainty::Observed),
+            _ => Answer::cannot_tell(Doubt::TooFewOperations),
+        }
     }
 
     /// Returns the interval of the ratio's logarithm for a single run that is compared with itself. Two different runs
@@ -231,8 +250,8 @@ impl Sides {
         let is_beyond_chance = self.reference.as_ref().is_none_or(|reference| {
             stats::fisher_more((level.events(), level.count()), (reference.events(), reference.count())) < ALPHA
         });
-        // Failures come in bursts, which Fisher's test does not expect; the factor keeps it from crying wolf.
-        let is_more = level.value >= FAILED_SHARE_MIN.max(2.0 * usual) && is_beyond_chance;
+        // Failures come in bursts, which Fisher's test does not expect; so the share must also have grown clearly.
+        let is_more = level.value >= (2.0 * usual).min(usual + 5.0 * margin).max(FAILED_SHARE_MIN) && is_beyond_chance;
         let answer = if is_more || (usual == 0.0 && level.value > margin) {
             Answer::Worse(Certainty::Observed)
         } else if stats::probability_at_most(level.events(), level.count()) - usual <= margin {

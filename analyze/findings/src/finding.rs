@@ -148,7 +148,8 @@ impl Level {
         let only_interval = observations.first()?.interval.filter(|_| values.len() == 1);
         let mut level = Self { value: mean(&values), interval: None, observations };
         if let Scale::Ratio { .. } = quantity.scale() {
-            level.value = stats::geometric_mean(&values)?;
+            // A closed loop that stalled has a throughput of 0, which leaves only the arithmetic mean.
+            level.value = stats::geometric_mean(&values).unwrap_or(level.value);
             level.interval = stats::ratio_interval(&values).or(only_interval);
         } else if quantity.unit() == Unit::Share {
             level.value = level.events() as f64 / level.count() as f64;

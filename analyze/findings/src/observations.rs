@@ -114,9 +114,8 @@ impl Observations {
         }
         if is_closed_loop {
             let (value, interval) = levels.ops_per_s;
-            let throughput = value
-                .filter(|value| *value > 0.0)
-                .map(|value| Observation { interval: levels.widen(value, interval), ..Observation::new(value) });
+            let throughput =
+                value.map(|value| Observation { interval: levels.widen(value, interval), ..Observation::new(value) });
             observations.set(Quantity::Throughput, throughput);
         }
         observations

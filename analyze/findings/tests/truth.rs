@@ -397,3 +397,32 @@ fn harm_is_ranked_from_wrong_answers_to_the_median() {
         "When a member was slow, etcd gave 2 wrong answers, and etcd2 did not catch up within the 30 s recorded afterwards."
     );
 }
+
+#[test]
+fn a_closed_loop_that_stalls_is_harm_although_no_request_was_due() {
+    let phase = |ok: u64| {
+        let levels = PhaseLevels {
+            length_s: 2.0,
+            due: ok,
+            ok,
+            ops_per_s: (Some(ok as f64 / 2.0), None),
+            ..PhaseLevels::default()
+        };
+        Observations::from_phase(&levels, true)
+    };
+    let findings = assess(&[phase(0)], Reference::Paired(&[phase(3000)]), |_| None);
+    assert_eq!(fault_headline(&findings, SUBJECT), "When a member was slow, throughput was 0/s instead of 1500/s.");
+    let findings = assess(&[phase(0), phase(20)], Reference::Paired(&[phase(3000), phase(3000)]), |_| None);
+    assert_eq!((findings[0].quantity, findings[0].is_harm()), (Quantity::Throughput, true));
+}
+
+#[test]
+fn many_more_failures_are_harm_although_requests_failed_before() {
+    let phase = |failed: u64| {
+        let mut observations = Observations::default();
+        observations.set(Quantity::Failed, Observation::share(failed, 1000));
+        [observations]
+    };
+    assert!(assess(&phase(500), Reference::Paired(&phase(300)), |_| None)[0].is_harm());
+    assert!(!assess(&phase(320), Reference::Paired(&phase(300)), |_| None)[0].is_harm());
+}

@@ -11,7 +11,7 @@ const NAMED_MAX: usize = 2;
 /// Returns the headline of a fault's findings, which must be in the order of harm.
 pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
     let setting = match subject.condition {
-        "" => "without a fault".to_owned(),
+        "" => "without an injected fault".to_owned(),
         condition => format!("when {condition}"),
     };
     let mut harms: Vec<&Finding> = findings.iter().filter(|finding| finding.is_harm()).collect();
@@ -38,7 +38,7 @@ pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
 fn no_harm(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String {
     let Some(median) = findings.iter().find(|finding| finding.quantity == Quantity::Median && finding.level.is_some())
     else {
-        return format!("No latency was measured {setting}.");
+        return format!("Latency {setting} is unknown: no acknowledged request is known to fall into that time.");
     };
     if let (Answer::CannotTell { doubt: Doubt::NoReference, .. }, Some(clause)) =
         (median.answer, clause(median, subject))
@@ -211,7 +211,7 @@ fn sizes(finding: &Finding) -> String {
 
 fn certainty(finding: &Finding) -> String {
     match (finding.answer.certainty(), finding.ratio.and_then(|ratio| Some((ratio.value, ratio.interval?)))) {
-        (Some(Certainty::EveryRun), _) => every_run(finding),
+        (Some(Certainty::EveryRun | Certainty::Observed), _) => every_run(finding),
         (_, Some((ratio, (low, high)))) => {
             format!("{}, 95 % interval {} to {}", factor(ratio), factor(low), factor(high))
         }
