@@ -437,7 +437,8 @@ fn versions_and_flags_of_etcd_are_factors_and_members_may_differ() {
     }
     let table = run(&mut place.analyze("etcd --sweep latest --format csv")).expect_code(0).stdout;
     let elections = |timeout: &str| {
-        let row = table.lines().find(|row| row.contains(&format!("election-timeout={timeout}"))).expect("a row");
+        let row =
+            table.lines().find(|row| row.starts_with(&format!("pause_election-timeout{timeout},"))).expect("a row");
         let column = table.lines().next().unwrap().split(',').position(|name| name == "runs_with_election").unwrap();
         // A setting with a comma in it is quoted.
         let row = row.replace(", etcd1", "; etcd1");
