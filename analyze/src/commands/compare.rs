@@ -154,6 +154,7 @@ impl Compare {
         }
         let sentences = conclusion.sentences();
         answer.text.leads.splice(..0, [sentences.clone(), conclusion.lines(), vec![String::new()]].concat());
+        answer.text.hint("every finding of B against A: --findings");
         answer.beside.extend(sentences);
         Ok(answer)
     }

@@ -71,7 +71,7 @@ impl Conclusion {
         let mut sentences = Vec::new();
         if !self.has_difference() {
             sentences.push(format!(
-                "No difference was found between A and B in any of {} labels; --findings shows what is not settled.",
+                "No difference was found between A and B in any of {} labels; that does not rule one out.",
                 self.0.len()
             ));
         }
@@ -80,7 +80,7 @@ impl Conclusion {
         );
         sentences.extend(
             (ranked.len() > LABELS_MAX)
-                .then(|| format!("{} more labels differ or may differ: --findings", ranked.len() - LABELS_MAX)),
+                .then(|| format!("{} more labels differ or may differ.", ranked.len() - LABELS_MAX)),
         );
         sentences
     }
