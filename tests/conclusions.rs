@@ -23,7 +23,7 @@ fn finding<'a>(findings: &'a [Value], quantity: &str) -> &'a Value {
 }
 
 /// Returns a column of `analyze summary` for the puts of one phase, a value for each run.
-fn of_runs(summary: &[Value], label: &str, phase: &str, column: &str) -> Vec<f64> {
+fn values_by_run(summary: &[Value], label: &str, phase: &str, column: &str) -> Vec<f64> {
     let rows = summary.iter().filter(|row| row["label"] == label && row["phase"] == phase && row["kind"] == "put");
     rows.filter_map(|row| row[column].as_f64()).collect()
 }
@@ -54,10 +54,10 @@ fn every_latency_finding_agrees_with_the_summary() {
             continue;
         }
         let column = format!("{}_ms", text(&row, "quantity"));
-        let during = of_runs(&summary, label, "during", &column);
+        let during = values_by_run(&summary, label, "during", &column);
         assert_eq!(row["value_min"].as_f64(), during.iter().copied().reduce(f64::min), "{row}");
         assert_eq!(row["value_max"].as_f64(), during.iter().copied().reduce(f64::max), "{row}");
-        let before = of_runs(&summary, label, "before", &column);
+        let before = values_by_run(&summary, label, "before", &column);
         let ratios: Vec<f64> = during.iter().zip(&before).map(|(during, before)| during / before).collect();
         match text(&row, "answer") {
             "worse" => assert!(ratios.iter().all(|ratio| *ratio > 1.0), "{ratios:?}: {row}"),

@@ -1,7 +1,7 @@
 //! Decides for each quantity whether it changed, did not change, or cannot be told.
 //!
 //! A latency or a throughput *changed* if it differs from its reference by more than a factor of 1.25 and by more than
-//! the noise floor, and a t test over the repeats has p < 0.01. The level is stricter than that of the 95 % intervals
+//! the noise floor, and a t test over the repeats has p < 0.01. The level is stricter than the usual 0.05
 //! because several quantities are tested at once. It also changed if every run by itself shows a large effect: for the
 //! tail a factor of 6 in one run, 3 in two, and 2 in three or more; for the median and throughput 2.5, 2 and 1.5. A
 //! single run that is compared with itself also shows a change if its own interval lies wholly beyond the margin.
@@ -59,7 +59,7 @@ pub fn assess(
     ranked(findings)
 }
 
-/// Returns how the runs of a variant differ from those of `other`, most harmful first. `pairs` is the number of pairs
+/// Returns how a variant differs from the runs in `other`, most harmful first. `pairs` is the number of pairs
 /// of variants that are compared in all, and `margin` the factor within which latencies count as the same.
 pub fn compare(runs: &[Observations], other: &[Observations], pairs: usize, margin: f64) -> Vec<Finding> {
     let alpha = ALPHA / pairs.max(1) as f64;
@@ -234,14 +234,17 @@ impl Sides {
     /// high feigns one, so each still allows a conclusion in the other direction.
     fn bias(&self, level: &Level, reference: &Level, ratio: f64, is_within_margin: bool) -> Option<Doubt> {
         let (higher, lower) = if ratio > 1.0 { (level, reference) } else { (reference, level) };
-        let is_of_few = |side: &Level| side.observations.iter().any(|run| !is_supported(self.quantity, run));
         if lower.is_lower_bound() || (is_within_margin && higher.is_lower_bound()) {
             Some(Doubt::LowerBound)
-        } else if is_of_few(higher) || (is_within_margin && is_of_few(lower)) {
+        } else if self.has_too_few(higher) || (is_within_margin && self.has_too_few(lower)) {
             Some(Doubt::TooFewOperations)
         } else {
             (is_within_margin && !self.is_complete).then_some(Doubt::NotMeasured)
         }
+    }
+
+    fn has_too_few(&self, side: &Level) -> bool {
+        side.observations.iter().any(|run| !is_supported(self.quantity, run))
     }
 
     fn judge_failures(self, margin: f64) -> Finding {
@@ -250,13 +253,17 @@ impl Sides {
         let is_beyond_chance = self.reference.as_ref().is_none_or(|reference| {
             stats::fisher_more((level.events(), level.count()), (reference.events(), reference.count())) < ALPHA
         });
-        // Failures come in bursts, which Fisher's test does not expect; so the share must also have grown clearly.
+        // Failures come in bursts, which Fisher's test does not expect, so the share must also have grown clearly.
         let is_more = level.value >= (2.0 * usual).min(usual + 5.0 * margin).max(FAILED_SHARE_MIN) && is_beyond_chance;
+        let lowest = stats::probability_at_least(level.events(), level.count());
+        let highest = stats::probability_at_most(level.events(), level.count());
         let answer = if is_more || (usual == 0.0 && level.value > margin) {
             Answer::Worse(Certainty::Observed)
-        } else if stats::probability_at_most(level.events(), level.count()) - usual <= margin {
+        } else if usual - highest > margin {
+            Answer::Better(Certainty::Observed)
+        } else if highest - usual <= margin && usual - lowest <= margin {
             Answer::Unchanged { margin, certainty: Certainty::Observed }
-        } else if level.value - usual <= margin {
+        } else if (level.value - usual).abs() <= margin {
             let missing = (3.0 / margin / level.count() as f64 - 1.0) * level.runs() as f64;
             Answer::CannotTell { doubt: Doubt::TooFewOperations, more_repeats: Some((missing.ceil() as u32).max(1)) }
         } else {
@@ -290,7 +297,8 @@ impl Sides {
         let test = contrast.as_ref().and_then(Contrast::test).filter(|_| runs >= RUNS_MIN);
         let is_shown = |test: Tested| test.p < alpha && test.mean.abs() > margin && higher.value > MARGIN * lower.value;
         let is_within_margin = |test: Tested| test.low >= -margin && test.high <= margin;
-        let (least, most) = (higher.range().0, lower.range().1);
+        let (least, _) = higher.range();
+        let (_, most) = lower.range();
         let is_apart = runs >= RUNS_MIN && least - most > margin && least >= 2.0 * most;
         let is_exact = self.is_complete && !higher.is_lower_bound();
         // Shares are estimates unless nothing at all was lost.

@@ -9,7 +9,7 @@ pub const REPEATS_MAX: u32 = 1_000;
 /// contributes one number, however many operations it has. For ratios, the numbers are logarithms.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Contrast {
-    /// Mean of the changed runs minus that of the reference.
+    /// Mean of the changed runs minus the mean of the reference.
     pub difference: f64,
     spreads: Vec<Spread>,
 }

@@ -425,4 +425,6 @@ fn many_more_failures_are_harm_although_requests_failed_before() {
     };
     assert!(assess(&phase(500), Reference::Paired(&phase(300)), |_| None)[0].is_harm());
     assert!(!assess(&phase(320), Reference::Paired(&phase(300)), |_| None)[0].is_harm());
+    let fewer = assess(&phase(0), Reference::Paired(&phase(300)), |_| None);
+    assert_eq!(fewer[0].answer, Answer::Better(Certainty::Observed), "a fall is a change too");
 }

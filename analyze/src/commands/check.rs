@@ -66,7 +66,7 @@ pub(super) fn findings(run: &Run) -> Result<Vec<Finding>> {
 }
 
 /// Returns the results of the checks of etcd's responses, which do not need the older scripts' files.
-pub(super) fn of_responses(run: &Run) -> Result<Vec<Finding>> {
+pub(super) fn check_responses(run: &Run) -> Result<Vec<Finding>> {
     let mut results = judge(run, &OlderFiles { latency: None, throughput: None, anomalies: None })?;
     results.retain(|result| result.check.is_about_responses());
     Ok(results)

@@ -48,7 +48,7 @@ impl Evidence {
         let causes = causes::judged(selection, &runs, messages)?;
         let contexts = map(&runs, messages, |run| {
             let measured = measured.iter().find(|other| other.run == run.listed.run);
-            context(run, measured.map_or(0, |run| run.leader_changes), &check::of_responses(run)?)
+            context(run, measured.map_or(0, |run| run.leader_changes), &check::check_responses(run)?)
         })?;
         Ok(Self { runs, contexts, measured, recovery, causes })
     }

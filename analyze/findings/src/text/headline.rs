@@ -1,5 +1,7 @@
 //! Renders the worst one or two findings as sentences.
 
+use std::collections::BTreeSet;
+
 use super::list::{doubt, every_run, in_runs, is_listed, recorded};
 use super::numbers::{self, counted, factor, times};
 use super::{Subject, enumerate};
@@ -60,7 +62,8 @@ fn no_harm(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String 
 /// Lists the quantities that cannot be told.
 fn open_questions<'a>(findings: impl Iterator<Item = &'a Finding>) -> String {
     let open = findings.filter(|finding| is_listed(finding) && matches!(finding.answer, Answer::CannotTell { .. }));
-    let titles: Vec<&str> = open.map(|finding| finding.quantity.title()).collect();
+    let quantities: BTreeSet<Quantity> = open.map(|finding| finding.quantity).collect();
+    let titles: Vec<&str> = quantities.into_iter().map(Quantity::title).collect();
     enumerate(&titles, 3).replace(" and ", " or ")
 }
 
@@ -169,8 +172,8 @@ pub fn variants_headline(pairs: &[Variants]) -> String {
         let mut names: Vec<&str> = pairs.iter().map(|pair| pair.name.as_str()).collect();
         names.sort_unstable();
         names.dedup();
-        let open = pairs.first().map(|pair| open_questions(pair.findings.iter())).filter(|open| !open.is_empty());
-        let open = open.map_or(String::new(), |open| format!(", but one in {open} cannot be ruled out"));
+        let open = open_questions(pairs.iter().flat_map(|pair| &pair.findings));
+        let open = if open.is_empty() { open } else { format!(", but one in {open} cannot be ruled out") };
         sentences.push(format!("No difference was found between {}{open}.", enumerate(&names, 4)));
     }
     let suspect =
