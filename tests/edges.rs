@@ -1,4 +1,4 @@
-//! Checks the allowed dependencies between packages, and between the recorder's modules.
+//! Checks the allowed dependencies between packages, and between the modules of each program.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -60,24 +60,99 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
     entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] }).collect()
 }
 
-#[test]
-fn folders_of_the_recorder_use_only_those_below_them() {
-    let root = workspace().join("recorder/src");
-    let lib = std::fs::read_to_string(root.join("lib.rs")).expect("it lists the folders");
-    let folders: Vec<_> = lib.lines().filter_map(|line| line.strip_prefix("//! - [`")?.split('`').next()).collect();
-    assert_eq!(folders.len(), lib.matches("pub mod ").count(), "each folder has its line: {folders:?}");
+/// Returns the first segment of a path, or of each path in a group: `a` and `d` for `{a::{b, c}, d}`.
+fn first_segments(path: &str) -> Vec<&str> {
+    let Some(group) = path.strip_prefix('{') else { return vec![leading_identifier(path)] };
+    let mut segments = vec![leading_identifier(group)];
+    let mut depth = 0;
+    for (at, character) in group.char_indices() {
+        match character {
+            '{' => depth += 1,
+            '}' if depth == 0 => break,
+            '}' => depth -= 1,
+            ',' if depth == 0 => segments.push(leading_identifier(&group[at + 1..])),
+            _ => {}
+        }
+    }
+    segments.retain(|segment| !segment.is_empty());
+    segments
+}
+
+fn leading_identifier(code: &str) -> &str {
+    code.trim_start().split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default()
+}
+
+/// Returns the items of the crate's root that `source` names through `crate::` or `super::`. `file_depth` is 1 for the
+/// file of a top-level module. Inline modules are recognised by rustfmt's layout.
+fn root_items_used(source: &str, file_depth: usize) -> BTreeSet<String> {
+    let lines: Vec<&str> = source.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
+    let mut used = BTreeSet::new();
+    let mut inline_module_indents = Vec::new();
+    for (number, line) in lines.iter().enumerate() {
+        let indent = line.len() - line.trim_start().len();
+        if line.ends_with(" {") && line.split_whitespace().rev().nth(2) == Some("mod") {
+            inline_module_indents.push(indent);
+        } else if line.trim() == "}" && inline_module_indents.last() == Some(&indent) {
+            inline_module_indents.pop();
+        }
+        let supers_to_root = "super::".repeat(file_depth + inline_module_indents.len());
+        for (at, prefix) in line.match_indices("crate::").chain(line.match_indices(&supers_to_root)) {
+            // A group may continue on the next lines.
+            let code = lines[number..].join("\n");
+            used.extend(first_segments(&code[at + prefix.len()..]).into_iter().map(str::to_owned));
+        }
+    }
+    used
+}
+
+/// Checks that each top-level module uses only the modules that `lib.rs` lists below it.
+fn check_module_order(source_dir: &str) {
+    let root = workspace().join(source_dir);
+    let lib = std::fs::read_to_string(root.join("lib.rs")).expect("lib.rs is readable");
+    let modules: Vec<_> = lib.lines().filter_map(|line| line.strip_prefix("//! - ")?.split('`').nth(1)).collect();
+    let declared = lib.lines().filter_map(|line| line.strip_suffix(';')?.split_once("mod ")).map(|(_, name)| name);
+    assert_eq!(BTreeSet::from_iter(modules.clone()), declared.collect(), "{source_dir}/lib.rs must list every module");
     let mut upward = Vec::new();
     for source in sources(&root) {
-        let path = source.strip_prefix(&root).expect("it lies there");
-        let folder = path.components().next().expect("a name").as_os_str().to_string_lossy();
-        let Some(at) = folders.iter().position(|name| *name == folder.trim_end_matches(".rs")) else { continue };
-        let text = std::fs::read_to_string(&source).expect("a source");
-        let text: String = text.lines().filter(|line| !line.trim_start().starts_with("//")).collect();
-        assert!(!text.contains("crate::{"), "{}: write one `use` for each folder", path.display());
-        let used = folders[..at].iter().filter(|above| text.contains(&format!("crate::{above}")));
-        upward.extend(used.map(|above| format!("{} uses {above}", path.display())));
+        let path = source.strip_prefix(&root).expect("a path below the root");
+        let module = path.components().next().expect("a name").as_os_str().to_string_lossy();
+        let Some(at) = modules.iter().position(|name| *name == module.trim_end_matches(".rs")) else { continue };
+        let file_depth = path.components().count() - usize::from(path.ends_with("mod.rs"));
+        let used = root_items_used(&std::fs::read_to_string(&source).expect("a source"), file_depth);
+        let used_above = modules[..at].iter().filter(|above| used.contains(**above));
+        upward.extend(used_above.map(|above| format!("{} uses {above}", path.display())));
     }
     assert!(upward.is_empty(), "{upward:#?}");
+}
+
+#[test]
+fn recorder_modules_use_only_those_below_them() {
+    check_module_order("recorder/src");
+}
+
+#[test]
+fn analyzer_modules_use_only_those_below_them() {
+    check_module_order("analyze/src");
+}
+
+#[test]
+fn module_order_check_sees_groups_and_super_paths() {
+    let source = "\
+use crate::{
+    a::{nested, other},
+    b,
+};
+use super::sibling;
+// crate::comment
+mod tests {
+    use super::super::sibling;
+    use super::super::super::c;
+}
+fn call() {
+    super::super::d::run(crate::e::VALUE);
+}";
+    let used = root_items_used(source, 2);
+    assert_eq!(Vec::from_iter(used), ["a", "b", "c", "d", "e"]);
 }
 
 /// A package and the features it is built with, for each way in which `selected` builds it: what runs while building (macros) is built

@@ -27,6 +27,7 @@ mod matching;
 mod order;
 pub(crate) mod recording;
 mod run;
+mod subject;
 #[cfg(test)]
 mod tests;
 mod watches_and_lock;

@@ -22,21 +22,22 @@ mod samples;
 mod severity;
 mod verdict;
 
+use std::error::Error as _;
 use std::ffi::OsString;
 use std::path::PathBuf;
 
+use clap::error::{ContextKind, ContextValue};
 use clap::{Args, Parser, Subcommand};
 use polars::prelude::DataFrame;
 
 use crate::bundle::Session;
-use crate::cli::{self, Cli, EXIT_CODES, with_exit_codes};
+use crate::conclusions::finding_rows::FindingRow;
 use crate::load::{Run, Selection};
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
-use crate::tables::finding_rows::{self, FindingRow};
 use crate::tables::runs;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result};
+use crate::{Error, Messages, Result, text};
 
 pub use plot::{Data, Drawn, PlotKind, ValueEnum, draw};
 pub use report::page;
@@ -45,6 +46,23 @@ pub use report::page;
 const FAILED: u8 = 4;
 /// Exit code when none failed, but some could not be decided.
 const CANNOT_TELL: u8 = 5;
+
+/// The exit codes, as `--help` shows them.
+pub const EXIT_CODES: &str = "\
+Exit codes:
+  0  done; unfinished and failed runs may have been left out, each named on standard error
+  1  some run could not be read, or the result could not be written
+  2  the command line is wrong
+  3  there is nothing to analyse: no such folder, no run matches, or none is finished
+  4  gate: a rule does not hold; check: a guarantee is violated
+  5  gate, check: nothing fails, but something cannot be told
+
+Data goes to standard output, everything else to standard error.";
+
+/// Returns the text below the options of a command that has more to explain.
+fn with_exit_codes(help: &str) -> String {
+    format!("{help}\n\n{EXIT_CODES}")
+}
 
 /// A command as typed.
 #[derive(Debug, Subcommand)]
@@ -207,7 +225,7 @@ impl Answer {
     }
 
     fn from_findings(rows: &[FindingRow]) -> Result<Self> {
-        Ok(Self::new(FindingRow::frame(rows)?, finding_rows::text(rows)))
+        Ok(Self::new(FindingRow::frame(rows)?, text::finding_rows::table(rows)))
     }
 
     /// Adds a note about runs in which the clients were the bottleneck.
@@ -252,15 +270,39 @@ fn write(command: Command, messages: &mut Messages) -> Result<()> {
     }
 }
 
+/// The arguments that [`table`] parses.
+#[derive(Parser)]
+#[command(name = "analyze", version, propagate_version = true)]
+struct TableArgs {
+    #[command(subcommand)]
+    command: Command,
+}
+
 /// Makes the table of a command as typed, as in `["delta", "--by=run"]`, of these runs. `analyze compare` takes two
 /// selections, and its names for them are typed; `analyze columns` takes none.
 pub fn table(typed: &[OsString], runs: &[Selection], messages: &mut Messages) -> Result<Answer> {
     let typed = [&["analyze".into()], typed].concat();
-    match (Cli::try_parse_from(typed).map_err(|error| Error::Usage(cli::problem(&error)))?.command, runs) {
+    match (TableArgs::try_parse_from(typed).map_err(|error| Error::Usage(problem(&error)))?.command, runs) {
         (Command::Table(command), [runs]) => command.parts().0.answer(runs, messages),
         (Command::Gate(gate), [runs]) => gate.answer(runs, messages),
         (Command::Columns(columns), []) => columns.answer(),
         (Command::Compare(compare), [a, b]) => compare.with_selections(a, b).answer(messages),
         _ => Err(Error::Usage("makes no table of these runs".to_owned())),
     }
+}
+
+/// Describes what is wrong with an option, as in `--by="kind": takes one of "label", "run"`.
+fn problem(error: &clap::Error) -> String {
+    let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+    let problem = match (error.get(ContextKind::ValidValue), error.source()) {
+        (Some(ContextValue::Strings(known)), _) => {
+            let known: Vec<String> = known.iter().map(|known| format!("{known:?}")).collect();
+            format!("takes one of {}", known.join(", "))
+        }
+        (_, Some(problem)) => problem.to_string(),
+        _ => return error.to_string(),
+    };
+    let (option, value) = (context(ContextKind::InvalidArg), context(ContextKind::InvalidValue));
+    let value = if value.parse::<f64>().is_ok() { value } else { format!("{value:?}") };
+    format!("{}={value}: {problem}", option.split(' ').next().unwrap_or_default())
 }

@@ -11,8 +11,8 @@ pub(crate) mod mermaid;
 pub(crate) mod recorded;
 pub(crate) mod textbook;
 
+use crate::numbers::round_values;
 use crate::output::text::break_lines;
-use crate::plots::round_values;
 
 /// The subject of a diagram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -80,14 +80,14 @@ impl Messages {
         }
     }
 
-    /// Returns the exit code, see [`crate::cli::EXIT_CODES`].
+    /// Returns the exit code, see [`crate::commands::EXIT_CODES`].
     pub fn exit_code(&self) -> u8 {
         self.errors.first().map_or(self.verdict.unwrap_or(0), Error::exit_code)
     }
 }
 
 impl Error {
-    /// Returns the exit code of the command; see [`crate::cli::EXIT_CODES`].
+    /// Returns the exit code of the command; see [`crate::commands::EXIT_CODES`].
     pub fn exit_code(&self) -> u8 {
         match self {
             Self::Usage(_) => 2,

@@ -1,12 +1,10 @@
 //! Gates: evaluates rules about runs.
 //!
-//! [`rule`] and [`file`] parse rules before any run is read, [`evaluate`] applies them to runs, and [`report`] prints
-//! the verdicts as a table, Markdown or JUnit XML.
+//! [`rule`] and [`file`] parse rules before any run is read, and [`evaluate`] applies them to runs.
 //!
 //! A missing value never passes a rule: without a number, or with a bound that does not decide, the verdict is "cannot
 //! tell".
 
 pub(crate) mod evaluate;
 pub(crate) mod file;
-pub(crate) mod report;
 pub(crate) mod rule;

@@ -1,9 +1,36 @@
 //! Makes tables, plots and reports from Laggard's run folders.
 //!
-//! Modules in the order of the data flow: arguments ([`cli`]) become a command ([`commands`]); runs are found and read
-//! ([`load`]), also from archives ([`bundle`]) and from files of older scripts (`import`); a run is divided into phases
-//! ([`run_folder::phases`]); tables are computed from its rows ([`tables`], with the crate [`stats`]), drawn ([`plots`],
-//! and `diagrams` of Raft) and written ([`output`]).
+//! Its modules by stage, each of which uses only those below it:
+//!
+//! Commands:
+//! - [`cli`]: the command line
+//! - [`commands`]: the subcommands, a module each
+//!
+//! Render:
+//! - `report`: the HTML report
+//! - [`plots`]: SVG plots
+//! - `diagrams`: diagrams of Raft
+//! - [`columns`]: the documentation of every table's columns
+//! - [`text`]: terminal text, a module for each table
+//! - [`output`]: file formats, and the layout of text tables
+//!
+//! Findings:
+//! - [`conclusions`]: verdicts and comparisons, built on the crate [`findings`] and on checks
+//! - `gate`: rules that runs must keep
+//! - [`check`]: whether etcd's responses are consistent with its guarantees
+//!
+//! Compute:
+//! - [`tables`]: computes tables from a run's rows, with the crate [`stats`]
+//!
+//! Load:
+//! - [`load`]: finds, reads and describes runs
+//! - `import`: converts files of the older scripts to run folders
+//! - [`bundle`]: archives of runs
+//!
+//! Shared by all stages:
+//! - `numbers`: rounds and formats numbers
+//! - [`interruption`]: cancels long work
+//! - `error`: errors and notes
 //!
 //! The crate never contacts a cluster and never changes a recording. Tables do not read files, and plots do not
 //! compute. A run that is not finished is never analysed without a note.
@@ -11,16 +38,20 @@
 pub mod bundle;
 pub mod check;
 pub mod cli;
+pub mod columns;
 pub mod commands;
+pub mod conclusions;
 mod diagrams;
 mod error;
-pub(crate) mod gate;
-pub(crate) mod import;
+mod gate;
+mod import;
 pub mod interruption;
 pub mod load;
+mod numbers;
 pub mod output;
 pub mod plots;
 mod report;
 pub mod tables;
+pub mod text;
 
 pub use crate::error::{Error, Messages, Result};

@@ -3,9 +3,13 @@
 //! Parquet files are read by the `arrow` crate alone. The decoder of polars would add nearly two CPU-minutes to a
 //! build.
 
+mod factors;
 mod for_checks;
 mod frames;
+pub(crate) mod imported;
+mod listed;
 mod parts;
+mod run_info;
 mod selection;
 
 use std::iter;
@@ -16,24 +20,21 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
 use polars::prelude::*;
-use run_folder::leaders::{self, LeaderChange};
 use run_folder::manifest::{Role, SweepPlace};
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
-use run_folder::sample::metric;
-use run_folder::spec::Backend;
 use run_folder::{Manifest, RunFolder, Status, reader};
 
-use crate::tables::RunInfo;
-use crate::tables::factors::Factors;
-use crate::tables::imported;
-use crate::tables::leader_periods::{Coverage, Leadership};
-use crate::tables::outside_leaders;
-use crate::tables::runs::{FAULT_COLUMNS_NEEDED, Listed};
-use crate::tables::status_replies;
 use crate::{Error, Messages, Result, interruption};
 
+use listed::FAULT_COLUMNS_NEEDED;
+
+pub(crate) use factors::reading_order;
+pub use factors::{Comparable, Factors};
+pub(crate) use for_checks::OlderFiles;
+pub use listed::Listed;
 pub use parts::{missing, other_etcds};
+pub use run_info::RunInfo;
 pub use selection::{Pattern, Selection, SweepChoice, companions, find, parse_kind, sort_by_likeness};
 
 const KIND: &str = "kind";
@@ -273,7 +274,7 @@ impl Run {
 
     /// Returns the run's facts. A run that failed early has no end of the workload in its manifest: then the last operation
     /// that was due ends it.
-    fn facts_until(&self, last_due_ns: impl FnOnce() -> Result<Option<i64>>) -> Result<RunInfo> {
+    pub(crate) fn facts_until(&self, last_due_ns: impl FnOnce() -> Result<Option<i64>>) -> Result<RunInfo> {
         let manifest = &self.listed.manifest;
         let end_ns = match manifest.clock.workload_end_ns {
             end_ns if end_ns > 0 => end_ns,
@@ -290,61 +291,6 @@ impl Run {
             deadline_ms: manifest.spec.workload.deadline_ms as f64,
             members: manifest.cluster.members.iter().map(|member| member.name.clone()).collect(),
         })
-    }
-
-    /// Returns the changes of leader from time 0 to the end of the workload, from the samples.
-    pub fn leader_changes(&self, facts: &RunInfo) -> Result<Vec<LeaderChange>> {
-        let coverage = self.coverage()?;
-        if coverage.is_no_leader_ambiguous {
-            let replies = self.leadership(facts)?.replies;
-            let reported =
-                replies.iter().filter_map(|reply| Some((reply.time_ns, reply.member as i8, reply.names()? as i64)));
-            return Ok(leaders::changes(reported.collect(), facts.members.len().saturating_sub(coverage.unsampled)));
-        }
-        let samples = self.samples(&["time_ns", "member", "metric", "value"])?;
-        let reported = || -> PolarsResult<Vec<(i64, i8, i64)>> {
-            let (times_ns, members) = (samples.column("time_ns")?.i64()?, samples.column("member")?.i8()?);
-            let (names, values) = (samples.column("metric")?.str()?, samples.column("value")?.f64()?);
-            let rows = times_ns.iter().zip(members.iter()).zip(names.iter().zip(values.iter()));
-            let of_leader = rows.filter(|(_, (name, _))| *name == Some(metric::LEADER));
-            Ok(of_leader
-                .filter_map(|((time_ns, member), (_, leader))| Some((time_ns?, member?, leader? as i64)))
-                .collect())
-        };
-        let reported = reported().map_err(Error::unreadable(self.folder.samples_parquet()))?;
-        let mut changes = leaders::changes(reported, self.listed.manifest.cluster.deciding_members());
-        changes.retain(|change| change.time_ns < facts.phases.end_ns());
-        Ok(changes)
-    }
-
-    /// Returns the leaders up to the end of the workload, from the members' answers to status requests.
-    pub fn leadership(&self, facts: &RunInfo) -> Result<Leadership> {
-        let path = self.folder.samples_parquet();
-        let samples = self.samples(&status_replies::COLUMNS_NEEDED)?;
-        let members = facts.members.len();
-        let replies = status_replies::replies(&samples, members, facts.phases.end_ns());
-        let mut replies = replies.map_err(Error::unreadable(&path))?;
-        let coverage = self.coverage()?;
-        if coverage.is_no_leader_ambiguous {
-            outside_leaders::infer(&mut replies, members);
-        }
-        Ok(Leadership::new(replies, members, coverage))
-    }
-
-    /// Returns how much of the cluster the samples cover.
-    fn coverage(&self) -> Result<Coverage> {
-        let manifest = &self.listed.manifest;
-        let cluster = &manifest.cluster;
-        let is_endpoints = manifest.spec.cluster.backend == Backend::Endpoints;
-        if cluster.voters.is_some() || !(is_endpoints || cluster.adopted) {
-            return Ok(Coverage { unsampled: cluster.unsampled_voters(), is_no_leader_ambiguous: false });
-        }
-        let samples = self.samples(&["time_ns", "member", "metric", "label", "value"])?;
-        let peers = outside_leaders::unsampled_peers(&samples, cluster);
-        // A proxy reports no peers, and may hide any number of members.
-        let assumed = if is_endpoints { cluster.members.len() } else { 0 };
-        let unsampled = peers.map_err(Error::unreadable(self.folder.samples_parquet()))?.unwrap_or(assumed);
-        Ok(Coverage { unsampled, is_no_leader_ambiguous: unsampled > 0 })
     }
 
     /// Reads `columns` of the samples.
@@ -391,29 +337,4 @@ pub fn each<R: Sync, T: Send>(runs: &[R], work: impl Fn(&R) -> Result<T> + Sync)
     });
     results.sort_unstable_by_key(|(at, _)| *at);
     results.into_iter().map(|(_, result)| result).collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use chrono::DateTime;
-    use run_folder::synthetic::{sweep, write_run};
-    use run_folder::{FaultEvent, FaultsWriter};
-
-    use super::*;
-    use crate::tables::runs::rows;
-
-    #[test]
-    fn the_list_is_the_same_as_with_all_columns_of_the_faults() {
-        let results = tempfile::tempdir().unwrap();
-        let folder = write_run(results.path(), &sweep(4, 100, 1)[3], DateTime::UNIX_EPOCH).unwrap();
-        let main = reader::faults(&folder).unwrap().remove(0);
-        let main = FaultEvent { fault_id: 1, loss_percent: Some(5.0), peer: Some(2), confirmed: Some(false), ..main };
-        let faults = vec![FaultEvent { fault_id: 0, number: Some(1), target: 1, ..main.clone() }, main];
-        let mut writer = FaultsWriter::create(&folder).unwrap();
-        faults.iter().for_each(|fault| writer.push(fault).unwrap());
-        writer.finish().unwrap();
-        let listed = list(&[folder], &mut Messages::default());
-        assert_ne!(listed[0].faults, faults, "some columns are not read");
-        assert_eq!(rows(&listed), rows(&[Listed { faults, ..listed[0].clone() }]));
-    }
 }

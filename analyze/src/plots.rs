@@ -21,12 +21,11 @@ pub(crate) mod throughput;
 pub(crate) mod timeline;
 pub(crate) mod timeouts;
 
-pub(crate) use axis::round_values;
 use run_folder::manifest::Role;
 
-use crate::output::text::{counted, grouped};
+use crate::load::Factors;
+use crate::numbers::{counted, grouped};
 use crate::tables::delta::NOT_OK_SHARE;
-use crate::tables::factors::Factors;
 use crate::tables::throughput::PhaseRate;
 
 /// A run in plots, with the table that is drawn.

@@ -18,15 +18,15 @@ use maud::Markup;
 use polars::prelude::*;
 use run_folder::SweepManifest;
 
+use crate::conclusions::check::CheckRow;
+use crate::conclusions::observed::RunContext;
+use crate::load::Listed;
 use crate::plots::PlottedRun;
 use crate::plots::members::Sampled;
-use crate::tables::check::CheckRow;
 use crate::tables::detection::DetectionRow;
 use crate::tables::latency::LatencyRow;
-use crate::tables::observed::RunContext;
 use crate::tables::recovery::RecoveryRow;
 use crate::tables::recovery::curve::CurveRow;
-use crate::tables::runs::Listed;
 use crate::tables::summary::SummaryRow;
 use crate::tables::throughput::ThroughputRow;
 

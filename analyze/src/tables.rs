@@ -1,25 +1,21 @@
 //! Computes tables from frames. The functions read no files, so that every table can be tested with made-up rows.
+//! Only the methods of `Run` in `leadership` request their samples from [`crate::load`].
 //!
 //! Column names end in their unit. Missing is null, never zero and never NaN. Functions fail where a frame lacks a
 //! column or holds what the format does not allow.
 
 pub mod causes;
 pub mod cdf;
-pub mod check;
-pub mod columns;
 pub mod compare;
 pub mod delta;
 pub mod detection;
 pub mod disk_latency;
-pub mod etcd;
-pub mod factors;
-pub mod finding_rows;
+pub(crate) mod factors;
 mod groups;
-pub mod imported;
 pub mod latency;
 pub mod leader_periods;
+mod leadership;
 pub mod levels;
-pub mod observed;
 pub mod outside_leaders;
 pub mod placement;
 pub mod recovery;
@@ -37,37 +33,11 @@ pub mod summary;
 pub mod table_row;
 pub mod throughput;
 pub mod timeouts;
-pub mod variants;
-pub mod verdict;
 pub mod writes;
 
 use findings::summary::{Counts, Timing};
 use polars::prelude::*;
 use run_folder::operation::Outcome;
-
-use run_folder::phases::Phases;
-
-/// What tables need to know about a run besides its rows.
-#[derive(Debug, Clone, PartialEq)]
-pub struct RunInfo {
-    /// Name of the run folder: the run's identity.
-    pub run: String,
-    /// The run's label; repeats share it.
-    pub label: String,
-    /// The phases.
-    pub phases: Phases,
-    /// Timeout of an operation, counted from its intended start, in milliseconds; 0 where that is not known.
-    pub deadline_ms: f64,
-    /// Names of the members, by index.
-    pub members: Vec<String>,
-}
-
-impl RunInfo {
-    /// Returns the name of a leader by index, which may be outside the members.
-    pub fn leader_name(&self, index: usize) -> String {
-        self.members.get(index).cloned().unwrap_or_else(|| run_folder::leaders::outside_name(index, self.members.len()))
-    }
-}
 
 /// Concatenates frames with equal columns, in order; `None` without frames.
 pub fn stack(frames: impl IntoIterator<Item = DataFrame>) -> PolarsResult<Option<DataFrame>> {
@@ -194,7 +164,7 @@ pub(crate) fn seconds(ns: i64) -> f64 {
 }
 
 /// Groups items that belong to the first one of a group; groups are in the order of these.
-fn grouped<T>(items: impl IntoIterator<Item = T>, is_together: impl Fn(&T, &T) -> bool) -> Vec<Vec<T>> {
+pub(crate) fn grouped<T>(items: impl IntoIterator<Item = T>, is_together: impl Fn(&T, &T) -> bool) -> Vec<Vec<T>> {
     let mut groups: Vec<Vec<T>> = Vec::new();
     for item in items {
         match groups.iter_mut().find(|group| is_together(&group[0], &item)) {
@@ -206,7 +176,7 @@ fn grouped<T>(items: impl IntoIterator<Item = T>, is_together: impl Fn(&T, &T) -
 }
 
 /// Returns the items without repetitions, in the order in which they first occur.
-fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
+pub(crate) fn distinct<T: PartialEq>(items: impl IntoIterator<Item = T>) -> Vec<T> {
     let mut found = Vec::new();
     for item in items {
         if !found.contains(&item) {

@@ -1,7 +1,8 @@
 //! Tables of known rows, for which every result is known.
 
+use analyze::load::RunInfo;
 use analyze::tables::delta::{self, Measured};
-use analyze::tables::{RunInfo, latency, throughput};
+use analyze::tables::{latency, throughput};
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;
@@ -25,7 +26,7 @@ mod severities;
 
 /// The summary as the frame that other tables read.
 mod summary {
-    use analyze::tables::RunInfo;
+    use analyze::load::RunInfo;
     use analyze::tables::summary::{SummaryRow, rows};
     use analyze::tables::table_row::TableRow;
     use polars::prelude::*;

@@ -5,17 +5,7 @@ use run_folder::operation::{Kind, Outcome, UNKNOWN};
 
 use super::history::History;
 use super::{Check, Counted, Finding, Violations};
-
-/// Operation counts in the files written for older scripts; `None` for a missing file.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub(crate) struct OlderFiles {
-    /// Operations in `latency.log`.
-    pub(crate) latency: Option<u64>,
-    /// Operations in `anomaly.log`.
-    pub(crate) anomalies: Option<u64>,
-    /// Operations in each second of `throughput.csv`.
-    pub(crate) throughput: Option<Vec<u64>>,
-}
+use crate::load::OlderFiles;
 
 /// What a run's rows contain. Rows of imported runs contain less, and a missing field is no contradiction.
 #[derive(Debug, Clone, Copy, Default)]

@@ -6,8 +6,9 @@ use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::{FinalKey, Operation};
 
 use super::counters::{Counter, Point};
-use super::recording::{Intake, Known, OlderFiles};
+use super::recording::{Intake, Known};
 use super::*;
+use crate::load::OlderFiles;
 
 const MS: i64 = 1_000_000;
 const KNOWN: Known = Known { members: Some(3), starts: true };

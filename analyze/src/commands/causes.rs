@@ -4,11 +4,10 @@ use clap::Args;
 
 use super::open_runs::{as_if_faulted, map_compared, select};
 use super::{Answer, Query};
-use crate::load::{self, CapacityRuns, Run, Selection};
-use crate::tables::RunInfo;
+use crate::load::{self, CapacityRuns, Run, RunInfo, Selection};
 use crate::tables::causes::{self, CausesRow, Scene};
 use crate::tables::table_row::TableRow;
-use crate::{Messages, Result};
+use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 raised: at least twice what it was before the fault (where the fault lasts all the time: what it was in the baselines), \
@@ -29,7 +28,7 @@ impl Query for Causes {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
         let rows = judged(selection, &runs, messages)?;
-        Ok(Answer::new(CausesRow::frame(&rows)?, causes::text(&rows, self.wide)?))
+        Ok(Answer::new(CausesRow::frame(&rows)?, text::causes::table(&rows, self.wide)?))
     }
 }
 

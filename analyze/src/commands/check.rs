@@ -7,12 +7,12 @@ use run_folder::known_faults;
 
 use super::open_runs::{map, open};
 use super::{Answer, CANNOT_TELL, FAILED, Query};
-use crate::check::recording::{Intake, Known, OlderFiles};
+use crate::check::recording::{Intake, Known};
 use crate::check::{self, Finding, Verdict};
-use crate::load::{self, CapacityRuns, Run, Selection, Terms};
-use crate::tables::check::CheckRow;
+use crate::conclusions::check::CheckRow;
+use crate::load::{self, CapacityRuns, OlderFiles, Run, Selection, Terms};
 use crate::tables::table_row::TableRow;
-use crate::{Messages, Result, tables};
+use crate::{Messages, Result, conclusions, text};
 
 pub(super) const HELP: &str = "\
 etcd promises that operations occur in a total order that is consistent with real time, and numbers that order: the revision. \
@@ -40,8 +40,9 @@ impl Query for Check {
         let include_failed = selection.include_failed;
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind: None };
         let runs = open(load::find(selection)?, terms, messages)?;
-        let found =
-            map(&runs, messages, |run| Ok(tables::check::rows(&run.listed.run, &run.listed.label, &findings(run)?)))?;
+        let found = map(&runs, messages, |run| {
+            Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &findings(run)?))
+        })?;
         let rows = found.concat();
         let has = |verdict| rows.iter().any(|row| row.result == verdict);
         messages.verdict = match (has(Verdict::Violated), has(Verdict::NotCheckable)) {
@@ -49,7 +50,7 @@ impl Query for Check {
             (false, true) => Some(CANNOT_TELL),
             (false, false) => None,
         };
-        let mut text = tables::check::text(&rows, self.wide);
+        let mut text = text::check::table(&rows, self.wide);
         let known = |run: &Run| -> Vec<String> {
             let (version, spec) = (&run.listed.manifest.cluster.etcd_version, &run.listed.manifest.spec);
             known_faults::in_run(version, spec).map(|fault| format!("known of etcd {version}: {fault}")).collect()

@@ -5,9 +5,9 @@ use std::path::PathBuf;
 use clap::{Args, ValueEnum};
 
 use super::Answer;
+use crate::columns::{self, DocumentedTable, TABLES};
 use crate::load::sort_by_likeness;
 use crate::output::{self, Destination, Format};
-use crate::tables::columns::{self, DocumentedTable, TABLES};
 use crate::{Error, Result};
 
 #[derive(Debug, Args)]

@@ -12,17 +12,15 @@ use super::evidence::Evidence;
 use super::open_runs::{map, map_compared, measure, measured, one};
 use super::per_run::cdf_of_run;
 use super::{Answer, TableOutput};
-use crate::load::{self, Run, Selection};
+use crate::conclusions::compare::Conclusion;
+use crate::load::{self, Listed, Run, Selection};
 use crate::output::{self, Destination};
-use crate::plots;
-use crate::tables::compare::conclusion::Conclusion;
 use crate::tables::compare::sets::{self, Set};
 use crate::tables::compare::{self, CompareRow, differences};
 use crate::tables::delta::{self, METRICS};
 use crate::tables::recovery::Rule;
-use crate::tables::runs::Listed;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result};
+use crate::{Error, Messages, Result, plots, text};
 
 use side::{Resolved, Side};
 
@@ -133,13 +131,14 @@ impl Compare {
         let rows = compare::compare_runs(&side(&a)?, &side(&b)?, self.margin, |kind, compared, metric| {
             floors.iter().find(|floor| floor.is_of(kind, compared, metric)).map(|floor| floor.factor)
         });
-        let text = compare::text(&rows, &differences::of_runs(&a.listed, &b.listed));
+        let text = text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed));
         if let Some(path) = &self.plot {
             let curves = (&[cdf_of_run(&a)?][..], &[cdf_of_run(&b)?][..]);
             write_plot(&rows, (&a.listed.run, &b.listed.run), curves, path)?;
         }
         // Rows have a verdict each; the overall verdict is printed beside the table.
-        let answer = Answer { frame: compare::frame_of_runs(&rows)?, text, beside: vec![compare::overall(&rows)] };
+        let answer =
+            Answer { frame: compare::frame_of_runs(&rows)?, text, beside: vec![text::compare::overall(&rows)] };
         self.with_conclusion(answer, &self.conclude(&evidence, &rows)?)
     }
 
@@ -198,14 +197,14 @@ impl Compare {
         }
         let listed = |runs: &[Run]| -> Vec<Listed> { runs.iter().map(|run| run.listed.clone()).collect() };
         let (listed_a, listed_b) = (listed(&runs_a), listed(&runs_b));
-        let text = sets::text(
+        let text = text::compare_sets::table(
             &compared,
             (listed_a.len(), listed_b.len()),
             &differences::of_sets(&listed_a, &listed_b),
             &differences::varying(&listed_a, &listed_b),
         );
-        let mut beside = vec![compare::overall(&compared.rows)];
-        beside.extend(sets::notes(&compared));
+        let mut beside = vec![text::compare::overall(&compared.rows)];
+        beside.extend(text::compare_sets::notes(&compared));
         if let Some(path) = &self.plot {
             let has_one = |runs: &[Run]| runs.iter().all(|run| run.listed.label == runs[0].listed.label);
             let (mut curves_a, mut curves_b) = (Vec::new(), Vec::new());
@@ -235,7 +234,7 @@ fn write_plot(
     (a, b): (&[DataFrame], &[DataFrame]),
     path: &Path,
 ) -> Result<()> {
-    let svg = plots::compare::draw_svg(rows, names, &compare::overall(rows), (a, b))?;
+    let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b))?;
     output::write_bytes(svg.as_bytes(), &Destination::File(path.to_path_buf()))
 }
 

@@ -6,7 +6,7 @@ use super::open_runs::measured;
 use super::{Answer, Query};
 use crate::load::Selection;
 use crate::tables::delta;
-use crate::{Messages, Result};
+use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 A run with a part before its fault is compared with that part. A run whose fault lasts all the time is compared with \
@@ -44,11 +44,11 @@ impl Query for Delta {
         let (frame, mut text) = match self.by {
             By::Label => {
                 let rows = delta::by_label(&measured)?;
-                (delta::frame_by_label(&rows)?, delta::text_by_label(&rows, self.wide)?)
+                (delta::frame_by_label(&rows)?, text::delta::by_label(&rows, self.wide)?)
             }
             By::Run => {
                 let rows = delta::by_run(&measured)?;
-                (delta::frame_by_run(&rows)?, delta::text_by_run(&rows, self.wide)?)
+                (delta::frame_by_run(&rows)?, text::delta::by_run(&rows, self.wide)?)
             }
         };
         delta::notes(&measured)?.iter().for_each(|note| text.note(note));

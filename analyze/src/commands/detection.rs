@@ -5,11 +5,10 @@ use polars::prelude::DataFrame;
 
 use super::open_runs::{as_if_faulted, map, select};
 use super::{Answer, Query};
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::tables::RunInfo;
+use crate::load::{CapacityRuns, Run, RunInfo, Selection};
 use crate::tables::detection::{self, Context, DetectionRow};
 use crate::tables::table_row::TableRow;
-use crate::{Messages, Result};
+use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 All times count from the fault's injection. Clients felt a fault when more than half of the operations of one kind that asked \
@@ -38,7 +37,7 @@ impl Query for Detection {
         })?;
         // The sort is stable, so repeats stay ordered by time.
         detected.sort_by(|a, b| a.factors.reading_order(&b.factors));
-        let text = detection::text(&detected, self.wide)?;
+        let text = text::detection::table(&detected, self.wide)?;
         Ok(Answer::new(DetectionRow::frame(&detected)?, text).with_saturation(&runs))
     }
 }

@@ -5,11 +5,11 @@ use clap::Args;
 use super::evidence::Evidence;
 use super::recovery::RuleArgs;
 use super::{Answer, Query};
+use crate::conclusions::etcd::{self, EtcdRow};
+use crate::conclusions::finding_rows;
 use crate::load::Selection;
-use crate::tables::etcd::{self, EtcdRow};
-use crate::tables::finding_rows;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result};
+use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 It takes runs that differ in nothing but etcd, as those of a sweep whose plan has an [[etcd]] block, and compares the variants in \
@@ -47,6 +47,6 @@ impl Query for Etcd {
             return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
         let rows: Vec<EtcdRow> = experiments.iter().flat_map(|experiment| experiment.rows.clone()).collect();
-        Ok(Answer::new(EtcdRow::frame(&rows)?, etcd::text(&experiments)).with_saturation(&evidence.runs))
+        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)).with_saturation(&evidence.runs))
     }
 }

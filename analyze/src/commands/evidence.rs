@@ -7,13 +7,12 @@ use super::open_runs::{map, measured};
 use super::recovery::recoveries;
 use super::{causes, check};
 use crate::check::{Finding, Verdict};
-use crate::load::{Run, Selection};
+use crate::conclusions::observed::{RunContext, Tables};
+use crate::conclusions::verdict;
+use crate::load::{Factors, Run, Selection};
 use crate::tables::causes::CausesRow;
 use crate::tables::delta::Measured;
-use crate::tables::factors::Factors;
-use crate::tables::observed::{RunContext, Tables};
 use crate::tables::recovery::{RecoveryRow, Rule};
-use crate::tables::verdict;
 use crate::{Messages, Result};
 
 /// The selected runs with their tables.

@@ -11,8 +11,8 @@ use super::open_runs::{map_compared, measured, unmeasured};
 use super::recovery::recoveries;
 use super::{Answer, CANNOT_TELL, FAILED};
 use crate::gate::evaluate::{self, GateRow, Health, Verdict};
+use crate::gate::file;
 use crate::gate::rule::{Limit, Reference, Rule, Source};
-use crate::gate::{file, report};
 use crate::load::{self, Run, Selection};
 use crate::output::{self, Destination, Format};
 use crate::tables::delta::Measured;
@@ -20,7 +20,7 @@ use crate::tables::disk_latency::DiskHistogram;
 use crate::tables::recovery::{self, RecoveryRow};
 use crate::tables::samples;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result};
+use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 A rule is QUANTITY OP LIMIT:
@@ -109,8 +109,8 @@ impl Gate {
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let rows = self.judge(&self.runs, messages)?;
-        let markdown = || Ok(report::markdown(&rows));
-        let junit = || report::junit(&rows).map_err(Error::output("JUnit XML"));
+        let markdown = || Ok(text::gate::markdown(&rows));
+        let junit = || text::gate::junit(&rows).map_err(Error::output("JUnit XML"));
         let write = |text: Result<String>, to: &Destination| output::write_bytes(text?.as_bytes(), to);
         // The files are written first, so that they do not depend on a reader of standard output.
         if let Some(file) = &self.markdown {
@@ -128,13 +128,13 @@ impl Gate {
             GateFormat::Csv => Format::Csv,
             GateFormat::Parquet => Format::Parquet,
         };
-        output::write(&GateRow::frame(&rows)?, &report::text(&rows), format, &to)
+        output::write(&GateRow::frame(&rows)?, &text::gate::table(&rows), format, &to)
     }
 
     /// Checks the runs and returns the verdicts as a table.
     pub(super) fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer> {
         let rows = self.judge(runs, messages)?;
-        Ok(Answer::new(GateRow::frame(&rows)?, report::text(&rows)))
+        Ok(Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows)))
     }
 
     /// Checks the runs. Rules are parsed first, so that an error in them is reported before any run is read.

@@ -9,12 +9,11 @@ use run_folder::operation::Kind;
 use run_folder::{RunFolder, Status};
 
 use crate::gate::evaluate::Absent;
-use crate::load::{self, CapacityRuns, Run, Selection, Terms};
+use crate::load::{self, CapacityRuns, Factors, Run, RunInfo, Selection, Terms, imported};
 use crate::tables::delta::{self, Measured};
-use crate::tables::factors::Factors;
-use crate::tables::summary::SummaryRow;
+use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::TableRow;
-use crate::tables::{self, RunInfo, imported, summary};
+use crate::tables::{self};
 use crate::{Error, Messages, Result, bundle, interruption};
 use run_folder::phases::Phases;
 

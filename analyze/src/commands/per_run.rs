@@ -5,13 +5,13 @@ use polars::prelude::DataFrame;
 
 use super::open_runs::{all, map, rows_not_of_mix, select};
 use super::{Answer, Query};
-use crate::load::{self, CapacityRuns, Run, Selection};
+use crate::load::{self, CapacityRuns, Run, Selection, imported};
 use crate::output::text::{Column, TextTable};
-use crate::tables::runs::RunRow;
-use crate::tables::summary::SummaryRow;
+use crate::tables::runs::{self, RunRow};
+use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::TableRow;
-use crate::tables::{cdf, imported, runs, summary, throughput};
-use crate::{Messages, Result, bundle};
+use crate::tables::{cdf, throughput};
+use crate::{Messages, Result, bundle, text};
 
 #[derive(Debug, Args)]
 pub(crate) struct List {
@@ -26,7 +26,7 @@ impl Query for List {
         messages.notes.extend(imported::note(&listed));
         messages.notes.extend(load::other_etcds(&listed));
         let rows = runs::rows(&listed);
-        let mut text = runs::text(&rows, self.wide)?;
+        let mut text = text::runs::table(&rows, self.wide)?;
         let saturation = runs::saturation_note(listed.iter().map(|run| (run.run.as_str(), &run.manifest)));
         saturation.iter().for_each(|note| text.note(note));
         if selection.patterns.is_empty() {
@@ -53,7 +53,7 @@ impl Query for Summary {
             Ok([parts.rows(), rows_not_of_mix(run, &facts)?].concat())
         })?;
         let rows = rows.concat();
-        Ok(Answer::new(SummaryRow::frame(&rows)?, summary::text(&rows, self.wide)?).with_saturation(&runs))
+        Ok(Answer::new(SummaryRow::frame(&rows)?, text::summary::table(&rows, self.wide)?).with_saturation(&runs))
     }
 }
 
@@ -88,7 +88,7 @@ impl Query for Cdf {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
         let frame = all(map(&runs, messages, cdf_of_run)?)?;
-        let text = cdf::text(&frame)?;
+        let text = text::cdf::table(&frame)?;
         Ok(Answer::new(frame, text))
     }
 }

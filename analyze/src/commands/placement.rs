@@ -8,7 +8,7 @@ use crate::load::{Run, Selection};
 use crate::tables::delta;
 use crate::tables::placement::{self, Placement, PlacementRow};
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result};
+use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 A placement is the fault (with target, scope, peer and direction) and where the clients were: which members they \
@@ -38,7 +38,7 @@ impl Query for Placements {
         if rows.is_empty() {
             return Err(Error::Nothing(NOTHING.to_owned()));
         }
-        let mut text = placement::text(&rows, self.wide)?;
+        let mut text = text::placement::table(&rows, self.wide)?;
         delta::notes(&measured)?.iter().for_each(|note| text.note(note));
         Ok(Answer::new(PlacementRow::frame(&rows)?, text).with_saturation(&runs))
     }

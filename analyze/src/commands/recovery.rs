@@ -7,11 +7,10 @@ use run_folder::spec::Pacing;
 use super::delta::By;
 use super::open_runs::{as_if_faulted, map, select};
 use super::{Answer, Query};
-use crate::load::{CapacityRuns, Run, Selection};
-use crate::tables::RunInfo;
+use crate::load::{CapacityRuns, Run, RunInfo, Selection};
 use crate::tables::recovery::{self, Context, LabelRecoveryRow, RecoveryRow, Rule};
 use crate::tables::table_row::TableRow;
-use crate::{Messages, Result};
+use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 All times count from the fault's end. ops/s: until the throughput of before was held; half-second bins may lack what bins \
@@ -65,10 +64,10 @@ impl Query for Recovery {
         let (runs, rule) = (select(selection, CapacityRuns::LeaveOut, messages)?, self.rule.rule());
         let rows = recoveries(&runs, &rule, messages)?;
         let (frame, text) = match self.by {
-            By::Run => (RecoveryRow::frame(&rows)?, recovery::text_by_run(&rows, self.wide, &rule)?),
+            By::Run => (RecoveryRow::frame(&rows)?, text::recovery::by_run(&rows, self.wide, &rule)?),
             By::Label => {
                 let rows = recovery::by_label(&rows);
-                (LabelRecoveryRow::frame(&rows)?, recovery::text_by_label(&rows, self.wide, &rule)?)
+                (LabelRecoveryRow::frame(&rows)?, text::recovery::by_label(&rows, self.wide, &rule)?)
             }
         };
         Ok(Answer::new(frame, text).with_saturation(&runs))

@@ -18,15 +18,14 @@ use super::evidence::context;
 use super::open_runs::{as_if_faulted, map, measure_rows, opened, rows_not_of_mix};
 use super::plot;
 use super::recovery::of_run as recovery_of_run;
-use crate::load::{self, CapacityRuns, Run, Selection, SweepChoice};
-use crate::plots;
+use crate::load::{self, CapacityRuns, Run, RunInfo, Selection, SweepChoice};
 use crate::report::{self, Part, ReportedRun, Tables};
 use crate::tables::causes::Seen;
 use crate::tables::delta::{self, Measured};
 use crate::tables::recovery::{self, Rule, curve};
-use crate::tables::summary::SummaryRow;
-use crate::tables::{self, RunInfo, cdf, detection, latency, summary, throughput};
-use crate::{Error, Messages, Result, bundle};
+use crate::tables::summary::{self, SummaryRow};
+use crate::tables::{cdf, detection, latency, throughput};
+use crate::{Error, Messages, Result, bundle, conclusions, plots};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
@@ -173,7 +172,7 @@ fn reported(run: &Run, bin_ns: i64, is_example: bool) -> Result<(ReportedRun, Co
         recovery_curve: curve::rows(&operations, &as_if, &rule)?,
         detection: detection_of_run(run, &operations, &as_if)?,
         context: context(run, compared.measured.leader_changes, &checks)?,
-        checks: tables::check::rows(&run.listed.run, &run.listed.label, &checks),
+        checks: conclusions::check::rows(&run.listed.run, &run.listed.label, &checks),
     };
     Ok((reported, compared))
 }

@@ -6,7 +6,7 @@ use super::open_runs::{map, select};
 use super::{Answer, Query};
 use crate::load::{CapacityRuns, Selection};
 use crate::tables::samples::{self as members, METRICS, Metric};
-use crate::{Error, Messages, Result};
+use crate::{Error, Messages, Result, text};
 
 /// Returns the explanation of the columns and metrics, below the options in `--help`.
 pub(super) fn help() -> String {
@@ -44,6 +44,6 @@ impl Query for Samples {
             Ok(members::rows(&run.samples(&members::COLUMNS_NEEDED)?, &run.leadership(&facts)?, &facts)?)
         })?
         .concat();
-        Ok(Answer::new(members::frame(&rows, &self.metrics)?, members::text(&rows, &self.metrics)))
+        Ok(Answer::new(members::frame(&rows, &self.metrics)?, text::samples::table(&rows, &self.metrics)))
     }
 }

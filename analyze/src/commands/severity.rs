@@ -9,7 +9,7 @@ use crate::tables::delta;
 use crate::tables::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
 use crate::tables::severity::{self, Aim, USUAL};
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result};
+use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 Runs that differ in the value of their fault alone make a curve: one family (the label without the value), target, and \
@@ -68,10 +68,10 @@ impl Query for Severity {
         let aims = aims(&runs);
         let (frame, mut text) = if *crossings {
             let rows = crossings::rows(&measured, &aims, metrics, (*begins, *certain))?;
-            (CrossingRow::frame(&rows)?, crossings::text(&rows, *wide)?)
+            (CrossingRow::frame(&rows)?, text::severity::crossings(&rows, *wide)?)
         } else {
             let rows = severity::rows(&measured, &aims, metrics)?;
-            (severity::frame(&rows)?, severity::text(&rows, *wide)?)
+            (severity::frame(&rows)?, text::severity::table(&rows, *wide)?)
         };
         if frame.height() == 0 {
             return Err(Error::Nothing(NOTHING.to_owned()));

@@ -5,12 +5,12 @@ use clap::{Args, ValueEnum};
 use super::evidence::Evidence;
 use super::recovery::RuleArgs;
 use super::{Answer, Query};
-use crate::load::Selection;
-use crate::tables::factors::Factors;
+use crate::conclusions::finding_rows;
+use crate::conclusions::verdict::{self, SweepVerdictRow};
+use crate::load::{Factors, Selection};
+use crate::tables::delta;
 use crate::tables::table_row::TableRow;
-use crate::tables::verdict::{self, SweepVerdictRow};
-use crate::tables::{delta, finding_rows};
-use crate::{Messages, Result};
+use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 The headline names the worst one or two findings: wrong answers, a member that does not recover, lost locks and leases, failed \
@@ -65,10 +65,10 @@ impl Query for Verdict {
             return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
         if self.by != By::Sweep {
-            return Ok(Answer::new(verdict::frame(&verdicts, self.by == By::Run)?, verdict::text(&verdicts)));
+            return Ok(Answer::new(verdict::frame(&verdicts, self.by == By::Run)?, text::verdict::table(&verdicts)));
         }
         let companions: Vec<&Factors> = measured.iter().filter(|run| !run.is_shown).map(|run| &run.factors).collect();
         let rows = verdict::by_sweep(&verdicts, &companions);
-        Ok(Answer::new(SweepVerdictRow::frame(&rows)?, verdict::text_by_sweep(&rows)))
+        Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text::verdict::by_sweep(&rows)))
     }
 }

@@ -11,7 +11,7 @@ mod roles;
 mod timeline;
 
 use super::{Drawing, Subject};
-use crate::tables::RunInfo;
+use crate::load::RunInfo;
 use crate::tables::leader_periods::{Change, LeaderPeriod, Leadership, Outcome};
 use crate::tables::replication::Lag;
 use crate::tables::reported_leaders::ReportedLeader;

@@ -19,9 +19,9 @@ use run_folder::Label;
 use run_folder::manifest::Role;
 
 use super::rule::{Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
-use crate::output::text::number;
+use crate::load::Factors;
+use crate::numbers::number;
 use crate::tables::delta::{IntervalKind, Measured};
-use crate::tables::factors::Factors;
 use crate::tables::recovery::RecoveryRow;
 use crate::tables::table_row::{enum_cells, table_row};
 use crate::{Error, Result};

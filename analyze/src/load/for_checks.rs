@@ -4,15 +4,22 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use run_folder::spec::{Backend, LeaseKind};
+use run_folder::final_state::FinalKey;
 use run_folder::{Operation, Status, operation, reader};
 
 use super::{Run, undamaged};
-use crate::check::Subject;
-use crate::check::counters;
-use crate::check::recording::OlderFiles;
-use crate::tables::RunInfo;
 use crate::{Error, Result, interruption};
+
+/// Operation counts in the files written for older scripts; `None` for a missing file.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct OlderFiles {
+    /// Operations in `latency.log`.
+    pub(crate) latency: Option<u64>,
+    /// Operations in `anomaly.log`.
+    pub(crate) anomalies: Option<u64>,
+    /// Operations in each second of `throughput.csv`.
+    pub(crate) throughput: Option<Vec<u64>>,
+}
 
 impl Run {
     /// Calls `take` with each operation, batch after batch.
@@ -33,6 +40,11 @@ impl Run {
     /// Whether its recorder was killed, and its tables were recovered.
     pub(crate) fn is_recovered(&self) -> bool {
         matches!(self.listed.manifest.status, Status::Failed { recovered: true, .. })
+    }
+
+    /// Reads the keys that existed at the end of the run.
+    pub(crate) fn final_keys(&self) -> Result<Option<Vec<FinalKey>>> {
+        undamaged(&self.folder.final_state_parquet(), || Ok(reader::final_state(&self.folder)?))
     }
 
     /// Counts the rows in the older scripts' files.
@@ -59,54 +71,6 @@ impl Run {
                 .transpose()?,
             anomalies: count(folder.anomaly_log())?,
         })
-    }
-
-    /// Returns the run's data for checks, except its operations, the last of which was due at `last_due_ns`.
-    pub(crate) fn check_subject(&self, last_due_ns: i64) -> Result<Subject> {
-        let RunInfo { members, phases, .. } = self.facts_until(|| Ok(Some(last_due_ns)))?;
-        let end_ns = phases.end_ns();
-        let phases = match phases.window() {
-            Some(window) => vec![
-                ("before", 0, window.from_ns),
-                ("during", window.from_ns, window.to_ns),
-                ("after", window.to_ns, end_ns),
-            ],
-            None => vec![("all", 0, end_ns)],
-        };
-        let manifest = &self.listed.manifest;
-        let points = counters::points(&self.samples(&counters::COLUMNS_NEEDED)?);
-        Ok(Subject {
-            members,
-            concurrency: manifest.spec.workload.concurrency,
-            phases,
-            store: manifest.store.clone(),
-            final_keys: undamaged(&self.folder.final_state_parquet(), || Ok(reader::final_state(&self.folder)?))?,
-            points: points.map_err(Error::unreadable(self.folder.samples_parquet()))?,
-            other_writers: self.other_writers().map(str::to_owned),
-            more_writes: self.more_writes().map(str::to_owned),
-        })
-    }
-
-    /// Returns why the run's own clients wrote more than its operations.
-    fn more_writes(&self) -> Option<&'static str> {
-        let workload = &self.listed.manifest.spec.workload;
-        let updates = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
-        (updates || workload.lock.is_some()).then_some("candidates and leases write too")
-    }
-
-    /// Returns why other clients may have written to the cluster.
-    fn other_writers(&self) -> Option<&'static str> {
-        let manifest = &self.listed.manifest;
-        let cluster = &manifest.cluster;
-        if cluster.adopted || manifest.spec.cluster.backend == Backend::Endpoints {
-            Some("the cluster is not the recorder's own: other clients may have written")
-        } else if self.is_recovered() {
-            Some("the recorder was killed: operations that were under way then are not recorded")
-        } else if cluster.earlier_runs > 0 {
-            Some("the cluster served a run before: writes that it gave up may have been done since")
-        } else {
-            None
-        }
     }
 }
 

@@ -7,7 +7,7 @@ use run_folder::manifest::{Role, SweepPlace};
 use run_folder::{Manifest, Part, RunFolder, Status, SweepManifest};
 
 use super::each;
-use crate::tables::runs::Listed;
+use crate::load::Listed;
 
 /// A repeat of a part: its sweep, its part and its number. Runs that measure the capacity belong to none.
 type Repeat = (String, Part, Option<u32>);

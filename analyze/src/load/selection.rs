@@ -11,7 +11,7 @@ use run_folder::{Label, RunFolder, Status};
 use wildmatch::WildMatch;
 
 use super::{CapacityRuns, Run, Terms, open};
-use crate::tables::factors::Factors;
+use crate::load::Factors;
 use crate::{Error, Messages, Result, bundle};
 
 /// A glob over labels: `*` matches any text, `?` one character, everything else itself.

@@ -5,6 +5,8 @@ use std::ops::Range;
 
 use polars::prelude::*;
 
+use crate::numbers::number;
+
 /// A column of a frame to show, and its heading.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Column {
@@ -313,35 +315,6 @@ fn cell(value: &AnyValue<'_>) -> String {
     }
 }
 
-/// Formats a number with about four digits.
-pub fn number(value: f64) -> String {
-    let decimals = match value.abs() {
-        size if size >= 1000.0 => 0,
-        size if size >= 100.0 => 1,
-        size if size >= 10.0 => 2,
-        _ => 3,
-    };
-    format!("{value:.decimals$}")
-}
-
-/// Formats a count with its thousands apart, as in `12,345`.
-pub fn grouped(count: u64) -> String {
-    let digits = count.to_string();
-    let mut text = String::new();
-    for (at, digit) in digits.chars().enumerate() {
-        if at > 0 && (digits.len() - at).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
-/// Formats a count with its noun, as in `1 run` and `3 runs`.
-pub fn counted(count: usize, noun: &str) -> String {
-    format!("{} {noun}{}", grouped(count as u64), if count == 1 { "" } else { "s" })
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -376,13 +349,5 @@ mod tests {
         let text = table.to_string();
         assert!(text.lines().all(|line| line.chars().count() <= LINE_CHARS_MAX), "{text}");
         assert_eq!(text.matches("words").count(), 3 * 8);
-    }
-
-    #[test]
-    fn numbers_keep_four_digits() {
-        let shown: Vec<_> = [0.0, 0.1234, 9.8765, 12.345, 123.45, 1234.5].map(number).into();
-        assert_eq!(shown, ["0.000", "0.123", "9.877", "12.35", "123.5", "1234"]);
-        assert_eq!([0, 999, 1_234_567].map(grouped), ["0", "999", "1,234,567"]);
-        assert_eq!([counted(1, "run"), counted(1200, "run")], ["1 run", "1,200 runs"]);
     }
 }

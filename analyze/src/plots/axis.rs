@@ -1,6 +1,6 @@
 //! Computes positions, ranges and ticks of axes.
 
-use crate::output::text::grouped;
+use crate::numbers::{grouped, round_values};
 
 /// A range of values and the range of pixels that shows it.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -60,16 +60,6 @@ pub(super) fn linear_ticks(range: (f64, f64), most: usize) -> Vec<Tick> {
         decimals => format!("{value:.decimals$}"),
     };
     values.map(|value| Tick::new(value, label(value))).collect()
-}
-
-/// Multiples of 1, 2 or 5 times a power of ten within a range, at most `most` steps, and the decimals that they need.
-pub(crate) fn round_values((from, to): (f64, f64), most: usize) -> (impl Iterator<Item = f64>, usize) {
-    let least = (to - from).max(f64::MIN_POSITIVE) / most.max(1) as f64;
-    let decade = 10_f64.powf(least.log10().floor());
-    let steps = [1.0, 2.0, 5.0].map(|digit| digit * decade);
-    let step = steps.into_iter().find(|&step| step >= least * (1.0 - 1e-9)).unwrap_or(10.0 * decade);
-    let (first, last) = ((from / step - 1e-9).ceil() as i64, (to / step + 1e-9).floor() as i64);
-    ((first..=last).map(move |at| at as f64 * step), (-step.log10().floor()).max(0.0) as usize)
 }
 
 /// Ticks of a logarithmic axis whose values are log10 of milliseconds. Where it shows few decades, 2 and 5 have

@@ -14,8 +14,8 @@ use super::panels::{Heading, TICK};
 use super::sections::{Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_label, changed_runs, compact_count, counted_runs, distinct, grouped};
 use crate::Result;
+use crate::load::Factors;
 use crate::tables::delta::main_kind;
-use crate::tables::factors::Factors;
 
 /// Phases and their line styles, the same in every picture; `all` is a run without a fault.
 const PHASES: [(&str, LineStyle); 4] = [

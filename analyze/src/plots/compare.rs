@@ -170,7 +170,7 @@ impl Row {
 
 impl Effect {
     fn draw(&self, canvas: &Canvas<'_>, axis: &Axis, y: f64) -> Result<()> {
-        let figure = |effect: Option<f64>| effect.map_or("?".to_owned(), crate::output::text::number);
+        let figure = |effect: Option<f64>| effect.map_or("?".to_owned(), crate::numbers::number);
         let figures = format!("{} → {}", figure(self.effects.0), figure(self.effects.1));
         canvas.text((axis.pixels.1 + FIGURES / 2.0 + 4.0, y), Anchor::Middle, FIGURE, &figures)?;
         let colour = colour(self.verdict);

@@ -12,7 +12,7 @@ use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TIC
 use super::sections::{Sections, Shape, left_of};
 use super::{MANY_REPEATS, PlottedRun, by_label, compact_count, counted, grouped};
 use crate::Result;
-use crate::tables::factors::Factors;
+use crate::load::Factors;
 use crate::tables::latency::{LatencyRow, Quantiles, RepeatsRow};
 use crate::tables::summary::SummaryRow;
 

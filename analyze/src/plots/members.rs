@@ -9,7 +9,7 @@ use super::latency::Bands;
 use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, height_with, join_notes};
 use super::{PlottedRun, grouped};
 use crate::Result;
-use crate::output::text::number;
+use crate::numbers::number;
 use crate::tables::latency::LatencyRow;
 use crate::tables::samples::{METRICS, MemberPhaseRow, MemberSecond, Metric, RoleRow, position};
 use crate::tables::throughput::ThroughputRow;

@@ -9,8 +9,8 @@ use super::panels::{Heading, NOTE, Panel, WIDTH, join_notes};
 use super::sections::{Sections, Shape, left_of};
 use super::{counted, counts};
 use crate::Result;
+use crate::load::Factors;
 use crate::tables::delta::main_kind_of;
-use crate::tables::factors::Factors;
 use crate::tables::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
 
 const TITLES: (&str, &str) =

@@ -11,8 +11,10 @@ use super::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, PAPER, text_width, wr
 use super::counted;
 use super::panels::{Heading, MARGIN, NOTE, NOTE_LINE, SUBTITLE, TICK, WIDTH, join_notes};
 use crate::Result;
-use crate::tables::delta::{IntervalKind, ratio_in_words};
-use crate::tables::placement::{Placed, PlacementRow, sentences};
+use crate::numbers::ratio_in_words;
+use crate::tables::delta::IntervalKind;
+use crate::tables::placement::{Placed, PlacementRow};
+use crate::text::placement::sentences;
 
 const ROW: f64 = 44.0;
 const PANEL_GAP: f64 = 26.0;

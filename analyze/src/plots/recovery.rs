@@ -8,8 +8,8 @@ use super::panels::{Heading, Labelled, Panel, TICK, join_notes};
 use super::sections::{Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_label, changed_runs, counted, grouped};
 use crate::Result;
+use crate::load::Factors;
 use crate::tables::delta::main_kind_of;
-use crate::tables::factors::Factors;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::recovery::{RecoveryRow, RecoveryTime, Rule};
 

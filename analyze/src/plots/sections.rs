@@ -5,7 +5,7 @@ use super::canvas::{Anchor, Canvas, Font, INK, text_width};
 use super::panels::{Heading, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, height_with};
 use super::{distinct, group_by_key};
 use crate::Result;
-use crate::tables::factors::Factors;
+use crate::load::Factors;
 
 const COLUMN_GAP: f64 = 20.0;
 const ROW_GAP: f64 = 34.0;

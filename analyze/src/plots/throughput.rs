@@ -10,7 +10,7 @@ use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TIC
 use super::sections::left_of;
 use super::{DAGGER, Group, MANY_REPEATS, PlottedRun, by_label, compact_count, counted, grouped, is_pooled, shared};
 use crate::Result;
-use crate::output::text::number;
+use crate::numbers::number;
 use crate::tables::repeats::Repeats;
 use crate::tables::throughput::{RepeatsRow, ThroughputRow};
 

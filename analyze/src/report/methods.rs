@@ -33,7 +33,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("What members showed", include_str!("../tables/causes.rs"), &[]),
     ("Checks, and what they guarantee", include_str!("../check.rs"), &[]),
     ("Leader changes", include_str!("../../../recorder/run-folder/src/leaders.rs"), &["pub fn changes("]),
-    ("What is compared with what", include_str!("../tables/factors.rs"), &["pub cohort:", "pub condition:"]),
+    ("What is compared with what", include_str!("../load/factors.rs"), &["pub cohort:", "pub condition:"]),
 ];
 
 /// Every method with its documentation.

@@ -2,15 +2,15 @@
 
 use super::ReportedRun;
 use crate::Result;
+use crate::conclusions::etcd::{self, Experiment};
+use crate::conclusions::observed::{self, RunContext};
+use crate::conclusions::verdict::{self, SweepVerdictRow, Verdict};
+use crate::load::Factors;
 use crate::tables::causes::{self, CausesRow, Seen};
 use crate::tables::delta::{self, DeltaRow, Measured};
-use crate::tables::etcd::{self, Experiment};
-use crate::tables::factors::Factors;
-use crate::tables::observed::{self, RunContext};
 use crate::tables::recovery::{self, LabelRecoveryRow, RecoveryRow};
 use crate::tables::severity::crossings::{self, CrossingRow};
 use crate::tables::severity::{self, Aim, SeverityRow};
-use crate::tables::verdict::{self, SweepVerdictRow, Verdict};
 
 /// The tables over all runs of a part.
 pub(crate) struct Tables {

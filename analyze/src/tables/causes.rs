@@ -13,8 +13,7 @@
 
 mod judge;
 #[cfg(test)]
-mod tests;
-mod text;
+pub(crate) mod tests;
 
 use polars::prelude::*;
 use run_folder::sample::etcd::*;
@@ -22,17 +21,16 @@ use run_folder::sample::metric::*;
 use run_folder::sample::sign;
 
 use super::disk_latency::{Calls, DiskHistogram};
-use super::factors::Factors;
 use super::leader_periods::{Leadership, Outcome};
 use super::replication::{self, Lag};
 use super::sample_series::{MEDIAN, Part, SampleSeries, Source, Statistic};
 use super::samples::MIB;
+use super::seconds;
 use super::table_row::{named_enum, table_row};
-use super::{RunInfo, seconds};
+use crate::load::{Factors, RunInfo};
 use run_folder::phases::Phase;
 
 pub use judge::judged;
-pub use text::text;
 
 /// Columns of `samples` that are read.
 pub const COLUMNS_NEEDED: [&str; 5] = super::samples::COLUMNS_NEEDED;

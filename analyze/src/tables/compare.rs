@@ -1,21 +1,17 @@
 //! Compares two runs: each effect with an interval and a margin.
 
-pub mod conclusion;
 pub mod differences;
 pub mod sets;
-mod text;
 
 use polars::prelude::*;
 
-use super::columns::{Documented, documented};
-use super::delta::{IntervalKind, NOT_OK_SHARE, main_kind_of, ratio_in_words};
+use super::NS_PER_S;
+use super::delta::{IntervalKind, NOT_OK_SHARE, main_kind_of};
 use super::groups::{ALL_KINDS, measured_parts, place_of_kind};
-use super::table_row::{TableRow, named_enum, table_row};
-use super::{NS_PER_S, RunInfo};
+use super::table_row::{Documented, TableRow, documented, named_enum, table_row};
+use crate::load::RunInfo;
 use run_folder::phases::{Phase, Phases};
 use stats::bootstrap::{self, Numbers, Random, Series};
-
-pub use text::{overall, text};
 
 /// Columns of `operations` that the table reads.
 pub const COLUMNS_NEEDED: [&str; 4] = ["kind", "intended_ns", "end_ns", "outcome"];
@@ -197,7 +193,7 @@ table_row! {
     }
 }
 
-pub(super) const COLUMNS_OF_RUNS: &[Documented] = documented! {
+pub(crate) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "a", "text", "name of the first run's folder";
     "b", "text", "name of the second one's";
     "kind", "text", "kind of operation, as in summary";
@@ -213,31 +209,10 @@ pub(super) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "verdict", "text", "agree, differ or cannot tell";
 };
 
-/// A number with its interval, and how these are written.
-struct Related {
-    value: Option<f64>,
-    interval: Option<(f64, f64)>,
-    in_words: fn(f64) -> String,
-}
-
 impl CompareRow {
     /// Whether the metric is a share, which is compared by difference.
     pub fn is_share(&self) -> bool {
         self.metric == NOT_OK_SHARE
-    }
-
-    /// Returns what the verdict is from: the ratio or, of shares, the difference.
-    fn related(&self) -> Related {
-        match self.is_share() {
-            true => Related {
-                value: self.difference,
-                interval: self.difference_low.zip(self.difference_high),
-                in_words: text::points,
-            },
-            false => {
-                Related { value: self.ratio, interval: self.ratio_low.zip(self.ratio_high), in_words: ratio_in_words }
-            }
-        }
     }
 }
 

@@ -32,7 +32,6 @@ mod estimate;
 mod noise;
 mod rows;
 mod tail;
-mod text;
 mod within;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -40,20 +39,18 @@ use std::collections::{BTreeMap, BTreeSet};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use super::factors::{Comparable, Factors};
 use super::groups::{KindKey, place_of_kind};
 use super::table_row::named_enum;
+use crate::load::{Comparable, Factors};
+use crate::numbers::ratio_in_words;
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
 pub use estimate::IntervalKind;
-pub(in crate::tables) use noise::FLOOR_MIN;
+pub(crate) use noise::FLOOR_MIN;
 pub(in crate::tables) use rows::leave_out_without_baseline;
 pub use rows::{DeltaRow, Effect, by_label, by_run, frame_by_label, frame_by_run};
 pub use tail::{is_at_least, is_supported};
-pub use text::ratio as ratio_in_words;
-pub(in crate::tables) use text::{MarkedRatio, NOTE_BETWEEN_RUN, NOTE_WITHIN_RUN, note_marks, percent};
-pub use text::{text_by_label, text_by_run};
 pub use within::{COLUMNS_NEEDED, within};
 
 /// The compared metrics: columns of the summary, and `not_ok_share`, the share of due operations that were not

@@ -31,18 +31,15 @@
 mod breach;
 mod signs;
 #[cfg(test)]
-mod tests;
-mod text;
+pub(crate) mod tests;
 
 use polars::prelude::*;
 use run_folder::leaders::LeaderChange;
 
-use super::factors::Factors;
 use super::recovery::{self, Rule, SinceInjection};
 use super::table_row::table_row;
-use super::{RunInfo, ms, seconds};
-
-pub use text::text;
+use super::{ms, seconds};
+use crate::load::{Factors, RunInfo};
 
 use signs::Signs;
 
@@ -184,6 +181,6 @@ pub fn row(
 }
 
 /// Reason for a missing recovery where none was needed.
-const NOT_LOW: &str = "throughput was not low after the injection";
+pub(crate) const NOT_LOW: &str = "throughput was not low after the injection";
 /// Reason for a missing recovery where the run ended too early.
-const NOT_SEEN: &str = "it was not seen to recover before the run's end";
+pub(crate) const NOT_SEEN: &str = "it was not seen to recover before the run's end";

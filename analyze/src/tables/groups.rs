@@ -11,7 +11,8 @@ use polars::prelude::*;
 use polars_arrow::array::Int64Array;
 use run_folder::operation::{Kind, Outcome};
 
-use super::{RunInfo, codes, integers, outcomes};
+use super::{codes, integers, outcomes};
+use crate::load::RunInfo;
 use run_folder::phases::{Phase, Phases};
 
 /// Columns of `operations` that are read.

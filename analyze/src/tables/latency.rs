@@ -4,7 +4,8 @@ use polars::prelude::*;
 
 use super::repeats::{self, Repeats};
 use super::table_row::table_row;
-use super::{Counts, RunInfo, ms, seconds};
+use super::{Counts, ms, seconds};
+use crate::load::RunInfo;
 
 /// Columns of `operations` that the table reads.
 pub const COLUMNS_NEEDED: [&str; 4] = ["intended_ns", "start_ns", "end_ns", "outcome"];

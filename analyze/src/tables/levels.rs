@@ -5,13 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use polars::prelude::*;
-
-use super::factors::Factors;
 use super::grouped;
 use super::summary::SummaryRow;
 use super::table_row::table_row;
-use crate::output::text::{Column as Shown, TextTable};
+use crate::load::Factors;
 
 /// A run with its summary.
 #[derive(Debug, Clone)]
@@ -192,13 +189,6 @@ fn pooled(factors: &Factors, leader_changed: bool, levels: &[&Level<'_>], value:
         low_ms,
         high_ms,
     }
-}
-
-/// Returns the printed table of a frame of [`LevelRow`]s.
-pub fn text(levels: &DataFrame) -> PolarsResult<TextTable> {
-    let mut table = TextTable::new(levels, &Shown::all(levels, "label"), Some("label"))?;
-    table.note("value: geometric mean over the runs; low, high: 95 % t interval between them");
-    Ok(table)
 }
 
 #[cfg(test)]

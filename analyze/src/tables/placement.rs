@@ -9,7 +9,6 @@
 //! from independent runs, with the interval of [`Estimate::less`].
 
 mod rows;
-mod text;
 
 use std::collections::BTreeMap;
 
@@ -18,15 +17,13 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, FaultSpec, Target};
 
 use super::delta::{self, Compared, DeltaRow, IntervalKind, Measured, NOT_OK_SHARE};
-use super::factors::reading_order;
 use super::grouped;
-use super::runs::Listed;
 use super::spread::{self, Estimate};
 use super::table_row::named_enum;
+use crate::load::{Listed, reading_order};
 use stats::intervals::Spread;
 
 pub use rows::{Placed, PlacedEffect, PlacementRow, TimesHealthy, rows};
-pub use text::{sentences, text};
 
 /// The metrics of the table.
 pub const METRICS: [&str; 5] = ["ops_per_s", "response_p50_ms", "response_p99_ms", "service_p50_ms", "service_p99_ms"];

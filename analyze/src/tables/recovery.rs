@@ -35,20 +35,17 @@ mod row;
 mod run;
 mod series;
 #[cfg(test)]
-mod tests;
-mod text;
+pub(crate) mod tests;
 
-use super::factors::Factors;
 use super::leader_periods::Leadership;
+use crate::load::Factors;
 
-pub(super) use pooled::median;
+pub(crate) use pooled::median;
 pub use pooled::{by_label, pooled};
 pub use row::{LabelRecoveryRow, Levels, Pooled, RecoveryRow};
-pub(super) use row::{TIME_COLUMNS, TIMES};
+pub(crate) use row::{TIME_COLUMNS, TIMES};
 pub use run::rows;
 pub(super) use run::{SinceInjection, since_injection};
-pub(super) use text::time_or_bound as in_words;
-pub use text::{text_by_label, text_by_run};
 
 /// Columns of `operations` that are read.
 pub const COLUMNS_NEEDED: [&str; 5] = super::writes::COLUMNS_NEEDED;

@@ -1,9 +1,9 @@
 //! Computes how far members were behind their leader, by phase.
 
-use super::RunInfo;
 use super::groups::measured_parts;
 use super::leader_periods::Leadership;
 use super::status_replies::StatusReply;
+use crate::load::RunInfo;
 use run_folder::phases::Phase;
 
 /// The distance of a member to the leader in one phase. It is computed for samples at whose time a majority reported

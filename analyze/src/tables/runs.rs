@@ -1,46 +1,16 @@
 //! Lists runs: one row for each run folder, including those that cannot be analysed.
 
 use chrono::{DateTime, SecondsFormat};
-use polars::prelude::*;
 use run_folder::in_words::beside_the_mix;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, FaultSpec, Pacing, Peer, WorkloadSpec};
 use run_folder::{FaultEvent, Manifest};
 
-use crate::output::text::{Column as Shown, TextTable, or_missing};
-use crate::tables::table_row::{TableRow, table_row};
-use crate::tables::{grouped, imported};
+use crate::load::Listed;
+use crate::load::imported;
+use crate::tables::grouped;
+use crate::tables::table_row::table_row;
 use run_folder::phases::Phases;
-
-/// Optional columns of `faults` that the list shows, or that decide on the window of the fault.
-pub const FAULT_COLUMNS_NEEDED: [&str; 8] =
-    ["number", "delay_us", "loss_percent", "peer", "asked_clear_ns", "applied_ns", "cleared_ns", "confirmed"];
-
-/// A run in the list.
-#[derive(Debug, Clone, PartialEq)]
-pub struct Listed {
-    /// Name of the run folder.
-    pub run: String,
-    /// The run's label.
-    pub label: String,
-    /// The manifest.
-    pub manifest: Manifest,
-    /// The faults; empty when the run has none or they cannot be read yet.
-    pub faults: Vec<FaultEvent>,
-}
-
-impl Listed {
-    /// Returns the rows of a fault by its number in the run's spec, in the order in which members were affected.
-    pub fn faults_of(&self, number: i64) -> impl Iterator<Item = &FaultEvent> {
-        // Older recorders supported only one fault and wrote no numbers.
-        self.faults.iter().filter(move |event| event.number.unwrap_or(0) == number)
-    }
-
-    /// Returns the first row of the run's main fault, by which runs are named and compared.
-    pub fn first_fault(&self) -> Option<&FaultEvent> {
-        self.faults_of(0).next()
-    }
-}
 
 table_row! {
     /// A run in the table of `analyze list`.
@@ -339,42 +309,28 @@ fn all_confirmed(faults: &[FaultEvent]) -> Option<bool> {
     (!judged.is_empty()).then(|| judged.iter().all(|&confirmed| confirmed))
 }
 
-/// Returns the printed list: the columns that fit into 120 characters, or all with `wide`. Runs of sweeps are grouped.
-pub fn text(rows: &[RunRow], wide: bool) -> PolarsResult<TextTable> {
-    if wide {
-        let frame = RunRow::frame(rows)?;
-        return TextTable::new(&frame, &Shown::all(&frame, ""), None);
-    }
-    let has_sweeps = rows.iter().any(|row| row.sweep.is_some());
-    let text = match has_sweeps {
-        true => TextTable::of_groups(rows, |row| {
-            row.sweep.as_ref().map_or("no sweep".to_owned(), |sweep| format!("sweep {sweep}"))
-        }),
-        false => TextTable::of_rows(rows),
-    };
-    let text = text
-        .text("run", |row| row.run.clone())
-        .text("status", status)
-        .number("seconds", |row| row.duration_s)
-        .text("fault", |row| or_missing(row.fault.as_deref()))
-        .text("on", |row| or_missing(row.target.as_deref()))
-        .text("role", |row| or_missing(row.target_role.as_deref()))
-        .number("from s", |row| row.from_s)
-        .number("to s", |row| row.to_s);
-    let operations = |row: &RunRow| Some(row.operations);
-    // In a sweep, the clients of all runs use the same members.
-    Ok(match has_sweeps {
-        true => text.count("operations", operations).count("repeat", |row| row.repeat).table(),
-        false => {
-            text.text("clients at", |row| or_missing(row.attachment.as_deref())).count("operations", operations).table()
-        }
-    })
-}
+#[cfg(test)]
+mod tests {
+    use chrono::DateTime;
+    use run_folder::synthetic::{sweep, write_run};
+    use run_folder::{FaultsWriter, reader};
 
-/// The reason for a failure is a sentence; it is printed to standard error, with the run's name.
-fn status(row: &RunRow) -> String {
-    match row.status.split(':').next().unwrap_or_default() {
-        "finished" if row.imported.is_some() => "imported".to_owned(),
-        status => status.to_owned(),
+    use super::*;
+    use crate::Messages;
+    use crate::load::list;
+
+    #[test]
+    fn the_list_is_the_same_as_with_all_columns_of_the_faults() {
+        let results = tempfile::tempdir().unwrap();
+        let folder = write_run(results.path(), &sweep(4, 100, 1)[3], DateTime::UNIX_EPOCH).unwrap();
+        let main = reader::faults(&folder).unwrap().remove(0);
+        let main = FaultEvent { fault_id: 1, loss_percent: Some(5.0), peer: Some(2), confirmed: Some(false), ..main };
+        let faults = vec![FaultEvent { fault_id: 0, number: Some(1), target: 1, ..main.clone() }, main];
+        let mut writer = FaultsWriter::create(&folder).unwrap();
+        faults.iter().for_each(|fault| writer.push(fault).unwrap());
+        writer.finish().unwrap();
+        let listed = list(&[folder], &mut Messages::default());
+        assert_ne!(listed[0].faults, faults, "some columns are not read");
+        assert_eq!(rows(&listed), rows(&[Listed { faults, ..listed[0].clone() }]));
     }
 }

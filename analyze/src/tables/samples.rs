@@ -6,21 +6,20 @@
 
 mod metrics;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 
 use polars::prelude::*;
 
-pub(super) use metrics::MIB;
+pub(crate) use metrics::MIB;
 pub use metrics::{METRICS, Metric, position};
 
-use super::columns::{Documented, documented};
 use super::leader_periods::Leadership;
 use super::reported_leaders::{ReportedLeader, RolePeriod};
 use super::sample_series::{MEDIAN, Part, SampleSeries, Statistic};
 use super::status_replies::StatusReply;
-use super::table_row::table_row;
-use super::{NS_PER_S, RunInfo, replication, seconds};
-use crate::output::text::TextTable;
+use super::table_row::{Documented, documented, table_row};
+use super::{NS_PER_S, replication, seconds};
+use crate::load::RunInfo;
 use run_folder::phases::Phase;
 
 /// Columns of `samples` that are read.
@@ -79,7 +78,7 @@ fn add_replies(series: &mut SampleSeries, leadership: &Leadership, members: usiz
     add(metrics::BEHIND_US, &|reply| Some(replication::lag_of(reply, leadership, &indices)?.1? as f64));
 }
 
-pub(super) const COLUMNS: &[Documented] = documented! {
+pub(crate) const COLUMNS: &[Documented] = documented! {
     "run", "text", "name of the run folder";
     "label", "text", "the run's label; repeats share it";
     "second", "s", "second s is [s, s + 1) after time 0";
@@ -91,7 +90,7 @@ pub(super) const COLUMNS: &[Documented] = documented! {
 };
 
 /// Returns the positions of metrics in [`METRICS`]; of all for an empty list.
-fn chosen(metrics: &[String]) -> Vec<usize> {
+pub(crate) fn chosen(metrics: &[String]) -> Vec<usize> {
     let is_chosen = |at: &usize| metrics.is_empty() || metrics.iter().any(|name| name == METRICS[*at].name);
     (0..METRICS.len()).filter(is_chosen).collect()
 }
@@ -115,23 +114,6 @@ pub fn frame(rows: &[MemberSecond], metrics: &[String]) -> PolarsResult<DataFram
             Column::new("value".into(), cells().map(|(row, at)| row.values[at]).collect::<Vec<_>>()),
         ],
     )
-}
-
-/// Returns the printed table, a row for each second and member: the given metrics, or a few for an empty list.
-pub fn text(rows: &[MemberSecond], metrics: &[String]) -> TextTable {
-    let mut text = TextTable::of_groups(rows, |row| row.run.clone())
-        .right("second", |row| row.second.to_string())
-        .text("member", |row| row.member.clone());
-    for at in chosen(metrics) {
-        let heading = if metrics.is_empty() { METRICS[at].heading } else { Some(("", METRICS[at].name)) };
-        let Some((above, heading)) = heading else { continue };
-        text = text.number(heading, |row| row.values[at]).under(above);
-    }
-    let mut text = text.table();
-    let units = if metrics.is_empty() { "milliseconds, entries and cores; " } else { "" };
-    text.note(&format!("{units}-: not sampled, nothing counted, or (raft lag) the leader itself"));
-    text.note("every metric, one a row: --format csv");
-    text
 }
 
 table_row! {

@@ -13,7 +13,6 @@
 
 pub mod crossings;
 mod rows;
-mod text;
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -23,14 +22,12 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Direction, FaultSpec, Scope, SeverityScale};
 
 use super::delta::{self, Compared, DeltaRow, METRICS, Measured, NOT_OK_SHARE};
-use super::factors::Factors;
 use super::grouped;
-use super::runs::Listed;
 use super::spread::{self, Estimate};
+use crate::load::{Factors, Listed};
 use stats::intervals::Spread;
 
 pub use rows::{CurveName, SeverityRow, frame, rows};
-pub use text::text;
 
 /// Default metrics.
 pub const USUAL: [&str; 3] = ["ops_per_s", "response_p50_ms", "response_p99_ms"];

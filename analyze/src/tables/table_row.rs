@@ -2,7 +2,25 @@
 
 use polars::prelude::*;
 
-use super::columns::Documented;
+/// A column, or several columns with names of one pattern.
+#[derive(Debug, Clone, Copy)]
+pub struct Documented {
+    /// Its name. `{metric}` stands for each of the names listed for it in [`crate::columns::TABLES`].
+    pub name: &'static str,
+    /// Unit or type of its values: a unit (`ms`, `s`, `ns`, `ops/s`, `percent`, ...), `count`, `share` (0 to 1),
+    /// `factor`, `number`, `text`, `yes/no` or `UTC`.
+    pub unit: &'static str,
+    /// What the values mean, and when they are null.
+    pub meaning: &'static str,
+}
+
+/// Lists columns with unit and meaning, where no [`table_row!`] does.
+macro_rules! documented {
+    ($($name:literal, $unit:literal, $meaning:literal;)*) => {
+        &[$($crate::tables::table_row::Documented { name: $name, unit: $unit, meaning: $meaning },)*]
+    };
+}
+pub(crate) use documented;
 
 /// The row of a table. [`table_row!`] implements it.
 pub trait TableRow: Cells {
@@ -104,8 +122,8 @@ macro_rules! table_row {
         }
 
         impl $crate::tables::table_row::TableRow for $row {
-            const COLUMNS: &'static [$crate::tables::columns::Documented] = &[$(
-                $crate::tables::columns::Documented {
+            const COLUMNS: &'static [$crate::tables::table_row::Documented] = &[$(
+                $crate::tables::table_row::Documented {
                     name: $crate::tables::table_row::table_row!(@name $column $($name)?),
                     unit: concat!($($unit)?),
                     meaning: concat!($($meaning)?),

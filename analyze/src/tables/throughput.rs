@@ -7,7 +7,8 @@ use run_folder::operation::ENDPOINT_UNKNOWN;
 use super::groups::measured_parts;
 use super::repeats::{self, Repeats};
 use super::table_row::{TableRow, table_row};
-use super::{Counts, NS_PER_S, RunInfo, integers, outcomes, seconds};
+use super::{Counts, NS_PER_S, integers, outcomes, seconds};
+use crate::load::RunInfo;
 use run_folder::phases::Phase;
 
 /// Columns of `operations` that the table reads.

@@ -8,12 +8,11 @@ use run_folder::sample::metric::RAFT_TERM;
 use stats::intervals::Bounded;
 use stats::{probability_at_least, probability_at_most};
 
-use super::runs::Listed;
 use super::sampled::rows as sampled;
 use super::table_row::table_row;
 use super::writes::is_write;
 use super::{grouped, seconds};
-use crate::output::text::{MISSING, TextTable};
+use crate::load::Listed;
 
 /// Columns of `operations` that are read.
 pub const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome"];
@@ -118,35 +117,6 @@ fn row(runs: Vec<TimeoutsOfRun>) -> TimeoutsRow {
         failover_low_s: interval.map(|(low, _)| low),
         failover_high_s: interval.map(|(_, high)| high),
     }
-}
-
-/// Returns the printed table.
-pub fn text(rows: &[TimeoutsRow]) -> TextTable {
-    let percent = |share: f64| format!("{:.0}", 100.0 * share);
-    let wait = |wait_s: Option<f64>| wait_s.map_or(MISSING.to_owned(), |wait_s| format!("{wait_s:.2}"));
-    let mut text = TextTable::of_groups(rows, |row| row.sweep.clone().unwrap_or_default())
-        .text("fault", |row| row.fault.clone())
-        .right("election, ms", |row| row.election_timeout_ms.to_string())
-        .right("heartbeat, ms", |row| row.heartbeat_interval_ms.to_string())
-        .right("disturbed", |row| row.disturbed.to_string())
-        .right("number", |row| row.needless.to_string())
-        .under("needless elections")
-        .right("at least, %", |row| percent(row.needless_at_least))
-        .under("needless elections")
-        .right("at most, %", |row| percent(row.needless_at_most))
-        .under("needless elections")
-        .right("median, s", |row| wait(row.failover_s))
-        .under("writes wait after a death")
-        .right("from", |row| wait(row.failover_low_s))
-        .under("writes wait after a death")
-        .right("to", |row| wait(row.failover_high_s))
-        .under("writes wait after a death")
-        .table();
-    text.note("disturbed: terms in which a fault hit the cluster; an election is needless when no leader had died");
-    text.note(
-        "at least, at most: one-sided 95 % bounds, together a 90 % interval; from, to: 95 % interval of the median",
-    );
-    text
 }
 
 #[cfg(test)]

@@ -5,15 +5,15 @@ use std::collections::BTreeMap;
 use polars::prelude::*;
 use run_folder::operation::Kind;
 
-use super::RunInfo;
 use super::groups::measured_parts;
+use crate::load::RunInfo;
 use run_folder::phases::Phase;
 
 /// Columns of `operations` that are read.
 pub const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome"];
 
 /// Whether operations of this kind go through the Raft log.
-pub(super) fn is_write(kind: &str) -> bool {
+pub(crate) fn is_write(kind: &str) -> bool {
     Kind::ALL.iter().any(|known| known.as_str() == kind && known.is_write())
 }
 

@@ -101,7 +101,8 @@ mod tests {
     use polars::prelude::*;
 
     use super::sorted::Sorted;
-    use super::*;
+    // The prelude of polars has a `quantile` too.
+    use super::{quantile, *};
 
     #[test]
     fn quantiles_are_those_of_polars() {

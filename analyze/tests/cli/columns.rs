@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::fs;
 
 use analyze::cli::Cli;
-use analyze::tables::columns::{TABLES, markdown};
+use analyze::columns::{TABLES, markdown};
 use clap::CommandFactory;
 
 use crate::planted::{analyze, analyze_in, sweep};

@@ -1,7 +1,8 @@
 //! Comparison of two runs with known rows.
 
-use analyze::tables::RunInfo;
-use analyze::tables::compare::{CompareRow, METRICS, Side, compare_runs, overall};
+use analyze::load::RunInfo;
+use analyze::tables::compare::{CompareRow, METRICS, Side, compare_runs};
+use analyze::text::compare::overall;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;
 

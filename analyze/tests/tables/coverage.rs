@@ -1,9 +1,8 @@
 //! Simulated experiments with known effects: how often intervals contain the effect, and how often no effect is called
 //! significant.
 
-use analyze::tables::RunInfo;
+use analyze::load::{Factors, RunInfo};
 use analyze::tables::delta::{self, IntervalsWithin, METRICS, Measured};
-use analyze::tables::factors::Factors;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;

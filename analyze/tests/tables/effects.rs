@@ -1,8 +1,8 @@
 //! Effects of faults in runs with known rows, for which every ratio is known.
 
-use analyze::tables::RunInfo;
+use analyze::load::{Factors, RunInfo};
 use analyze::tables::delta::{self, Measured};
-use analyze::tables::factors::Factors;
+use analyze::text;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::phases::Phases;
@@ -112,7 +112,7 @@ fn column(table: &DataFrame, name: &str, compared: &str) -> Vec<Option<f64>> {
 }
 
 fn text(runs: &[Measured]) -> String {
-    delta::text_by_label(&delta::by_label(runs).expect("rows"), false).expect("text").to_string()
+    text::delta::by_label(&delta::by_label(runs).expect("rows"), false).expect("text").to_string()
 }
 
 fn texts(table: &DataFrame, name: &str) -> Vec<String> {

@@ -1,10 +1,10 @@
 //! Runs with known rows and clients at different locations, for which every factor is known.
 
-use analyze::tables::RunInfo;
+use analyze::load::{Factors, RunInfo};
 use analyze::tables::delta::{self, Measured};
-use analyze::tables::factors::Factors;
 use analyze::tables::placement::{self, Clients, Placement, PlacementRow};
 use analyze::tables::table_row::TableRow;
+use analyze::text;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;
@@ -162,12 +162,12 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
     // Nothing was acknowledged later than before: an open loop loses no throughput.
     assert_eq!(numbers(&table, "ops_per_s_times_healthy"), [Some(1.0), None]);
 
-    let sentences = placement::sentences(&table);
+    let sentences = text::placement::sentences(&table);
     let expected = "delay 20ms on the follower, all traffic: for clients at it response p50 grew 4.24 times as much as at a healthy follower (";
     assert_eq!(sentences.len(), 1);
     assert!(sentences[0].starts_with(expected) && sentences[0].contains("cannot be told from 1"), "{sentences:?}");
     assert!(!sentences[0].contains("within"), "{sentences:?}");
-    let text = placement::text(&table, false).expect("text").to_string();
+    let text = text::placement::table(&table, false).expect("text").to_string();
     assert!(text.contains("\ndelay 20ms, during/before (") || text.contains("\ndelay 20ms, during/before\n"), "{text}");
     assert!(text.contains("6.00") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
@@ -194,13 +194,13 @@ fn intervals_of_single_runs_are_those_within_them_and_say_so() {
     for (end, expected) in [("", 2.0), ("_low", 1.5), ("_high", 3.0)] {
         assert_eq!(numbers(&table, &format!("response_p50_ms_times_healthy{end}")), [Some(expected), None], "{end}");
     }
-    let sentences = placement::sentences(&table);
+    let sentences = text::placement::sentences(&table);
     assert!(
         sentences[0].contains("2.00 times as much as at a healthy follower (1.50..3.00), p99 2.00 times"),
         "{sentences:?}"
     );
     assert!(sentences[0].ends_with("; intervals within single runs"), "{sentences:?}");
-    let text = placement::text(&table, false).expect("text").to_string();
+    let text = text::placement::table(&table, false).expect("text").to_string();
     assert!(text.contains("(3.00..6.00)") && text.contains("in parentheses: within one run"), "{text}");
 
     // Single runs on both sides: what both reach upwards and downwards adds up in quadrature, on the scale of logarithms.
@@ -239,7 +239,7 @@ fn full_runs_are_compared_with_baselines_whose_clients_are_at_the_same_place() {
     // The others do not vary, and add nothing to what the ratio of ratios may differ by.
     assert_eq!(numbers(&table, "response_p50_ms_times_healthy")[0], rounded(ratio / 2.0));
     assert_eq!(numbers(&table, "response_p50_ms_times_healthy_low")[0], rounded(expected.low.exp() / 2.0));
-    let sentences = placement::sentences(&table);
+    let sentences = text::placement::sentences(&table);
     assert!(sentences[0].starts_with("delay 20ms on the follower, all the time, all traffic: "), "{sentences:?}");
 }
 
@@ -264,9 +264,9 @@ fn only_what_differs_by_its_clients_alone_is_put_in_relation() {
     // Not with other traffic, not with runs in which the leader changed: with clients at the leader, who led all the time.
     assert_eq!(words(&table, "healthy_attachment"), ["leader", "-", "-", "-", "-", "-", "-"]);
     assert_eq!(numbers(&table, "response_p50_ms_times_healthy")[0], Some(1.5));
-    let text = placement::text(&table, false).expect("text").to_string();
+    let text = text::placement::table(&table, false).expect("text").to_string();
     assert!(text.contains("1†"), "{text}");
-    let sentences = placement::sentences(&table);
+    let sentences = text::placement::sentences(&table);
     assert!(
         sentences.len() == 1 && sentences[0].contains("p50 grew 1.50 times as much as at the healthy leader"),
         "{sentences:?}"
@@ -275,7 +275,7 @@ fn only_what_differs_by_its_clients_alone_is_put_in_relation() {
     let link = FaultSpec { peer: Some(Peer::OtherFollower), direction: Direction::Both, ..fault(Scope::Peers) };
     let rows =
         [Planted { fault: Some(link.clone()), ..at_slow(10, 30) }, Planted { fault: Some(link), ..at_healthy(10, 10) }];
-    let sentences = placement::sentences(&self::table(&rows));
+    let sentences = text::placement::sentences(&self::table(&rows));
     assert!(sentences[0].contains(", the link to other-follower both ways: "), "{sentences:?}");
 }
 
@@ -296,7 +296,7 @@ fn where_nothing_is_acknowledged_no_factor_is_made_up() {
     for name in ["response_p50_ms_ratio", "ops_per_s_ratio", "response_p50_ms_times_healthy"] {
         assert_eq!(numbers(&table, name)[0], None, "{name}");
     }
-    assert_eq!(placement::sentences(&table), Vec::<String>::new());
+    assert_eq!(text::placement::sentences(&table), Vec::<String>::new());
 }
 
 #[test]

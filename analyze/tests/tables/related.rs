@@ -1,10 +1,11 @@
 //! Comparison of two sets of runs with known rows.
 
-use analyze::tables::RunInfo;
+use analyze::load::{Factors, RunInfo};
 use analyze::tables::compare::sets::{self, Compared, Matched, Set};
-use analyze::tables::compare::{CompareRow, METRICS, Verdict, overall};
+use analyze::tables::compare::{CompareRow, METRICS, Verdict};
 use analyze::tables::delta::{IntervalKind, Measured};
-use analyze::tables::factors::Factors;
+use analyze::text;
+use analyze::text::compare::overall;
 use run_folder::manifest::Role;
 
 use super::{Row, facts, operations, summary};
@@ -137,7 +138,7 @@ fn labels_are_matched_by_value_or_alone_where_no_name_is_common() {
     let b = set("b", &[("slow10_mid", 200), ("slow20_mid", 400), ("slow50_mid", 800)], 3);
     let compared = compare(&a, &b);
     assert_eq!((compared.matched, verdicts(&compared).len()), (Matched::ByValue, 2));
-    assert_eq!(sets::notes(&compared).len(), 2, "{:?}", sets::notes(&compared));
+    assert_eq!(text::compare_sets::notes(&compared).len(), 2, "{:?}", text::compare_sets::notes(&compared));
     let compared = compare(&set("a", &[("delay10_mid", 200)], 3), &set("b", &[("loss5_mid", 200)], 3));
     assert_eq!((compared.matched, verdicts(&compared).len()), (Matched::One, 1));
     let compared = compare(&a, &set("b", &[("loss5_mid", 200), ("rate3_mid", 100)], 3));
@@ -150,7 +151,11 @@ fn runs_in_which_the_leader_changed_are_compared_with_such_only() {
     a.measured.push(run("delay10_mid", 7, 900, 1));
     let unmatched = compare(&a, &b);
     assert_eq!(unmatched.only_a, ["delay10_mid (runs in which the leader changed)"]);
-    assert!(unmatched.only_b.is_empty() && sets::notes(&unmatched).len() == 1, "{:?}", sets::notes(&unmatched));
+    assert!(
+        unmatched.only_b.is_empty() && text::compare_sets::notes(&unmatched).len() == 1,
+        "{:?}",
+        text::compare_sets::notes(&unmatched)
+    );
     let compared = compare(&a, &b);
     assert_eq!(verdicts(&compared), ["delay10_mid between-run agree"]);
     assert_eq!(compared.rows[0].runs_a, 3);

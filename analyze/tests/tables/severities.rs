@@ -1,11 +1,10 @@
 //! Sweeps with a known danger zone, for which every loss is known.
 
-use analyze::plots;
-use analyze::tables::RunInfo;
+use analyze::load::{Factors, RunInfo};
 use analyze::tables::delta::{self, IntervalKind, Measured};
-use analyze::tables::factors::Factors;
 use analyze::tables::severity::crossings::{self, CrossingRow, Side};
 use analyze::tables::severity::{self, Aim, SeverityRow};
+use analyze::{plots, text};
 use run_folder::manifest::Role;
 
 use super::{Row, facts, operations, summary};
@@ -88,7 +87,7 @@ fn losses_at_each_value_and_where_the_danger_zone_lies() {
     assert_eq!(all(&found, |row| row.threshold_ratio.round()), [1.0, 4.0]);
     let found = zone(&runs, &aims, &P50, (10.0, 80.0));
     assert_eq!((found[1].crossing_side, found[1].crossing), (Some(Side::Beyond), None));
-    let text = crossings::text(&found, false).expect("text").to_string();
+    let text = text::severity::crossings(&found, false).expect("text").to_string();
     assert!(text.contains("> 40 ms") && text.contains("10 to 40 ms"), "{text}");
     assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
@@ -98,7 +97,7 @@ fn already_lost_at_the_mildest_value() {
     let (runs, aims) = sweep(&[(10.0, [3, 3]), (20.0, [4, 4])]);
     let found = zone(&runs, &aims, &P50, crossings::USUAL_PERCENT);
     assert_eq!(all(&found, |row| row.crossing_side), [Some(Side::Milder); 2]);
-    let text = crossings::text(&found, false).expect("text").to_string();
+    let text = text::severity::crossings(&found, false).expect("text").to_string();
     assert!(text.contains("< 10 ms"), "{text}");
 }
 
@@ -114,7 +113,7 @@ fn a_change_of_leader_explains_a_curve_that_turns_back() {
     assert_eq!(all(&table, |row| row.reversal_from), [None, None, Some(20.0)]);
     assert_eq!(table[2].reversal_because, Some("leader changed"));
     assert_eq!(all(&table, |row| row.leader_changes), [0, 0, 2]);
-    let text = severity::text(&table, false).expect("text").to_string();
+    let text = text::severity::table(&table, false).expect("text").to_string();
     assert!(text.contains("1.00!") && text.contains("2*") && text.contains("1_delay40_mid, 2_delay40_mid"), "{text}");
     let found = zone(&runs, &aims, &P50, crossings::USUAL_PERCENT);
     assert_eq!(found[0].reversals, ["40 (leader changed)"]);
@@ -168,13 +167,13 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
         let table = points(&runs, &aims, &["ops_per_s"]);
         assert_eq!(all(&table, |row| row.runs_lost), [0, 0, lost]);
         assert_eq!((table[2].ratio, table[2].degradation_percent), (None, None));
-        let text = severity::text(&table, false).expect("text").to_string();
+        let text = text::severity::table(&table, false).expect("text").to_string();
         assert!(text.contains(&format!("40 ms: {lost} of 2 runs acknowledged nothing")), "{text}");
         let found = zone(&runs, &aims, &["ops_per_s"], crossings::USUAL_PERCENT);
         assert_eq!((found[0].crossing, found[0].value_severest), (None, Some(20.0)));
         assert_eq!(found[0].crossing_side, Some(Side::Beyond));
         assert_eq!(found[0].nothing_acknowledged, ["40"]);
-        let text = crossings::text(&found, false).expect("text").to_string();
+        let text = text::severity::crossings(&found, false).expect("text").to_string();
         assert!(text.contains("> 20 ms") && text.contains("runs acknowledged nothing at 40 ms"), "{text}");
         let by_run = delta::by_run(&runs).expect("rows");
         let picture = plots::severity::draw_svg(&table, &found, &by_run, "made up").expect("a picture");

@@ -10,27 +10,25 @@ use crate::commands::open_runs::{all, as_if_faulted, map, map_compared, measured
 use crate::commands::placement::{NOTHING as NO_PLACEMENT, placements};
 use crate::commands::recovery::of_run as recovery_of_run;
 use crate::commands::severity::{NOTHING as NO_SEVERITY, aims};
-use crate::load::{self, CapacityRuns, Run, Selection};
+use crate::load::{self, CapacityRuns, Factors, Run, RunInfo, Selection};
 use crate::plots::cdf::Scale;
 use crate::plots::members::Sampled;
 use crate::plots::{self, LeaderChange, PlottedRun};
-use crate::tables::delta::Measured;
-use crate::tables::factors::Factors;
-use crate::tables::latency::LatencyRow;
-use crate::tables::levels::{LevelRow, RunLevelRow, Summarised};
-use crate::tables::placement::PlacementRow;
-use crate::tables::recovery::RecoveryRow;
+use crate::tables::delta::{self, Measured};
+use crate::tables::latency::{self, LatencyRow};
+use crate::tables::levels::{self, LevelRow, RunLevelRow, Summarised};
+use crate::tables::placement::{self, PlacementRow};
 use crate::tables::recovery::curve::{self, CurveRow};
+use crate::tables::recovery::{self, RecoveryRow};
 use crate::tables::samples::{self as members, MemberPhaseRow, RoleRow};
 use crate::tables::severity::crossings::{self, CrossingRow};
-use crate::tables::summary::SummaryRow;
+use crate::tables::severity::{self};
+use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::TableRow;
-use crate::tables::throughput::{By, ThroughputRow};
-use crate::tables::timeouts::{TimeoutsOfRun, TimeoutsRow};
-use crate::tables::{
-    RunInfo, cdf, delta, latency, levels, placement, recovery, runs, severity, summary, throughput, timeouts,
-};
-use crate::{Error, Messages, Result};
+use crate::tables::throughput::{self, By, ThroughputRow};
+use crate::tables::timeouts::{self, TimeoutsOfRun, TimeoutsRow};
+use crate::tables::{cdf, runs};
+use crate::{Error, Messages, Result, text};
 
 /// The kinds of plots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -140,7 +138,7 @@ fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn>
     let tables = vec![
         Data::new("bins", LatencyRow::frame(&bins)?),
         Data::new("labels", latency::RepeatsRow::frame(&across.concat())?),
-        Data::with_text("phases", SummaryRow::frame(&phases)?, summary::text(&phases, false)?),
+        Data::with_text("phases", SummaryRow::frame(&phases)?, text::summary::table(&phases, false)?),
     ];
     Ok(Drawn { svg, run: None, tables, notes })
 }
@@ -161,7 +159,7 @@ fn draw_cdf(selection: &Selection, scale: Scale, messages: &mut Messages) -> Res
         baselines.push(frame);
     }
     let own = all(runs.into_iter().map(|run| run.table).collect())?;
-    let text = cdf::text(&own)?;
+    let text = text::cdf::table(&own)?;
     let mut tables = vec![Data::with_text("runs", own, text)];
     if !baselines.is_empty() {
         tables.push(Data::new("baselines", all(baselines)?));
@@ -209,7 +207,7 @@ fn draw_delta(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
     let (measured, _, notes) = compared(selection, messages)?;
     let (labels, runs) = (delta::by_label(&measured)?, delta::by_run(&measured)?);
     let svg = plots::delta::draw_svg(&labels, &runs, &subject(selection))?;
-    let text = delta::text_by_label(&labels, false)?;
+    let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { svg, run: None, tables: vec![labels, runs], notes })
@@ -225,8 +223,8 @@ fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     let found = crossings::rows(&measured, &aims, &severity::USUAL, crossings::USUAL_PERCENT)?;
     let runs = delta::by_run(&measured)?;
     let svg = plots::severity::draw_svg(&points, &found, &runs, &subject(selection))?;
-    let points = Data::with_text("points", severity::frame(&points)?, severity::text(&points, false)?);
-    let found = Data::with_text("crossings", CrossingRow::frame(&found)?, crossings::text(&found, false)?);
+    let points = Data::with_text("points", severity::frame(&points)?, text::severity::table(&points, false)?);
+    let found = Data::with_text("crossings", CrossingRow::frame(&found)?, text::severity::crossings(&found, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { svg, run: None, tables: vec![points, found, runs], notes })
 }
@@ -238,7 +236,7 @@ fn draw_placement(selection: &Selection, messages: &mut Messages) -> Result<Draw
         return Err(Error::Nothing(NO_PLACEMENT.to_owned()));
     }
     let svg = plots::placement::draw_svg(&rows, &subject(selection))?;
-    let table = Data::with_text("placements", PlacementRow::frame(&rows)?, placement::text(&rows, false)?);
+    let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&measured)?)?);
     Ok(Drawn { svg, run: None, tables: vec![table, runs], notes })
 }
@@ -258,7 +256,7 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
         ));
     }
     let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
-    let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, timeouts::text(&rows));
+    let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
     Ok(Drawn { svg, run: None, tables: vec![table], notes: notes(&opened) })
 }
 
@@ -277,7 +275,7 @@ fn draw_phases(selection: &Selection, messages: &mut Messages) -> Result<Drawn> 
     let svg = plots::phases::draw_svg(&labels, &runs, &subject(selection))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
-    let text = levels::text(&labels)?;
+    let text = text::levels::table(&labels)?;
     let tables = vec![Data::with_text("labels", labels, text), Data::new("runs", RunLevelRow::frame(&runs)?)];
     Ok(Drawn { svg, run: None, tables, notes: notes(&opened) })
 }
@@ -331,7 +329,7 @@ fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Dr
         let sampled = sampled(run, &operations, &facts)?;
         let plotted = plotted(run, &operations, &facts, throughput::rows(&operations, &facts, By::Run)?)?;
         let svg = plots::members::draw_svg(&plotted, &sampled)?;
-        let text = members::text(&sampled.seconds, &[]);
+        let text = text::samples::table(&sampled.seconds, &[]);
         let tables = vec![
             Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
             Data::new("phases", MemberPhaseRow::frame(&sampled.phases)?),

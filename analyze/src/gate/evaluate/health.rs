@@ -14,11 +14,12 @@ use super::pooled::{values, without_all};
 use super::references::{NO_BASELINE, References};
 use super::{GateRow, Verdict, decide};
 use crate::gate::rule::{HealthMetric, Limit, Reference, Rule};
-use crate::output::text::number;
+use crate::load::RunInfo;
+use crate::numbers::number;
 use crate::tables::causes::CausesRow;
 use crate::tables::delta::Measured;
 use crate::tables::disk_latency::DiskHistogram;
-use crate::tables::{RunInfo, seconds};
+use crate::tables::seconds;
 use crate::{Error, Result};
 
 /// A shorter fault may fall between the scrapes of the members' metrics, which are a second apart.

@@ -3,6 +3,7 @@
 
 use super::{Run, X_TITLE, Y_TITLE};
 use crate::Result;
+use crate::load::Factors;
 use crate::plots::axis::{extent, linear_ticks, log_ms, log_ticks, milliseconds};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREY, INK, LineStyle, Stroke, VERMILLION};
 use crate::plots::panels::{Heading, Panel, TICK, join_notes};
@@ -10,7 +11,6 @@ use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{
     DAGGER, Group, baseline_of, by_label, changed_runs, counted_runs, counts, is_pooled, repeats_note, steady,
 };
-use crate::tables::factors::Factors;
 use crate::tables::latency::{self, LatencyRow, RepeatsRow};
 use crate::tables::repeats::Repeats;
 

@@ -2,7 +2,8 @@ use polars::prelude::*;
 use run_folder::manifest::Role;
 
 use super::*;
-use crate::tables::{RunInfo, latency, summary, throughput};
+use crate::load::RunInfo;
+use crate::tables::{latency, summary, throughput};
 use run_folder::phases::Phases;
 
 const OPERATIONS: i64 = 600_000;

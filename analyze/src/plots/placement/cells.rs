@@ -4,8 +4,9 @@
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, Direction, Scope, Target};
 
+use crate::numbers::ratio_in_words;
 use crate::plots::{DAGGER, distinct, group_by_key};
-use crate::tables::delta::{Compared, IntervalKind, main_kind_of, ratio_in_words};
+use crate::tables::delta::{Compared, IntervalKind, main_kind_of};
 use crate::tables::placement::{Placed, PlacementRow};
 
 /// Metrics that have a panel each, and their names.

@@ -2,6 +2,7 @@
 
 use super::{Line, Repeated, Run, X_TITLE, Y_TITLE, counts, ranges, rates};
 use crate::Result;
+use crate::load::Factors;
 use crate::plots::axis::linear_ticks;
 use crate::plots::canvas::{Anchor, Canvas, FAULT_EDGE, INK, SERIES, Stroke, VERMILLION};
 use crate::plots::panels::{Heading, Panel, TICK, join_notes};
@@ -9,7 +10,6 @@ use crate::plots::sections::{Sections, Shape, left_of};
 use crate::plots::{
     DAGGER, Group, baseline_of, by_label, changed_runs, counted_runs, distinct, is_pooled, repeats_note,
 };
-use crate::tables::factors::Factors;
 use crate::tables::throughput::ThroughputRow;
 
 pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], heading: &Heading) -> Result<String> {

@@ -8,7 +8,7 @@ use run_folder::spec::{Backend, Direction, FaultSpec, KeyDistribution, Peer, Sco
 use run_folder::{Manifest, SweepManifest};
 
 use crate::Result;
-use crate::output::text::{counted, grouped};
+use crate::numbers::{counted, grouped};
 use crate::report::figures::Numbers;
 use crate::report::{Part, ReportedRun};
 use crate::tables::runs;

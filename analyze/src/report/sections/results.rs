@@ -2,25 +2,26 @@
 
 use maud::{Markup, html};
 
-use crate::Result;
 use crate::check::Verdict;
-use crate::output::text::{TextTable, counted};
-use crate::plots;
+use crate::conclusions::check::CheckRow;
+use crate::conclusions::verdict;
+use crate::numbers::counted;
+use crate::output::text::TextTable;
 use crate::plots::cdf::Scale;
 use crate::report::Part;
 use crate::report::figures::Numbers;
-use crate::tables::check::{self, CheckRow};
 use crate::tables::detection::DetectionRow;
 use crate::tables::levels::{self, Summarised};
 use crate::tables::recovery::Rule;
 use crate::tables::severity::crossings;
-use crate::tables::{causes, delta, detection, etcd, latency, recovery, runs, severity, throughput, verdict};
+use crate::tables::{latency, runs, throughput};
+use crate::{Result, plots, text};
 
 pub(super) fn verdicts(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let verdicts = &part.tables.verdicts;
     Ok((!verdicts.is_empty()).then(|| html! {
         @if !part.tables.variants.is_empty() {
-            (numbers.table(&etcd::text(&part.tables.variants), "Versions and flags of etcd under the same fault."))
+            (numbers.table(&text::etcd::table(&part.tables.variants), "Versions and flags of etcd under the same fault."))
         }
         dl .verdicts { @for verdict in verdicts { div {
             dt { (verdict.title()) }
@@ -40,7 +41,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     if labels.is_empty() {
         return Ok(None);
     }
-    let mut table = delta::text_by_label(labels, false)?;
+    let mut table = text::delta::by_label(labels, false)?;
     part.tables.notes.iter().for_each(|note| table.note(note));
     let saturated = part.runs.iter().map(|run| (run.listed.run.as_str(), &run.listed.manifest));
     runs::saturation_note(saturated).iter().for_each(|note| table.note(note));
@@ -73,16 +74,16 @@ pub(super) fn severity(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
              the fault at which " (begins) " % are lost, and is certain at " (certain) " %."
         }
         (numbers.figure(&svg, "Performance lost at each value of the fault."))
-        (numbers.table(&crossings::text(&tables.crossings, false)?, &caption))
+        (numbers.table(&text::severity::crossings(&tables.crossings, false)?, &caption))
         details { summary { "What is lost at each value" }
-            (numbers.table(&severity::text(&tables.severity, false)?, "What is lost at each value of a fault."))
+            (numbers.table(&text::severity::table(&tables.severity, false)?, "What is lost at each value of a fault."))
         }
     }))
 }
 
 pub(super) fn detection(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let detected: Vec<DetectionRow> = part.runs.iter().map(|run| run.detection.clone()).collect();
-    let by_run = detection::text(&detected, false)?;
+    let by_run = text::detection::table(&detected, false)?;
     Ok((!detected.is_empty()).then(|| html! {
         p {
             "From the injection of a fault to when its clients felt it, to the first thing that a member itself noticed, to an \
@@ -101,8 +102,8 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     runs.retain(|run| !run.table.0.is_empty());
     let draw = || plots::recovery::draw_svg(&runs, &rule, &part.subject());
     let svg = (!runs.is_empty()).then(draw).transpose()?;
-    let by_label = recovery::text_by_label(&part.tables.recovery_by_label, false, &rule)?;
-    let by_run = recovery::text_by_run(&part.tables.recovery, false, &rule)?;
+    let by_label = text::recovery::by_label(&part.tables.recovery_by_label, false, &rule)?;
+    let by_run = text::recovery::by_run(&part.tables.recovery, false, &rule)?;
     Ok(Some(html! {
         p {
             "Back to normal is throughput: the first moment after the fault's end from which on " (rule.share_percent) " % of what \
@@ -123,7 +124,7 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
 }
 
 pub(super) fn causes(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let table = causes::text(&part.tables.causes, false)?;
+    let table = text::causes::table(&part.tables.causes, false)?;
     Ok((!part.tables.causes.is_empty()).then(|| html! {
         p {
             "What else changed with the fault, as the members said of themselves: disks, links, how far they were behind, \
@@ -148,7 +149,7 @@ pub(super) fn checks(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
             " among " (counted(checks.len(), "check")) " of " (counted(part.runs.len(), "run"))
             @if undecided > 0 { "; " (undecided) " could not be told" } "."
         }
-        @if !bad.is_empty() { (numbers.table(&check::text(&bad, false), "What is violated.")) }
+        @if !bad.is_empty() { (numbers.table(&text::check::table(&bad, false), "What is violated.")) }
         (numbers.table(&by_check(&checks), "Checks: in how many runs each held. Run by run: analyze check."))
     }))
 }
@@ -183,7 +184,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     });
     let runs: Vec<Summarised> = summarised.collect();
     let svg = plots::phases::draw_svg(&levels::by_label(&runs), &levels::by_run(&runs), &part.subject())?;
-    let table = delta::text_by_run(by_run, false)?;
+    let table = text::delta::by_run(by_run, false)?;
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))
         p {

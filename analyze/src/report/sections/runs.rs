@@ -6,15 +6,15 @@ use run_folder::spec::Shape;
 use run_folder::{FaultEvent, Manifest};
 
 use super::experiment::time;
-use crate::output::text::{counted, grouped};
+use crate::conclusions::verdict::Verdict;
+use crate::numbers::{counted, grouped};
 use crate::report::figures::Numbers;
 use crate::report::{Part, ReportedRun};
-use crate::tables::verdict::Verdict;
-use crate::tables::{runs, summary};
-use crate::{Result, output};
+use crate::tables::runs;
+use crate::{Result, output, text};
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let table = runs::text(&runs::rows(part.runs.iter().map(|run| &run.listed)), false)?;
+    let table = text::runs::table(&runs::rows(part.runs.iter().map(|run| &run.listed)), false)?;
     let details = part.runs.iter().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
     Ok(Some(html! {
         p {
@@ -30,7 +30,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
 /// A run, folded.
 fn details(run: &ReportedRun, verdicts: &[Verdict]) -> Result<Markup> {
     let (name, manifest) = (&run.listed.run, &run.listed.manifest);
-    let table = summary::text(&run.summary, false)?.bare();
+    let table = text::summary::table(&run.summary, false)?.bare();
     let changes = run.plotted.leader_changes.len();
     Ok(html! {
         details .run id={ "run-" (name) } {

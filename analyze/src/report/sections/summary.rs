@@ -6,14 +6,15 @@ use maud::{Markup, html};
 use run_folder::manifest::Role;
 
 use crate::Result;
-use crate::output::text::{TextTable, counted, grouped, or_missing};
+use crate::conclusions::variants;
+use crate::conclusions::verdict::{self, Verdict};
+use crate::numbers::{counted, grouped};
+use crate::output::text::{TextTable, or_missing};
 use crate::plots::overview;
 use crate::report::figures::Numbers;
 use crate::report::{Part, ReportedRun};
 use crate::tables::delta::main_kind_of;
 use crate::tables::summary::{SummaryRow, Times};
-use crate::tables::variants;
-use crate::tables::verdict::{self, Verdict};
 use run_folder::phases::Phase;
 
 /// Widths of the plot on laptops and on phones.

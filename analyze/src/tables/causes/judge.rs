@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use run_folder::manifest::Role;
 
 use super::{CausesRow, Judgement, RATIO_LEAST, Seen, is_lower_bound};
-use crate::tables::factors::Comparable;
+use crate::load::Comparable;
 
 /// Metrics that are judged by their values both under the fault and after it.
 const LASTING: [&str; 2] = ["raft_behind_max_ms", "raft_lag_max_entries"];

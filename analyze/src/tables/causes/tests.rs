@@ -15,7 +15,7 @@ type Row = (i64, Option<i8>, &'static str, Option<&'static str>, f64);
 
 /// Returns counters that grow in each of 30 seconds, where `slow` of 100 fsyncs take 8 to 16 ms while the fault is in
 /// force.
-fn samples(slow: f64) -> Vec<Row> {
+pub(crate) fn samples(slow: f64) -> Vec<Row> {
     let mut rows: Vec<Row> = Vec::new();
     let (mut fast_sum, mut all_sum) = (0.0, 0.0);
     for second in 0..30_i64 {
@@ -50,7 +50,7 @@ fn frame_of(rows: &[Row]) -> DataFrame {
     .expect("a frame")
 }
 
-fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) -> Seen {
+pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) -> Seen {
     let event = FaultEvent {
         asked_ns: if is_full { 0 } else { 10 * S },
         asked_clear_ns: (!is_full).then_some(20 * S),
@@ -127,8 +127,6 @@ fn slow_fsyncs_and_a_slow_link_are_raised_and_the_rest_is_normal() {
     assert_eq!(found(&judged, "slow", None, "elections"), (Some(0.0), Some(0.0), Some(Judgement::Normal)));
     let (_, cpu, is) = found(&judged, "slow", Some("etcd2"), "cpu_cores");
     assert!((cpu.expect("it") - 0.1).abs() < 1e-9 && is == Some(Judgement::Normal));
-    let text = text(&judged, false).expect("a table").to_string();
-    assert!(text.contains("raised") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
 
 #[test]
@@ -169,5 +167,4 @@ fn nothing_sampled_is_nothing_judged() {
         [seen("silent", Some("delay 20ms"), &[], false), seen("one", Some("delay 20ms"), &samples(0.0)[..8], false)];
     let judged = judged(&runs);
     assert!(judged.iter().all(|row| row.judged != Some(Judgement::Raised)));
-    text(&judged, false).expect("a table");
 }

@@ -4,8 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Value, json};
 
-use crate::output::text::{MISSING, TextTable};
-use crate::tables::runs::Listed;
+use crate::load::Listed;
 
 /// A field in which the manifests of two runs, or of two sets of runs, differ.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -147,25 +146,4 @@ fn flatten(name: &str, value: &Value, into: &mut BTreeMap<String, String>) {
             into.insert(name.to_owned(), text(leaf));
         }
     }
-}
-
-/// Returns the differences as printed lines: short values in columns, long ones below each other.
-pub fn lines(differences: &[Difference]) -> Vec<String> {
-    const SHORT: usize = 44;
-    let is_short =
-        |row: &&Difference| [&row.a, &row.b].into_iter().flatten().all(|value| value.chars().count() <= SHORT);
-    let (short, long): (Vec<&Difference>, Vec<&Difference>) = differences.iter().partition(is_short);
-    let mut lines = Vec::new();
-    let value = |value: &Option<String>| value.clone().unwrap_or(MISSING.to_owned());
-    if !short.is_empty() {
-        let table = TextTable::of_rows(&short)
-            .text("field", |row| row.field.clone())
-            .text("A", |row| value(&row.a))
-            .text("B", |row| value(&row.b));
-        lines.extend(table.table().to_string().lines().map(str::to_owned));
-    }
-    for row in long {
-        lines.extend([format!("{}:", row.field), format!("  A: {}", value(&row.a)), format!("  B: {}", value(&row.b))]);
-    }
-    lines
 }

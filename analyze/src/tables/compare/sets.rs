@@ -10,7 +10,6 @@
 
 mod effects;
 mod rows;
-mod text;
 
 use polars::prelude::*;
 
@@ -19,7 +18,6 @@ use crate::tables::delta::{Measured, NOT_OK_SHARE};
 use crate::tables::distinct;
 
 use effects::{Effects, Key, effects, levels_where_needed};
-pub use text::{notes, text};
 
 /// Default metrics for comparing sets.
 pub const USUAL: [&str; 4] = [METRICS[0], METRICS[1], METRICS[2], NOT_OK_SHARE];

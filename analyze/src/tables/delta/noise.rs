@@ -8,7 +8,7 @@ use super::{Comparison, METRICS};
 
 /// Smallest noise floor: an open loop keeps its rate within a tenth of a percent, and a difference of one percent does
 /// not matter.
-pub(in crate::tables) const FLOOR_MIN: f64 = 1.01;
+pub(crate) const FLOOR_MIN: f64 = 1.01;
 
 /// Cohort, kind, and whether ratios are between runs.
 type Setting<'a> = (&'a str, &'a str, bool);

@@ -10,8 +10,9 @@ use findings::bootstrap::{Bootstrap, PhaseIntervals, Tally};
 use polars::prelude::*;
 
 use super::{Intervals, IntervalsWithin};
+use crate::load::RunInfo;
 use crate::tables::groups::{self, ALL_KINDS};
-use crate::tables::{self, RunInfo};
+use crate::tables::{self};
 
 /// Columns of `operations` that are read.
 pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;

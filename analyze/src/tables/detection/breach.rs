@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use polars::prelude::*;
 
-use crate::tables::{self, RunInfo};
+use crate::load::RunInfo;
+use crate::tables;
 
 const SLOT_NS: i64 = 100_000_000;
 /// Minimum number of consecutive bad slots in a breach.

@@ -6,8 +6,8 @@ use run_folder::manifest::Role;
 use super::*;
 use run_folder::phases::Phases;
 
-const MS: i64 = 1_000_000;
-const S: i64 = 1_000 * MS;
+pub(crate) const MS: i64 = 1_000_000;
+pub(crate) const S: i64 = 1_000 * MS;
 
 /// Returns a run of 30 seconds with a fault from `from_ns` to second 20.
 fn facts(from_ns: i64) -> RunInfo {
@@ -45,7 +45,7 @@ fn factors() -> Factors {
 }
 
 /// Returns a put every 5 ms for 30 seconds, sent to the members in turn, with the response times of `took_ns`.
-fn operations(took_ns: impl Fn(i64, i8) -> i64) -> DataFrame {
+pub(crate) fn operations(took_ns: impl Fn(i64, i8) -> i64) -> DataFrame {
     let due: Vec<i64> = (0..6000).map(|number| number * 5 * MS).collect();
     let endpoints: Vec<i8> = (0..6000).map(|number| (number % 3) as i8).collect();
     let ends: Vec<i64> = due.iter().zip(&endpoints).map(|(&due, &asked)| due + took_ns(due, asked)).collect();
@@ -61,7 +61,7 @@ fn operations(took_ns: impl Fn(i64, i8) -> i64) -> DataFrame {
 }
 
 /// Returns two or three milliseconds.
-fn usual(due_ns: i64) -> i64 {
+pub(crate) fn usual(due_ns: i64) -> i64 {
     2 * MS + (due_ns / (5 * MS) % 20) * MS / 20
 }
 
@@ -78,7 +78,7 @@ fn samples(rows: &[Row]) -> DataFrame {
     .expect("a frame")
 }
 
-fn detected(operations: &DataFrame, rows: &[Row], changes: &[LeaderChange], from_ns: i64) -> DetectionRow {
+pub(crate) fn detected(operations: &DataFrame, rows: &[Row], changes: &[LeaderChange], from_ns: i64) -> DetectionRow {
     let context = Context { factors: &factors(), leader_changes: changes };
     row(operations, &samples(rows), &facts(from_ns), &context).expect("a row")
 }
@@ -203,19 +203,4 @@ fn names_of_signs_are_columns() {
     assert!(
         SIGNS.iter().all(|name| !name.starts_with("sign_")) && OF_ELECTIONS.iter().all(|name| SIGNS.contains(name))
     );
-}
-
-#[test]
-fn people_read_when_and_where_and_why_not() {
-    let slow = |due_ns: i64, _| if due_ns >= 12 * S { 20 * MS } else { usual(due_ns) };
-    let rows = [(10 * S + 300 * MS, 1, "sign_late_heartbeat", Some("peer=etcd2"), 2.0)];
-    let one = detected(&operations(slow), &rows, &[], 10 * S);
-    let other = detected(&operations(|due_ns, _| usual(due_ns)), &[], &[], 10 * S);
-    let shown = text(&[one, other], false).expect("a table").to_string();
-    for part in
-        ["clients felt it", "2.00", "put etcd", "late heartbeat", "etcd1", "at no time were most operations slow"]
-    {
-        assert!(shown.contains(part), "{part:?} in {shown}");
-    }
-    assert!(shown.contains("members' logs were not recorded in 2 runs"), "{shown}");
 }

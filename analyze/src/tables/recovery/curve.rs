@@ -2,11 +2,10 @@
 
 use polars::prelude::*;
 
-use super::Rule;
-use super::backlog;
 use super::run::kinds;
 use super::series::{Level, count};
-use crate::tables::RunInfo;
+use super::{Rule, backlog};
+use crate::load::RunInfo;
 use crate::tables::table_row::table_row;
 
 /// Steps of the curve per bin.

@@ -2,7 +2,7 @@
 //! however fast it serves its clients: it lacks its spare member.
 
 use super::{RecoveryTime, Rule};
-use crate::tables::RunInfo;
+use crate::load::RunInfo;
 use crate::tables::leader_periods::Leadership;
 use crate::tables::replication::{indices, lag_of};
 use crate::tables::status_replies::StatusReply;

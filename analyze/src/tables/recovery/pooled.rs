@@ -122,7 +122,7 @@ fn median_rank(count: usize) -> Option<usize> {
 }
 
 /// Returns the median; for an even number of values the mean of the two middle ones.
-pub(in crate::tables) fn median(mut values: Vec<f64>) -> Option<f64> {
+pub(crate) fn median(mut values: Vec<f64>) -> Option<f64> {
     values.sort_by(f64::total_cmp);
     let (lower, upper) = (values.get(values.len().checked_sub(1)? / 2)?, values.get(values.len() / 2)?);
     Some(f64::midpoint(*lower, *upper))

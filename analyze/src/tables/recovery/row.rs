@@ -3,9 +3,8 @@
 use polars::prelude::Column;
 
 use super::RecoveryTime;
-use crate::tables::columns::{Documented, documented};
-use crate::tables::factors::Factors;
-use crate::tables::table_row::{Cells, table_row};
+use crate::load::Factors;
+use crate::tables::table_row::{Cells, Documented, documented, table_row};
 
 table_row! {
     /// The recovery of a run, for operations of one kind or of all.
@@ -91,7 +90,7 @@ table_row! {
 }
 
 /// The columns that have a [`RecoveryTime`] or are [`Pooled`].
-pub(in crate::tables) const TIMES: [&str; 6] = [
+pub(crate) const TIMES: [&str; 6] = [
     "recovery",
     "first_write",
     "response_p50_recovery",
@@ -101,7 +100,7 @@ pub(in crate::tables) const TIMES: [&str; 6] = [
 ];
 
 /// What they consist of.
-pub(in crate::tables) const TIME_COLUMNS: &[Documented] = documented! {
+pub(crate) const TIME_COLUMNS: &[Documented] = documented! {
     "{time}_s", "s",
         "time from the fault's end until it had recovered, see analyze recovery --help; null where censored";
     "{time}_censored", "yes/no",

@@ -8,9 +8,10 @@ use super::backlog::Backlog;
 use super::response::{self, NEVER_NS, Responses};
 use super::series::{self, Area, Level};
 use super::{Context, Levels, RecoveryRow, RecoveryTime, Rule, members};
+use crate::load::RunInfo;
 use crate::tables::groups::{ALL_KINDS, place_of_kind};
 use crate::tables::writes::is_write;
-use crate::tables::{self, RunInfo, seconds};
+use crate::tables::{self, seconds};
 use run_folder::phases::{Phase, Window};
 
 /// Returns the recovery of one run: a row for each kind of operation, and one for `all` of them where there are several

@@ -5,13 +5,13 @@ use run_folder::FaultEvent;
 use run_folder::manifest::Role;
 
 use super::*;
-use crate::tables::RunInfo;
+use crate::load::RunInfo;
 use crate::tables::status_replies::{Answer, StatusReply};
 use crate::tables::table_row::TableRow;
 use run_folder::phases::Phases;
 
-const MS: i64 = 1_000_000;
-const S: i64 = 1_000 * MS;
+pub(crate) const MS: i64 = 1_000_000;
+pub(crate) const S: i64 = 1_000 * MS;
 
 /// Kind, due, sent, ended, outcome.
 type Planted = (&'static str, i64, Option<i64>, i64, &'static str);
@@ -21,7 +21,7 @@ fn put(due_ns: i64, ended_ns: i64) -> Planted {
 }
 
 /// Returns a put every 5 ms for 30 seconds, each answered after 2 ms unless `answered` returns another time.
-fn every_5_ms(answered: impl Fn(i64) -> Option<i64>) -> Vec<Planted> {
+pub(crate) fn every_5_ms(answered: impl Fn(i64) -> Option<i64>) -> Vec<Planted> {
     let at = |due_ns| match answered(due_ns) {
         Some(ended_ns) => put(due_ns, ended_ns),
         None => ("put", due_ns, Some(due_ns), due_ns + 5 * S, "unknown"),
@@ -82,7 +82,7 @@ fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> Recove
     rows.pop().expect("a row")
 }
 
-fn recovered(rows: &[Planted]) -> RecoveryRow {
+pub(crate) fn recovered(rows: &[Planted]) -> RecoveryRow {
     row_of(rows, Some(20 * S), true)
 }
 
@@ -100,7 +100,7 @@ fn check_near(found: Option<f64>, expected: f64, within: f64) {
 }
 
 /// Returns a run without answers from second 10 to `until_ns`, when all waiting operations are answered at once.
-fn stalled(until_ns: i64) -> Vec<Planted> {
+pub(crate) fn stalled(until_ns: i64) -> Vec<Planted> {
     every_5_ms(|due_ns| Some(if (10 * S..until_ns).contains(&due_ns) { until_ns } else { due_ns } + 2 * MS))
 }
 
@@ -159,10 +159,6 @@ fn what_never_recovers_is_censored_and_no_number() {
     assert_eq!(row.longest_gap_censored, Some(true));
     assert_eq!(row.levels.residual_ops_per_s_ratio, Some(0.0));
     assert_eq!(row.levels.residual_response_p50_ratio, None);
-    let text = text_by_run(&[row], false, &Rule::default()).expect("a table").to_string();
-    assert!(text.contains("> 10.0"), "{text}");
-    assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
-    assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
 
 #[test]
@@ -188,8 +184,6 @@ fn a_run_that_never_dips_says_so() {
         assert_eq!(number, Some(0.0));
     }
     assert_eq!(exact(row.backlog_drained), Some(0.0));
-    let text = text_by_run(&[row], false, &Rule::default()).expect("a table").to_string();
-    assert!(text.contains("no dip"), "{text}");
 }
 
 #[test]
@@ -280,27 +274,27 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
     assert_eq!((exact(closed.backlog_drained), closed.backlog_drained.map(|time| time.s().is_none())), (None, None));
 }
 
-#[test]
-fn empty_and_tiny_runs_make_rows_without_numbers() {
+/// Returns the recovery of runs with few or no acknowledged operations.
+pub(crate) fn sparse_runs() -> [RecoveryRow; 6] {
     let lost = |due_ns: i64| ("put", due_ns, Some(due_ns), due_ns + 5 * S, "unknown");
-    for rows in [
+    [
         vec![],
         vec![put(S, S + 1)],
         vec![put(25 * S, 25 * S + 1)],
         vec![lost(S)],
         (0..6000).map(|number| lost(number * 5 * MS)).collect(),
         vec![("get", S, Some(S), S + 1, "ok"), ("put", 21 * S, None, 26 * S, "unsent")],
-    ] {
-        let row = recovered(&rows);
+    ]
+    .map(|rows| recovered(&rows))
+}
+
+#[test]
+fn empty_and_tiny_runs_make_rows_without_numbers() {
+    for row in sparse_runs() {
         for column in RecoveryRow::frame(std::slice::from_ref(&row)).expect("a frame").columns() {
             let finite = |value: Option<f64>| value.is_none_or(f64::is_finite);
             assert!(column.f64().map_or(true, |values| values.iter().all(finite)), "{}", column.name());
         }
-        for wide in [false, true] {
-            text_by_run(std::slice::from_ref(&row), wide, &Rule::default()).expect("a table");
-        }
-        let label = by_label(&[row]);
-        text_by_label(&label, false, &Rule::default()).expect("a table");
     }
 }
 
@@ -346,9 +340,6 @@ fn labels_tell_how_many_came_back() {
     assert_eq!(labels.len(), 1);
     check_near(exact(labels[0].recovery.median), 2.0, 0.05);
     assert_eq!(labels[0].recovery.interval_s.1, None);
-    let text = text_by_label(&labels, false, &Rule::default()).expect("a table").to_string();
-    assert!(text.contains("2 of 3"), "{text}");
-    assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
     let [first, _, never] = runs;
     let label = &by_label(&[first, never])[0];
     check_near(bound(label.recovery.median), (1.0 + 10.0) / 2.0, 0.05);

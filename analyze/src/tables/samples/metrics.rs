@@ -16,7 +16,7 @@ pub struct Metric {
     pub meaning: &'static str,
     pub(super) source: Source,
     /// The common heading and the heading in the printed table; `None` where that shows it only on request.
-    pub(super) heading: Option<(&'static str, &'static str)>,
+    pub(crate) heading: Option<(&'static str, &'static str)>,
 }
 
 const fn metric(name: &'static str, unit: &'static str, meaning: &'static str, source: Source) -> Metric {
@@ -29,7 +29,7 @@ impl Metric {
     }
 }
 
-pub(in crate::tables) const MIB: f64 = 1024.0 * 1024.0;
+pub(crate) const MIB: f64 = 1024.0 * 1024.0;
 
 // Series that are derived from the members' answers to status requests.
 pub(super) const LEADS: &str = "leads";

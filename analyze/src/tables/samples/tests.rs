@@ -5,9 +5,9 @@ use crate::tables::status_replies::Answer;
 use run_folder::phases::Phases;
 
 const MS: i64 = 1_000_000;
-const S: i64 = NS_PER_S;
+pub(crate) const S: i64 = NS_PER_S;
 
-fn facts(seconds: i64) -> RunInfo {
+pub(crate) fn facts(seconds: i64) -> RunInfo {
     let fault = FaultEvent {
         asked_ns: 2 * S,
         asked_clear_ns: Some(4 * S),
@@ -37,7 +37,7 @@ fn samples(rows: &[Row<'_>]) -> DataFrame {
     .expect("a frame")
 }
 
-fn table_of(rows: &[Row<'_>], replies: &[StatusReply], facts: &RunInfo) -> Vec<MemberSecond> {
+pub(crate) fn table_of(rows: &[Row<'_>], replies: &[StatusReply], facts: &RunInfo) -> Vec<MemberSecond> {
     let leadership = Leadership::of(replies.to_vec(), facts.members.len());
     super::rows(&samples(rows), &leadership, facts).expect("rows")
 }
@@ -155,15 +155,6 @@ fn phases_are_of_the_seconds_that_lie_wholly_in_them() {
     let expected =
         [("before", 2, Some(1.0), Some(2.0)), ("during", 1, Some(4.0), Some(4.0)), ("after", 2, Some(5.0), Some(6.0))];
     assert_eq!(found, expected);
-}
-
-#[test]
-fn the_printed_table_has_the_metrics_that_were_asked_for() {
-    let rows = table_of(&[(S / 2, 0, "process_resident_memory_bytes", None, 3.0 * MIB)], &[], &facts(1));
-    let asked = text(&rows, &["memory_mib".to_owned()]).to_string();
-    assert!(asked.contains("memory_mib") && asked.contains("3.000") && !asked.contains("fsync"), "{asked}");
-    let usual = text(&rows, &[]).to_string();
-    assert!(usual.contains("fsync") && !usual.contains("3.000"), "{usual}");
 }
 
 #[test]

@@ -24,8 +24,6 @@ use crate::tables::spread::Estimate;
 use crate::tables::table_row::{named_enum, table_row};
 use stats::intervals::{Spread, half_width};
 
-pub use super::text::crossings as text;
-
 /// Default thresholds, in percent lost: the beginning of the danger zone, and the value from which it is certain.
 pub const USUAL_PERCENT: (f64, f64) = (10.0, 50.0);
 /// Steps in which a band is followed from one measured value to the next, before its crossing is located exactly.

@@ -15,7 +15,7 @@ use stats::intervals::Spread;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Key {
     pub(super) label: String,
-    /// Workload, cluster and fault: see [`crate::tables::factors::Factors::condition_anywhere`].
+    /// Workload, cluster and fault: see [`crate::load::Factors::condition_anywhere`].
     pub(super) condition: String,
     /// Runs in which the leader changed are never pooled with others.
     pub(super) has_changed: bool,

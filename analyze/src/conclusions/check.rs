@@ -1,0 +1,41 @@
+//! The table of `analyze check`.
+
+use crate::check::{Check, Finding, Verdict};
+use crate::tables::table_row::{enum_cells, table_row};
+
+enum_cells!(Check, Verdict);
+
+table_row! {
+    /// The result of a check of a run.
+    pub struct CheckRow {
+        run: String, "text", "name of the run folder";
+        label: String, "text", "the run's label";
+        check: Check, "text", "the check's name";
+        guarantee: &'static str, "text", "what is guaranteed when it holds";
+        result: Verdict, "text",
+            "held, violated, not checkable (it cannot be told) or not applicable (nothing of the kind)";
+        operations: u64, "count", "operations that were checked";
+        kinds: String, "text", "how many of which kind";
+        violations: u64, "count", "contradictions";
+        examples: Option<String>, "text", "the first of them, a line each; null where there are none";
+        detail: Option<String>, "text", "why it cannot be told, or what else is to be known";
+    }
+}
+
+/// Returns the results of all checks of a run.
+pub fn rows(run: &str, label: &str, findings: &[Finding]) -> Vec<CheckRow> {
+    let some = |text: String| Some(text).filter(|text| !text.is_empty());
+    let row = |finding: &Finding| CheckRow {
+        run: run.to_owned(),
+        label: label.to_owned(),
+        check: finding.check,
+        guarantee: finding.check.guarantee(),
+        result: finding.verdict,
+        operations: finding.on.total(),
+        kinds: finding.on.to_string(),
+        violations: finding.violations,
+        examples: some(finding.examples.join("\n")),
+        detail: some(finding.detail.clone()),
+    };
+    findings.iter().map(row).collect()
+}

@@ -1,0 +1,104 @@
+//! Says which of two sides is worse, in anything that was recorded.
+
+use findings::Finding;
+use findings::text::{Variants, variants_headline};
+use polars::prelude::PolarsResult;
+
+use super::finding_rows::{self, FindingRow};
+use super::observed::{RunContext, Tables};
+use super::variants::{self, Variant};
+use crate::tables::compare::CompareRow;
+use crate::tables::grouped;
+
+/// The most labels whose differences are spelled out.
+const LABELS_MAX: usize = 4;
+
+/// The findings of each label that both sides have.
+#[derive(Debug)]
+pub struct Conclusion(Vec<(String, Vec<Variants>)>);
+
+impl Conclusion {
+    /// Compares labels of the same name, those that `rows` match, or the only label of each side. Unlike `rows`, it pools
+    /// runs with and without a leader change, because that may be the difference.
+    pub fn new([a, b]: [(&[RunContext], Tables<'_>); 2], rows: &[CompareRow], margin: f64) -> PolarsResult<Self> {
+        let groups_a = repeats(a.0);
+        let groups_b = repeats(b.0);
+        let is_matched = |a: &RunContext, b: &RunContext| {
+            let labels = (Some(&a.factors.label), Some(&b.factors.label));
+            labels.0 == labels.1
+                || (groups_a.len() == 1 && groups_b.len() == 1)
+                || rows.iter().any(|row| (row.label_a.as_ref(), row.label_b.as_ref()) == labels)
+        };
+        let mut matches = Vec::new();
+        for runs_a in &groups_a {
+            let candidates: Vec<_> = groups_b.iter().filter(|runs_b| is_matched(runs_a[0], runs_b[0])).collect();
+            let condition = runs_a[0].factors.condition_anywhere();
+            let same = candidates.iter().find(|runs_b| runs_b[0].factors.condition_anywhere() == condition);
+            let is_unique = candidates.len() == 1
+                && groups_a.iter().filter(|runs| runs[0].factors.label == runs_a[0].factors.label).count() == 1;
+            matches.extend(same.or(candidates.first().filter(|_| is_unique)).map(|runs_b| (runs_a, *runs_b)));
+        }
+        let mut labels = Vec::new();
+        for (runs_a, runs_b) in &matches {
+            let sides = [Variant::new("B".to_owned(), runs_b, &b.1)?, Variant::new("A".to_owned(), runs_a, &a.1)?];
+            labels.push((runs_a[0].factors.label.clone(), variants::compare(&sides, matches.len(), margin)));
+        }
+        Ok(Self(labels))
+    }
+
+    /// Whether a side is worse in some label.
+    pub fn has_difference(&self) -> bool {
+        self.ranked().first().is_some_and(|(.., worst)| worst.is_harm())
+    }
+
+    /// Returns the labels that differ or may differ, the worst first.
+    fn ranked(&self) -> Vec<(&str, &[Variants], &Finding)> {
+        let labels = self
+            .0
+            .iter()
+            .filter_map(|(label, pairs)| Some((label.as_str(), &pairs[..], variants::worst(pairs)?.findings.first()?)));
+        let mut labels: Vec<_> = labels.filter(|(.., worst)| worst.is_harm() || worst.is_suspect()).collect();
+        labels.sort_by(|(.., a), (.., b)| a.cmp_by_harm(b));
+        labels
+    }
+
+    /// Returns the conclusion in sentences, the most important first.
+    pub fn sentences(&self) -> Vec<String> {
+        if self.0.len() <= 1 {
+            return self.0.iter().map(|(_, pairs)| variants_headline(pairs)).collect();
+        }
+        let ranked = self.ranked();
+        let mut sentences = Vec::new();
+        if !self.has_difference() {
+            sentences.push(format!(
+                "No difference was found between A and B in any of {} labels; that does not rule one out.",
+                self.0.len()
+            ));
+        }
+        sentences.extend(
+            ranked.iter().take(LABELS_MAX).map(|(label, pairs, _)| format!("{label}: {}", variants_headline(pairs))),
+        );
+        sentences.extend(
+            (ranked.len() > LABELS_MAX)
+                .then(|| format!("{} more labels differ or may differ.", ranked.len() - LABELS_MAX)),
+        );
+        sentences
+    }
+
+    /// Returns the list of findings, if a single label is compared.
+    pub fn lines(&self) -> Vec<String> {
+        if let [(_, pairs)] = &self.0[..] { variants::lines(pairs) } else { Vec::new() }
+    }
+
+    /// Returns every finding of B against A.
+    pub fn rows(&self) -> Vec<FindingRow> {
+        let rows = self.0.iter().flat_map(|(label, pairs)| {
+            finding_rows::variant_rows(&Variants { name: format!("B, {label}"), ..pairs[0].clone() }, None)
+        });
+        rows.collect()
+    }
+}
+
+fn repeats(runs: &[RunContext]) -> Vec<Vec<&RunContext>> {
+    grouped(runs, |a, b| a.factors.condition_anywhere() == b.factors.condition_anywhere())
+}

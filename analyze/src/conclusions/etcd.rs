@@ -1,0 +1,138 @@
+//! Compares etcd's versions and flags under the same fault, and says which is worse.
+
+use findings::text::{Variants, variants_headline};
+use findings::{MARGIN, Quantity};
+use polars::prelude::PolarsResult;
+use run_folder::manifest::Role;
+use run_folder::other_clients::OtherClients;
+
+use super::observed::{RunContext, Tables};
+use super::variants::{self, Variant};
+use crate::output::text::or_missing;
+use crate::tables::delta::main_kind_of;
+use crate::tables::grouped;
+use crate::tables::recovery::{Pooled, RecoveryRow, median, pooled};
+use crate::tables::table_row::table_row;
+
+table_row! {
+    /// What a fault did to one version of etcd with the same flags.
+    pub struct EtcdRow {
+        label: String, "text", "the runs' label";
+        sweep: Option<String>, "text", "id of the sweep; null outside of one";
+        fault: String, "text", "what was done to which member, as in pause on follower";
+        etcd: String, "text", "etcd's version, and the flags that the run asked for";
+        runs: u64, "count", "repeats";
+        runs_with_election: u64, "count", "those in which the leader changed after time 0";
+        response_p99_ms: Option<f64>, "ms", "99th percentile of the response time under the fault; the median over the runs";
+        longest_gap_s: Option<f64>, "s",
+            "longest time without an acknowledged write, from the fault's beginning on; the median over the runs";
+        observed_s: Option<f64>, "s", "length of what was recorded after the fault's end; the median over the runs";
+        recovery: Pooled;
+        member_caught_up: Pooled;
+        response_p50_ms: Option<f64>, "ms", "median response time under the fault; the median over the runs";
+        not_ok_share: Option<f64>, "share", "operations not acknowledged under the fault; the median over the runs";
+        leases: Option<u64>, "count", "leases of all runs; null without leases";
+        leases_lost: Option<u64>, "count", "those that were lost";
+        lock_lost: Option<u64>, "count", "how often a holder lost the lock, in all runs; null without candidates";
+        watch_late_s: Option<f64>, "s", "longest delay of a watch event in any run; null without watchers";
+        watch_missed: Option<u64>, "count", "writes that some watcher never received, in all runs; null likewise";
+        headline: String, "text", "which variant of this experiment is worse, in what, and how certainly; the same in all its rows";
+    }
+}
+
+/// A fault that was recorded with several variants of etcd.
+#[derive(Debug, Clone)]
+pub struct Experiment {
+    /// One for each variant.
+    pub rows: Vec<EtcdRow>,
+    /// Each variant against each other one.
+    pub pairs: Vec<Variants>,
+}
+
+/// Returns each experiment that was recorded with several variants.
+pub fn experiments(tables: &Tables<'_>, contexts: &[RunContext]) -> PolarsResult<Vec<Experiment>> {
+    let mut runs: Vec<&RunContext> =
+        contexts.iter().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some()).collect();
+    runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
+    // In a sweep, two programs of one version differ only in their labels.
+    let experiments = grouped(runs, |a, b| a.experiment == b.experiment).into_iter().map(|runs| {
+        grouped(runs, |a, b| {
+            a.factors.etcd == b.factors.etcd && (a.factors.sweep.is_none() || a.factors.label == b.factors.label)
+        })
+    });
+    experiments.filter(|groups| groups.len() > 1).map(|groups| Experiment::new(&groups, tables)).collect()
+}
+
+impl Experiment {
+    fn new(groups: &[Vec<&RunContext>], tables: &Tables<'_>) -> PolarsResult<Self> {
+        let mut variants = Vec::new();
+        for runs in groups {
+            let factors = &runs[0].factors;
+            let is_ambiguous = groups.iter().filter(|other| other[0].factors.etcd == factors.etcd).count() > 1;
+            let name = if is_ambiguous {
+                factors.label.clone()
+            } else {
+                format!("etcd {}", or_missing(factors.etcd.as_deref()))
+            };
+            variants.push(Variant::new(name, runs, tables)?);
+        }
+        let pairs = variants::compare(&variants, 1, MARGIN);
+        let headline = variants_headline(&pairs);
+        let rows = groups.iter().zip(&variants).map(|(runs, variant)| row(runs, variant, tables.recovery, &headline));
+        Ok(Self { rows: rows.collect(), pairs })
+    }
+
+    /// Returns which variant is worse.
+    pub fn headline(&self) -> &str {
+        &self.rows[0].headline
+    }
+
+    /// Returns what the variants' labels have in common, and the fault.
+    pub fn name(&self) -> String {
+        let first = &self.rows[0];
+        let shared =
+            self.rows.iter().map(|row| first.label.chars().zip(row.label.chars()).take_while(|(a, b)| a == b).count());
+        let common: String = first.label.chars().take(shared.min().unwrap_or(0)).collect();
+        // What differs is a part of its own, as in `pause_etcd3.6`.
+        match common.rsplit_once('_') {
+            _ if self.rows.iter().all(|row| row.label == common) => format!("{common}: {}", first.fault),
+            Some((label, _)) => format!("{label}: {}", first.fault),
+            None => first.fault.clone(),
+        }
+    }
+}
+
+fn row(runs: &[&RunContext], variant: &Variant, recovery: &[RecoveryRow], headline: &str) -> EtcdRow {
+    let mut recoveries: Vec<&RecoveryRow> =
+        recovery.iter().filter(|row| runs.iter().any(|run| run.run == row.run)).collect();
+    let kind = main_kind_of(recoveries.iter().map(|row| row.kind.as_str())).to_owned();
+    recoveries.retain(|row| row.kind == kind);
+    let pooled = if recoveries.is_empty() { Default::default() } else { pooled(&recoveries) };
+    let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.other_clients);
+    let factors = &runs[0].factors;
+    EtcdRow {
+        label: factors.label.clone(),
+        sweep: factors.sweep.clone(),
+        fault: runs[0].fault.clone(),
+        etcd: factors.etcd.clone().unwrap_or_default(),
+        runs: runs.len() as u64,
+        runs_with_election: runs.iter().filter(|run| run.leader_changes > 0).count() as u64,
+        response_p99_ms: median_of(variant, Quantity::P99),
+        longest_gap_s: pooled.levels.longest_gap_s,
+        observed_s: pooled.levels.observed_s,
+        recovery: pooled.recovery,
+        member_caught_up: pooled.member_caught_up,
+        response_p50_ms: median_of(variant, Quantity::Median),
+        not_ok_share: median_of(variant, Quantity::Failed),
+        leases: others.leases.map(|leases| leases.count),
+        leases_lost: others.leases.map(|leases| leases.lost),
+        lock_lost: others.lock.map(|lock| lock.lost),
+        watch_late_s: others.watches.map(|watches| watches.late_ns as f64 / 1e9),
+        watch_missed: others.watches.map(|watches| watches.missed),
+        headline: headline.to_owned(),
+    }
+}
+
+fn median_of(variant: &Variant, quantity: Quantity) -> Option<f64> {
+    median(variant.runs.iter().filter_map(|run| Some(run.get(quantity)?.value)).collect())
+}

@@ -1,0 +1,82 @@
+//! Findings as a table, for `--findings`.
+
+use findings::text::{self, Variants};
+use findings::{Answer, Finding, Level};
+
+use crate::tables::table_row::table_row;
+
+table_row! {
+    /// A finding.
+    pub struct FindingRow {
+        subject: String, "text", "the run, label or variant that the finding describes";
+        against: Option<String>, "text", "the variant that it is compared with; null in verdicts, which compare with before or with baselines";
+        sweep: Option<String>, "text", "id of the subject's sweep; null outside of one, and in compare";
+        rank: u64, "number", "position among the subject's findings, from 1: harm first, the worst first";
+        quantity: &'static str, "text", "what was measured, as in leases_lost or response_p99";
+        answer: &'static str, "text", "worse, better, unchanged or cannot tell";
+        certainty: Option<&'static str>, "text", "observed (counted or timed), between-run, within-run or every run; null where it cannot be told";
+        reason: Option<&'static str>, "text", "why it cannot be told";
+        more_repeats: Option<u64>, "count", "how many more repeats may settle it; null where they would not help, or it is settled";
+        margin: Option<f64>, "number", "where unchanged, by how much at most: a factor where there is a ratio, else a difference in the unit";
+        unit: &'static str, "text", "unit of the values: count, share, ms, ops/s or cores";
+        value: Option<f64>, "number", "geometric mean over the runs of latencies and throughput, share of all, else mean; null where not measured";
+        value_low: Option<f64>, "number", "lower end of the value's own 95 % interval; latencies and throughput only";
+        value_high: Option<f64>, "number", "upper end";
+        value_min: Option<f64>, "number", "lowest value of a run";
+        value_max: Option<f64>, "number", "highest value of a run";
+        at_least: Option<bool>, "yes/no", "whether the true value may be higher, because a timeout or the recording's end cut it off";
+        reference: Option<f64>, "number", "the value that it is compared with";
+        ratio: Option<f64>, "factor", "value by reference; latencies and throughput only";
+        ratio_low: Option<f64>, "factor", "lower end of the ratio's 95 % interval";
+        ratio_high: Option<f64>, "factor", "upper end";
+        runs: u64, "count", "runs that measured the value";
+        text: String, "text", "the finding as a line of text";
+    }
+}
+
+/// Returns the rows of one subject's findings.
+pub fn rows(subject: &str, sweep: Option<&str>, findings: &[Finding]) -> Vec<FindingRow> {
+    findings.iter().zip(1..).map(|(finding, rank)| row(subject, sweep, rank, finding)).collect()
+}
+
+/// Returns the rows of a comparison of two variants.
+pub fn variant_rows(pair: &Variants, sweep: Option<&str>) -> Vec<FindingRow> {
+    let rows = rows(&pair.name, sweep, &pair.findings).into_iter();
+    rows.map(|row| FindingRow { against: Some(pair.other.clone()), ..row }).collect()
+}
+
+fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> FindingRow {
+    let level = finding.level.as_ref();
+    let (value_low, value_high) = level.and_then(|level| level.interval).unzip();
+    let (value_min, value_max) = level.map(Level::range).unzip();
+    let (ratio_low, ratio_high) = finding.ratio.and_then(|ratio| ratio.interval).unzip();
+    let (reason, more_repeats) = match finding.answer {
+        Answer::CannotTell { doubt, more_repeats } => (Some(doubt.as_str()), more_repeats.map(u64::from)),
+        _ => (None, None),
+    };
+    FindingRow {
+        subject: subject.to_owned(),
+        against: None,
+        sweep: sweep.map(str::to_owned),
+        rank,
+        quantity: finding.quantity.as_str(),
+        answer: finding.answer.as_str(),
+        certainty: finding.answer.certainty().map(|certainty| certainty.as_str()),
+        reason,
+        more_repeats,
+        margin: if let Answer::Unchanged { margin, .. } = finding.answer { Some(margin) } else { None },
+        unit: finding.quantity.unit().as_str(),
+        value: level.map(|level| level.value),
+        value_low,
+        value_high,
+        value_min,
+        value_max,
+        at_least: level.map(Level::is_lower_bound),
+        reference: finding.reference.as_ref().map(|reference| reference.value),
+        ratio: finding.ratio.map(|ratio| ratio.value),
+        ratio_low,
+        ratio_high,
+        runs: level.map_or(0, Level::runs) as u64,
+        text: text::describe(finding),
+    }
+}

@@ -1,0 +1,51 @@
+//! States the findings of a run, of the repeats of a label, and of a sweep.
+//!
+//! Nothing is measured here: [`findings`] judges and words what [`super::observed`] collects from the other tables.
+
+mod columns;
+mod rows;
+mod sweep;
+
+use run_folder::Manifest;
+use run_folder::spec::Attachment;
+
+pub(crate) use columns::{EFFECT_COLUMNS, TIME_COLUMNS};
+pub use rows::{Verdict, VerdictRow, by_label, by_run, frame, is_repeat};
+pub use sweep::{SweepVerdictRow, by_sweep};
+
+/// Returns the location of a run's clients relative to the members with the fault; empty where that is not known.
+pub fn clients_in_words(manifest: &Manifest) -> String {
+    if !manifest.knows("spec.workload.attachment") {
+        return String::new();
+    }
+    let members = manifest.cluster.members.len();
+    // A null fault has targets, but slows none of them.
+    let is_null = manifest.spec.is_control();
+    let targets = if is_null { &[][..] } else { &manifest.fault_targets };
+    let is_slow = |member: Option<usize>| member.is_some_and(|member| targets.contains(&member));
+    let leader = manifest.leaders.start;
+    let beside = |member: Option<usize>, name: &str| match member {
+        _ if targets.is_empty() => format!("clients on {name}"),
+        member if is_slow(member) && targets.len() >= members => format!("clients on {name}, slow as all are"),
+        member if is_slow(member) => format!("clients on the slow member ({name})"),
+        _ => format!("clients on {name}, not the slow member"),
+    };
+    match &manifest.spec.workload.attachment {
+        Attachment::RoundRobin if targets.is_empty() => "clients on all members".to_owned(),
+        Attachment::RoundRobin if targets.len() >= members => "clients on all members, all slow".to_owned(),
+        Attachment::RoundRobin => "clients on all members, the slow one among them".to_owned(),
+        Attachment::Leader => beside(leader, "the leader"),
+        Attachment::Target if is_null => "clients on the target".to_owned(),
+        Attachment::Target if targets.is_empty() => "clients on a follower".to_owned(),
+        Attachment::Target if targets.len() >= members => "clients on a slow member, as all are".to_owned(),
+        Attachment::Target => "clients on the slow member".to_owned(),
+        Attachment::HealthyFollower => match targets.is_empty() {
+            true => "clients on a follower".to_owned(),
+            false => "clients on a healthy follower".to_owned(),
+        },
+        Attachment::Member(name) => {
+            let member = manifest.cluster.members.iter().position(|member| member.name == *name);
+            beside(member, name)
+        }
+    }
+}

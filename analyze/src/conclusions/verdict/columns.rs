@@ -1,0 +1,114 @@
+//! The columns of a verdict that repeat numbers of `delta` and `recovery`.
+
+use polars::prelude::Column;
+
+use crate::tables::delta::{self, DeltaRow, FLOOR_MIN, IntervalKind};
+use crate::tables::recovery::Pooled;
+use crate::tables::table_row::{self, Documented, documented};
+
+/// A ratio and its certainty.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct Effect {
+    pub(super) ratio: Option<f64>,
+    pub(super) low: Option<f64>,
+    pub(super) high: Option<f64>,
+    /// Whether the interval is one between repeats, not within a run.
+    pub(super) is_between: bool,
+    pub(super) is_within_noise: Option<bool>,
+    /// Result of Holm's test over the sweep; absent where nothing was tested.
+    pub(super) is_significant: Option<bool>,
+    /// Whether too few operations support it, see [`delta::is_supported`].
+    pub(super) is_of_few: bool,
+}
+
+impl Effect {
+    pub(super) fn new(row: Option<&DeltaRow>, metric: &str) -> Self {
+        let Some(row) = row else { return Self::default() };
+        let effect = row.effect(metric);
+        Self {
+            ratio: effect.ratio,
+            low: effect.ratio_low,
+            high: effect.ratio_high,
+            is_between: effect.ratio_low.is_some() && row.interval == Some(IntervalKind::BetweenRun),
+            is_within_noise: effect.within_noise,
+            is_significant: effect.significant,
+            is_of_few: !row.is_supported(metric),
+        }
+    }
+
+    /// Whether the ratio exceeds the variation between runs without a fault. Without a noise floor, an interval decides
+    /// that excludes the smallest possible noise floor; `None` where that is not known.
+    pub(super) fn is_beyond_noise(&self) -> Option<bool> {
+        self.ratio?;
+        let is_clear =
+            || self.low.is_some_and(|low| low > FLOOR_MIN) || self.high.is_some_and(|high| high < 1.0 / FLOOR_MIN);
+        self.is_within_noise.map(|is_within| !is_within).or_else(|| is_clear().then_some(true))
+    }
+}
+
+impl table_row::Cells for Effect {
+    fn columns<'a>(name: &str, effects: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
+        let number = |end: &str, of: fn(&Self) -> Option<f64>| {
+            Column::new(format!("{name}_{end}").into(), effects.clone().map(of).collect::<Vec<_>>())
+        };
+        let flag = |end: &str, of: fn(&Self) -> Option<bool>| {
+            Column::new(format!("{name}_{end}").into(), effects.clone().map(of).collect::<Vec<_>>())
+        };
+        vec![
+            number("ratio", |effect| effect.ratio),
+            number("ratio_low", |effect| effect.low),
+            number("ratio_high", |effect| effect.high),
+            flag("within_noise", |effect| effect.is_within_noise),
+            flag("significant", |effect| effect.is_significant),
+        ]
+    }
+}
+
+/// The four columns of a recovery in verdicts. A [`Pooled`] that is not optional has all of its own.
+impl table_row::Cells for Option<Pooled> {
+    fn columns<'a>(name: &str, times: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
+        let number = |name: String, of: fn(&Pooled) -> Option<f64>| {
+            Column::new(name.into(), times.clone().map(|time| of(time.as_ref()?)).collect::<Vec<_>>())
+        };
+        let count = |name: String, of: fn(&Pooled) -> u64| {
+            Column::new(name.into(), times.clone().map(|time| time.as_ref().map(of)).collect::<Vec<_>>())
+        };
+        vec![
+            number(format!("{name}_s"), Pooled::s),
+            number(format!("{name}_lower_bound_s"), Pooled::bound_s),
+            count(name.replace("recovery", "recovered"), |time| time.seen),
+            count(format!("{name}_runs"), |time| time.runs),
+        ]
+    }
+}
+
+pub(crate) const EFFECT_COLUMNS: &[Documented] = documented! {
+    "{effect}_ratio", "factor",
+        "under the fault, by before or by the baselines; of p99 null where too few operations support it";
+    "{effect}_ratio_low", "factor", "lower end of its 95 % interval";
+    "{effect}_ratio_high", "factor", "upper end";
+    "{effect}_within_noise", "yes/no", "whether it is within the noise floor";
+    "{effect}_significant", "yes/no", "as in delta; null where it was not tested";
+};
+
+/// The columns of a recovery; those of latencies have their name before it.
+pub(crate) const TIME_COLUMNS: &[Documented] = documented! {
+    "recovery_s", "s", "of throughput, as in recovery; null where the fault did not end, or no recovery was seen";
+    "recovery_lower_bound_s", "s", "how long recovery certainly took, where none was seen";
+    "recovered", "count", "runs that recovered";
+    "recovery_runs", "count", "runs that could have";
+    "{latency}_recovery_s", "s", "of a latency likewise";
+    "{latency}_recovery_lower_bound_s", "s", "how long that certainly took, where none was seen";
+    "{latency}_recovered", "count", "runs in which it recovered";
+    "{latency}_recovery_runs", "count", "runs in which it could have";
+};
+
+/// Returns the p value of Fisher's exact test, which compares unacknowledged operations with the reference.
+pub(super) fn lost_p(row: &DeltaRow) -> Option<f64> {
+    let counts = |ok: u64, share: f64| {
+        let due = (share < 1.0).then(|| (ok as f64 / (1.0 - share)).round() as u64)?;
+        Some((due - ok, due))
+    };
+    let not_ok = row.effect(delta::NOT_OK_SHARE);
+    Some(stats::fisher_more(counts(row.ok, not_ok.value?)?, counts(row.ok_reference?, not_ok.reference?)?))
+}

@@ -1,0 +1,287 @@
+//! The rows of the table: verdicts on single runs, or on the repeats of a label.
+
+use std::cmp::Ordering;
+
+use findings::text::{self, Subject};
+use findings::{Finding, Observations, Quantity, Reference};
+use polars::prelude::*;
+use run_folder::other_clients::OtherClients;
+use run_folder::phases::Phase;
+
+use super::columns::{Effect, lost_p};
+use crate::conclusions::observed::{RunContext, Tables};
+use crate::load::Factors;
+use crate::numbers::counted;
+use crate::tables::causes::{CausesRow, Judgement};
+use crate::tables::delta::{Compared, DeltaRow, IntervalKind, NOT_OK_SHARE, main_kind_of};
+use crate::tables::recovery::{Pooled, RecoveryRow, pooled};
+use crate::tables::table_row::{TableRow, table_row};
+use crate::tables::{distinct, grouped};
+
+table_row! {
+    /// The verdict on a run or, with its repeats pooled, on a label.
+    pub struct VerdictRow {
+        run: Option<String>;
+        label: String;
+        factors: Factors;
+        sentence: String, "text", "every listed finding in one line, the most harmful first; of a sweep its headline and how its experiments fared";
+        kind: Option<String>, "text", "kind of operation that stands for the runs: all, or the only one";
+        compared: Option<Compared>, "text", "as in delta; null where there is nothing to compare with";
+        runs: u64, "count", "runs of the row; of a sweep those with a fault whose effect is asked for";
+        throughput: Effect;
+        response_p50: Effect;
+        response_p99: Effect;
+        interval: Option<IntervalKind>, "text", "between-run or within-run; null where there are no intervals";
+        not_ok_share: Option<f64>, "share", "operations not acknowledged under the fault, of those due";
+        not_ok_share_reference: Option<f64>, "share", "the same in what it is compared with";
+        not_ok_p: Option<f64>, "number",
+            "p value that no larger share was lost: Fisher's exact test, one-sided";
+        has_effect: Option<bool>, "yes/no",
+            "whether harm was found, or throughput or a latency is beyond the noise floor (without one: its whole interval beyond 1 and a \
+             hundredth); false does not mean unchanged, see --findings; null where there is no floor to tell by";
+        baselines: Option<u64>, "count", "baselines that it is compared with; null where it is compared with itself";
+        clients: Option<String>, "text", "where the clients were";
+        leader_changes: u64;
+        leaderless_s: Option<f64>, "s", "time without a leader in the whole run; of several runs the longest";
+        fsync_raised: u64, "count", "runs in which fsync was raised";
+        fsync_judged: u64, "count", "runs in which that could be judged";
+        recovery: Option<Pooled>;
+        response_p50_recovery: Option<Pooled>;
+        response_p99_recovery: Option<Pooled>;
+        longest_gap_s: Option<f64>, "s",
+            "longest time without an acknowledged write, from the fault's beginning on";
+        client_saturated: u64, "count", "runs in which the generator, not the cluster, was the limit";
+        headline: Option<String>, "text",
+            "the worst one or two findings; of a sweep those of its worst experiment";
+        leases_lost: Option<u64>, "count", "leases that were lost, each counted once; null of runs without leases";
+        lock_lost: Option<u64>, "count", "how often a holder lost the lock; null of runs without candidates";
+        lock_free_s: Option<f64>, "s", "time after time 0 in which no candidate had the lock, of all runs together; null likewise";
+        watch_late_s: Option<f64>, "s", "longest time from when a client knew of a write until a watcher was told of it; null of runs without watchers";
+        watch_missed: Option<u64>, "count", "writes that some watcher was never told of, counted for each watcher; null likewise";
+    }
+}
+
+/// The findings of a run or a label.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Verdict {
+    /// Its row of the table.
+    pub row: VerdictRow,
+    /// Most harmful first.
+    pub findings: Vec<Finding>,
+    /// Title and description of each listed finding, and of the circumstances.
+    pub lines: Vec<(&'static str, String)>,
+}
+
+impl Verdict {
+    /// Returns the worst one or two findings as a sentence.
+    pub fn headline(&self) -> &str {
+        self.row.headline.as_deref().unwrap_or_default()
+    }
+
+    /// Returns the run, or the label with the number of its runs.
+    pub fn title(&self) -> String {
+        let VerdictRow { run, label, runs, leader_changes, .. } = &self.row;
+        let changed = if *leader_changes > 0 { ", leader changed" } else { "" };
+        run.clone().unwrap_or_else(|| format!("{label} ({}{changed})", counted(*runs as usize, "run")))
+    }
+
+    /// Returns the worst finding if it is harm.
+    pub fn harm(&self) -> Option<&Finding> {
+        self.findings.first().filter(|finding| finding.is_harm())
+    }
+
+    /// Orders verdicts by their worst findings, the most harmful first.
+    pub fn cmp_by_harm(&self, other: &Self) -> Ordering {
+        let orders = self.findings.iter().zip(&other.findings).map(|(own, other)| own.cmp_by_harm(other));
+        orders.fold(Ordering::Equal, Ordering::then)
+    }
+}
+
+/// Returns the verdict on each run, in reading order and then in order of time. `delta` is by run.
+pub fn by_run(tables: &Tables<'_>, delta: &[DeltaRow], contexts: &[RunContext]) -> PolarsResult<Vec<Verdict>> {
+    let mut contexts: Vec<&RunContext> = contexts.iter().collect();
+    contexts.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.run.cmp(&b.run)));
+    contexts.into_iter().map(|context| verdict(&[context], tables, delta, true)).collect()
+}
+
+/// Returns the verdict on each label, its repeats pooled; those with a leader change are separate. `delta` is by label.
+pub fn by_label(tables: &Tables<'_>, delta: &[DeltaRow], contexts: &[RunContext]) -> PolarsResult<Vec<Verdict>> {
+    let mut groups = grouped(contexts, |a, b| {
+        a.factors.condition == b.factors.condition && (a.leader_changes > 0) == (b.leader_changes > 0)
+    });
+    groups.sort_by(|a, b| {
+        a[0].factors
+            .reading_order(&b[0].factors)
+            .then_with(|| (a[0].leader_changes > 0).cmp(&(b[0].leader_changes > 0)))
+    });
+    groups.iter().map(|group| verdict(group, tables, delta, false)).collect()
+}
+
+/// Whether a run is among those that a row of [`by_label`] pools.
+pub fn is_repeat(run: &RunContext, row: &VerdictRow) -> bool {
+    run.factors.condition == row.factors.condition && (run.leader_changes > 0) == (row.leader_changes > 0)
+}
+
+/// Returns verdicts as a frame; those of labels have no columns for a single run.
+pub fn frame(verdicts: &[Verdict], is_by_run: bool) -> PolarsResult<DataFrame> {
+    let frame = VerdictRow::frame(&verdicts.iter().map(|verdict| verdict.row.clone()).collect::<Vec<_>>())?;
+    Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })
+}
+
+/// Whether effects are those of these runs.
+fn is_of(row: &DeltaRow, group: &[&RunContext], is_by_run: bool) -> bool {
+    if is_by_run {
+        return row.run.as_ref() == Some(&group[0].run);
+    }
+    let factors = &group[0].factors;
+    // Rows of different conditions are distinguished by the columns that describe these.
+    row.label == factors.label
+        && row.sweep == factors.sweep
+        && row.fault == factors.fault
+        && row.etcd == factors.etcd
+        // A rare kind may occur in only some of the runs.
+        && row.runs <= group.len() as u64
+        && (row.leader_changes > 0) == (group[0].leader_changes > 0)
+}
+
+/// Returns the effects under the fault: of several rows the one that covers most of the runs, and of these the first.
+fn effects_during<'a>(rows: &[&'a DeltaRow], kind: &str) -> Option<&'a DeltaRow> {
+    [Compared::DuringBefore, Compared::DuringBaseline].into_iter().find_map(|compared| {
+        let rows = rows.iter().copied().filter(|row| row.kind == kind && row.compared == compared);
+        rows.reduce(|best, row| if row.runs > best.runs { row } else { best })
+    })
+}
+
+fn assess(group: &[&RunContext], tables: &Tables<'_>, effects: Option<&DeltaRow>) -> PolarsResult<Vec<Finding>> {
+    let runs = group.iter().map(|run| tables.observe(run, Phase::During)).collect::<PolarsResult<Vec<_>>>()?;
+    let before = group.iter().map(|run| tables.operations(run, Phase::Before)).collect::<PolarsResult<Vec<_>>>()?;
+    let noise = |quantity| {
+        let metric = match quantity {
+            Quantity::Throughput => "ops_per_s".to_owned(),
+            latency => format!("{}_ms", Quantity::as_str(latency)),
+        };
+        effects?.effect(&metric).noise
+    };
+    if before.iter().any(Option::is_some) {
+        let before: Vec<Observations> = before.into_iter().map(Option::unwrap_or_default).collect();
+        return Ok(findings::assess(&runs, Reference::Paired(&before), noise));
+    }
+    if group[0].factors.block.is_none() {
+        return Ok(findings::assess(&runs, Reference::Independent(&tables.baselines(group[0])?), noise));
+    }
+    // The parts of this sweep ran on different machines, so each repeat has baselines of its own.
+    let baselines = group.iter().map(|run| Ok(Observations::pool(&tables.baselines(run)?)));
+    Ok(findings::assess(&runs, Reference::Paired(&baselines.collect::<PolarsResult<Vec<_>>>()?), noise))
+}
+
+/// Returns the lines about the circumstances of runs, which follow their findings.
+fn circumstances(group: &[&RunContext], has_effects: bool) -> Vec<(&'static str, String)> {
+    let first = group[0];
+    let mut lines = Vec::new();
+    let saturated = group.iter().filter(|run| run.is_client_saturated).count();
+    if saturated > 0 {
+        let runs = counted(group.len(), "run");
+        lines.push((
+            "client saturated",
+            format!("in {saturated} of {runs} the load generator, not the cluster, was the limit"),
+        ));
+    }
+    if first.factors.fault.is_none() && has_effects {
+        lines.push(("no fault", "the middle third is compared with the first, which shows the noise".to_owned()));
+    } else if first.is_imported && !has_effects && first.factors.fault.is_some() {
+        lines.push((
+            "time of the fault",
+            "unknown; if you know it, import the files again with `analyze import --inject-at`".to_owned(),
+        ));
+    }
+    lines.extend(clients(group).map(|clients| ("setup", clients)));
+    lines
+}
+
+fn clients(group: &[&RunContext]) -> Option<String> {
+    let clients = &group[0].clients;
+    (!clients.is_empty() && group.iter().all(|run| run.clients == *clients)).then(|| clients.clone())
+}
+
+/// Counts the runs that have a row of fsync times for which `is_counted` holds.
+fn runs_with_fsync(causes: &[&CausesRow], is_counted: fn(Judgement) -> bool) -> u64 {
+    let rows = causes.iter().filter(|row| row.metric == "wal_fsync_p99_ms" && row.judged.is_some_and(is_counted));
+    distinct(rows.map(|row| &row.run)).len() as u64
+}
+
+fn verdict(group: &[&RunContext], tables: &Tables<'_>, delta: &[DeltaRow], is_by_run: bool) -> PolarsResult<Verdict> {
+    let first = group[0];
+    let delta: Vec<&DeltaRow> = delta.iter().filter(|row| is_of(row, group, is_by_run)).collect();
+    let mut recovery: Vec<&RecoveryRow> =
+        tables.recovery.iter().filter(|row| group.iter().any(|run| run.run == row.run)).collect();
+    let causes: Vec<&CausesRow> =
+        tables.causes.iter().filter(|row| group.iter().any(|run| run.run == row.run)).collect();
+    let kind =
+        main_kind_of(delta.iter().map(|row| row.kind.as_str()).chain(recovery.iter().map(|row| row.kind.as_str())))
+            .to_owned();
+    recovery.retain(|row| row.kind == kind);
+    let recovery = (!recovery.is_empty()).then(|| pooled(&recovery));
+    let recovered = recovery.as_ref().filter(|row| row.recovery.runs > 0 && first.factors.fault.is_some());
+    let effects = effects_during(&delta, &kind);
+    let findings = assess(group, tables, effects)?;
+
+    // Repeats may have affected different members.
+    let is_same = group.iter().all(|run| run.condition == first.condition);
+    let condition = match if is_same { &first.condition.by_name } else { &first.condition.by_role } {
+        unknown if unknown.is_empty() && first.factors.fault.is_some() => "an unknown fault was in force",
+        condition => condition,
+    };
+    let listed = findings.iter().filter(|finding| text::is_listed(finding));
+    let mut lines: Vec<_> = listed.map(|finding| (finding.quantity.title(), text::describe(finding))).collect();
+    lines.extend(circumstances(group, effects.is_some()));
+
+    let [throughput, p50, p90, p99] = ["ops_per_s", "response_p50_ms", "response_p90_ms", "response_p99_ms"]
+        .map(|metric| Effect::new(effects, metric));
+    let tail = [p99, p90].into_iter().find(|effect| effect.ratio.is_some() && !effect.is_of_few).unwrap_or(p50);
+    let beyond_noise = [p50, tail, throughput].into_iter().filter_map(|effect| effect.is_beyond_noise());
+    let has_harm = findings.iter().any(Finding::is_harm);
+    let response_p99 = if p99.is_of_few { Effect::default() } else { p99 };
+    let with_interval = [throughput, p50, response_p99].into_iter().find(|effect| effect.low.is_some());
+    let not_ok = effects.map(|row| row.effect(NOT_OK_SHARE)).unwrap_or_default();
+    let others = group.iter().fold(OtherClients::default(), |sum, run| sum + run.other_clients);
+    let row = VerdictRow {
+        run: is_by_run.then(|| first.run.clone()),
+        label: first.factors.label.clone(),
+        factors: first.factors.clone(),
+        sentence: lines.iter().map(|(title, text)| format!("{title}: {text}")).collect::<Vec<_>>().join("; ") + ".",
+        headline: Some(text::fault_headline(&findings, Subject { kind: &kind, condition })),
+        leases_lost: others.leases.map(|leases| leases.lost),
+        lock_lost: others.lock.map(|lock| lock.lost),
+        lock_free_s: others.lock.map(|lock| lock.free_ns as f64 / 1e9),
+        watch_late_s: others.watches.map(|watches| watches.late_ns as f64 / 1e9),
+        watch_missed: others.watches.map(|watches| watches.missed),
+        compared: effects.map(|row| row.compared),
+        runs: group.len() as u64,
+        throughput,
+        response_p50: p50,
+        response_p99,
+        interval: with_interval
+            .map(|effect| if effect.is_between { IntervalKind::BetweenRun } else { IntervalKind::WithinRun }),
+        not_ok_share: not_ok.value,
+        not_ok_share_reference: not_ok.reference,
+        not_ok_p: effects.and_then(lost_p),
+        has_effect: beyond_noise.chain(has_harm.then_some(true)).max(),
+        baselines: effects.and_then(|row| row.baselines),
+        leader_changes: group.iter().map(|run| run.leader_changes as u64).sum(),
+        leaderless_s: causes
+            .iter()
+            .filter(|row| row.metric == "leaderless_s")
+            .filter_map(|row| row.all)
+            .reduce(f64::max),
+        fsync_raised: runs_with_fsync(&causes, |judgement| judgement == Judgement::Raised),
+        fsync_judged: runs_with_fsync(&causes, |_| true),
+        recovery: recovered.map(|row| row.recovery),
+        response_p50_recovery: recovered.map(|row| row.response_p50_recovery),
+        response_p99_recovery: recovered.map(|row| row.response_p99_recovery),
+        longest_gap_s: recovery.as_ref().and_then(|row| row.longest_gap_most_s),
+        client_saturated: group.iter().filter(|run| run.is_client_saturated).count() as u64,
+        kind: Some(kind).filter(|kind| !kind.is_empty()),
+        clients: clients(group),
+    };
+    Ok(Verdict { row, findings, lines })
+}

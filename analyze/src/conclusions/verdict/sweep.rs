@@ -1,0 +1,138 @@
+//! Summarises a sweep: which of its faults matter, which is the worst, and whether its controls show no effect.
+
+use findings::Finding;
+use findings::text::enumerate;
+use run_folder::manifest::Role;
+
+use super::{Verdict, VerdictRow};
+use crate::load::Factors;
+use crate::numbers::counted;
+use crate::tables::distinct;
+use crate::tables::table_row::table_row;
+
+const NAMED_MAX: usize = 3;
+
+table_row! {
+    /// The verdict on a sweep.
+    pub struct SweepVerdictRow {
+        sweep: Option<String>;
+        sentence: String;
+        labels: u64, "count", "labels with a fault whose effect is asked for; of a sweep, as those below";
+        runs: u64;
+        beyond_noise: u64, "count", "labels of these with an effect beyond the noise floor";
+        significant: u64, "count", "labels of these with a significant effect";
+        not_comparable: u64, "count",
+            "labels of which it cannot be told: nothing to compare them with, or no noise floor";
+        worst: Option<String>, "text",
+            "the one of these with the most harmful finding; null where none has any";
+        worst_response_p99_ratio: Option<f64>, "factor", "its ratio of the 99th percentile";
+        worst_throughput_ratio: Option<f64>, "factor", "its ratio of throughput";
+        controls: u64, "count", "labels of controls";
+        controls_with_effect: u64, "count", "labels of controls that show an effect, which they must not";
+        controls_cannot_tell: u64, "count", "labels of controls of which that cannot be told";
+        leader_changed: u64, "count", "labels in which the leader changed in some run";
+        not_recovered: u64, "count",
+            "labels of which some run was not seen to recover, by throughput or by a latency";
+        headline: String;
+    }
+}
+
+/// Returns the verdict on each sweep; runs outside of sweeps are treated as one sweep. `labels` is the result of
+/// [`super::by_label`]; `companions` are the references that were not selected themselves.
+pub fn by_sweep(labels: &[Verdict], companions: &[&Factors]) -> Vec<SweepVerdictRow> {
+    let sweeps = distinct(labels.iter().map(|verdict| verdict.row.factors.sweep.as_deref()));
+    sweeps.into_iter().map(|sweep| row(sweep, labels, companions)).collect()
+}
+
+fn row(sweep: Option<&str>, all: &[Verdict], companions: &[&Factors]) -> SweepVerdictRow {
+    let is_of = |factors: &Factors, role: Role| factors.sweep.as_deref() == sweep && factors.role == role;
+    let experiments: Vec<&Verdict> =
+        all.iter().filter(|verdict| is_of(&verdict.row.factors, Role::Experiment)).collect();
+    let controls: Vec<&Verdict> = all.iter().filter(|verdict| is_of(&verdict.row.factors, Role::Control)).collect();
+    let has_other_controls = companions.iter().any(|factors| is_of(factors, Role::Control));
+    let first = experiments.iter().copied().min_by(|a, b| a.cmp_by_harm(b));
+    let worst = first.filter(|verdict| verdict.harm().is_some()).map(|verdict| &verdict.row);
+    let total = count(&experiments, |_| true);
+    let headline = headline(first, total);
+    let sentences = [headline.clone(), tally(&experiments), control_sentence(&controls, has_other_controls)];
+    SweepVerdictRow {
+        sweep: sweep.map(str::to_owned),
+        sentence: sentences.into_iter().filter(|sentence| !sentence.is_empty()).collect::<Vec<_>>().join(" "),
+        labels: total,
+        runs: experiments.iter().map(|verdict| verdict.row.runs).sum(),
+        beyond_noise: count(&experiments, |row| row.has_effect == Some(true)),
+        significant: count(&experiments, |row| {
+            [row.response_p99, row.response_p50, row.throughput]
+                .iter()
+                .any(|effect| effect.is_significant == Some(true))
+        }),
+        not_comparable: total - count(&experiments, |row| row.has_effect.is_some()),
+        worst: worst.map(|row| row.label.clone()),
+        worst_response_p99_ratio: worst.and_then(|row| row.response_p99.ratio),
+        worst_throughput_ratio: worst.and_then(|row| row.throughput.ratio),
+        controls: count(&controls, |_| true),
+        controls_with_effect: count(&controls, |row| row.has_effect == Some(true)),
+        controls_cannot_tell: count(&controls, |row| row.has_effect.is_none()),
+        leader_changed: count(&experiments, |row| row.leader_changes > 0),
+        not_recovered: count(&experiments, |row| {
+            let times = [row.recovery, row.response_p50_recovery, row.response_p99_recovery];
+            times.iter().flatten().any(|time| time.seen < time.runs)
+        }),
+        headline,
+    }
+}
+
+/// Returns the labels of the wanted verdicts. A label has two verdicts if the leader changed in some of its runs.
+fn labels<'a>(verdicts: &[&'a Verdict], is_wanted: impl Fn(&Verdict) -> bool) -> Vec<&'a str> {
+    distinct(verdicts.iter().filter(|verdict| is_wanted(verdict)).map(|verdict| verdict.row.label.as_str()))
+}
+
+fn count(verdicts: &[&Verdict], is_wanted: fn(&VerdictRow) -> bool) -> u64 {
+    labels(verdicts, |verdict| is_wanted(&verdict.row)).len() as u64
+}
+
+/// Returns the headline of a sweep, given its most harmful experiment.
+fn headline(first: Option<&Verdict>, experiments: u64) -> String {
+    match first {
+        None => "No run has a fault whose effect is asked for.".to_owned(),
+        Some(only) if experiments == 1 => only.headline().to_owned(),
+        Some(worst) if worst.harm().is_some() => {
+            format!("The worst of {experiments} experiments is {}. {}", worst.row.label, worst.headline())
+        }
+        Some(first) if first.findings.iter().any(Finding::is_suspect) => {
+            format!("None of {experiments} experiments shows certain harm. {}: {}", first.row.label, first.headline())
+        }
+        Some(_) => format!(
+            "No harm was found in any of {experiments} experiments; their verdicts say what cannot be ruled out."
+        ),
+    }
+}
+
+/// Says in how many of several experiments harm was found.
+fn tally(experiments: &[&Verdict]) -> String {
+    let harmed = labels(experiments, |verdict| verdict.harm().is_some());
+    let others = labels(experiments, |verdict| !harmed.contains(&verdict.row.label.as_str()));
+    match (harmed.len(), others.len()) {
+        (0, _) | (1, 0) => String::new(),
+        (2, 0) => "Harm was found in both experiments.".to_owned(),
+        (all, 0) => format!("Harm was found in all {all} experiments."),
+        (some, _) => format!(
+            "Harm was found in {}; it was not shown in {}.",
+            counted(some, "experiment"),
+            enumerate(&others, NAMED_MAX)
+        ),
+    }
+}
+
+fn control_sentence(controls: &[&Verdict], has_others: bool) -> String {
+    let harmed = labels(controls, |verdict| verdict.harm().is_some());
+    match labels(controls, |_| true).len() {
+        0 if has_others => "The controls are not among the selected runs.".to_owned(),
+        0 => "There is no control.".to_owned(),
+        _ if !harmed.is_empty() => {
+            format!("Harm was also found in the control {}, which must show none.", enumerate(&harmed, NAMED_MAX))
+        }
+        1 => "No harm was found in the control.".to_owned(),
+        all => format!("No harm was found in the {all} controls."),
+    }
+}

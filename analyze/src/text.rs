@@ -1,0 +1,22 @@
+//! Formats tables for the terminal, one module per table. Reports show the same text tables.
+
+pub(crate) mod causes;
+pub mod cdf;
+pub(crate) mod check;
+pub mod compare;
+pub mod compare_sets;
+pub mod delta;
+pub(crate) mod detection;
+mod differences;
+pub(crate) mod etcd;
+pub(crate) mod finding_rows;
+pub(crate) mod gate;
+pub(crate) mod levels;
+pub mod placement;
+pub(crate) mod recovery;
+pub(crate) mod runs;
+pub(crate) mod samples;
+pub mod severity;
+pub mod summary;
+pub(crate) mod timeouts;
+pub(crate) mod verdict;

@@ -1,0 +1,80 @@
+//! Prints the table of causes.
+
+use polars::prelude::PolarsResult;
+
+use crate::numbers::{number, ratio_in_words};
+use crate::output::text::{Column as Shown, MISSING, TextTable, or_missing};
+use crate::tables::causes::{CausesRow, Judgement, RATIO_LEAST, is_lower_bound};
+use crate::tables::table_row::TableRow;
+
+/// Returns the printed table: raised metrics, and fsync in any case; everything with `wide`.
+pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable> {
+    if wide {
+        let frame = CausesRow::frame(causes)?;
+        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
+    }
+    let is_shown = |row: &&CausesRow| match row.judged {
+        Some(Judgement::Raised) => true,
+        Some(Judgement::Normal) => row.metric == "wal_fsync_p99_ms",
+        // Otherwise the fsyncs of the other members would pass for those of the cluster.
+        None => row.metric == "wal_fsync_p99_ms" && row.reference.is_some(),
+    };
+    let shown: Vec<&CausesRow> = causes.iter().filter(is_shown).collect();
+    let value = |value: Option<f64>| value.map_or(MISSING.to_owned(), number);
+    let ratio = |ratio: Option<f64>| ratio.map_or(MISSING.to_owned(), |ratio| format!("x{}", ratio_in_words(ratio)));
+    let mut text = TextTable::of_groups(&shown, |row| row.run.clone())
+        .text("metric", |row| row.metric.to_owned())
+        .text("member", |row| or_missing(row.member.as_deref()))
+        .text("role", |row| or_missing(row.member_role))
+        .text("from", |row| or_missing(row.seen_from.as_deref()))
+        .right("from", |row| value(row.reference))
+        .under("value")
+        // Metrics without a value under the fault are judged by the value after it.
+        .right("to", |row| match row.during {
+            Some(during) if is_lower_bound(row, causes) => format!(">= {}", number(during)),
+            None if row.judged.is_some() => value(row.after),
+            during => value(during),
+        })
+        .under("value")
+        .right("ratio", |row| ratio(row.ratio))
+        .under("value")
+        .right("noise", |row| ratio(row.noise))
+        .text("judged", |row| or_missing(row.judged.map(Judgement::as_str)))
+        .table();
+    let hidden = causes.len() - shown.len();
+    text.note("from: before the fault, or the baselines where it lasts all the time; to: under the fault, or after it");
+    text.note(&format!(
+        "raised: at least x{RATIO_LEAST}, more than the noise, and more than a trifle; noise: the largest ratio in runs that \
+         should show none"
+    ));
+    text.note(&format!("{hidden} rows that are normal or cannot be judged are not shown: --wide, --format csv"));
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tables::causes::judged;
+    use crate::tables::causes::tests::{samples, seen};
+
+    #[test]
+    fn raised_metrics_fit_the_terminal() {
+        let runs = [
+            seen("slow", Some("delay 20ms"), &samples(10.0), false),
+            seen("healthy", Some("delay 20ms"), &samples(0.0), false),
+        ];
+        let judged = judged(&runs);
+        let text = table(&judged, false).expect("a table").to_string();
+        assert!(text.contains("raised") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
+    }
+
+    #[test]
+    fn prints_runs_without_samples() {
+        let runs = [
+            seen("silent", Some("delay 20ms"), &[], false),
+            seen("one", Some("delay 20ms"), &samples(0.0)[..8], false),
+        ];
+        let judged = judged(&runs);
+        table(&judged, false).expect("a table");
+    }
+}

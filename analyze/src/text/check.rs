@@ -1,0 +1,51 @@
+//! Prints the results of checks.
+
+use crate::check::Verdict;
+use crate::conclusions::check::CheckRow;
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::grouped;
+
+/// Returns the printed table, followed by contradictions and undecided checks; with `wide` also by each guarantee and
+/// detail.
+pub(crate) fn table(rows: &[CheckRow], wide: bool) -> TextTable {
+    let mut text = TextTable::of_groups(rows, |row| row.run.clone())
+        .text("check", |row| row.check.as_str().to_owned())
+        .text("result", |row| row.result.as_str().to_owned())
+        .count("violations", |row| Some(row.violations))
+        .count("operations", |row| Some(row.operations))
+        .text("of which", |row| row.kinds.clone());
+    if wide {
+        text = text
+            .text("guarantee", |row| row.guarantee.to_owned())
+            .text("detail", |row| row.detail.clone().unwrap_or_else(|| MISSING.to_owned()));
+    }
+    let mut text = text.table();
+    for row in rows.iter().filter(|row| row.result == Verdict::Violated) {
+        text.note(&format!(
+            "{}: {} is violated {} times: {}",
+            row.run,
+            row.check.as_str(),
+            row.violations,
+            row.guarantee
+        ));
+        row.examples
+            .iter()
+            .flat_map(|examples| examples.lines())
+            .for_each(|example| text.note(&format!("  {example}")));
+    }
+    // A reason that applies to many runs is printed once.
+    let undecided = rows.iter().filter(|row| row.result == Verdict::NotCheckable);
+    for same in grouped(undecided, |a, b| a.check == b.check && a.detail == b.detail) {
+        let first = same[0];
+        let runs = match same.len() {
+            1 => first.run.clone(),
+            runs => format!("{runs} runs, the first {}", first.run),
+        };
+        text.note(&format!(
+            "{} cannot be told: {} ({runs})",
+            first.check.as_str(),
+            first.detail.as_deref().unwrap_or_default()
+        ));
+    }
+    text
+}

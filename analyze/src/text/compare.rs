@@ -1,0 +1,130 @@
+//! Describes comparisons: the overall verdict, and the table of two runs.
+
+use super::differences;
+use crate::numbers::ratio_in_words as words;
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::compare::differences::Difference;
+use crate::tables::compare::{CompareRow, Verdict, main_rows};
+
+/// Returns a difference of shares in percentage points, with its sign.
+pub(super) fn points(difference: f64) -> String {
+    match (difference * 100.0, difference.abs()) {
+        (_, 0.0) => "0".to_owned(),
+        (points, 0.1..) => format!("{points:+.0}"),
+        (points, 0.01..) => format!("{points:+.1}"),
+        (points, _) => format!("{points:+.2}"),
+    }
+}
+
+/// A number with its interval, and how these are written.
+pub(super) struct Related {
+    pub(super) value: Option<f64>,
+    pub(super) interval: Option<(f64, f64)>,
+    pub(super) in_words: fn(f64) -> String,
+}
+
+impl CompareRow {
+    /// Returns what the verdict is from: the ratio or, of shares, the difference.
+    pub(super) fn related(&self) -> Related {
+        match self.is_share() {
+            true => Related {
+                value: self.difference,
+                interval: self.difference_low.zip(self.difference_high),
+                in_words: points,
+            },
+            false => Related { value: self.ratio, interval: self.ratio_low.zip(self.ratio_high), in_words: words },
+        }
+    }
+}
+
+/// Largest number of effects that the overall sentence names; beyond it, the sentence gives their number.
+const NAMED_MAX: usize = 8;
+
+/// Returns the overall verdict on the main kind of operation (of each label) in a sentence: `differ` when one row
+/// differs, `agree` when all agree.
+pub fn overall(compared: &[CompareRow]) -> String {
+    let rows = main_rows(compared);
+    let all = rows.len();
+    let lost = match rows.iter().filter(|row| row.lost_a + row.lost_b > 0).count() {
+        0 => String::new(),
+        count => format!("; of {count}, runs acknowledged nothing"),
+    };
+    let of = |wanted: Verdict| rows.iter().copied().filter(|row| row.verdict == wanted).collect::<Vec<_>>();
+    let listed = |rows: Vec<&CompareRow>| {
+        let more = rows.len().saturating_sub(NAMED_MAX);
+        let more = (more > 0).then(|| format!("{more} more"));
+        rows.into_iter().take(NAMED_MAX).map(described).chain(more).collect::<Vec<_>>().join(", ")
+    };
+    let (differing, unclear) = (of(Verdict::Differ), of(Verdict::CannotTell));
+    let margins = || rows.iter().filter(|row| !row.is_share()).map(|row| row.margin);
+    let (least, most) = (margins().fold(f64::MAX, f64::min), margins().fold(1.0, f64::max));
+    let margins = match most > least {
+        true => format!("margins {} to {}, widened by the noise floor", words(least), words(most)),
+        false => format!("margin {}", words(most)),
+    };
+    match (differing.len(), unclear.len()) {
+        _ if all == 0 => "cannot tell: the runs have no part in common that could be compared".to_owned(),
+        (0, 0) => format!("agree: all {all} effects of B are those of A ({margins}){lost}"),
+        (0, count) => {
+            format!("cannot tell: {count} of {all} intervals reach beyond the margin: {}{lost}", listed(unclear))
+        }
+        (count, _) => format!("differ: {count} of {all} effects of B against A: {}{lost}", listed(differing)),
+    }
+}
+
+fn described(row: &CompareRow) -> String {
+    let label = row.label_a.as_ref().map_or(String::new(), |label| format!("{label} "));
+    let subject = format!("{label}{} {}", row.metric, row.compared);
+    if let Some(why) = &row.because {
+        return format!("{subject} ({why})");
+    }
+    let Related { value, interval, in_words: number } = row.related();
+    let value = value.map_or("?".to_owned(), number);
+    let interval =
+        interval.map_or("no interval".to_owned(), |(low, high)| format!("{} to {}", number(low), number(high)));
+    match row.is_share() {
+        true => format!("{subject} {value} points ({interval}; margin {})", row.margin * 100.0),
+        false => format!("{subject} {value} times ({interval}; margin {})", words(row.margin)),
+    }
+}
+
+/// Returns the printed comparison of two runs: the verdict, the effects, and the differences between the manifests.
+pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
+    let interval = |row: &CompareRow| {
+        let ends = row.ratio_low.zip(row.ratio_high);
+        ends.map_or(MISSING.to_owned(), |(low, high)| format!("{} to {}", words(low), words(high)))
+    };
+    let mut text = TextTable::of_rows(compared)
+        .text("kind", |row| row.kind.clone())
+        .text("compared", |row| row.compared.to_owned())
+        .text("metric", |row| row.metric.to_owned())
+        .number("A", |row| row.effect_a)
+        .under("effect")
+        .number("B", |row| row.effect_b)
+        .under("effect")
+        .number("B/A", |row| row.ratio)
+        .right("95 % within", interval)
+        .number("margin", |row| Some(row.margin))
+        .text("verdict", |row| row.verdict.as_str().to_owned())
+        .table();
+    if let Some(row) = compared.first() {
+        text.lead(&format!("A: {}", row.a));
+        text.lead(&format!("B: {}", row.b));
+    }
+    text.lead(&overall(compared));
+    text.lead("");
+    text.note("effect: ratio to before the fault; of runs without a before the level itself (ops/s, ms)");
+    text.note(
+        "95 % within: block bootstrap in time within the two runs; it does not contain what runs differ by from one to \
+         the next",
+    );
+    text.note("agree: the interval is within 1/margin to margin; differ: it is wholly outside; margin: --margin");
+    text.note("");
+    if differing.is_empty() {
+        text.note("the manifests do not differ in what was asked, nor in where it ran");
+    } else {
+        text.note("what differs in the manifests:");
+        differences::lines(differing).iter().for_each(|line| text.note(line));
+    }
+    text
+}

@@ -1,0 +1,123 @@
+//! Prints the comparison of two sets.
+
+use super::compare::{Related, overall, points};
+use super::delta::percent;
+use super::differences;
+use crate::numbers::ratio_in_words as words;
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::compare::differences::Difference;
+use crate::tables::compare::sets::{Compared, Matched, name};
+use crate::tables::compare::{CompareRow, main_rows};
+use crate::tables::delta::IntervalKind;
+
+/// The short reason for a verdict on runs that acknowledged nothing.
+const NOTHING: &str = "acknowledged nothing";
+
+/// Returns notes about how labels were matched, and which have no counterpart.
+pub fn notes(compared: &Compared) -> Vec<String> {
+    let mut notes = Vec::new();
+    match compared.matched {
+        Matched::ByLabel => {}
+        Matched::ByValue => notes.push("no label is in both sets: matched by the value of the fault".to_owned()),
+        Matched::One => notes.push("no label is in both sets: each has one, and they are compared".to_owned()),
+    }
+    for (labels, set) in [(&compared.only_a, "A"), (&compared.only_b, "B")] {
+        if !labels.is_empty() {
+            notes.push(format!("only in {set}, not compared: {}", labels.join(", ")));
+        }
+    }
+    notes
+}
+
+/// Returns the printed comparison: the verdict, the effects by label, labels without a counterpart, and the differences
+/// between the manifests. `runs` is the number of runs in each set, `varying` the fields that vary in both.
+pub fn table(
+    compared: &Compared,
+    (runs_a, runs_b): (usize, usize),
+    differing: &[Difference],
+    varying: &[String],
+) -> TextTable {
+    let rows: Vec<CompareRow> = main_rows(&compared.rows).into_iter().cloned().collect();
+    let group = |row: &CompareRow| {
+        let has_changed = row.leader_changes_a + row.leader_changes_b > 0;
+        format!("{}{}", name(row, &rows), if has_changed { ", runs in which the leader changed" } else { "" })
+    };
+    let or_missing = |text: Option<String>| text.unwrap_or(MISSING.to_owned());
+    let effect = |row: &CompareRow, effect: Option<f64>| {
+        or_missing(effect.map(|effect| match row.is_share() {
+            true if row.compared.contains('/') => points(effect),
+            true => percent(effect),
+            false => words(effect),
+        }))
+    };
+    let related = |row: &CompareRow| {
+        let Related { value, in_words: number, .. } = row.related();
+        or_missing(value.map(number))
+    };
+    let is_within_run = |row: &CompareRow| row.interval == Some(IntervalKind::WithinRun);
+    let interval = |row: &CompareRow| {
+        let Related { interval, in_words: number, .. } = row.related();
+        let mark = if is_within_run(row) { "w" } else { " " };
+        or_missing(interval.map(|(low, high)| format!("{} to {}{mark}", number(low), number(high))))
+    };
+    let margin = |row: &CompareRow| if row.is_share() { (row.margin * 100.0).to_string() } else { words(row.margin) };
+    let verdict = |row: &CompareRow| match &row.because {
+        None => row.verdict.as_str().to_owned(),
+        Some(_) if row.lost_a + row.lost_b > 0 => format!("{}: {NOTHING}", row.verdict.as_str()),
+        Some(why) => format!("{}: {why}", row.verdict.as_str()),
+    };
+    let mut text = TextTable::of_groups(&rows, group)
+        .text("compared", |row| row.compared.to_owned())
+        .text("metric", |row| row.metric.to_owned())
+        .right("runs", |row| format!("{}, {}", row.runs_a, row.runs_b))
+        .right("A", |row| effect(row, row.effect_a))
+        .under("effect")
+        .right("B", |row| effect(row, row.effect_b))
+        .under("effect")
+        .right("B/A", related)
+        .right("95 %", interval)
+        .right("margin", margin)
+        .text("verdict", verdict)
+        .table();
+    let counted = |runs: usize| if runs == 1 { "1 run".to_owned() } else { format!("{runs} runs") };
+    if let Some(row) = rows.first() {
+        text.lead(&format!("A: {}, {}", row.a, counted(runs_a)));
+        text.lead(&format!("B: {}, {}", row.b, counted(runs_b)));
+    }
+    text.lead(&overall(&compared.rows));
+    text.lead("");
+    if rows.len() < compared.rows.len() {
+        text.note("all kinds of operation together; each of them, and differences: --format csv");
+    }
+    text.note("effect: ratio to before the fault, or to the baselines of the same set; of all and during the level itself (ops/s, ms)");
+    text.note("95 %: Welch's t interval over the runs of both sets, on the logarithm");
+    if rows.iter().any(CompareRow::is_share) {
+        text.note("not_ok_share: percentage points; effects, B - A and margin are differences");
+    }
+    if rows.iter().any(is_within_run) {
+        text.note(
+            "w: one of the two has a single run, and its part of the interval is within that run: it does not contain \
+             what runs differ by from one to the next",
+        );
+    }
+    text.note("agree: the interval is within 1/margin to margin; differ: it is wholly outside, and outside of the noise floor");
+    let mut lost: Vec<String> = Vec::new();
+    for row in &rows {
+        let why = row.because.as_ref().filter(|_| row.lost_a + row.lost_b > 0);
+        let note = why.map(|why| format!("{} {}: {why}", group(row), row.compared));
+        lost.extend(note.filter(|note| !lost.contains(note)));
+    }
+    lost.iter().for_each(|note| text.note(note));
+    notes(compared).iter().for_each(|note| text.note(note));
+    text.note("");
+    if differing.is_empty() {
+        text.note("the manifests of the two sets do not differ in what was asked, nor in where it ran");
+    } else {
+        text.note("what differs in the manifests of the runs that are compared:");
+        differences::lines(differing).iter().for_each(|line| text.note(line));
+    }
+    if !varying.is_empty() {
+        text.note(&format!("what varies within the sets without telling them apart: {}", varying.join(", ")));
+    }
+    text
+}

@@ -1,0 +1,215 @@
+//! Prints the effects.
+
+use polars::prelude::*;
+use run_folder::manifest::Role;
+
+use crate::numbers::ratio_in_words as ratio;
+use crate::output::text::{Column as Shown, MISSING, TextTable};
+use crate::tables::delta::{DeltaRow, Effect, IntervalKind, NOT_OK_SHARE, frame_by_label, frame_by_run, main_kind_of};
+
+/// The metrics that fit into 120 characters.
+const SHOWN: [(&str, &str); 3] =
+    [("ops_per_s", "throughput"), ("response_p50_ms", "response p50"), ("response_p99_ms", "response p99")];
+
+pub(super) const NOTE_BETWEEN_RUN: &str =
+    "95 %: t interval over repeats, on the logarithm of the ratio; against baselines with their variation in it";
+pub(super) const NOTE_WITHIN_RUN: &str =
+    "in parentheses: within one run, by a block bootstrap in time; the next run may lie outside of it";
+
+/// Returns the printed table of [`crate::tables::delta::by_label`]: ratios with their intervals, grouped by family; all columns with
+/// `wide`.
+pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
+    if wide {
+        let has_sweeps = has_several(delta, |row| &row.sweep);
+        let groups = delta.iter().map(|row| group(row, has_sweeps)).collect();
+        return TextTable::of_all(&frame_by_label(delta)?.drop("family")?, "label", groups);
+    }
+    let main = main_kind_of(delta.iter().map(|row| row.kind.as_str()));
+    let rows: Vec<DeltaRow> = delta.iter().filter(|row| row.kind == main).cloned().collect();
+    let has = |is: &dyn Fn(&DeltaRow) -> bool| rows.iter().any(is);
+    let (has_sweeps, has_intervals) = (has_several(&rows, |row| &row.sweep), has(&|row| row.interval.is_some()));
+    let mut text = TextTable::of_groups(&rows, |row| group(row, has_sweeps))
+        .text("label", |row| row.label.clone())
+        .text("compared", |row| row.compared.as_str().to_owned())
+        .count("runs", |row| Some(row.runs));
+    if has_changes(&rows) {
+        text = text.count("ldr", |row| Some(row.leader_changes));
+    }
+    for (metric, heading) in SHOWN {
+        text = text.right("ratio", |row| MarkedRatio::cell(marked_ratio(row, metric))).under(heading);
+        if has_intervals {
+            text = text.right("95 %", |row| interval(row, metric).unwrap_or(MISSING.to_owned())).under(heading);
+        }
+    }
+    let mut text = text.right("not ok", lost).table();
+    if rows.len() < delta.len() {
+        text.note(&format!("kind of operation: {main}; each of them: --wide"));
+    }
+    text.note(
+        "ratio: under (or after) the fault, divided by before it or, where it lasts all the time, by the baselines",
+    );
+    if has(&|row| row.interval == Some(IntervalKind::BetweenRun)) {
+        text.note(NOTE_BETWEEN_RUN);
+        text.note("*: significant, p < 0.05 after Holm's correction over a sweep's experiments, and not within the noise floor");
+    }
+    let lacks_interval = |row: &DeltaRow| {
+        let mut shown = SHOWN.iter().map(|(metric, _)| row.effect(metric));
+        shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
+    };
+    if has_intervals && has(&lacks_interval) {
+        text.note("-: no interval: too little was acknowledged, the time is too short, or it is of baselines against each other");
+    }
+    for row in rows.iter().filter(|row| (1..row.runs).contains(&row.runs_ok)) {
+        text.note(&format!(
+            "{} {}: {} of {} runs acknowledged nothing: no ratio of throughput; times are of the other {}",
+            row.label,
+            row.compared.as_str(),
+            row.runs - row.runs_ok,
+            row.runs,
+            row.runs_ok
+        ));
+    }
+    if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
+        text.note(NOTE_WITHIN_RUN);
+    }
+    common_notes(&mut text, &rows);
+    Ok(text)
+}
+
+/// Returns the printed table of [`crate::tables::delta::by_run`]: both sides and their ratio, grouped by run; all columns with `wide`.
+pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
+    if wide {
+        let frame = frame_by_run(delta)?;
+        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
+    }
+    let mut text = TextTable::of_groups(delta, |row| row.run.clone().unwrap_or_default());
+    if has_several(delta, |row| &row.kind) {
+        text = text.text("kind", |row| row.kind.clone());
+    }
+    text = text.text("compared", |row| row.compared.as_str().to_owned());
+    if has_changes(delta) {
+        text = text.count("ldr", |row| Some(row.leader_changes));
+    }
+    for (metric, heading) in SHOWN {
+        let above = format!("{heading}, {}", if metric.ends_with("_ms") { "ms" } else { "ops/s" });
+        text = text
+            .number("from", |row| row.effect(metric).reference)
+            .under(&above)
+            .number("to", |row| row.effect(metric).value)
+            .under(&above)
+            .right("ratio", |row| MarkedRatio::cell(marked_ratio(row, metric)))
+            .under(&above);
+    }
+    let mut text = text.right("not ok", lost).table();
+    text.note("from: before the fault, or the baselines where it lasts all the time; to: under (or after) the fault");
+    text.note("95 % intervals, within each run: --wide; those over repeats: --by label");
+    common_notes(&mut text, delta);
+    Ok(text)
+}
+
+fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
+    let main = main_kind_of(rows.iter().map(|row| row.kind.as_str()));
+    let floor = |(metric, heading): (&str, &str)| {
+        let of_main = rows.iter().filter(|row| row.kind == main);
+        let floor = of_main.filter_map(|row| row.effect(metric).noise).reduce(f64::max)?;
+        Some(format!("{heading} x{}", ratio(floor)))
+    };
+    let floors: Vec<String> = SHOWN.into_iter().filter_map(floor).collect();
+    text.note(&match floors.is_empty() {
+        true => "no noise floor: it takes baselines with the same workload and cluster".to_owned(),
+        false => format!("~: within the noise floor, the largest ratio without a cause: {}", floors.join(", ")),
+    });
+    let cells = rows.iter().flat_map(|row| SHOWN.iter().filter_map(|(metric, _)| marked_ratio(row, metric)));
+    note_marks(text, &cells.collect::<Vec<_>>());
+    let ldr = if has_changes(rows) { ". ldr: leader changes" } else { "" };
+    text.note(&format!("not ok: operations not acknowledged, of those due{ldr}"));
+    text.hint("more columns: --wide; all of them at full precision: --format csv");
+}
+
+fn group(row: &DeltaRow, has_sweeps: bool) -> String {
+    let group = match row.role {
+        Role::Control => "controls: should show nothing",
+        Role::Baseline => "baselines: middle and last third against the first, each against the others",
+        Role::Experiment | Role::Capacity => &row.family,
+    };
+    match row.sweep.as_ref().filter(|_| has_sweeps) {
+        Some(sweep) => format!("{group} ({sweep})"),
+        None => group.to_owned(),
+    }
+}
+
+fn marked_ratio(row: &DeltaRow, metric: &str) -> Option<MarkedRatio> {
+    let Effect { ratio, within_noise, significant, .. } = row.effect(metric);
+    Some(MarkedRatio {
+        value: ratio?,
+        is_at_least: row.is_at_least(metric),
+        is_supported: row.is_supported(metric),
+        is_within_noise: within_noise == Some(true),
+        is_significant: significant == Some(true),
+    })
+}
+
+/// A ratio with what its marks say about it.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct MarkedRatio {
+    pub(super) value: f64,
+    pub(super) is_at_least: bool,
+    pub(super) is_supported: bool,
+    pub(super) is_within_noise: bool,
+    pub(super) is_significant: bool,
+}
+
+impl MarkedRatio {
+    /// Formats a ratio for a table, where it may be missing.
+    pub(super) fn cell(marked: Option<Self>) -> String {
+        let Some(marked) = marked else { return MISSING.to_owned() };
+        let mark = match marked {
+            Self { is_supported: false, .. } => '?',
+            Self { is_within_noise: true, .. } => '~',
+            Self { is_significant: true, .. } => '*',
+            _ => ' ',
+        };
+        format!("{}{}{mark}", if marked.is_at_least { ">=" } else { "" }, ratio(marked.value))
+    }
+}
+
+pub(super) fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
+    if ratios.iter().any(|ratio| ratio.is_at_least) {
+        text.note(">=: times are of acknowledged operations, and more of them were not than the percentile leaves out");
+    }
+    if ratios.iter().any(|ratio| !ratio.is_supported) {
+        text.note("?: of too few operations for that percentile: it is the slowest of them under another name");
+    }
+}
+
+fn interval(row: &DeltaRow, metric: &str) -> Option<String> {
+    let (low, high) = row.effect(metric).ratio_interval()?;
+    let words = format!("{}..{}", end(low), end(high));
+    Some(if row.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { format!("{words} ") })
+}
+
+fn lost(row: &DeltaRow) -> String {
+    row.effect(NOT_OK_SHARE).value.map_or(MISSING.to_owned(), percent)
+}
+
+fn has_several<T: PartialEq>(rows: &[DeltaRow], of: fn(&DeltaRow) -> &T) -> bool {
+    rows.iter().any(|row| of(row) != of(&rows[0]))
+}
+
+fn has_changes(rows: &[DeltaRow]) -> bool {
+    rows.iter().any(|row| row.leader_changes > 0)
+}
+
+/// Returns an end of an interval, with fewer digits than [`ratio`] because three intervals are printed in a row.
+fn end(value: f64) -> String {
+    match value {
+        ..0.01 => "<0.01".to_owned(),
+        999.5.. => ">999".to_owned(),
+        ..10.0 => format!("{value:.2}"),
+        value => ratio(value),
+    }
+}
+
+pub(super) fn percent(share: f64) -> String {
+    if share == 0.0 { "0 %".to_owned() } else { format!("{:.2} %", share * 100.0) }
+}

@@ -1,0 +1,99 @@
+//! Prints the table of detection.
+
+use polars::prelude::PolarsResult;
+
+use crate::output::text::{Column as Shown, MISSING, TextTable, or_missing};
+use crate::tables::detection::{DetectionRow, NOT_LOW, NOT_SEEN};
+use crate::tables::table_row::TableRow;
+
+/// Returns the printed table; all columns with `wide`.
+pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<TextTable> {
+    if wide {
+        let frame = DetectionRow::frame(detection)?;
+        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
+    }
+    let words = |text: Option<&str>| text.map_or(MISSING.to_owned(), |text| text.replace('_', " "));
+    let seconds = |s: Option<f64>| s.map_or(MISSING.to_owned(), |s| format!("{s:.3}"));
+    let asked = |row: &DetectionRow| {
+        let parts: Vec<&str> =
+            [&row.client_kind, &row.client_member].into_iter().flatten().map(String::as_str).collect();
+        words(Some(parts.join(" ").as_str()).filter(|text| !text.is_empty()))
+    };
+    let recovered = |row: &DetectionRow| match (row.recovered_s, row.recovered_lower_bound_s) {
+        (None, Some(bound)) => format!("> {bound:.3}"),
+        (None, None) if row.recovered_why == Some(NOT_LOW) => "no dip".to_owned(),
+        (s, _) => seconds(s),
+    };
+    let mut text = TextTable::of_rows(detection)
+        .text("run", |row| row.run.clone())
+        .text("fault", |row| or_missing(row.factors.fault.as_deref()))
+        .right("after, s", |row| seconds(row.client_breach_s))
+        .under("clients felt it")
+        .text("asking", asked)
+        .under("clients felt it")
+        .right("after, s", |row| seconds(row.sign_s))
+        .under("a member noticed it")
+        .text("sign", |row| words(row.sign))
+        .under("a member noticed it")
+        .text("member", |row| or_missing(row.sign_member.as_deref()))
+        .under("a member noticed it")
+        .right("after, s", |row| seconds(row.election_s))
+        .under("election")
+        .text("won by", |row| or_missing(row.new_leader.as_deref()))
+        .under("election")
+        .right("after, s", recovered)
+        .under("recovered")
+        .table();
+    text.note(
+        "after: seconds from the fault's injection. Clients felt it when most operations that asked one member were slower than \
+         95 % of those before, for 0.3 s at least and longer than at any time before",
+    );
+    text.note(
+        "a member noticed it when its log or its counters showed more of a sign within a second than in any second before",
+    );
+    text.note("recovered: throughput as before; > : not seen within the recording, and so certainly longer");
+    let breach_reasons: Vec<&str> = detection.iter().filter_map(|row| row.client_why).collect();
+    let recovery_reasons: Vec<&str> = detection.iter().filter_map(|row| row.recovered_why).collect();
+    for (what, mut reasons) in [("no time at which clients felt it", breach_reasons), ("no recovery", recovery_reasons)]
+    {
+        // The table already shows two of the reasons.
+        reasons.retain(|reason| *reason != NOT_LOW && *reason != NOT_SEEN);
+        reasons.sort_unstable();
+        reasons.dedup();
+        if !reasons.is_empty() {
+            text.note(&format!("{what}: {}", reasons.join("; ")));
+        }
+    }
+    let without = detection.iter().filter(|row| !row.signs_from.is_some_and(|from| from.starts_with("logs"))).count();
+    if without > 0 {
+        let runs = if without == 1 { "1 run".to_owned() } else { format!("{without} runs") };
+        text.note(&format!(
+            "members' logs were not recorded in {runs}: signs there are those of counters, up to a second late"
+        ));
+    }
+    if detection.iter().any(|row| row.factors.fault.is_none()) {
+        text.note("runs without a fault are taken as if there had been one in their middle third: what they show are false alarms");
+    }
+    Ok(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tables::detection::tests::{MS, S, detected, operations, usual};
+
+    #[test]
+    fn people_read_when_and_where_and_why_not() {
+        let slow = |due_ns: i64, _| if due_ns >= 12 * S { 20 * MS } else { usual(due_ns) };
+        let rows = [(10 * S + 300 * MS, 1, "sign_late_heartbeat", Some("peer=etcd2"), 2.0)];
+        let one = detected(&operations(slow), &rows, &[], 10 * S);
+        let other = detected(&operations(|due_ns, _| usual(due_ns)), &[], &[], 10 * S);
+        let shown = table(&[one, other], false).expect("a table").to_string();
+        for part in
+            ["clients felt it", "2.00", "put etcd", "late heartbeat", "etcd1", "at no time were most operations slow"]
+        {
+            assert!(shown.contains(part), "{part:?} in {shown}");
+        }
+        assert!(shown.contains("members' logs were not recorded in 2 runs"), "{shown}");
+    }
+}

@@ -1,0 +1,62 @@
+//! Prints the comparison of etcd's versions and flags.
+
+use run_folder::known_faults;
+
+use super::delta::percent;
+use super::recovery::time_or_bound as in_words;
+use crate::conclusions::etcd::{EtcdRow, Experiment};
+use crate::conclusions::variants;
+use crate::output::text::{TextTable, or_missing};
+use crate::tables::distinct;
+
+/// Returns the printed table below the conclusion of each experiment.
+pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
+    let rows: Vec<(&Experiment, &EtcdRow)> =
+        experiments.iter().flat_map(|experiment| experiment.rows.iter().map(move |row| (experiment, row))).collect();
+    let mut text = TextTable::of_groups(&rows, |(experiment, _)| experiment.name())
+        .text("etcd", |(_, row)| row.etcd.clone())
+        .count("runs", |(_, row)| Some(row.runs))
+        .right("elections", |(_, row)| format!("{} of {}", row.runs_with_election, row.runs));
+    if rows.iter().any(|(_, row)| row.leases.is_some()) {
+        text = text.right("leases lost", |(_, row)| {
+            or_missing(row.leases_lost.zip(row.leases).map(|(lost, all)| format!("{lost} of {all}")).as_deref())
+        });
+    }
+    if rows.iter().any(|(_, row)| row.lock_lost.is_some()) {
+        text = text.count("lock lost", |(_, row)| row.lock_lost);
+    }
+    if rows.iter().any(|(_, row)| row.watch_late_s.is_some()) {
+        text = text.number("watch, s", |(_, row)| row.watch_late_s);
+    }
+    let mut text = text
+        .right("failed", |(_, row)| or_missing(row.not_ok_share.map(percent).as_deref()))
+        .number("p50, ms", |(_, row)| row.response_p50_ms)
+        .number("p99, ms", |(_, row)| row.response_p99_ms)
+        .number("no write, s", |(_, row)| row.longest_gap_s)
+        .right("clients", |(_, row)| in_words(row.recovery.median))
+        .under("back to normal after, s")
+        .right("members", |(_, row)| in_words(row.member_caught_up.median))
+        .under("back to normal after, s")
+        .table();
+    for experiment in experiments {
+        let name = if experiments.len() > 1 { format!("{}: ", experiment.name()) } else { String::new() };
+        text.lead(&format!("{name}{}", experiment.headline()));
+        text.lead("");
+    }
+    if let [experiment] = experiments {
+        variants::lines(&experiment.pairs).iter().for_each(|line| text.note(line));
+        text.note("");
+    }
+    text.note("elections: runs in which the leader changed; failed, p50, p99: under the fault, medians over the runs");
+    text.note(
+        "back to normal: from the fault's end, see `analyze recovery`; members: until none was behind the leader",
+    );
+    text.note("> : not seen within the recording, and so certainly longer");
+    text.hint("every finding of every pair: --findings");
+    // As in `3.7.4 max-wals=2`, or `3.7.4, 3.6.17, 3.7.4`.
+    let versions = rows.iter().flat_map(|(_, row)| row.etcd.split(", ")).filter_map(|part| part.split(' ').next());
+    for version in distinct(versions) {
+        known_faults::of(version).for_each(|fault| text.note(&format!("known of etcd {version}: {fault}")));
+    }
+    text
+}

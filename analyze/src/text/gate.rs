@@ -1,0 +1,177 @@
+//! Prints verdicts as a table, as Markdown for the summary of a CI job, and as JUnit XML.
+
+use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+
+use crate::gate::evaluate::{GateRow, Verdict};
+use crate::gate::rule::{Of, Reference, Unit};
+use crate::numbers::number;
+use crate::output::markdown;
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::delta::IntervalKind;
+
+/// Returns the overall verdict in a sentence, as in `fail: 1 of 5 verdicts, 1 cannot tell`.
+pub(crate) fn overall(rows: &[GateRow]) -> String {
+    let count = |wanted: Verdict| rows.iter().filter(|row| row.verdict == wanted).count();
+    let verdicts = if rows.len() == 1 { "1 verdict".to_owned() } else { format!("{} verdicts", rows.len()) };
+    match (count(Verdict::Fail), count(Verdict::CannotTell)) {
+        (0, 0) => format!("pass: {verdicts}, all pass"),
+        (0, unclear) => format!("cannot tell: {unclear} of {verdicts}"),
+        (failed, 0) => format!("fail: {failed} of {verdicts}"),
+        (failed, unclear) => format!("fail: {failed} of {verdicts}, {unclear} cannot tell"),
+    }
+}
+
+/// Returns a value with its unit, as in `12.35 ms`, `0.10 %` and `>= 5000 ms`.
+fn with_unit(value: f64, unit: Unit) -> String {
+    match unit {
+        Unit::Share => format!("{} %", number(value * 100.0)),
+        Unit::Count | Unit::Events if value.fract() == 0.0 => format!("{value:.0}"),
+        Unit::Count | Unit::Events => number(value),
+        unit => format!("{} {}", number(value), unit.as_str()),
+    }
+}
+
+/// Returns an interval, as in `1.053..2715 ms`.
+fn between(low: f64, high: f64, unit: Unit) -> String {
+    let high = with_unit(high, unit);
+    let low = with_unit(low, unit);
+    let number = low.split(' ').next().unwrap_or_default();
+    format!("{number}..{high}")
+}
+
+/// The cells of the printed table.
+impl GateRow {
+    fn subject(&self) -> String {
+        match (&self.run, &self.label) {
+            (Some(run), _) => run.clone(),
+            (None, Some(label)) if self.runs > 1 => format!("{label}, {} runs", self.runs),
+            (None, Some(label)) => label.clone(),
+            (None, None) => MISSING.to_owned(),
+        }
+    }
+
+    fn subject_in_full(&self) -> String {
+        format!("{}{}", self.subject(), if self.leader_changes > 0 { ", leader changed" } else { "" })
+    }
+
+    fn observed_in_words(&self) -> String {
+        if let Some((low, high)) = self.observed.zip(self.observed_at_most) {
+            return between(low, high, self.unit);
+        }
+        let bound = if self.observed_is_bound == Some(true) { ">= " } else { "" };
+        self.observed.map_or(MISSING.to_owned(), |value| format!("{bound}{}", with_unit(value, self.unit)))
+    }
+
+    fn interval_in_words(&self) -> String {
+        let ends = self.observed_low.zip(self.observed_high);
+        ends.map_or(MISSING.to_owned(), |(low, high)| between(low, high, self.unit))
+    }
+
+    fn interval_in_full(&self) -> String {
+        let kind = self.interval.map_or(String::new(), |kind| format!(" {}", kind.as_str()));
+        format!("{}{kind}", self.interval_in_words())
+    }
+
+    fn limit_in_words(&self) -> String {
+        let of = match self.limit_factor.zip(self.limit_of.map(Reference::as_str)) {
+            None => String::new(),
+            Some((1.0, of)) => format!(" ({of})"),
+            Some((factor, of)) => format!(" ({factor} x {of})"),
+        };
+        let limit = self.limit.map_or("?".to_owned(), |limit| with_unit(limit, self.unit));
+        format!("{} {limit}{of}", self.op.as_str())
+    }
+
+    /// Returns the rule's name, followed by its text where that differs.
+    fn heading(&self) -> String {
+        let of = match (self.of, self.sure) {
+            (Of::Run, _) => "",
+            (Of::Label, false) => " (of a label)",
+            (Of::Label, true) => " (of a label, sure)",
+        };
+        if self.rule == self.text { format!("{}{of}", self.text) } else { format!("{}: {}{of}", self.rule, self.text) }
+    }
+}
+
+/// Returns the verdicts as a printed table, grouped by rule.
+pub(crate) fn table(rows: &[GateRow]) -> TextTable {
+    let is_within_run = |row: &GateRow| row.interval == Some(IntervalKind::WithinRun);
+    let mut text = TextTable::of_groups(rows, GateRow::heading)
+        .text("verdict", |row| row.verdict.as_str().to_owned())
+        .text("run or label", |row| format!("{}{}", row.subject(), if row.leader_changes > 0 { " *" } else { "" }))
+        .right("observed", GateRow::observed_in_words);
+    if rows.iter().any(|row| row.interval.is_some()) {
+        let mark = |row: &GateRow| if is_within_run(row) { "w" } else { " " };
+        text = text.right("95 %", |row| format!("{}{}", row.interval_in_words(), mark(row)));
+    }
+    let mut text = text.text("limit", GateRow::limit_in_words).table();
+    text.lead(&overall(rows));
+    text.lead("");
+    if rows.iter().any(|row| row.leader_changes > 0) {
+        text.note("*: the leader changed in it");
+    }
+    if rows.iter().any(is_within_run) {
+        text.note("w: within one run, by a block bootstrap in time; the next run may lie outside of it");
+    }
+    for row in rows {
+        let subject = if row.label.is_none() { String::new() } else { format!(": {}", row.subject_in_full()) };
+        if let Some(why) = &row.why {
+            text.note(&format!("{}: {}{subject}: {why}", row.verdict.as_str(), row.rule));
+        }
+    }
+    text
+}
+
+/// Returns the verdicts as Markdown for the summary of a CI job, with everything that does not pass first.
+pub(crate) fn markdown(rows: &[GateRow]) -> String {
+    let mut sorted: Vec<&GateRow> = rows.iter().collect();
+    sorted.sort_by_key(|row| std::cmp::Reverse(row.verdict));
+    let cells = |row: &GateRow| {
+        vec![
+            row.verdict.as_str().to_owned(),
+            row.heading(),
+            row.subject_in_full(),
+            row.observed_in_words(),
+            row.interval_in_full(),
+            row.limit_in_words(),
+            row.why.clone().unwrap_or_default(),
+        ]
+    };
+    let cells: Vec<Vec<String>> = sorted.into_iter().map(cells).collect();
+    let headings = ["verdict", "rule", "run or label", "observed", "95 %", "limit", "why"];
+    format!("### Gate: {}\n\n{}", overall(rows), markdown::table(&headings, &cells))
+}
+
+/// Returns the verdicts as JUnit XML: a suite for each rule, a case for each run or label. `fail` is a failure, `cannot
+/// tell` an error.
+pub(crate) fn junit(rows: &[GateRow]) -> Result<String, String> {
+    let mut report = Report::new("analyze gate");
+    let mut suites: Vec<(String, TestSuite)> = Vec::new();
+    for row in rows {
+        let heading = row.heading();
+        if suites.last().is_none_or(|(last, _)| *last != heading) {
+            suites.push((heading.clone(), TestSuite::new(heading.as_str())));
+        }
+        let Some((_, suite)) = suites.last_mut() else { continue };
+        let interval = if row.interval.is_some() { format!(" ({})", row.interval_in_full()) } else { String::new() };
+        let why = row.why.as_ref().map_or(String::new(), |why| format!("; {why}"));
+        let message = format!("{}{interval}, expected {}{why}", row.observed_in_words(), row.limit_in_words());
+        let status = match row.verdict {
+            Verdict::Pass => TestCaseStatus::success(),
+            Verdict::Fail => non_success(NonSuccessKind::Failure, "fail", &message),
+            Verdict::CannotTell => non_success(NonSuccessKind::Error, "cannot tell", &message),
+        };
+        let name = if row.label.is_none() { row.rule.clone() } else { row.subject_in_full() };
+        let mut case = TestCase::new(name, status);
+        case.set_classname(row.rule.as_str()).set_system_out(message);
+        suite.add_test_case(case);
+    }
+    report.add_test_suites(suites.into_iter().map(|(_, suite)| suite));
+    report.to_string().map_err(|error| error.to_string())
+}
+
+fn non_success(kind: NonSuccessKind, of: &str, message: &str) -> TestCaseStatus {
+    let mut status = TestCaseStatus::non_success(kind);
+    status.set_type(of).set_message(message);
+    status
+}

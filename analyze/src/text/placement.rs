@@ -1,0 +1,204 @@
+//! Prints placements: a table, and a sentence for each comparison of slow and healthy members.
+
+use polars::prelude::*;
+use run_folder::manifest::Role;
+use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
+
+use super::delta::{self, MarkedRatio};
+use crate::numbers::ratio_in_words;
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::delta::{Compared, IntervalKind, main_kind_of};
+use crate::tables::placement::{METRICS, Placed, PlacementRow};
+use crate::tables::table_row::TableRow;
+
+/// The times in the sentences and the printed table, with their names.
+const TIMES: [(&str, &str); 2] = [("response_p50_ms", "p50"), ("response_p99_ms", "p99")];
+
+/// Returns the printed table of [`crate::tables::placement::rows`]: ratios with their intervals, grouped by fault; all columns with
+/// `wide`.
+pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable> {
+    let first = placements.first().map(|first| &first.placed);
+    let has_several = |differs: fn(&Placed, &Placed) -> bool| {
+        placements.iter().any(|row| first.is_some_and(|first| differs(&row.placed, first)))
+    };
+    let has_sweeps = has_several(|a, b| a.sweep != b.sweep);
+    let has_places = has_several(|a, b| a.client_at != b.client_at);
+    let group = |row: &Placed| row.group(has_sweeps, has_places);
+    if wide {
+        let groups = placements.iter().map(|row| group(&row.placed)).collect();
+        return TextTable::of_all(&PlacementRow::frame(placements)?, "label", groups);
+    }
+    let main = main_kind(placements);
+    let rows: Vec<&Placed> = placements.iter().map(|row| &row.placed).filter(|row| row.kind == main).collect();
+    let mut text = TextTable::of_groups(&rows, |row| group(row))
+        .text("slow", |row| row.target.to_string())
+        .text("traffic", |row| row.traffic())
+        .text("clients at", |row| row.attachment.to_string())
+        .right("runs", |row| format!("{}{}", row.runs, if row.leader_changes > 0 { "†" } else { "" }))
+        .right("ratio", |row| MarkedRatio::cell(row.ratio("ops_per_s")))
+        .under("throughput");
+    for (metric, name) in TIMES {
+        let above = format!("response {name}");
+        text = text
+            .number("ms", |row| row.effect(metric).value)
+            .under(&above)
+            .right("ratio", |row| MarkedRatio::cell(row.ratio(metric)))
+            .under(&above)
+            .right("95 %", |row| row.interval_in_words(metric).unwrap_or(MISSING.to_owned()))
+            .under(&above);
+    }
+    let mut text = text.table();
+    sentences(placements).iter().for_each(|sentence| text.note(sentence));
+    notes(&mut text, &rows);
+    if rows.len() < placements.len() {
+        text.note(&format!("kind of operation: {main}; each of them: --wide"));
+    }
+    text.hint("service time, and all other columns: --wide; at full precision: --format csv");
+    Ok(text)
+}
+
+fn main_kind(placements: &[PlacementRow]) -> &str {
+    main_kind_of(placements.iter().map(|row| row.placed.kind.as_str()))
+}
+
+fn notes(text: &mut TextTable, rows: &[&Placed]) {
+    text.note(
+        "ms: under the fault; ratio: that by before the fault or, where it lasts all the time, by the baselines whose clients are at \
+         the same place",
+    );
+    let has = |is: &dyn Fn(&Placed) -> bool| rows.iter().any(|row| is(row));
+    if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
+        text.note(delta::NOTE_WITHIN_RUN);
+    }
+    if has(&|row| row.interval == Some(IntervalKind::BetweenRun)) {
+        text.note(delta::NOTE_BETWEEN_RUN);
+    }
+    let shown = ["ops_per_s"].into_iter().chain(TIMES.map(|(metric, _)| metric));
+    let ratios: Vec<MarkedRatio> =
+        shown.flat_map(|metric| rows.iter().filter_map(move |row| row.ratio(metric))).collect();
+    if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.is_supported) {
+        text.note("~: within the noise floor, the largest ratio of runs that should show none");
+    }
+    delta::note_marks(text, &ratios);
+    if has(&|row| row.leader_changes > 0) {
+        text.note("†: the leader changed in these runs; they are in no comparison");
+    }
+}
+
+/// Returns sentences about how much more clients at the slow member are affected than clients at a healthy one: one for
+/// each fault, target and traffic with both, of experiments and all operations. Empty without such a comparison.
+pub fn sentences(placements: &[PlacementRow]) -> Vec<String> {
+    let main = main_kind(placements);
+    let is_asked = |row: &&PlacementRow| row.placed.kind == main && row.placed.role == Role::Experiment;
+    placements.iter().filter(is_asked).filter_map(PlacementRow::sentence).collect()
+}
+
+impl Placed {
+    fn group(&self, has_sweeps: bool, has_places: bool) -> String {
+        let control = if self.role == Role::Control { "controls, should show nothing: " } else { "" };
+        let mut words = format!("{control}{}, {}", self.fault, self.compared.as_str());
+        if has_places {
+            words += &match &self.client_at {
+                ClientPlace::Own => ", clients in a place of their own".to_owned(),
+                ClientPlace::Host => ", clients on the host".to_owned(),
+                member => format!(", clients in {member}'s network"),
+            };
+        }
+        match self.sweep.as_ref().filter(|_| has_sweeps) {
+            Some(sweep) => format!("{words} ({sweep})"),
+            None => words,
+        }
+    }
+
+    fn traffic(&self) -> String {
+        let scope = match self.scope {
+            _ if self.peer.is_some() => "one link",
+            None => MISSING,
+            Some(Scope::All) => "all",
+            Some(Scope::Peers) => "peers",
+            Some(Scope::Clients) => "clients",
+        };
+        match self.direction {
+            Some(Direction::Ingress) => format!("{scope}, in"),
+            Some(Direction::Both) => format!("{scope}, both"),
+            Some(Direction::Egress) | None => scope.to_owned(),
+        }
+    }
+
+    fn ratio(&self, metric: &str) -> Option<MarkedRatio> {
+        let effect = self.effect(metric);
+        Some(MarkedRatio {
+            value: effect.ratio?,
+            is_at_least: self.is_at_least(metric),
+            is_supported: self.is_supported(metric),
+            is_within_noise: effect.within_noise == Some(true),
+            is_significant: false,
+        })
+    }
+
+    fn interval_in_words(&self, metric: &str) -> Option<String> {
+        let (low, high) = self.effect(metric).ratio_interval()?;
+        let words = format!("{}..{}", ratio_in_words(low), ratio_in_words(high));
+        Some(if self.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { format!("{words} ") })
+    }
+}
+
+impl PlacementRow {
+    /// Returns a sentence as in `delay 20ms on the follower, all traffic: at it response p50 grew 11.2 times as much as
+    /// at a healthy follower (9.80..12.9), p99 8.40 times as much (5.10..13.9)`; `None` for rows without a comparison.
+    fn sentence(&self) -> Option<String> {
+        let placed = &self.placed;
+        let healthy = match self.healthy_attachment.as_ref()? {
+            Attachment::HealthyFollower => "a healthy follower".to_owned(),
+            Attachment::Leader => "the healthy leader".to_owned(),
+            member => format!("the healthy {member}"),
+        };
+        let mut parts = Vec::new();
+        for (metric, name) in TIMES {
+            let times = METRICS.iter().position(|known| *known == metric).map(|at| self.times_healthy[at])?;
+            let Some(factor) = times.times else { continue };
+            let bound = if placed.is_at_least(metric) { "at least " } else { "" };
+            let interval = times.low.zip(times.high).map_or(String::new(), |(low, high)| {
+                let doubt = if low <= 1.0 && high >= 1.0 { ": cannot be told from 1" } else { "" };
+                format!(" ({}..{}{doubt})", ratio_in_words(low), ratio_in_words(high))
+            });
+            let factor = format!("{bound}{} times as much", ratio_in_words(factor));
+            parts.push(match parts.is_empty() {
+                true => format!("response {name} grew {factor} as at {healthy}{interval}"),
+                false => format!("{name} {factor}{interval}"),
+            });
+        }
+        if parts.is_empty() {
+            return None;
+        }
+        let target = match &placed.target {
+            role @ (Target::Leader | Target::Follower) => format!("the {role}"),
+            Target::All => "all members".to_owned(),
+            Target::AllButLeader => "all members but the leader".to_owned(),
+            Target::Member(name) => name.clone(),
+        };
+        let traffic = match (&placed.peer, placed.scope) {
+            (Some(peer), _) => format!(", the link to {peer}"),
+            // The fault does not affect packets.
+            (None, None) => String::new(),
+            (None, Some(Scope::Peers)) => ", traffic with other members".to_owned(),
+            (None, Some(Scope::Clients)) => ", traffic with clients".to_owned(),
+            (None, Some(Scope::All)) => ", all traffic".to_owned(),
+        };
+        let direction = match placed.direction {
+            Some(Direction::Ingress) => " that it receives",
+            Some(Direction::Both) => " both ways",
+            Some(Direction::Egress) | None => "",
+        };
+        let lasting = if placed.compared == Compared::DuringBaseline { ", all the time" } else { "" };
+        let within = match self.times_healthy_interval {
+            Some(IntervalKind::WithinRun) => "; intervals within single runs",
+            _ => "",
+        };
+        Some(format!(
+            "{} on {target}{lasting}{traffic}{direction}: for clients at it {}{within}",
+            placed.fault,
+            parts.join(", ")
+        ))
+    }
+}

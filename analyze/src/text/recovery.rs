@@ -1,0 +1,209 @@
+//! Prints the tables of recovery.
+
+use polars::prelude::PolarsResult;
+
+use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable, or_missing};
+use crate::tables::delta::main_kind_of;
+use crate::tables::recovery::{LabelRecoveryRow, Levels, RecoveryRow, RecoveryTime, Rule};
+use crate::tables::table_row::TableRow;
+
+/// Returns the printed table of runs; all columns with `wide`.
+pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> PolarsResult<TextTable> {
+    if wide {
+        let frame = RecoveryRow::frame(recovery)?;
+        return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
+    }
+    let main = Main::of(recovery, |row| &row.kind);
+    let recovered = |row: &RecoveryRow| match row.recovery {
+        Some(RecoveryTime::Exactly(s)) if row.dipped == Some(false) && s < 0.005 => "no dip".to_owned(),
+        time => time_or_bound(time),
+    };
+    let times = |row: &&RecoveryRow| {
+        let others = [row.response_p50_recovery, row.response_p99_recovery, row.backlog_drained, row.first_write];
+        let [p50, p99, backlog, write] = others.map(time_or_bound);
+        [recovered(row), p50, p99, backlog, write, time_or_bound(row.member_caught_up)]
+    };
+    let gap = |row: &&RecoveryRow| {
+        let mark = if row.longest_gap_censored == Some(true) { "> " } else { "" };
+        let initial = row.longest_gap_phase.unwrap_or_default().get(..1).unwrap_or_default();
+        row.levels.longest_gap_s.map(|s| format!("{mark}{} {initial}", seconds(s)))
+    };
+    let text = TextTable::of_rows(&main.rows).text("run", |row| row.run.clone());
+    let text = with_changes(text, &main, |row| row.leader_changes);
+    let mut text = with_common(text, times, |row| &row.levels, gap).table();
+    notes(&mut text, rule, &main);
+    text.note(
+        "no write: the longest time without an acknowledged one, most of it b before, d during, a after the fault",
+    );
+    let mut reasons: Vec<&str> = main.rows.iter().filter_map(|row| row.why).collect();
+    reasons.sort_unstable();
+    reasons.dedup();
+    if !reasons.is_empty() {
+        text.note(&format!("- where there is no recovery: {}", reasons.join("; ")));
+    }
+    Ok(text)
+}
+
+/// Returns the printed table of labels; all columns with `wide`.
+pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -> PolarsResult<TextTable> {
+    if wide {
+        let frame = LabelRecoveryRow::frame(recovery)?;
+        let columns = [vec![Shown::new("label", "label")], Shown::all(&frame, "family")].concat();
+        return TextTable::new(&frame, &columns, Some("family"));
+    }
+    let main = Main::of(recovery, |row| &row.kind);
+    let came_back = |row: &&LabelRecoveryRow| match (row.recovery.runs, row.recovery.seen) {
+        (0, _) => MISSING.to_owned(),
+        (can, seen) if seen == can && row.dipped == 0 => "no dip".to_owned(),
+        (can, seen) => {
+            // Runs whose throughput was never low had nothing to recover from.
+            let flat = can.saturating_sub(row.dipped);
+            format!("{} of {}", seen.saturating_sub(flat), can - flat)
+        }
+    };
+    let times = |row: &&LabelRecoveryRow| {
+        [
+            row.recovery,
+            row.response_p50_recovery,
+            row.response_p99_recovery,
+            row.backlog_drained,
+            row.first_write,
+            row.member_caught_up,
+        ]
+        .map(|pooled| time_or_bound(pooled.median))
+    };
+    let text =
+        TextTable::of_rows(&main.rows).text("label", |row| row.label.clone()).count("runs", |row| Some(row.runs));
+    let text = with_changes(text, &main, |row| row.leader_changes)
+        .count("dip", |row| Some(row.dipped))
+        .right("came back", came_back);
+    let mut text = with_common(text, times, |row| &row.levels, |row| row.longest_gap_most_s.map(seconds)).table();
+    notes(&mut text, rule, &main);
+    text.note(
+        "medians over the runs of a label, of an even number the mean of the middle two. Those not seen rank last;",
+    );
+    text.note("  where a middle one was not seen, neither is the median. no write: the longest of all its runs");
+    text.note("dip: runs in which throughput was low from the fault on; came back: of these");
+    Ok(text)
+}
+
+/// The rows of the kind that represents all operations.
+struct Main<'a, R> {
+    rows: Vec<&'a R>,
+    kind: &'a str,
+    has_others: bool,
+}
+
+impl<'a, R> Main<'a, R> {
+    fn of(recovery: &'a [R], kind_of: fn(&R) -> &str) -> Self {
+        let kind = main_kind_of(recovery.iter().map(kind_of));
+        let rows: Vec<&R> = recovery.iter().filter(|row| kind_of(row) == kind).collect();
+        Self { has_others: rows.len() < recovery.len(), rows, kind }
+    }
+}
+
+fn with_changes<'a, R>(
+    text: RowsAsText<'a, &'a R>,
+    main: &Main<'a, R>,
+    changes: fn(&R) -> u64,
+) -> RowsAsText<'a, &'a R> {
+    let has_changes = main.rows.iter().any(|row| changes(row) > 0);
+    if has_changes { text.count("ldr", |row| Some(changes(row))) } else { text }
+}
+
+/// Adds the columns that both tables have; `times` are in the order of the headings.
+fn with_common<'a, R>(
+    mut text: RowsAsText<'a, R>,
+    times: impl Fn(&R) -> [String; 6],
+    levels: fn(&R) -> &Levels,
+    gap: impl Fn(&R) -> Option<String>,
+) -> RowsAsText<'a, R> {
+    for (at, heading) in ["ops/s", "p50", "p99", "backlog", "write", "members"].into_iter().enumerate() {
+        text = text.right(heading, |row| times(row)[at].clone()).under("back to normal after, s");
+    }
+    let shown = |text: Option<String>| or_missing(text.as_deref());
+    text.right("lost", |row| shown(levels(row).ops_lost.map(|ops| format!("{ops:.0}"))))
+        .under("operations")
+        .right("made up", |row| shown(levels(row).ops_caught_up.map(|ops| format!("{ops:.0}"))))
+        .under("operations")
+        .right("after", |row| shown(levels(row).residual_ops_per_s_ratio.map(|ratio| format!("x{ratio:.2}"))))
+        .right("<50 %", |row| shown(levels(row).under_50_s.map(|s| format!("{s:.1}"))))
+        .under("for so long, s")
+        .right("no write", |row| shown(gap(row)))
+        .under("for so long, s")
+}
+
+/// Returns a time in seconds, with `>` where it is only a lower bound.
+pub(super) fn time_or_bound(time: Option<RecoveryTime>) -> String {
+    match time {
+        Some(RecoveryTime::Exactly(s)) => seconds(s),
+        Some(RecoveryTime::Longer(s)) => format!("> {}", seconds(s)),
+        None => MISSING.to_owned(),
+    }
+}
+
+fn notes<R>(text: &mut TextTable, rule: &Rule, main: &Main<'_, R>) {
+    if main.has_others {
+        text.note(&format!("kind of operation: {}; each of them: --wide", main.kind));
+    }
+    text.note(&format!(
+        "back to normal: from the fault's end until {} % of the throughput before, less noise, was held for {} s; \
+         p50, p99: response times as in the worst bin before; backlog: no more due and unanswered than before; \
+         write: the first acknowledgement of one that was sent after the fault's end; members: until none was behind the leader",
+        rule.share_percent, rule.hold_s
+    ));
+    text.note("> : not seen within the recording, and so certainly longer. lost, made up: against the level before");
+    text.note("after: throughput after the recovery, relative to before; <50 %: under half of it. ldr: leader changes");
+    text.note("runs without a fault are taken as if there had been one in their middle third: they show the noise");
+}
+
+fn seconds(s: f64) -> String {
+    match s {
+        10.0.. => format!("{s:.1}"),
+        _ => format!("{s:.2}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tables::recovery;
+    use crate::tables::recovery::tests::{MS, S, every_5_ms, recovered, sparse_runs, stalled};
+
+    #[test]
+    fn missing_recovery_is_printed_as_a_lower_bound() {
+        let row = recovered(&every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS)));
+        let text = by_run(&[row], false, &Rule::default()).expect("a table").to_string();
+        assert!(text.contains("> 10.0"), "{text}");
+        assert!(!text.contains("NaN") && !text.contains("inf"), "{text}");
+        assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
+    }
+
+    #[test]
+    fn steady_run_is_printed_as_no_dip() {
+        let row = recovered(&every_5_ms(|due_ns| Some(due_ns + 2 * MS)));
+        let text = by_run(&[row], false, &Rule::default()).expect("a table").to_string();
+        assert!(text.contains("no dip"), "{text}");
+    }
+
+    #[test]
+    fn labels_show_how_many_runs_recovered() {
+        let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
+        let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
+        let labels = recovery::by_label(&runs);
+        let text = by_label(&labels, false, &Rule::default()).expect("a table").to_string();
+        assert!(text.contains("2 of 3"), "{text}");
+        assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
+    }
+
+    #[test]
+    fn prints_runs_with_few_operations() {
+        for row in sparse_runs() {
+            for wide in [false, true] {
+                by_run(std::slice::from_ref(&row), wide, &Rule::default()).expect("a table");
+            }
+            let label = recovery::by_label(&[row]);
+            by_label(&label, false, &Rule::default()).expect("a table");
+        }
+    }
+}

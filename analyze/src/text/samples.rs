@@ -1,0 +1,37 @@
+//! Prints the samples of members.
+
+use crate::output::text::TextTable;
+use crate::tables::samples::{METRICS, MemberSecond, chosen};
+
+/// Returns the printed table, a row for each second and member: the given metrics, or a few for an empty list.
+pub(crate) fn table(rows: &[MemberSecond], metrics: &[String]) -> TextTable {
+    let mut text = TextTable::of_groups(rows, |row| row.run.clone())
+        .right("second", |row| row.second.to_string())
+        .text("member", |row| row.member.clone());
+    for at in chosen(metrics) {
+        let heading = if metrics.is_empty() { METRICS[at].heading } else { Some(("", METRICS[at].name)) };
+        let Some((above, heading)) = heading else { continue };
+        text = text.number(heading, |row| row.values[at]).under(above);
+    }
+    let mut text = text.table();
+    let units = if metrics.is_empty() { "milliseconds, entries and cores; " } else { "" };
+    text.note(&format!("{units}-: not sampled, nothing counted, or (raft lag) the leader itself"));
+    text.note("every metric, one a row: --format csv");
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tables::samples::MIB;
+    use crate::tables::samples::tests::{S, facts, table_of};
+
+    #[test]
+    fn the_printed_table_has_the_metrics_that_were_asked_for() {
+        let rows = table_of(&[(S / 2, 0, "process_resident_memory_bytes", None, 3.0 * MIB)], &[], &facts(1));
+        let asked = table(&rows, &["memory_mib".to_owned()]).to_string();
+        assert!(asked.contains("memory_mib") && asked.contains("3.000") && !asked.contains("fsync"), "{asked}");
+        let usual = table(&rows, &[]).to_string();
+        assert!(usual.contains("fsync") && !usual.contains("3.000"), "{usual}");
+    }
+}

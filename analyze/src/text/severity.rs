@@ -1,0 +1,249 @@
+//! Prints the tables of severity and crossings.
+
+use polars::prelude::*;
+
+use crate::numbers::ratio_in_words;
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::delta::{IntervalKind, main_kind_of};
+use crate::tables::distinct;
+use crate::tables::severity::crossings::{CrossingRow, Side};
+use crate::tables::severity::{CurveName, SeverityRow, frame, is_falling};
+use crate::tables::table_row::TableRow;
+
+/// Number of metrics that fit into 120 characters side by side.
+const SHOWN_MAX: usize = 3;
+
+/// Returns the printed table of [`crate::tables::severity::rows`]: metrics side by side, grouped by curve; all columns with `wide`.
+pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
+    let has_sweeps = has_several_sweeps(severity.iter().map(|row| &row.curve));
+    let group = |row: &SeverityRow| row.curve.in_words(has_sweeps);
+    if wide {
+        return TextTable::of_all(&frame(severity)?, "metric", severity.iter().map(group).collect());
+    }
+    let mut metrics = distinct(severity.iter().map(|row| row.curve.metric));
+    metrics.truncate(SHOWN_MAX);
+    // Each point is found by its row of the first metric; the other metrics are looked up.
+    let main = main_kind_of(severity.iter().map(|row| row.curve.kind.as_str()));
+    let is_point = |row: &&SeverityRow| row.curve.metric == metrics[0] && row.curve.kind == main;
+    let points: Vec<&SeverityRow> = severity.iter().filter(is_point).collect();
+    let mut text = TextTable::of_groups(&points, |row| group(row))
+        .right("fault", |row| row.curve.with_unit(&row.fault_value.to_string()))
+        .right("runs", |row| format!("{}{}", row.runs, if row.leader_changes > 0 { "*" } else { " " }));
+    for metric in metrics {
+        let cell = |point: &SeverityRow, of: fn(&SeverityRow) -> Option<String>| {
+            let is_same = |row: &&SeverityRow| {
+                row.curve.metric == metric && row.curve.is_beside(&point.curve) && row.run_names == point.run_names
+            };
+            severity.iter().find(is_same).and_then(of).unwrap_or(MISSING.to_owned())
+        };
+        let above = heading_of(metric);
+        text = text.right("ratio", |row| cell(row, ratio)).under(&above);
+        text = text.right("95 %", |row| cell(row, interval)).under(&above);
+        text = text.right("lost", |row| cell(row, lost)).under(&above);
+    }
+    let mut text = text.table();
+    text.note(
+        "lost: 1 - ratio of the throughput, 1 - 1/ratio of a time: 50 % is half the throughput or twice the time",
+    );
+    text.note(
+        "95 %: t interval over repeats, on the logarithm of the ratio; w: within the one run, block bootstrap in time",
+    );
+    text.note("~: within the noise floor. !: less is lost than under a milder fault, beyond both intervals and the noise floor");
+    if severity.iter().any(|row| row.is_at_least) {
+        text.note(
+            ">=: times are of acknowledged operations, and the others would be among the slowest: more may be lost",
+        );
+    }
+    if points.iter().any(|row| row.leader_changes > 0) {
+        text.note("*: the leader changed in these runs; no curve goes through them:");
+        let changed = points.iter().filter(|row| row.leader_changes > 0);
+        changed.for_each(|row| text.note(&format!("   {}", row.run_names.join(", "))));
+    }
+    for row in points.iter().filter(|row| row.runs_lost > 0) {
+        text.note(&format!(
+            "{}, {}: {} of {} runs acknowledged nothing: no ratio",
+            group(row),
+            row.curve.with_unit(&row.fault_value.to_string()),
+            row.runs_lost,
+            row.runs,
+        ));
+    }
+    text.note("from which value on it is too much: --crossings; more columns: --wide; at full precision: --format csv");
+    Ok(text)
+}
+
+fn ratio(row: &SeverityRow) -> Option<String> {
+    let mark = match (row.is_reversal, row.within_noise) {
+        (Some(true), _) => "!",
+        (_, Some(true)) => "~",
+        _ => " ",
+    };
+    let bound = if row.is_at_least { ">=" } else { "" };
+    Some(format!("{bound}{}{mark}", ratio_in_words(row.ratio?)))
+}
+
+fn interval(row: &SeverityRow) -> Option<String> {
+    let (low, high) = row.ratio_interval()?;
+    Some(format!("{}..{}{}", ratio_in_words(low), ratio_in_words(high), within_run_mark(row.interval)))
+}
+
+fn lost(row: &SeverityRow) -> Option<String> {
+    row.degradation_percent.map(|percent| format!("{percent:.0} %"))
+}
+
+fn within_run_mark(interval: Option<IntervalKind>) -> &'static str {
+    if interval == Some(IntervalKind::WithinRun) { "w" } else { " " }
+}
+
+/// Returns the printed table of [`crate::tables::severity::crossings::rows`].
+pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTable> {
+    let has_sweeps = has_several_sweeps(crossings.iter().map(|row| &row.curve));
+    let group = |row: &CrossingRow| row.curve.in_words(has_sweeps);
+    if wide {
+        let groups = crossings.iter().map(group).collect();
+        return TextTable::of_all(&CrossingRow::frame(crossings)?, "metric", groups);
+    }
+    let main = main_kind_of(crossings.iter().map(|row| row.curve.kind.as_str()));
+    let both = crossings.chunks_exact(2).map(|both| (&both[0], &both[1]));
+    let rows: Vec<(&CrossingRow, &CrossingRow)> = both.filter(|(row, _)| row.curve.kind == main).collect();
+    let above = rows.first().map_or(["?".to_owned(), "?".to_owned()], |(begins, certain)| {
+        [begins, certain].map(|row| row.threshold_percent.to_string())
+    });
+    let (begins, certain) = (format!("begins: {} % lost", above[0]), format!("certain: {} % lost", above[1]));
+    let measured = |(row, _): &(&CrossingRow, &CrossingRow)| match (row.value_mildest, row.value_severest) {
+        (Some(from), Some(to)) if from == to => row.curve.with_unit(&from.to_string()),
+        (Some(from), Some(to)) => row.curve.with_unit(&format!("{from} to {to}")),
+        _ => MISSING.to_owned(),
+    };
+    let mut text = TextTable::of_groups(&rows, |(row, _)| group(row))
+        .text("metric", |(row, _)| heading_of(row.curve.metric))
+        .right("at", |(begins, _)| begins.in_words())
+        .under(&begins)
+        .right("95 %", |(begins, _)| begins.interval_in_words())
+        .under(&begins)
+        .right("at", |(_, certain)| certain.in_words())
+        .under(&certain)
+        .right("95 %", |(_, certain)| certain.interval_in_words())
+        .under(&certain)
+        .right("measured", measured)
+        .right("runs", |(row, _)| row.runs.to_string())
+        .table();
+    text.note(
+        "lost: 1 - ratio of the throughput, 1 - 1/ratio of a time: 50 % is half the throughput or twice the time",
+    );
+    text.note("at: linear in the logarithm of the ratio between measured values; < and >: outside of them, nothing is extrapolated");
+    text.note(
+        "95 %: values at which a t test over runs cannot tell the loss from the threshold (w: a value has one run, within it)",
+    );
+    for (row, certain) in &rows {
+        let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);
+        let of = format!("{curve}, {}", heading_of(row.curve.metric));
+        let mut note = |values: &[String], words: &dyn Fn(&str) -> String| {
+            if !values.is_empty() {
+                text.note(&words(&row.curve.with_unit(&values.join(", "))));
+            }
+        };
+        note(&row.reversals, &|at| format!("! {of}: not monotonic, less is lost again at {at}"));
+        if is_first {
+            note(&row.nothing_acknowledged, &|at| {
+                format!("0 {curve}: runs acknowledged nothing at {at}: not on the curve")
+            });
+        }
+        // Values below the higher threshold only are named there.
+        note(&certain.may_lose_more, &|at| {
+            format!(">= {of}: more may be lost than was measured at {at}: not on the curve")
+        });
+        if is_first {
+            note(&row.leader_changed, &|at| format!("* {curve}: the leader changed in runs at {at}: not on the curve"));
+        }
+    }
+    Ok(text)
+}
+
+impl CrossingRow {
+    /// Returns the crossing as `23.4 ms`, `< 10 ms` or `> 100 ms`.
+    pub fn in_words(&self) -> String {
+        let outside = || {
+            let (mark, value) = self.outside(self.crossing_side?)?;
+            Some(format!("{mark} {}", self.curve.with_unit(&value.to_string())))
+        };
+        let within = self.crossing.map(|at| self.curve.with_unit(&three_digits(at)));
+        within.or_else(outside).unwrap_or(MISSING.to_owned())
+    }
+
+    /// Returns the interval with its mark, as `12.5..38.0 `, `<10..17.0w` or, without one, `-`.
+    pub fn interval_in_words(&self) -> String {
+        let end = |value: Option<f64>, side: Option<Side>| {
+            let outside = || self.outside(side?).map(|(mark, value)| format!("{mark}{value}"));
+            value.map(three_digits).or_else(outside)
+        };
+        let mark = within_run_mark(self.interval);
+        match (end(self.crossing_low, self.low_side), end(self.crossing_high, self.high_side)) {
+            (Some(low), Some(high)) if low == high && low.parse::<f64>().is_err() => format!("{low}{mark}"),
+            (Some(low), Some(high)) => format!("{low}..{high}{mark}"),
+            _ => MISSING.to_owned(),
+        }
+    }
+
+    /// Returns the outermost measured value on a side, with `<` or `>` for what lies beyond it.
+    fn outside(&self, side: Side) -> Option<(char, f64)> {
+        let value = match side {
+            Side::Milder => self.value_mildest,
+            Side::Within => None,
+            Side::Beyond => self.value_severest,
+        };
+        let is_smaller = (side == Side::Milder) != is_falling(self.curve.fault_kind);
+        Some((if is_smaller { '<' } else { '>' }, value?))
+    }
+}
+
+impl CurveName {
+    fn in_words(&self, has_sweep: bool) -> String {
+        let sweep = self.sweep.as_ref().filter(|_| has_sweep).map_or(String::new(), |sweep| format!(" ({sweep})"));
+        format!("{}, at {}, {}{sweep}", self.family, target_in_words(&self.target), self.compared.as_str())
+    }
+
+    /// Whether both differ at most in the metric.
+    fn is_beside(&self, other: &Self) -> bool {
+        *self == Self { metric: self.metric, ..other.clone() }
+    }
+
+    fn with_unit(&self, values: &str) -> String {
+        match self.fault_unit {
+            "percent" => format!("{values} %"),
+            "mbit_per_s" => format!("{values} mbit"),
+            unit => format!("{values} {unit}"),
+        }
+    }
+}
+
+fn has_several_sweeps<'a>(mut curves: impl Iterator<Item = &'a CurveName>) -> bool {
+    let first = curves.next();
+    curves.any(|curve| Some(&curve.sweep) != first.map(|first| &first.sweep))
+}
+
+/// Returns the target in words. Roles have an article, names have none; restrictions on the traffic follow a comma.
+fn target_in_words(target: &str) -> String {
+    match target.split(',').next() {
+        Some("leader" | "follower") => format!("the {target}"),
+        Some("all") => target.replacen("all", "all members", 1),
+        _ => target.to_owned(),
+    }
+}
+
+fn heading_of(metric: &str) -> String {
+    match metric {
+        "ops_per_s" => "throughput".to_owned(),
+        _ => metric.trim_end_matches("_ms").replacen('_', " ", 1).replace('_', "."),
+    }
+}
+
+/// An interval never supports more digits.
+fn three_digits(value: f64) -> String {
+    let decimals = match value.abs() {
+        size if size >= 100.0 => 0,
+        size if size >= 10.0 => 1,
+        _ => 2,
+    };
+    format!("{value:.decimals$}")
+}

@@ -1,0 +1,33 @@
+//! Prints the table of etcd's timeouts.
+
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::timeouts::TimeoutsRow;
+
+/// Returns the printed table.
+pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
+    let percent = |share: f64| format!("{:.0}", 100.0 * share);
+    let wait = |wait_s: Option<f64>| wait_s.map_or(MISSING.to_owned(), |wait_s| format!("{wait_s:.2}"));
+    let mut text = TextTable::of_groups(rows, |row| row.sweep.clone().unwrap_or_default())
+        .text("fault", |row| row.fault.clone())
+        .right("election, ms", |row| row.election_timeout_ms.to_string())
+        .right("heartbeat, ms", |row| row.heartbeat_interval_ms.to_string())
+        .right("disturbed", |row| row.disturbed.to_string())
+        .right("number", |row| row.needless.to_string())
+        .under("needless elections")
+        .right("at least, %", |row| percent(row.needless_at_least))
+        .under("needless elections")
+        .right("at most, %", |row| percent(row.needless_at_most))
+        .under("needless elections")
+        .right("median, s", |row| wait(row.failover_s))
+        .under("writes wait after a death")
+        .right("from", |row| wait(row.failover_low_s))
+        .under("writes wait after a death")
+        .right("to", |row| wait(row.failover_high_s))
+        .under("writes wait after a death")
+        .table();
+    text.note("disturbed: terms in which a fault hit the cluster; an election is needless when no leader had died");
+    text.note(
+        "at least, at most: one-sided 95 % bounds, together a 90 % interval; from, to: 95 % interval of the median",
+    );
+    text
+}

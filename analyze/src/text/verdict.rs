@@ -1,0 +1,37 @@
+//! Prints verdicts.
+
+use findings::text::notes;
+
+use crate::conclusions::verdict::{SweepVerdictRow, Verdict};
+use crate::output::text::{TextTable, wrapped};
+
+const LINE_CHARS_MAX: usize = 116;
+
+/// Returns the headline of each run or label, followed by its findings.
+pub(crate) fn table(verdicts: &[Verdict]) -> TextTable {
+    let mut lines = Vec::new();
+    for verdict in verdicts {
+        let heading = [vec![verdict.title()], wrapped(verdict.headline(), LINE_CHARS_MAX)].concat().join("\n");
+        lines.extend(verdict.lines.iter().map(|(title, text)| (heading.clone(), title, text)));
+    }
+    let mut text = TextTable::of_groups(&lines, |(heading, ..)| heading.clone())
+        .text("", |(_, title, _)| format!("  {title}"))
+        .text("", |(.., text)| (*text).clone())
+        .table();
+    notes(verdicts.iter().flat_map(|verdict| &verdict.findings)).into_iter().for_each(|note| text.note(note));
+    text.hint("the numbers: --format json or csv; one row for each finding: --findings");
+    text
+}
+
+/// Returns the sentences about each sweep below its id.
+pub(crate) fn by_sweep(verdicts: &[SweepVerdictRow]) -> TextTable {
+    let mut lines = Vec::new();
+    for row in verdicts {
+        let sweep = row.sweep.as_deref().unwrap_or("runs outside of sweeps");
+        lines.extend(wrapped(&row.sentence, LINE_CHARS_MAX).into_iter().map(|line| (sweep, line)));
+    }
+    let mut text =
+        TextTable::of_groups(&lines, |(sweep, _)| (*sweep).to_owned()).text("", |(_, line)| line.clone()).table();
+    text.hint("each experiment: --by label; the numbers: --format json or csv");
+    text
+}
