@@ -8,7 +8,6 @@ use run_folder::other_clients::OtherClients;
 
 use super::observed::{RunContext, Tables};
 use super::variants::{self, Variant};
-use crate::output::text::or_missing;
 use crate::tables::delta::main_kind_of;
 use crate::tables::grouped;
 use crate::tables::recovery::{Pooled, RecoveryRow, median, pooled};
@@ -72,7 +71,7 @@ impl Experiment {
             let name = if is_ambiguous {
                 factors.label.clone()
             } else {
-                format!("etcd {}", or_missing(factors.etcd.as_deref()))
+                format!("etcd {}", factors.etcd.as_deref().unwrap_or("-"))
             };
             variants.push(Variant::new(name, runs, tables)?);
         }
