@@ -16,6 +16,7 @@ use crate::tables::{
     causes, cdf, compare, delta, detection, distinct, factors, latency, levels, placement, recovery, runs, samples,
     severity, summary, throughput, timeouts,
 };
+use crate::{grouped, sql};
 
 /// The columns of a table.
 #[derive(Debug, Clone, Copy)]
@@ -32,6 +33,8 @@ pub struct DocumentedTable {
     pub columns: &'static [&'static [Documented]],
 }
 
+/// Columns of [`throughput::ThroughputRow`] up to `second`, and after `member`.
+const THROUGHPUT: (&[Documented], &[Documented]) = throughput::ThroughputRow::COLUMNS.split_at(3);
 /// Columns of [`recovery::RecoveryRow`] up to `dipped`, and after the times.
 const RECOVERY: (&[Documented], &[Documented]) = recovery::RecoveryRow::COLUMNS.split_at(6);
 /// Columns of [`verdict::VerdictRow`] up to `runs`; then, after the effects, up to `fsync_judged`; then the rest.
@@ -41,12 +44,12 @@ const VERDICT_EFFECTS: (&[Documented], &[Documented]) = VERDICT.1.split_at(14);
 /// Every table, in the order of the documentation.
 #[rustfmt::skip]
 pub const TABLES: &[DocumentedTable] = &[
-    table_of("list", "analyze list", "one row a run, also an unfinished or failed one", &[runs::RunRow::COLUMNS]),
+    table_of("list", "analyze list", "one row a run, also an unfinished or failed one; the table runs of SQL", &[runs::RunRow::COLUMNS]),
     table_of("summary", "analyze summary", "one row a run, kind of operation and phase",
         &[summary::SummaryRow::COLUMNS, summary::Times::COLUMNS, summary::DueTimes::COLUMNS])
         .with(&[("{time}", &["service", "response"])]),
     table_of("throughput", "analyze throughput", "one row a run and second; with --by member also a member",
-        &[throughput::ThroughputRow::COLUMNS]),
+        &[THROUGHPUT.0, grouped::COLUMNS.split_at(1).0, THROUGHPUT.1]),
     table_of("delta", "analyze delta", "one row a label (with --by run a run), kind and comparison",
         &[delta::DeltaRow::COLUMNS, delta::Effect::COLUMNS])
         .with(&[("{metric}", &delta::METRICS)]),
@@ -73,7 +76,7 @@ pub const TABLES: &[DocumentedTable] = &[
     table_of("timeouts", "analyze plot --kind timeouts --format csv",
         "one row a pair of etcd's timeouts, fault and sweep",
         &[timeouts::TimeoutsRow::COLUMNS]),
-    table_of("samples", "analyze samples", "one row a run, second, member and metric", &[samples::COLUMNS]),
+    table_of("samples", "analyze samples", "one row a run, second, member and metric; the table samples_by_second of SQL, whose samples is samples.parquet", &[samples::COLUMNS]),
     table_of("compare", "analyze compare", "one row a kind, part and metric that both runs have",
         &[compare::COLUMNS_OF_RUNS]),
     table_of("compare-sets", "analyze compare, of sets of runs",
@@ -103,12 +106,17 @@ pub const TABLES: &[DocumentedTable] = &[
     table_of("check", "analyze check", "one row a run and check", &[check::CheckRow::COLUMNS]),
     table_of("gate", "analyze gate", "one row a rule and run, or a rule and label", &[GateRow::COLUMNS]),
     table_of("columns", "analyze columns", "one row a column of a table", &[ColumnRow::COLUMNS]),
+    table_of("groups", "analyze summary, throughput, cdf or delta with --by",
+        "the rows of that table, with a column for each key: these, or those of factors", &[grouped::COLUMNS]),
+    table_of("factors", "analyze query",
+        "one row a run, with what a plan can vary; null where it does not apply or is not known", &[sql::factors::COLUMNS]),
     table_of("operations", "operations.parquet of a run folder",
-        "one row an operation that was due, also failed, timed-out and never-sent ones", &[files::OPERATIONS]),
+        "one row an operation that was due, also failed, timed-out and never-sent ones", &[files::OPERATIONS, sql::recorded::OPERATIONS]),
     table_of("faults", "faults.parquet of a run folder",
         "one row a fault and member that it was to hit, and another each time that it moved with the leadership",
-        &[files::FAULTS]),
-    table_of("samples.parquet", "samples.parquet of a run folder", "one row a measured value", &[files::SAMPLES]),
+        &[files::FAULTS, sql::recorded::FAULTS]),
+    table_of("samples.parquet", "samples.parquet of a run folder", "one row a measured value; the table samples of SQL",
+        &[files::SAMPLES, sql::recorded::SAMPLES]),
     table_of("final_state", "final_state.parquet of a run folder", "one row a key that was there at the end",
         &[files::FINAL_STATE]),
 ];
@@ -263,7 +271,8 @@ mod tests {
             ("final_state", final_state::schema()),
         ] {
             let documented = TABLES.iter().find(|known| known.name == table).expect(table).names();
-            let documented: Vec<String> = documented.into_iter().map(|(name, _)| name).collect();
+            let recorded = documented.into_iter().filter(|(_, column)| !column.meaning.starts_with("in SQL only"));
+            let documented: Vec<String> = recorded.map(|(name, _)| name).collect();
             let found: Vec<&str> = schema.fields().iter().map(|field| field.name().as_str()).collect();
             assert_eq!(documented, found, "{table}");
         }

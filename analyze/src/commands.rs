@@ -11,11 +11,13 @@ mod diagram;
 mod etcd;
 mod evidence;
 mod gate;
+mod grouped;
 mod import;
 mod open_runs;
 mod per_run;
 mod placement;
 mod plot;
+mod query;
 mod recovery;
 mod report;
 mod samples;
@@ -39,7 +41,10 @@ use crate::tables::runs;
 use crate::tables::table_row::TableRow;
 use crate::{Error, Messages, Result, text};
 
+pub use delta::Delta;
+pub use per_run::{Cdf, Summary, Throughput};
 pub use plot::{Data, Drawn, PlotKind, ValueEnum, draw};
+pub use query::Sql;
 pub use report::page;
 
 /// Exit code when a rule of a gate does not hold, or a checked guarantee is violated.
@@ -113,6 +118,9 @@ pub(crate) enum TableCommand {
     /// Show the distribution of latencies: a dense grid of exact quantiles by run, kind and phase
     #[command(after_help = EXIT_CODES)]
     Cdf(Table<per_run::Cdf>),
+    /// Run an SQL query over the operations, samples, faults and computed tables of runs
+    #[command(after_help = with_exit_codes(query::HELP))]
+    Query(Table<query::Sql>),
     /// Show how much performance is lost at each value of a fault, and from which value on it is too much
     #[command(after_help = with_exit_codes(severity::HELP))]
     Severity(Table<severity::Severity>),
@@ -151,6 +159,7 @@ impl TableCommand {
             Self::Throughput(table) => table.parts(),
             Self::Delta(table) => table.parts(),
             Self::Cdf(table) => table.parts(),
+            Self::Query(table) => table.parts(),
             Self::Severity(table) => table.parts(),
             Self::Placement(table) => table.parts(),
             Self::Samples(table) => table.parts(),

@@ -11,6 +11,9 @@ pub enum Error {
     /// Invalid arguments.
     #[error("{0}")]
     Usage(String),
+    /// A query or a condition is invalid, or cannot be evaluated.
+    #[error("SQL: {0}")]
+    Sql(String),
     /// No runs to analyse.
     #[error("{0}")]
     Nothing(String),
@@ -90,7 +93,7 @@ impl Error {
     /// Returns the exit code of the command; see [`crate::commands::EXIT_CODES`].
     pub fn exit_code(&self) -> u8 {
         match self {
-            Self::Usage(_) => 2,
+            Self::Usage(_) | Self::Sql(_) => 2,
             Self::Nothing(_) => 3,
             Self::Run(_)
             | Self::Unreadable { .. }

@@ -20,6 +20,8 @@
 //! - [`check`]: whether etcd's responses are consistent with its guarantees
 //!
 //! Compute:
+//! - [`grouped`]: tables for `--by` and `--where`, computed by polars expressions
+//! - [`sql`]: SQL queries and conditions, and the tables that they see
 //! - [`tables`]: computes tables from a run's rows, with the crate [`stats`]
 //!
 //! Load:
@@ -44,6 +46,7 @@ pub mod conclusions;
 mod diagrams;
 mod error;
 mod gate;
+pub mod grouped;
 mod import;
 pub mod interruption;
 pub mod load;
@@ -51,6 +54,7 @@ mod numbers;
 pub mod output;
 pub mod plots;
 mod report;
+pub mod sql;
 pub mod tables;
 pub mod text;
 

@@ -48,6 +48,15 @@ pub enum CapacityRuns {
     LeaveOut,
 }
 
+/// Which kinds of operation are read, unless the selection names one.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Kinds {
+    /// The requests of the mix.
+    Mix,
+    /// Also leases, locks, watches and attempts.
+    All,
+}
+
 /// Which runs are accepted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Terms {
@@ -201,6 +210,23 @@ impl Run {
         }
         let others = frames::whole(self.operations_in_frames(columns, |kind| !kind.is_of_mix())?)?;
         Ok((others.height() > 0).then_some(others))
+    }
+
+    /// Reads `columns`, which must not be empty, of the operations in batches; there is at least one.
+    pub(crate) fn operation_batches(
+        &self,
+        columns: &[&str],
+        kinds: Kinds,
+    ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
+        let is_asked = self.is_asked();
+        let takes_all = kinds == Kinds::All && self.of_kind.is_none();
+        self.operations_in_frames(columns, move |kind| takes_all || is_asked(kind))
+    }
+
+    /// Returns the faults with the columns of the current format.
+    pub(crate) fn faults(&self) -> Result<DataFrame> {
+        let batch = run_folder::fault::to_batch(&self.listed.faults);
+        frames::whole(frames::frames(self.folder.faults_parquet(), || Ok(iter::once(Ok(batch))))?)
     }
 
     /// Returns what became of leases, the lock and watches.

@@ -8,6 +8,7 @@ mod canvas;
 pub mod cdf;
 pub(crate) mod compare;
 pub(crate) mod delta;
+pub(crate) mod grouped;
 pub(crate) mod latency;
 pub(crate) mod members;
 pub(crate) mod overview;
@@ -21,6 +22,7 @@ pub(crate) mod throughput;
 pub(crate) mod timeline;
 pub(crate) mod timeouts;
 
+pub(crate) use panels::shared_window;
 use run_folder::manifest::Role;
 
 use crate::load::Factors;

@@ -11,6 +11,7 @@ pub mod delta;
 pub mod detection;
 pub mod disk_latency;
 pub(crate) mod factors;
+pub(crate) mod group_by;
 mod groups;
 pub mod latency;
 pub mod leader_periods;
@@ -39,6 +40,8 @@ use findings::summary::{Counts, Timing};
 use polars::prelude::*;
 use run_folder::operation::Outcome;
 
+pub(crate) use groups::{ALL_KINDS, partition};
+
 /// Concatenates frames with equal columns, in order; `None` without frames.
 pub fn stack(frames: impl IntoIterator<Item = DataFrame>) -> PolarsResult<Option<DataFrame>> {
     let mut frames = frames.into_iter();
@@ -51,9 +54,9 @@ pub fn stack(frames: impl IntoIterator<Item = DataFrame>) -> PolarsResult<Option
     Ok(Some(all))
 }
 
-const NS_PER_S: i64 = 1_000_000_000;
+pub(crate) const NS_PER_S: i64 = 1_000_000_000;
 
-fn outcomes(operations: &DataFrame) -> PolarsResult<Vec<Outcome>> {
+pub(crate) fn outcomes(operations: &DataFrame) -> PolarsResult<Vec<Outcome>> {
     codes(operations.column("outcome")?.str()?, |text| {
         Outcome::ALL.iter().copied().find(|outcome| outcome.as_str() == text).ok_or_else(
             || polars_err!(ComputeError: "outcome {text:?} is not one that this program knows; update Laggard"),
@@ -149,7 +152,7 @@ fn codes<T: Copy>(column: &StringChunked, mut code_of: impl FnMut(&str) -> Polar
 }
 
 /// Returns an integer column that the format does not allow to be null.
-fn integers<'a>(operations: &'a DataFrame, name: &str) -> PolarsResult<&'a Int64Chunked> {
+pub(crate) fn integers<'a>(operations: &'a DataFrame, name: &str) -> PolarsResult<&'a Int64Chunked> {
     let column = operations.column(name)?.i64()?;
     polars_ensure!(column.null_count() == 0, ComputeError: "column {name} has rows without a value");
     Ok(column)

@@ -224,9 +224,6 @@ fn an_outcome_or_a_value_that_the_format_does_not_allow_is_an_error() {
     assert!(error.contains("outcome \"perhaps\""), "{error}");
     let unsent_but_ok = operations(&[("put", 1, None, 2, "ok", 0)]);
     assert!(summary::table(&unsent_but_ok, &facts(true)).is_err());
-    let elsewhere = operations(&[("put", 1, Some(1), 2, "ok", 9)]);
-    assert!(throughput::rows(&elsewhere, &facts(true), throughput::By::Member).is_err());
-    assert!(throughput::rows(&elsewhere, &facts(true), throughput::By::Run).is_ok());
 }
 
 #[test]
@@ -242,15 +239,10 @@ fn every_second_is_there_and_what_ends_outside_of_the_workload_is_not() {
     ];
     let mut facts = facts(false);
     facts.phases = Phases::derive(&[], 0, 2_500 * MS);
-    let rows = throughput::rows(&operations(&planted), &facts, throughput::By::Run).expect("rows");
+    let rows = throughput::rows(&operations(&planted), &facts).expect("rows");
     let found: Vec<_> = rows.iter().map(|row| (row.second, row.length_s, row.ok, row.unknown, row.unsent)).collect();
     assert_eq!(found, [(0, 1.0, 1, 0, 0), (1, 1.0, 1, 0, 0), (2, 0.5, 1, 1, 0)]);
     assert_eq!(rows.iter().map(|row| row.ops_per_s).collect::<Vec<_>>(), [1.0, 1.0, 2.0]);
-
-    let by_member = throughput::rows(&operations(&planted), &facts, throughput::By::Member).expect("rows");
-    let found: Vec<_> = by_member.iter().map(|row| (row.second, row.member.as_deref(), row.ok)).collect();
-    let (first, second) = (Some("etcd0"), Some("etcd1"));
-    assert_eq!(found, [(0, first, 1), (0, second, 0), (1, first, 0), (1, second, 1), (2, first, 1), (2, second, 0)]);
 }
 
 #[test]

@@ -54,7 +54,7 @@ pub(crate) fn raised(py: Python<'_>, failure: Failure) -> PyErr {
 /// Returns the name of a failure's class in `laggard.errors`.
 pub(crate) fn class_of(error: &Error) -> &'static str {
     match error {
-        Error::Usage(_) => "ArgumentError",
+        Error::Usage(_) | Error::Sql(_) => "ArgumentError",
         Error::Nothing(_) => "NoRunsError",
         Error::Run(run_folder::Error::NewerFormat { .. }) => "NewerFormatError",
         Error::Run(_) | Error::Unreadable { .. } | Error::Import { .. } => "UnreadableRunError",

@@ -54,8 +54,8 @@ pub(crate) fn draw(
     let asked = runs.asked.clone();
     let (drawn, notes, unreadable) = apart(py, move || {
         let mut messages = Messages::default();
-        let drawn =
-            commands::draw(&asked, kind, scale, &mut messages).map_err(|error| Failure::of(error, &messages))?;
+        let drawn = commands::draw(&asked, kind, scale, &Default::default(), &mut messages)
+            .map_err(|error| Failure::of(error, &messages))?;
         let mut notes: Vec<String> = messages.notes.iter().map(|note| in_python(note)).collect();
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
         for picture in drawn {

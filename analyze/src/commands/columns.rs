@@ -59,7 +59,12 @@ impl Columns {
 
     fn tables(&self) -> Result<Vec<&'static DocumentedTable>> {
         let Some(name) = &self.table else { return Ok(TABLES.iter().collect()) };
-        if let Some(table) = TABLES.iter().find(|table| table.name == name) {
+        let documented_as = match name.as_str() {
+            "runs" => "list",
+            "samples_by_second" => "samples",
+            name => name,
+        };
+        if let Some(table) = TABLES.iter().find(|table| table.name == documented_as) {
             return Ok(vec![table]);
         }
         let mut near: Vec<&str> = TABLES.iter().map(|table| table.name).collect();

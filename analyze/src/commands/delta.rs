@@ -2,8 +2,8 @@
 
 use clap::{Args, ValueEnum};
 
-use super::open_runs::measured;
-use super::{Answer, Query};
+use super::{Answer, Query, grouped};
+use crate::grouped::Grouping;
 use crate::load::Selection;
 use crate::tables::delta;
 use crate::{Messages, Result, text};
@@ -18,16 +18,20 @@ leader changed are pooled apart.
 
 The noise floor is the largest ratio among runs that should show none: baselines between their own thirds and against \
 each other, and null faults. Ratios within it are marked with ~. Significant ones are marked with *: p < 0.05 after Holm's correction \
-over a sweep's experiments, and outside of the noise floor.";
+over a sweep's experiments, and outside of the noise floor.
 
-#[derive(Debug, Args)]
-pub(crate) struct Delta {
-    /// What a row stands for
-    #[arg(long, value_enum, default_value = "label")]
-    by: By,
+A row is a label, with its repeats pooled; with --by run it is a run. Other keys divide these rows: each group is \
+compared with the same group before the fault, or in the baselines.";
+
+/// The options of `analyze delta`.
+#[derive(Debug, Default, Args)]
+pub struct Delta {
+    /// The operations and their groups.
+    #[command(flatten)]
+    pub grouping: Grouping,
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
@@ -40,18 +44,17 @@ pub(super) enum By {
 
 impl Query for Delta {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (measured, runs) = measured(selection, messages)?;
-        let (frame, mut text) = match self.by {
-            By::Label => {
-                let rows = delta::by_label(&measured)?;
-                (delta::frame_by_label(&rows)?, text::delta::by_label(&rows, self.wide)?)
-            }
-            By::Run => {
-                let rows = delta::by_run(&measured)?;
-                (delta::frame_by_run(&rows)?, text::delta::by_run(&rows, self.wide)?)
-            }
+        let (measured, runs) = grouped::measured(selection, &self.grouping, messages)?;
+        let by_run = self.grouping.has("run");
+        let (frame, mut text) = if by_run {
+            let rows = delta::by_run(&measured)?;
+            (delta::frame_by_run(&rows)?, text::delta::by_run(&rows, self.wide)?)
+        } else {
+            let rows = delta::by_label(&measured)?;
+            (delta::frame_by_label(&rows)?, text::delta::by_label(&rows, self.wide)?)
         };
         delta::notes(&measured)?.iter().for_each(|note| text.note(note));
-        Ok(Answer::new(frame, text).with_saturation(&runs))
+        let notes = grouped::notes(&self.grouping, &runs, measured.iter().all(|run| !run.is_shown), !by_run);
+        Ok(Answer::new(frame, text).with_notes(notes).with_saturation(&runs))
     }
 }

@@ -52,16 +52,16 @@ pub(super) fn open(folders: Vec<RunFolder>, terms: Terms, messages: &mut Message
 }
 
 /// Applies `work` to every run. There are errors about damaged ones; it fails if none remains.
-pub(super) fn map<T: Send>(
-    runs: &[Run],
+pub(super) fn map<R: Sync, T: Send>(
+    runs: &[R],
     messages: &mut Messages,
-    work: impl Fn(&Run) -> Result<T> + Sync,
+    work: impl Fn(&R) -> Result<T> + Sync,
 ) -> Result<Vec<T>> {
     let mut done = Vec::new();
     for result in load::each(runs, work) {
         match result {
             Ok(value) => done.push(value),
-            Err(Error::Interrupted) => return Err(Error::Interrupted),
+            Err(error @ (Error::Interrupted | Error::Sql(_))) => return Err(error),
             Err(error) => messages.add(error),
         }
     }
@@ -90,11 +90,17 @@ pub(super) fn map_compared<T: Send>(
 /// Returns the selected runs with those that they are compared with, ready for [`crate::tables::delta`], and the
 /// selected runs by themselves.
 pub(super) fn measured(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Measured>, Vec<Run>)> {
+    let (selected, companions) = with_companions(selection, messages)?;
+    Ok((map_compared(&selected, &companions, messages, measure)?, selected))
+}
+
+/// Returns the selected runs, and the other runs that they are compared with.
+pub(super) fn with_companions(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Run>, Vec<Run>)> {
     let selected = select(selection, CapacityRuns::LeaveOut, messages)?;
     let companions = load::companions(selection, &selected, messages)?;
     let all = selected.iter().chain(&companions).map(|run| &run.listed.manifest);
     messages.notes.extend(tables::runs::machines_note(all));
-    Ok((map_compared(&selected, &companions, messages, measure)?, selected))
+    Ok((selected, companions))
 }
 
 /// Returns the selected runs that are missing in [`measured`], with the reasons: a gate must not pass because a run is
@@ -140,7 +146,7 @@ pub(super) fn measure_rows(
     let summary = SummaryRow::frame(&rows)?;
     let within = delta::within(operations, &facts, run.factors.fault.is_none())?;
     let (run, factors) = (run.listed.run.clone(), run.factors.clone());
-    Ok((Measured { run, factors, leader_changes, is_shown, summary, within }, rows))
+    Ok((Measured { run, factors, group: delta::Group::default(), leader_changes, is_shown, summary, within }, rows))
 }
 
 /// Returns the summary of the kinds of operation that are not of the mix, which are in no total.

@@ -5,8 +5,9 @@ use polars::prelude::DataFrame;
 
 use super::open_runs::{all, map, rows_not_of_mix, select};
 use super::{Answer, Query};
+use crate::grouped::{self, Grouping};
 use crate::load::{self, CapacityRuns, Run, Selection, imported};
-use crate::output::text::{Column, TextTable};
+use crate::output::text::TextTable;
 use crate::tables::runs::{self, RunRow};
 use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::TableRow;
@@ -17,7 +18,7 @@ use crate::{Messages, Result, bundle, text};
 pub(crate) struct List {
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
 impl Query for List {
@@ -36,60 +37,81 @@ impl Query for List {
     }
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct Summary {
+/// The options of `analyze summary`.
+#[derive(Debug, Default, Args)]
+pub struct Summary {
+    /// The operations and their groups.
+    #[command(flatten)]
+    pub grouping: Grouping,
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
 impl Query for Summary {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let runs = select(selection, CapacityRuns::Keep, messages)?;
-        let rows = map(&runs, messages, |run| {
-            let facts = run.facts_beforehand()?;
-            let mut parts = summary::Parts::new(&facts);
-            run.operations_in_parts(&summary::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
-            Ok([parts.rows(), rows_not_of_mix(run, &facts)?].concat())
-        })?;
-        let rows = rows.concat();
-        Ok(Answer::new(SummaryRow::frame(&rows)?, text::summary::table(&rows, self.wide)?).with_saturation(&runs))
+        let frame = if self.grouping.is_default() {
+            let rows = map(&runs, messages, |run| {
+                let facts = run.facts_beforehand()?;
+                let mut parts = summary::Parts::new(&facts);
+                run.operations_in_parts(&summary::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
+                Ok([parts.rows(), rows_not_of_mix(run, &facts)?].concat())
+            })?;
+            SummaryRow::frame(&rows.concat())?
+        } else {
+            super::grouped::table(&runs, &self.grouping, messages, grouped::summary::table)?
+        };
+        let text = text::summary::table(&frame, self.wide)?;
+        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs).with_saturation(&runs))
     }
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct Throughput {
-    /// What to count separately
-    #[arg(long, value_enum, default_value = "run")]
-    by: throughput::By,
+/// The options of `analyze throughput`.
+#[derive(Debug, Default, Args)]
+pub struct Throughput {
+    /// The operations and their groups.
+    #[command(flatten)]
+    pub grouping: Grouping,
 }
 
 impl Query for Throughput {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let runs = select(selection, CapacityRuns::Keep, messages)?;
-        let rows = map(&runs, messages, |run| {
-            let facts = run.facts_beforehand()?;
-            let mut parts = throughput::Parts::new(&facts, self.by);
-            run.operations_in_parts(throughput::columns_needed(self.by), runs.len(), |operations| {
-                parts.add(operations)
+        let frame = if self.grouping.is_default() {
+            let rows = map(&runs, messages, |run| {
+                let facts = run.facts_beforehand()?;
+                let mut parts = throughput::Parts::new(&facts);
+                run.operations_in_parts(&throughput::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
+                Ok(parts.rows())
             })?;
-            Ok(parts.rows())
-        })?;
-        let frame = throughput::frame(&rows.concat(), self.by)?;
-        let text = TextTable::new(&frame, &Column::all(&frame, "run"), Some("run"))?;
-        Ok(Answer::new(frame, text))
+            throughput::ThroughputRow::frame(&rows.concat())?
+        } else {
+            super::grouped::table(&runs, &self.grouping, messages, grouped::throughput::table)?
+        };
+        let text = TextTable::by_run(&frame)?;
+        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs))
     }
 }
 
-#[derive(Debug, Args)]
-pub(crate) struct Cdf {}
+/// The options of `analyze cdf`.
+#[derive(Debug, Default, Args)]
+pub struct Cdf {
+    /// The operations and their groups.
+    #[command(flatten)]
+    pub grouping: Grouping,
+}
 
 impl Query for Cdf {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
-        let frame = all(map(&runs, messages, cdf_of_run)?)?;
+        let frame = if self.grouping.is_default() {
+            all(map(&runs, messages, cdf_of_run)?)?
+        } else {
+            super::grouped::table(&runs, &self.grouping, messages, grouped::cdf::table)?
+        };
         let text = text::cdf::table(&frame)?;
-        Ok(Answer::new(frame, text))
+        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs))
     }
 }
 

@@ -3,6 +3,7 @@
 //! Each kind of plot is a function in [`kinds`] that returns [`Drawn`]s. Where they are written, and whether the
 //! picture, its data or both, is the same for all kinds and decided here.
 
+mod groups;
 mod kinds;
 
 use std::collections::BTreeSet;
@@ -14,8 +15,9 @@ use polars::prelude::*;
 use run_folder::RunFolder;
 
 use super::open_runs::all;
+use crate::grouped::Grouping;
 use crate::load::{self, Run, Selection, SweepChoice};
-use crate::output::text::{Column as Shown, TextTable};
+use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::plots::cdf::Scale;
 use crate::tables::runs;
@@ -36,6 +38,8 @@ pub(crate) struct Plot {
     /// Scale of the shares of --kind cdf [default: nines]
     #[arg(long, value_enum)]
     scale: Option<Scale>,
+    #[command(flatten)]
+    grouping: Grouping,
     /// The picture, or the plotted table
     #[arg(long, value_enum, default_value = "svg")]
     format: PlotFormat,
@@ -97,9 +101,7 @@ impl Data {
     /// # Errors
     /// [`Error::Table`] never in practice.
     pub fn text(&self) -> Result<TextTable> {
-        let group = self.frame.column("run").is_ok().then_some("run");
-        let every_column = || TextTable::new(&self.frame, &Shown::all(&self.frame, group.unwrap_or_default()), group);
-        Ok(self.text.clone().map_or_else(every_column, Ok)?)
+        Ok(self.text.clone().map_or_else(|| TextTable::by_run(&self.frame), Ok)?)
     }
 }
 
@@ -119,7 +121,7 @@ impl Plot {
                     .to_owned(),
             ));
         }
-        let drawn = draw(&self.runs, self.kind, self.scale, messages)?;
+        let drawn = draw(&self.runs, self.kind, self.scale, &self.grouping, messages)?;
         match format {
             Some(format) => self.write_table(drawn, format),
             None => self.write_pictures(drawn, messages),
@@ -155,7 +157,9 @@ impl Plot {
                 Some(path) => path.clone(),
                 None => {
                     let subject = drawn.run.unwrap_or_else(|| file_name(&self.runs));
-                    path_beside(&self.runs.dir, "plots", subject, |name| format!("{}_{name}.svg", self.kind))?
+                    path_beside(&self.runs.dir, "plots", subject, |name| {
+                        format!("{}_{name}{}.svg", self.kind, suffix(&self.grouping))
+                    })?
                 }
             };
             write_file(drawn.svg.as_bytes(), &path)?;
@@ -168,6 +172,14 @@ impl Plot {
         }
         Ok(())
     }
+}
+
+/// Returns the end of a file name that keeps a grouped picture from replacing the ordinary one.
+fn suffix(grouping: &Grouping) -> String {
+    let keys: String = grouping.by.iter().map(|key| format!("_{}", key.column())).collect();
+    let by = if keys.is_empty() { "" } else { "_by" };
+    let filtered = if grouping.condition.is_some() { "_where" } else { "" };
+    format!("{by}{keys}{filtered}")
 }
 
 /// Writes a file and prints its path.

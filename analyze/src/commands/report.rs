@@ -164,7 +164,7 @@ fn reported(run: &Run, bin_ns: i64, is_example: bool) -> Result<(ReportedRun, Co
             Some(_) => summary,
             None => [summary::rows(&operations, &facts)?, rows_not_of_mix(run, &facts)?].concat(),
         },
-        throughput: throughput::rows(&operations, &facts, throughput::By::Run)?,
+        throughput: throughput::rows(&operations, &facts)?,
         latency: latency::rows(&operations, &facts, bin_ns)?,
         cdf: compared.cdf.clone(),
         members: is_example.then(|| plot::sampled(run, &operations, &facts)).transpose()?,

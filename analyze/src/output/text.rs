@@ -12,12 +12,28 @@ use crate::numbers::number;
 pub struct Column {
     name: String,
     heading: String,
+    above: String,
 }
 
 impl Column {
     /// Shows the frame's column `name` under `heading`.
     pub fn new(name: &str, heading: &str) -> Self {
-        Self { name: name.to_owned(), heading: heading.to_owned() }
+        Self { name: name.to_owned(), heading: heading.to_owned(), above: String::new() }
+    }
+
+    /// Adds a heading above this column, which neighbours with the same one share.
+    pub fn under(self, above: &str) -> Self {
+        Self { above: above.to_owned(), ..self }
+    }
+
+    /// Returns the columns of a frame that stand before the column `end`, for [`TextTable::by_run`].
+    pub fn keys(frame: &DataFrame, end: &str) -> Vec<Self> {
+        let has_runs = frame.column("run").is_ok();
+        let names = frame.get_column_names().into_iter().take_while(|name| *name != end);
+        names
+            .filter(|name| !(has_runs && ["run", "label"].contains(&name.as_str())))
+            .map(|name| Self::new(name, name))
+            .collect()
     }
 
     /// Returns every column of a frame under its own name, except the grouping column and the label, which is part of
@@ -109,11 +125,27 @@ impl TextTable {
         }
         Ok(Self {
             headings: columns.iter().map(|column| column.heading.clone()).collect(),
-            above: vec![String::new(); columns.len()],
+            above: columns.iter().map(|column| column.above.clone()).collect(),
             right: shown.into_iter().map(is_right_aligned).collect(),
             rows,
             ..Self::default()
         })
+    }
+
+    /// Creates a table of every column, with a line for each run if the frame has that column.
+    ///
+    /// # Errors
+    /// [`PolarsError`] never in practice.
+    pub fn by_run(frame: &DataFrame) -> PolarsResult<Self> {
+        Self::columns_by_run(frame, &Column::keys(frame, ""))
+    }
+
+    /// As [`Self::by_run`], with these columns.
+    ///
+    /// # Errors
+    /// [`PolarsError`] when the frame lacks a column.
+    pub fn columns_by_run(frame: &DataFrame, columns: &[Column]) -> PolarsResult<Self> {
+        Self::new(frame, columns, frame.column("run").is_ok().then_some("run"))
     }
 
     /// Creates a table of every column of a frame, `first` before the others, whose rows are in these groups.

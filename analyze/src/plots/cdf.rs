@@ -40,7 +40,7 @@ pub enum Scale {
 
 impl Scale {
     /// Returns the position of a share on the axis; the share 1 has none on the scale of nines.
-    fn place(self, fraction: f64) -> Option<f64> {
+    pub(super) fn place(self, fraction: f64) -> Option<f64> {
         match self {
             Self::Nines => (fraction < 1.0).then(|| -(1.0 - fraction).log10()),
             Self::Linear => Some(fraction),

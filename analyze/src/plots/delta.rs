@@ -88,7 +88,8 @@ fn rows<'a>(labels: &'a [DeltaRow], runs: &[DeltaRow]) -> Vec<Row<'a>> {
 }
 
 fn is_of_one_label(a: &DeltaRow, b: &DeltaRow) -> bool {
-    (&a.label, &a.sweep, a.leader_changes > 0) == (&b.label, &b.sweep, b.leader_changes > 0)
+    (&a.label, &a.sweep, &a.group.name, a.leader_changes > 0)
+        == (&b.label, &b.sweep, &b.group.name, b.leader_changes > 0)
 }
 
 /// A ratio of nothing has no place on a logarithmic scale.
@@ -131,9 +132,10 @@ impl<'a> Row<'a> {
     fn of(group: &[&'a DeltaRow], runs: &[DeltaRow]) -> Self {
         let first = group[0];
         let times = if first.runs > 1 { format!(" ×{}", first.runs) } else { String::new() };
+        let group_name = if first.group.name.is_empty() { String::new() } else { format!(": {}", first.group.name) };
         let changed = if first.leader_changes > 0 { " †" } else { "" };
         Self {
-            name: format!("{}{times}{changed}", first.label),
+            name: format!("{}{group_name}{times}{changed}", first.label),
             first,
             effects: COMPARED.map(|(compared, ..)| {
                 let row = group.iter().rfind(|row| row.compared == compared)?;

@@ -300,8 +300,13 @@ pub(super) fn ratio_axis(
 
 /// Where the windows of several runs are one and the same but for the milliseconds of their edges: that window.
 pub(super) fn common_window<'a, T: 'a>(runs: impl Iterator<Item = &'a PlottedRun<T>>) -> Option<(f64, f64)> {
+    shared_window(runs.filter_map(|run| run.window_s))
+}
+
+/// As [`common_window`], for the windows themselves.
+pub(crate) fn shared_window(windows: impl Iterator<Item = (f64, f64)>) -> Option<(f64, f64)> {
     const TOLERANCE_S: f64 = 0.25;
-    let windows: Vec<(f64, f64)> = runs.filter_map(|run| run.window_s).collect();
+    let windows: Vec<(f64, f64)> = windows.collect();
     let &(from_s, to_s) = windows.first()?;
     let is_same = |&(from, to): &(f64, f64)| (from - from_s).abs() <= TOLERANCE_S && (to - to_s).abs() <= TOLERANCE_S;
     windows.iter().all(is_same).then_some((from_s, to_s))

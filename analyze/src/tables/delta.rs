@@ -29,6 +29,7 @@
 //! small difference certain, but not that the fault caused it.
 
 mod estimate;
+mod matching;
 mod noise;
 mod rows;
 mod tail;
@@ -41,15 +42,16 @@ use run_folder::manifest::Role;
 
 use super::groups::{KindKey, place_of_kind};
 use super::table_row::named_enum;
-use crate::load::{Comparable, Factors};
+use crate::load::Factors;
 use crate::numbers::ratio_in_words;
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
 pub use estimate::IntervalKind;
+use matching::comparisons;
 pub(crate) use noise::FLOOR_MIN;
 pub(in crate::tables) use rows::leave_out_without_baseline;
-pub use rows::{DeltaRow, Effect, by_label, by_run, frame_by_label, frame_by_run};
+pub use rows::{DeltaRow, Effect, by_label, by_run, frame_by_label, frame_by_run, group_count};
 pub use tail::{is_at_least, is_supported};
 pub use within::{COLUMNS_NEEDED, within};
 
@@ -75,6 +77,19 @@ pub const METRICS: [&str; 14] = [
 /// The one of [`METRICS`] that is a share and is compared by difference.
 pub const NOT_OK_SHARE: &str = "not_ok_share";
 
+/// A group of a run's operations.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Group {
+    /// The values of its keys as text; equal for the groups of repeats that are pooled.
+    pub name: String,
+    /// One row with its keys.
+    pub keys: DataFrame,
+    /// Groups of baselines with the same text here are its references.
+    pub baseline: String,
+    /// Whether these groups may consist of another number of members, so that throughput cannot be compared.
+    pub has_other_size: bool,
+}
+
 /// A run with its numbers.
 #[derive(Debug, Clone)]
 pub struct Measured {
@@ -82,6 +97,8 @@ pub struct Measured {
     pub run: String,
     /// The run's factors.
     pub factors: Factors,
+    /// The operations that the numbers are about; by default all.
+    pub group: Group,
     /// Changes of leader from time 0 to the end of the workload.
     pub leader_changes: usize,
     /// Whether the run gets its own rows, besides being a reference for others.
@@ -209,52 +226,15 @@ impl<'a> Comparison<'a> {
         self.compared.shared_cohort(&self.run.factors).is_some()
     }
 
-    /// Comparisons with the same cohort, kind and type (between runs, or between the parts of one) share a noise floor.
-    fn setting(&self) -> (&'a str, &str, bool) {
-        (&self.run.factors.cohort, &self.kind.1, self.compared == Compared::DuringBaseline)
+    /// Comparisons with the same cohort, group, kind and type (between runs, or between the parts of one) share a noise
+    /// floor.
+    fn setting(&self) -> ((&'a str, &'a str), &str, bool) {
+        ((&self.run.factors.cohort, &self.run.group.baseline), &self.kind.1, self.compared == Compared::DuringBaseline)
     }
 }
 
 fn ratio(changed: f64, reference: f64) -> Option<f64> {
     (reference > 0.0 && changed >= 0.0).then(|| changed / reference)
-}
-
-/// Returns every possible comparison, including hidden runs, in reading order and then in order of time.
-fn comparisons(runs: &[Measured]) -> PolarsResult<Vec<Comparison<'_>>> {
-    let mut runs: Vec<&Measured> = runs.iter().collect();
-    runs.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.run.cmp(&b.run)));
-    let levels = runs.iter().map(|run| levels(run)).collect::<PolarsResult<Vec<_>>>()?;
-    // With the names of their runs.
-    let mut baselines: BTreeMap<(Comparable<'_>, &KindKey), Vec<(&str, Level)>> = BTreeMap::new();
-    for (run, levels) in runs.iter().zip(&levels).filter(|(run, _)| is_reference(run)) {
-        for (kind, phases) in levels {
-            let all = phases.get(&Phase::All).map(|&level| (run.run.as_str(), level));
-            baselines.entry((run.factors.comparable(), kind)).or_default().extend(all);
-        }
-    }
-    let mut found = Vec::new();
-    for (run, levels) in runs.iter().copied().zip(&levels) {
-        let is_baseline = run.factors.fault.is_none();
-        for (kind, phases) in levels {
-            let before = phases.get(&Phase::Before);
-            for (phase, compared) in [(Phase::During, Compared::DuringBefore), (Phase::After, Compared::AfterBefore)] {
-                if let (Some(&before), Some(&changed)) = (before, phases.get(&phase)) {
-                    found.push(Comparison::new(run, kind, compared, changed, vec![before], None));
-                }
-            }
-            let lasting = if is_baseline { Phase::All } else { Phase::During };
-            let Some(&changed) = phases.get(&lasting).filter(|_| is_baseline || before.is_none()) else { continue };
-            let all = baselines.get(&(run.factors.comparable(), kind)).into_iter().flatten();
-            let others: Vec<Level> = all.filter(|(other, _)| *other != run.run).map(|(_, level)| *level).collect();
-            // A single baseline has nothing to be compared with, which needs no note.
-            if !(is_baseline && others.is_empty()) {
-                let count = others.len();
-                let references = if is_baseline { vec![Level::pooled(&others)] } else { others };
-                found.push(Comparison::new(run, kind, Compared::DuringBaseline, changed, references, Some(count)));
-            }
-        }
-    }
-    Ok(found)
 }
 
 /// Whether other runs are compared with this one: finished, without a fault or a leader change.
@@ -340,14 +320,14 @@ pub fn floors(runs: &[Measured], cohort: &str) -> PolarsResult<Vec<Floor>> {
 /// Says how much the machines that made the parts of a sweep differ: by the largest factors between the baselines of one
 /// workload. `None` where one machine made all runs.
 fn machines_note(runs: &[Measured]) -> PolarsResult<Option<String>> {
-    // By cohort and machine.
-    let mut baselines: BTreeMap<&str, BTreeMap<&str, Vec<Level>>> = BTreeMap::new();
+    // By cohort and group, and by machine.
+    let mut baselines: BTreeMap<(&str, &str), BTreeMap<&str, Vec<Level>>> = BTreeMap::new();
     for run in runs.iter().filter(|run| is_reference(run)) {
         let Some((_, machine)) = &run.factors.block else { continue };
         let levels = levels(run)?;
         let main = main_kind_of(levels.keys().map(|(_, kind)| kind.as_str()));
         let level = levels.get(&(place_of_kind(main), main.to_owned())).and_then(|phases| phases.get(&Phase::All));
-        baselines.entry(&run.factors.cohort).or_default().entry(machine).or_default().extend(level);
+        baselines.entry((&run.factors.cohort, &run.group.name)).or_default().entry(machine).or_default().extend(level);
     }
     let machines: BTreeSet<&str> = baselines.values().flat_map(BTreeMap::keys).copied().collect();
     let factor = |metric: &str| {
@@ -373,8 +353,13 @@ fn machines_note(runs: &[Measured]) -> PolarsResult<Option<String>> {
 pub fn notes(runs: &[Measured]) -> PolarsResult<Vec<String>> {
     let mut notes = Vec::from_iter(machines_note(runs)?);
     let all = comparisons(runs)?;
-    let mut lacking: Vec<&str> =
-        all.iter().filter(|row| row.run.is_shown && row.reference.is_none()).map(|row| row.run.run.as_str()).collect();
+    let lacking = all.iter().filter(|row| row.run.is_shown && row.reference.is_none());
+    let (of_groups, of_runs): (Vec<_>, Vec<_>) = lacking.partition(|row| has_baselines(row.run, runs));
+    if of_groups.iter().any(|row| !row.run.group.name.is_empty()) {
+        notes.push("groups without operations in the baselines have no ratios".to_owned());
+    }
+    let of_whole_runs = of_groups.into_iter().filter(|row| row.run.group.name.is_empty());
+    let mut lacking: Vec<&str> = of_runs.into_iter().chain(of_whole_runs).map(|row| row.run.run.as_str()).collect();
     lacking.dedup();
     if let Some(first) = lacking.first() {
         let others = if lacking.len() > 1 { format!(" and {} more", lacking.len() - 1) } else { String::new() };
@@ -384,21 +369,30 @@ pub fn notes(runs: &[Measured]) -> PolarsResult<Vec<String>> {
         ));
     }
     let is_never = |run: &&Measured| run.is_shown && !all.iter().any(|row| row.run.run == run.run);
-    let never: Vec<&str> = runs.iter().filter(is_never).map(|run| run.run.as_str()).collect();
+    let mut never: Vec<&str> = runs.iter().filter(is_never).map(|run| run.run.as_str()).collect();
+    never.dedup();
     if !never.is_empty() {
         notes.push(format!("nothing to compare in {}: no fault was in force", never.join(", ")));
     }
-    let baselines =
-        |is_it: fn(&Measured) -> bool| runs.iter().filter(|run| run.factors.fault.is_none() && is_it(run)).count();
-    match baselines(|run| run.leader_changes > 0) {
+    match count_baselines(runs, |run| run.leader_changes > 0) {
         0 => {}
         1 => notes.push("1 baseline is not used, because the leader changed in it".to_owned()),
         count => notes.push(format!("{count} baselines are not used, because the leader changed in them")),
     }
-    match baselines(|run| run.factors.is_failed) {
+    match count_baselines(runs, |run| run.factors.is_failed) {
         0 => {}
         1 => notes.push("1 baseline is not used, because it failed".to_owned()),
         count => notes.push(format!("{count} baselines are not used, because they failed")),
     }
     Ok(notes)
+}
+
+fn has_baselines(run: &Measured, runs: &[Measured]) -> bool {
+    runs.iter().any(|other| is_reference(other) && other.factors.comparable() == run.factors.comparable())
+}
+
+/// Counts the runs without a fault that meet a condition, each once however many groups it has.
+fn count_baselines(runs: &[Measured], condition: fn(&Measured) -> bool) -> usize {
+    let baselines = runs.iter().filter(|run| run.factors.fault.is_none() && condition(run));
+    baselines.map(|run| &run.run).collect::<BTreeSet<_>>().len()
 }

@@ -19,7 +19,7 @@ use run_folder::phases::{Phase, Phases};
 pub(super) const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome"];
 
 /// Name of the group with all kinds together.
-pub(super) const ALL_KINDS: &str = "all";
+pub(crate) const ALL_KINDS: &str = "all";
 
 /// Returns the position of a kind in the order of every table: unknown ones come after the known ones, [`ALL_KINDS`] last.
 pub(super) fn place_of_kind(kind: &str) -> usize {
@@ -129,7 +129,7 @@ impl Cells<'_> {
 }
 
 /// Returns the phases that partition the run's operations.
-fn partition(facts: &RunInfo) -> impl Iterator<Item = Phase> {
+pub(crate) fn partition(facts: &RunInfo) -> impl Iterator<Item = Phase> {
     facts.phases.parts().into_iter().chain(facts.phases.has_edges().then_some(Phase::Edge))
 }
 

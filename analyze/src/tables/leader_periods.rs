@@ -130,6 +130,17 @@ impl Leadership {
             && self.unknown_ns.iter().all(|&(since_ns, until_ns)| until_ns <= from_ns || to_ns <= since_ns)
     }
 
+    /// Returns the time from the first to the last sample; it begins with the first leader where none was missing before.
+    pub fn known_ns(&self) -> Option<(i64, i64)> {
+        let (first_ns, last_ns) = self.recorded_ns?;
+        let is_leaderless = self.changes.first().is_some_and(|change| change.old.is_none());
+        let first_period = self
+            .leader_periods
+            .first()
+            .filter(|_| !is_leaderless && self.is_measured(first_ns, first_ns + SETTLING_NS));
+        Some((first_period.map_or(first_ns, |period| period.from_ns), last_ns))
+    }
+
     /// Returns the leader at a time.
     pub fn leader_at(&self, time_ns: i64) -> Option<usize> {
         let period = self.leader_periods.iter().find(|period| (period.from_ns..=period.to_ns).contains(&time_ns))?;

@@ -1,35 +1,16 @@
 //! Counts the operations that ended in each second of a run.
 
-use clap::ValueEnum;
 use polars::prelude::*;
-use run_folder::operation::ENDPOINT_UNKNOWN;
 
 use super::groups::measured_parts;
 use super::repeats::{self, Repeats};
-use super::table_row::{TableRow, table_row};
+use super::table_row::table_row;
 use super::{Counts, NS_PER_S, integers, outcomes, seconds};
 use crate::load::RunInfo;
 use run_folder::phases::Phase;
 
 /// Columns of `operations` that the table reads.
-pub const COLUMNS_NEEDED: [&str; 4] = ["intended_ns", "end_ns", "outcome", "endpoint"];
-
-/// Returns those of them that are needed to count in this way.
-pub fn columns_needed(by: By) -> &'static [&'static str] {
-    match by {
-        By::Run => &["intended_ns", "end_ns", "outcome"],
-        By::Member => &COLUMNS_NEEDED,
-    }
-}
-
-/// Whether operations are counted for the run or for each member.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub enum By {
-    /// Nothing: one row per second
-    Run,
-    /// Members: one row per second and member asked
-    Member,
-}
+pub const COLUMNS_NEEDED: [&str; 3] = ["intended_ns", "end_ns", "outcome"];
 
 table_row! {
     /// The operations that ended in a second. Those of the warm-up, and those that ended after the end of the workload,
@@ -38,7 +19,6 @@ table_row! {
         run: String, "text", "name of the run folder";
         label: String, "text", "the run's label; repeats share it";
         second: i64, "s", "second s holds what ended in [s, s + 1) after time 0";
-        member: Option<String>, "text", "the member that was asked; with --by member only";
         length_s: f64, "s", "1, or less in the last second when the workload ended within it";
         ok: u64, "count", "acknowledged operations";
         failed: u64, "count", "operations that were certainly not done";
@@ -50,16 +30,9 @@ table_row! {
     }
 }
 
-/// Returns rows as a frame, which has a column `member` only with [`By::Member`].
-pub fn frame(rows: &[ThroughputRow], by: By) -> PolarsResult<DataFrame> {
-    let frame = ThroughputRow::frame(rows)?;
-    if by == By::Run { frame.drop("member") } else { Ok(frame) }
-}
-
-/// Counts the operations of one run, with the columns [`COLUMNS_NEEDED`], in each second of the workload, and for each member with
-/// [`By::Member`].
-pub fn rows(operations: &DataFrame, facts: &RunInfo, by: By) -> PolarsResult<Vec<ThroughputRow>> {
-    let mut parts = Parts::new(facts, by);
+/// Counts the operations of one run, with the columns [`COLUMNS_NEEDED`], in each second of the workload.
+pub fn rows(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<ThroughputRow>> {
+    let mut parts = Parts::new(facts);
     parts.add(operations)?;
     Ok(parts.rows())
 }
@@ -67,63 +40,40 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo, by: By) -> PolarsResult<Vec
 /// Counts a run whose operations are read in parts.
 pub struct Parts<'a> {
     facts: &'a RunInfo,
-    by: By,
-    lanes: usize,
     counts: Vec<Counts>,
 }
 
 impl<'a> Parts<'a> {
     /// Starts without operations.
-    pub fn new(facts: &'a RunInfo, by: By) -> Self {
+    pub fn new(facts: &'a RunInfo) -> Self {
         let seconds = usize::try_from((facts.phases.end_ns() + NS_PER_S - 1) / NS_PER_S).unwrap_or(0);
-        let lanes = if by == By::Member { facts.members.len() } else { 1 };
-        Self { facts, by, lanes, counts: vec![Counts::default(); seconds * lanes] }
+        Self { facts, counts: vec![Counts::default(); seconds] }
     }
 
     /// Counts the next part.
     pub fn add(&mut self, operations: &DataFrame) -> PolarsResult<()> {
-        let Self { facts, by, lanes, ref mut counts } = *self;
-        let end_ns = facts.phases.end_ns();
-        if by == By::Run {
-            for rows in operations.clone().split_chunks() {
-                let due_ns = integers(&rows, "intended_ns")?.cont_slice()?;
-                let ended_ns = integers(&rows, "end_ns")?.cont_slice()?;
-                for ((&due_ns, &ended_ns), outcome) in due_ns.iter().zip(ended_ns).zip(outcomes(&rows)?) {
-                    if due_ns >= 0 && (0..end_ns).contains(&ended_ns) {
-                        counts[(ended_ns / NS_PER_S) as usize].add(outcome);
-                    }
+        let end_ns = self.facts.phases.end_ns();
+        for rows in operations.clone().split_chunks() {
+            let due_ns = integers(&rows, "intended_ns")?.cont_slice()?;
+            let ended_ns = integers(&rows, "end_ns")?.cont_slice()?;
+            for ((&due_ns, &ended_ns), outcome) in due_ns.iter().zip(ended_ns).zip(outcomes(&rows)?) {
+                if due_ns >= 0 && (0..end_ns).contains(&ended_ns) {
+                    self.counts[(ended_ns / NS_PER_S) as usize].add(outcome);
                 }
             }
-            return Ok(());
-        }
-        for operation in super::operations(operations)? {
-            if operation.intended_ns < 0 || !(0..end_ns).contains(&operation.end_ns) {
-                continue;
-            }
-            let Some(lane) = operation.asked(lanes) else {
-                let endpoint = operation.endpoint;
-                if endpoint == Some(ENDPOINT_UNKNOWN as i8) {
-                    polars_bail!(ComputeError: "{}: which member was asked is not known; leave --by out", facts.run);
-                }
-                polars_bail!(ComputeError: "endpoint {endpoint:?} is not one of the manifest's {lanes} members");
-            };
-            counts[(operation.end_ns / NS_PER_S) as usize * lanes + lane].add(operation.outcome);
         }
         Ok(())
     }
 
     /// Returns the counts, as [`rows`] does.
     pub fn rows(self) -> Vec<ThroughputRow> {
-        let Self { facts, by, lanes, counts } = self;
-        let end_ns = facts.phases.end_ns();
-        let row = |(at, counts): (usize, Counts)| {
-            let second = (at / lanes) as i64;
-            let length_s = seconds((end_ns - second * NS_PER_S).min(NS_PER_S));
+        let Self { facts, counts } = self;
+        let rows = (0..).zip(counts).map(|(second, counts)| {
+            let length_s = seconds((facts.phases.end_ns() - second * NS_PER_S).min(NS_PER_S));
             ThroughputRow {
                 run: facts.run.clone(),
                 label: facts.label.clone(),
                 second,
-                member: (by == By::Member).then(|| facts.members[at % lanes].clone()),
                 length_s,
                 ok: counts.ok,
                 failed: counts.failed,
@@ -132,8 +82,8 @@ impl<'a> Parts<'a> {
                 ops_per_s: counts.ok as f64 / length_s,
                 not_ok_share: counts.not_ok_share(),
             }
-        };
-        counts.into_iter().enumerate().map(row).collect()
+        });
+        rows.collect()
     }
 }
 

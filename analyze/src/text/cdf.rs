@@ -17,29 +17,11 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
         (0.9999, "p99.99"),
         (1.0, "max"),
     ];
-    let text = |name: &str| -> PolarsResult<&StringChunked> { cdf.column(name)?.str() };
-    let keys = [text("run")?, text("kind")?, text("phase")?, text("time")?];
-    let operations = cdf.column("operations")?.u64()?;
-    let (fraction, value_ms) = (cdf.column("fraction")?.f64()?, cdf.column("value_ms")?.f64()?);
-    type Row<'a> = ([&'a str; 4], u64, [Option<f64>; SHOWN.len()]);
-    let mut rows: Vec<Row<'_>> = Vec::new();
-    for row in 0..cdf.height() {
-        let key = keys.map(|column| column.get(row).unwrap_or_default());
-        if rows.last().is_none_or(|(last, ..)| *last != key) {
-            rows.push((key, operations.get(row).unwrap_or(0), [None; SHOWN.len()]));
-        }
-        let shown = SHOWN.iter().position(|(wanted, _)| fraction.get(row) == Some(*wanted));
-        if let (Some(at), Some(last)) = (shown, rows.last_mut()) {
-            last.2[at] = value_ms.get(row);
-        }
-    }
-    let text = TextTable::of_groups(&rows, |row| row.0[0].to_owned())
-        .text("kind", |row| row.0[1].to_owned())
-        .text("phase", |row| row.0[2].to_owned())
-        .text("time", |row| row.0[3].to_owned())
-        .count("operations", |row| Some(row.1));
-    let shown = SHOWN.into_iter().enumerate();
-    let mut table = shown.fold(text, |text, (at, (_, name))| text.number(name, |row| row.2[at])).table();
+    let keys: Vec<Expr> =
+        cdf.get_column_names_owned().into_iter().take_while(|name| name != "fraction").map(col).collect();
+    let quantiles =
+        SHOWN.map(|(fraction, name)| col("value_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
+    let mut table = TextTable::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
     table.note("milliseconds; response_due: over all that were due; -: too few operations, or no answer in time");
     table.note("the whole grid of fractions: --format csv");
     Ok(table)

@@ -4,7 +4,7 @@ use polars::prelude::*;
 use run_folder::manifest::Role;
 
 use crate::numbers::ratio_in_words as ratio;
-use crate::output::text::{Column as Shown, MISSING, TextTable};
+use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable};
 use crate::tables::delta::{DeltaRow, Effect, IntervalKind, NOT_OK_SHARE, frame_by_label, frame_by_run, main_kind_of};
 
 /// The metrics that fit into 120 characters.
@@ -28,8 +28,8 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     let rows: Vec<DeltaRow> = delta.iter().filter(|row| row.kind == main).cloned().collect();
     let has = |is: &dyn Fn(&DeltaRow) -> bool| rows.iter().any(is);
     let (has_sweeps, has_intervals) = (has_several(&rows, |row| &row.sweep), has(&|row| row.interval.is_some()));
-    let mut text = TextTable::of_groups(&rows, |row| group(row, has_sweeps))
-        .text("label", |row| row.label.clone())
+    let mut text = TextTable::of_groups(&rows, |row| group(row, has_sweeps)).text("label", |row| row.label.clone());
+    text = with_group(text, &rows)
         .text("compared", |row| row.compared.as_str().to_owned())
         .count("runs", |row| Some(row.runs));
     if has_changes(&rows) {
@@ -83,6 +83,7 @@ pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
         return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
     }
     let mut text = TextTable::of_groups(delta, |row| row.run.clone().unwrap_or_default());
+    text = with_group(text, delta);
     if has_several(delta, |row| &row.kind) {
         text = text.text("kind", |row| row.kind.clone());
     }
@@ -105,6 +106,13 @@ pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     text.note("95 % intervals, within each run: --wide; those over repeats: --by label");
     common_notes(&mut text, delta);
     Ok(text)
+}
+
+/// Adds a column with the names of the groups, if the rows have any.
+fn with_group<'a>(text: RowsAsText<'a, DeltaRow>, rows: &[DeltaRow]) -> RowsAsText<'a, DeltaRow> {
+    let Some(keys) = rows.first().map(|row| &row.group.keys).filter(|keys| keys.width() > 0) else { return text };
+    let names: Vec<&str> = keys.get_column_names().into_iter().map(PlSmallStr::as_str).collect();
+    text.text(&names.join(", "), |row| row.group.name.clone())
 }
 
 fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {

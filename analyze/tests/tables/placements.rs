@@ -95,6 +95,7 @@ fn all(planted: &[Planted]) -> (Vec<Measured>, Vec<Placement>) {
         runs.push(Measured {
             run: run.clone(),
             factors,
+            group: Default::default(),
             leader_changes: planted.leader_changes,
             is_shown: !is_baseline,
             summary: summary::table(&operations(&rows), &facts).expect("a summary"),

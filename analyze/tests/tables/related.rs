@@ -37,7 +37,15 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Mea
         condition: label.to_owned(),
     };
     let summary = summary::table(&operations(&rows), &facts).expect("a summary");
-    Measured { run: name, factors, leader_changes, is_shown: true, summary, within: Default::default() }
+    Measured {
+        run: name,
+        factors,
+        group: Default::default(),
+        leader_changes,
+        is_shown: true,
+        summary,
+        within: Default::default(),
+    }
 }
 
 fn set(name: &str, labels: &[(&str, i64)], repeats: usize) -> Set {

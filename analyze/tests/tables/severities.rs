@@ -37,7 +37,18 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     };
     let summary = summary::table(&operations(&rows), &facts).expect("a summary");
     let aim = Aim { run: name.clone(), target: "leader".to_owned(), fault_kind: "delay", faults: String::new() };
-    (Measured { run: name, factors, leader_changes, is_shown: true, summary, within: Default::default() }, aim)
+    (
+        Measured {
+            run: name,
+            factors,
+            group: Default::default(),
+            leader_changes,
+            is_shown: true,
+            summary,
+            within: Default::default(),
+        },
+        aim,
+    )
 }
 
 const P50: [&str; 1] = ["response_p50_ms"];

@@ -136,3 +136,8 @@ table_row! {
 pub fn schema() -> SchemaRef {
     FaultEvent::schema()
 }
+
+/// Converts faults to the columns of [`schema`].
+pub fn to_batch(faults: &[FaultEvent]) -> arrow::array::RecordBatch {
+    FaultEvent::batch(faults)
+}

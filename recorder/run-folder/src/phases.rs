@@ -199,6 +199,13 @@ impl Phases {
         }
     }
 
+    /// Returns the times `[from_ns, to_ns)` for which [`Self::of`] is this phase; `None` for edges, and where it never is.
+    pub fn due_range(&self, phase: Phase) -> Option<(i64, i64)> {
+        let from_ns = if phase == Phase::WarmUp { i64::MIN } else { self.start_of(phase)? };
+        let to_ns = self.end_of(phase).filter(|&to_ns| self.of(to_ns) != phase).unwrap_or(i64::MAX);
+        (self.of(from_ns) == phase).then_some((from_ns, to_ns))
+    }
+
     /// Returns the end of a phase in nanoseconds after time 0; `None` for [`Phase::Edge`], which consists of two
     /// intervals.
     #[inline]

@@ -5,13 +5,16 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::{Data, Drawn, notes, subject};
+use super::{Data, Drawn, groups, notes, subject};
+use crate::commands::grouped;
 use crate::commands::open_runs::{all, as_if_faulted, map, map_compared, measured, select};
 use crate::commands::placement::{NOTHING as NO_PLACEMENT, placements};
 use crate::commands::recovery::of_run as recovery_of_run;
 use crate::commands::severity::{NOTHING as NO_SEVERITY, aims};
+use crate::grouped::Grouping;
 use crate::load::{self, CapacityRuns, Factors, Run, RunInfo, Selection};
 use crate::plots::cdf::Scale;
+use crate::plots::grouped::Chart;
 use crate::plots::members::Sampled;
 use crate::plots::{self, LeaderChange, PlottedRun};
 use crate::tables::delta::{self, Measured};
@@ -25,7 +28,7 @@ use crate::tables::severity::crossings::{self, CrossingRow};
 use crate::tables::severity::{self};
 use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::TableRow;
-use crate::tables::throughput::{self, By, ThroughputRow};
+use crate::tables::throughput::{self, ThroughputRow};
 use crate::tables::timeouts::{self, TimeoutsOfRun, TimeoutsRow};
 use crate::tables::{cdf, runs};
 use crate::{Error, Messages, Result, text};
@@ -70,16 +73,30 @@ pub fn draw(
     selection: &Selection,
     kind: PlotKind,
     scale: Option<Scale>,
+    grouping: &Grouping,
     messages: &mut Messages,
 ) -> Result<Vec<Drawn>> {
     if scale.is_some() && kind != PlotKind::Cdf {
         return Err(Error::Usage(format!("--scale: belongs to --kind cdf; leave it out of --kind {kind}")));
     }
+    if *grouping != Grouping::default() && kind != PlotKind::Delta {
+        let chart = match kind {
+            PlotKind::Throughput => Chart::Throughput,
+            PlotKind::Latency => Chart::Latency,
+            PlotKind::Cdf => Chart::Cdf(scale.unwrap_or_default()),
+            _ => {
+                return Err(Error::Usage(format!(
+                    "--kind {kind} takes neither --by nor --where; leave them out, or draw throughput, latency, cdf or delta"
+                )));
+            }
+        };
+        return Ok(vec![groups::draw(selection, chart, grouping, messages)?]);
+    }
     let draw = match kind {
         PlotKind::Throughput => draw_throughput,
         PlotKind::Latency => draw_latency,
         PlotKind::Cdf => return Ok(vec![draw_cdf(selection, scale.unwrap_or_default(), messages)?]),
-        PlotKind::Delta => draw_delta,
+        PlotKind::Delta => return Ok(vec![draw_delta(selection, grouping, messages)?]),
         PlotKind::Phases => draw_phases,
         PlotKind::Members => return draw_members(selection, messages),
         PlotKind::Recovery => draw_recovery,
@@ -107,13 +124,13 @@ fn draw_throughput(selection: &Selection, messages: &mut Messages) -> Result<Dra
     let runs = map(&opened, messages, |run| {
         let operations = run.operations(&throughput::COLUMNS_NEEDED)?;
         let facts = run.facts(&operations)?;
-        plotted(run, &operations, &facts, throughput::rows(&operations, &facts, By::Run)?)
+        plotted(run, &operations, &facts, throughput::rows(&operations, &facts)?)
     })?;
     let across = plots::combine_repeats(&runs, throughput::across);
     let svg = plots::throughput::draw_svg(&runs, &across, &subject(selection))?;
     let seconds: Vec<ThroughputRow> = runs.into_iter().flat_map(|run| run.table).collect();
     let tables = vec![
-        Data::new("seconds", throughput::frame(&seconds, By::Run)?),
+        Data::new("seconds", ThroughputRow::frame(&seconds)?),
         Data::new("labels", throughput::RepeatsRow::frame(&across.concat())?),
     ];
     Ok(Drawn { svg, run: None, tables, notes })
@@ -138,7 +155,11 @@ fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn>
     let tables = vec![
         Data::new("bins", LatencyRow::frame(&bins)?),
         Data::new("labels", latency::RepeatsRow::frame(&across.concat())?),
-        Data::with_text("phases", SummaryRow::frame(&phases)?, text::summary::table(&phases, false)?),
+        Data::with_text(
+            "phases",
+            SummaryRow::frame(&phases)?,
+            text::summary::table(&SummaryRow::frame(&phases)?, false)?,
+        ),
     ];
     Ok(Drawn { svg, run: None, tables, notes })
 }
@@ -203,10 +224,18 @@ fn compared(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Measu
     Ok((measured, opened, notes))
 }
 
-fn draw_delta(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let (measured, _, notes) = compared(selection, messages)?;
-    let (labels, runs) = (delta::by_label(&measured)?, delta::by_run(&measured)?);
-    let svg = plots::delta::draw_svg(&labels, &runs, &subject(selection))?;
+fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Messages) -> Result<Drawn> {
+    let (measured, opened) = grouped::measured(selection, grouping, messages)?;
+    let labels = delta::by_label(&measured)?;
+    let runs = delta::by_run(&measured)?;
+    let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
+    if labels.is_empty() && grouping.condition.is_some() {
+        return Err(Error::Nothing(format!("nothing to draw: {}", grouping_notes.join("; "))));
+    }
+    plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
+    let notes = [delta::notes(&measured)?, notes(&opened), grouping_notes].concat();
+    let condition = grouping.condition.iter().map(|condition| format!(", where {}", condition.as_str()));
+    let svg = plots::delta::draw_svg(&labels, &runs, &(subject(selection) + &condition.collect::<String>()))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
@@ -327,14 +356,14 @@ fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Dr
         let operations = run.operations(&COLUMNS_NEEDED)?;
         let facts = run.facts(&operations)?;
         let sampled = sampled(run, &operations, &facts)?;
-        let plotted = plotted(run, &operations, &facts, throughput::rows(&operations, &facts, By::Run)?)?;
+        let plotted = plotted(run, &operations, &facts, throughput::rows(&operations, &facts)?)?;
         let svg = plots::members::draw_svg(&plotted, &sampled)?;
         let text = text::samples::table(&sampled.seconds, &[]);
         let tables = vec![
             Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
             Data::new("phases", MemberPhaseRow::frame(&sampled.phases)?),
             Data::new("standings", RoleRow::frame(&sampled.roles)?),
-            Data::new("throughput", throughput::frame(&plotted.table, By::Run)?),
+            Data::new("throughput", ThroughputRow::frame(&plotted.table)?),
             Data::new("latency", LatencyRow::frame(&sampled.latency)?),
         ];
         Ok(Drawn { svg, run: Some(facts.run), tables, notes: Vec::new() })

@@ -11,6 +11,8 @@ use crate::numbers::{counted, grouped};
 use crate::report::figures::Numbers;
 use crate::report::{Part, ReportedRun};
 use crate::tables::runs;
+use crate::tables::summary::SummaryRow;
+use crate::tables::table_row::TableRow;
 use crate::{Result, output, text};
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
@@ -30,7 +32,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
 /// A run, folded.
 fn details(run: &ReportedRun, verdicts: &[Verdict]) -> Result<Markup> {
     let (name, manifest) = (&run.listed.run, &run.listed.manifest);
-    let table = text::summary::table(&run.summary, false)?.bare();
+    let table = text::summary::table(&SummaryRow::frame(&run.summary)?, false)?.bare();
     let changes = run.plotted.leader_changes.len();
     Ok(html! {
         details .run id={ "run-" (name) } {

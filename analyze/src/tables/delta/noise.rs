@@ -10,8 +10,8 @@ use super::{Comparison, METRICS};
 /// not matter.
 pub(crate) const FLOOR_MIN: f64 = 1.01;
 
-/// Cohort, kind, and whether ratios are between runs.
-type Setting<'a> = (&'a str, &'a str, bool);
+/// Cohort and group, kind, and whether ratios are between runs.
+type Setting<'a> = ((&'a str, &'a str), &'a str, bool);
 
 /// The label of a run that should show no effect, and |log ratio| of each metric.
 type Shown<'a> = (&'a str, [Option<f64>; METRICS.len()]);

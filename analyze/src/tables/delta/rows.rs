@@ -1,14 +1,18 @@
 //! The rows of the table: comparisons of single runs, or of the repeats of a label.
 
+use std::collections::BTreeSet;
+
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
 use super::estimate::{IntervalKind, estimates};
 use super::noise::{Noise, is_within};
-use super::{Compared, Comparison, Level, METRICS, Measured, NOT_OK_SHARE, comparisons, is_time, main_kind_of};
+use super::{Compared, Comparison, Group, Level, METRICS, Measured, NOT_OK_SHARE, comparisons, is_time, main_kind_of};
 use super::{is_at_least, is_supported};
-use crate::tables::table_row::{TableRow, table_row};
-use crate::tables::{distinct, grouped};
+use crate::load::reading_order;
+use crate::tables::group_by::group_items;
+use crate::tables::stack;
+use crate::tables::table_row::{Cells, TableRow, table_row};
 use stats::intervals::holm;
 
 const SIGNIFICANT: f64 = 0.05;
@@ -27,6 +31,7 @@ table_row! {
         fault_value: Option<f64>, "number",
             "the fault's size: ms of delay and fsync, Mbit/s of rate, percent of the others; null of kinds without one";
         etcd: Option<String>, "text", "etcd's version, and the flags that the run asked for; null where it is not known";
+        group: Group;
         kind: String, "text", "kind of operation, as in summary";
         compared: Compared, "text",
             "during/before, after/before or during/baseline; a baseline's are between its thirds and against the others";
@@ -70,6 +75,13 @@ table_row! {
         p_holm as "{metric}_p_holm": Option<f64>, "share", "the same by Holm's correction over the sweep's experiments";
         significant as "{metric}_significant": Option<bool>, "yes/no",
             "whether that is below 0.05 and the ratio outside of the noise floor";
+    }
+}
+
+/// [`with_keys`] adds the columns, because their names and types vary.
+impl Cells for Group {
+    fn columns<'a>(_: &str, _: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
+        Vec::new()
     }
 }
 
@@ -126,13 +138,15 @@ pub fn by_run(runs: &[Measured]) -> PolarsResult<Vec<DeltaRow>> {
 pub fn by_label(runs: &[Measured]) -> PolarsResult<Vec<DeltaRow>> {
     let all = comparisons(runs)?;
     let noise = Noise::of(&all);
-    let mut groups = grouped(all.iter().filter(|row| row.run.is_shown), |a, b| is_repeat(a, b));
+    let mut groups = repeats(&all.iter().filter(|row| row.run.is_shown).collect::<Vec<_>>())?;
     groups.iter_mut().for_each(|group| leave_out_without_baseline(group, |row| row.reference.is_some()));
     // Comparisons are in order of runs; this table is ordered by label and kind.
     groups.sort_by(|a, b| {
-        let place = |row: &Comparison<'_>| (row.run.leader_changes > 0, row.kind.clone(), row.compared);
         let (a, b) = (a[0], b[0]);
-        a.run.factors.reading_order(&b.run.factors).then_with(|| place(a).cmp(&place(b)))
+        (a.run.factors.reading_order(&b.run.factors))
+            .then_with(|| (a.run.leader_changes > 0).cmp(&(b.run.leader_changes > 0)))
+            .then_with(|| reading_order(&a.run.group.name, &b.run.group.name))
+            .then_with(|| (&a.kind, a.compared).cmp(&(&b.kind, b.compared)))
     });
     Ok(judged(groups.iter().map(|group| pooled(group, &noise)).collect()))
 }
@@ -147,19 +161,41 @@ pub(in crate::tables) fn leave_out_without_baseline<T>(repeats: &mut Vec<T>, is_
 
 /// Returns the rows of [`by_run`] as a frame.
 pub fn frame_by_run(rows: &[DeltaRow]) -> PolarsResult<DataFrame> {
-    Ok(DeltaRow::frame(rows)?.drop_many(["runs", "runs_ok"]))
+    with_keys(DeltaRow::frame(rows)?.drop_many(["runs", "runs_ok"]), rows)
 }
 
 /// Returns the rows of [`by_label`] as a frame.
 pub fn frame_by_label(rows: &[DeltaRow]) -> PolarsResult<DataFrame> {
-    Ok(DeltaRow::frame(rows)?.drop_many(["run", "repeat"]))
+    with_keys(DeltaRow::frame(rows)?.drop_many(["run", "repeat"]), rows)
 }
 
-fn is_repeat(a: &Comparison<'_>, b: &Comparison<'_>) -> bool {
-    a.run.factors.condition == b.run.factors.condition
-        && (a.run.leader_changes > 0) == (b.run.leader_changes > 0)
-        && a.kind == b.kind
-        && a.compared == b.compared
+/// Inserts the keys of the rows' groups before the column `kind`. A key replaces a column with its name.
+fn with_keys(mut frame: DataFrame, rows: &[DeltaRow]) -> PolarsResult<DataFrame> {
+    for key in stack(rows.iter().map(|row| row.group.keys.clone()))?.unwrap_or_default().into_columns() {
+        if frame.column(key.name()).is_ok() {
+            frame.with_column(key)?;
+        } else {
+            frame.insert_column(frame.try_get_column_index("kind")?, key)?;
+        }
+    }
+    Ok(frame)
+}
+
+/// Returns the number of different groups in these rows.
+pub fn group_count(rows: &[DeltaRow]) -> usize {
+    rows.iter().map(|row| &row.group.name).collect::<BTreeSet<_>>().len()
+}
+
+/// Groups the comparisons that are repeats of each other.
+fn repeats<'a, 'b>(rows: &[&'a Comparison<'b>]) -> PolarsResult<Vec<Vec<&'a Comparison<'b>>>> {
+    let keys = df!(
+        "condition" => rows.iter().map(|row| row.run.factors.condition.as_str()).collect::<Vec<_>>(),
+        "leader_changed" => rows.iter().map(|row| row.run.leader_changes > 0).collect::<Vec<_>>(),
+        "group" => rows.iter().map(|row| row.run.group.name.as_str()).collect::<Vec<_>>(),
+        "kind" => rows.iter().map(|row| row.kind.1.as_str()).collect::<Vec<_>>(),
+        "compared" => rows.iter().map(|row| row.compared.as_str()).collect::<Vec<_>>(),
+    )?;
+    group_items(rows, &keys)
 }
 
 /// Returns the row of these repeats, which [`judged`] completes.
@@ -197,6 +233,7 @@ fn pooled(group: &[&Comparison<'_>], noise: &Noise<'_>) -> DeltaRow {
         fault: factors.fault.clone(),
         fault_value: factors.value,
         etcd: factors.etcd.clone(),
+        group: first.run.group.clone(),
         kind: first.kind.1.clone(),
         compared: first.compared,
         runs: group.len() as u64,
@@ -220,7 +257,7 @@ fn pooled(group: &[&Comparison<'_>], noise: &Noise<'_>) -> DeltaRow {
 /// main kind of operation only.
 fn judged(mut rows: Vec<DeltaRow>) -> Vec<DeltaRow> {
     let main = main_kind_of(rows.iter().map(|row| row.kind.as_str())).to_owned();
-    for sweep in distinct(rows.iter().map(|row| row.sweep.clone())) {
+    for sweep in rows.iter().map(|row| row.sweep.clone()).collect::<BTreeSet<_>>() {
         let is_tested = |row: &&mut DeltaRow| row.role == Role::Experiment && row.kind == main && row.sweep == sweep;
         let mut tested: Vec<&mut DeltaRow> = rows.iter_mut().filter(is_tested).collect();
         for metric in 0..METRICS.len() {

@@ -1,0 +1,92 @@
+//! Computes the tables of `--by` and `--where` for the selected runs, and their notes.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use polars::prelude::DataFrame;
+
+use super::Answer;
+use super::open_runs::{all, as_if_faulted, map, map_compared, with_companions};
+use crate::grouped::{self, Grouping, PooledRun};
+use crate::load::{Run, Selection};
+use crate::tables::delta::Measured;
+use crate::{Messages, Result};
+
+/// Computes a table for each pool of runs, and concatenates them.
+pub(super) fn table(
+    runs: &[Run],
+    grouping: &Grouping,
+    messages: &mut Messages,
+    compute: impl Fn(&[PooledRun<'_>], &Grouping) -> Result<DataFrame> + Sync,
+) -> Result<DataFrame> {
+    all(map(&grouping.pools(runs)?, messages, |pool| pool.table(|runs| compute(runs, grouping)))?)
+}
+
+/// As [`super::open_runs::measured`], with an entry for each group of each run.
+pub(super) fn measured(
+    selection: &Selection,
+    grouping: &Grouping,
+    messages: &mut Messages,
+) -> Result<(Vec<Measured>, Vec<Run>)> {
+    if grouped::delta::is_default(grouping) {
+        return super::open_runs::measured(selection, messages);
+    }
+    let (selected, companions) = with_companions(selection, messages)?;
+    let measured = map_compared(&selected, &companions, messages, |run, is_shown| {
+        let info = run.facts_beforehand()?;
+        let leader_changes = run.leader_changes(&info)?.len();
+        grouped::delta::measure(&PooledRun { run, info: as_if_faulted(run, info) }, grouping, leader_changes, is_shown)
+    })?;
+    Ok((measured.concat(), selected))
+}
+
+/// Returns what a reader must know about a grouped table. `pools_repeats` is whether its rows cover several runs.
+pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_repeats: bool) -> Vec<String> {
+    let mut notes = Vec::new();
+    if let Some(condition) = &grouping.condition {
+        let condition = condition.as_str();
+        notes.push(if is_empty {
+            format!("no operation meets the condition {condition}")
+        } else {
+            format!("only operations where {condition}; rates are theirs over the whole phase or second")
+        });
+    }
+    if grouping.has("role") && !is_empty {
+        notes.push(
+            "role: slow if a fault of the run hit the member; leader or follower when the operation was due, if known"
+                .to_owned(),
+        );
+    }
+    if pools_repeats && grouping.has("member") && !grouping.has("role") && targets_differ(runs) {
+        notes
+            .push("the fault hit different members in repeats of a label; group by role to keep them apart".to_owned());
+    }
+    notes
+}
+
+fn targets_differ(runs: &[Run]) -> bool {
+    let mut targets: BTreeMap<&str, BTreeSet<&[usize]>> = BTreeMap::new();
+    for run in runs {
+        targets.entry(&run.factors.condition).or_default().insert(&run.listed.manifest.fault_targets);
+    }
+    targets.values().any(|targets| targets.len() > 1)
+}
+
+impl Answer {
+    /// Adds the notes about a table of pools.
+    pub(super) fn with_grouping(self, grouping: &Grouping, runs: &[Run]) -> Self {
+        let mut notes = notes(grouping, runs, self.frame.height() == 0, grouping.pools_runs());
+        if grouping.pools_runs() {
+            notes.push(
+                "the operations of all runs of a row are pooled; how repeats vary is in the table delta".to_owned(),
+            );
+        }
+        self.with_notes(notes)
+    }
+
+    /// Adds notes that every format shows.
+    pub(super) fn with_notes(mut self, notes: Vec<String>) -> Self {
+        notes.iter().for_each(|note| self.text.note(note));
+        self.beside.extend(notes);
+        self
+    }
+}

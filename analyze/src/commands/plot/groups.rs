@@ -1,0 +1,82 @@
+//! Plots with `--by` or `--where`: a line for each group.
+
+use polars::prelude::*;
+
+use super::{Data, Drawn, notes, subject};
+use crate::commands::grouped;
+use crate::commands::open_runs::select;
+use crate::grouped::{Grouping, cdf, latency, throughput};
+use crate::load::{CapacityRuns, Run, Selection};
+use crate::plots::grouped::{Chart, Layout, draw_svg};
+use crate::tables::{ALL_KINDS, latency::bin_ns, runs};
+use crate::{Error, Messages, Result};
+
+/// Fewer bins than for a whole run, since each group has only a share of the operations.
+const BINS: usize = 60;
+
+pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, messages: &mut Messages) -> Result<Drawn> {
+    let mut runs = select(selection, CapacityRuns::LeaveOut, messages)?;
+    runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
+    let (name, table) = match chart {
+        Chart::Latency => {
+            let longest_ns = runs.iter().map(|run| run.listed.manifest.clock.workload_end_ns).max().unwrap_or(0);
+            let bin_ns = bin_ns(longest_ns, BINS);
+            (
+                "bins",
+                grouped::table(&runs, grouping, messages, |runs, grouping| latency::table(runs, grouping, bin_ns))?,
+            )
+        }
+        Chart::Throughput => ("seconds", grouped::table(&runs, grouping, messages, throughput::table)?),
+        Chart::Cdf(_) => ("runs", grouped::table(&runs, grouping, messages, cdf::table)?),
+    };
+    let explanations = grouped::notes(grouping, &runs, table.height() == 0, grouping.pools_runs());
+    if table.height() == 0 {
+        return Err(Error::Nothing(format!("nothing to draw: {}", explanations.join("; "))));
+    }
+    let pool_keys: Vec<&str> = grouping.pool_factors().iter().map(|factor| factor.column.name).collect();
+    let pool_keys = if grouping.pools_runs() { pool_keys } else { vec!["run"] };
+    let operation_keys = grouping.key_columns(&[]);
+    // Without a key that splits runs, the pools themselves are the lines to compare.
+    let (row_keys, line_keys) = if operation_keys.is_empty() && !grouping.by.is_empty() {
+        (Vec::new(), pool_keys)
+    } else {
+        (pool_keys, operation_keys)
+    };
+    let drawn = if let Chart::Cdf(_) = chart { drawn_distributions(&table, grouping)? } else { table.clone() };
+    let pools = grouping.pools(&runs)?;
+    let window_s = |rows: &DataFrame| {
+        let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
+        common_window(shown.flat_map(|pool| pool.runs.iter().copied()))
+    };
+    let layout = Layout { row_keys: &row_keys, line_keys: &line_keys, window_s: &window_s };
+    let subtitle = match &runs[..] {
+        [run] => format!(
+            "{}; {}",
+            runs::fault_in_words(&run.listed),
+            runs::workload_in_words(&run.listed.manifest.spec.workload)
+        ),
+        _ if grouping.pools_runs() => format!("the pooled operations of {} runs: {}", runs.len(), subject(selection)),
+        _ => format!("{} runs: {}", runs.len(), subject(selection)),
+    };
+    let footnote: String = explanations.iter().map(|note| format!("({note}) ")).collect();
+    let svg = draw_svg(&drawn, chart, &layout, &subtitle, footnote.trim_end())?;
+    Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)], notes: notes(&runs) })
+}
+
+/// Returns the distributions that are drawn: over all operations due, by phase, and of all kinds together unless the kind
+/// is a key.
+fn drawn_distributions(table: &DataFrame, grouping: &Grouping) -> PolarsResult<DataFrame> {
+    let pool: Vec<Expr> = grouping.pool_factors().iter().map(|factor| col(factor.column.name)).collect();
+    let is_total = col("kind").eq(lit(ALL_KINDS));
+    let is_kind =
+        if grouping.has("kind") { is_total.not() } else { is_total.clone().or(is_total.any(true).over(&pool)?.not()) };
+    let [before, during, after, all] = ["before", "during", "after", "all"].map(|phase| col("phase").eq(lit(phase)));
+    let is_part = before.or(during).or(after);
+    let is_phase = is_part.clone().or(all.and(is_part.any(true).over(&pool)?.not()));
+    table.clone().lazy().filter(col("time").eq(lit("response_due")).and(is_kind).and(is_phase)).collect()
+}
+
+/// Returns the fault's window where all runs have the same one, apart from the milliseconds of its edges.
+fn common_window<'a>(runs: impl Iterator<Item = &'a Run>) -> Option<(f64, f64)> {
+    crate::plots::shared_window(runs.filter_map(|run| Some(runs::phases(&run.listed).window()?.seconds())))
+}

@@ -1,0 +1,97 @@
+//! `analyze query`: runs SQL over the selected runs.
+
+use clap::Args;
+use polars::prelude::DataFrame;
+
+use super::open_runs::select;
+use super::{Answer, Query, delta, per_run};
+use crate::load::{CapacityRuns, Run, Selection};
+use crate::output::text::{Column, TextTable};
+use crate::sql::{self, factors};
+use crate::{Messages, Result};
+
+pub(super) const HELP: &str = "\
+Recorded tables: operations, samples and faults, with the columns of their files and derived ones such as run, phase, \
+response_ms and member_name. Tables of runs: runs (as in `analyze list`) and factors. Computed tables, as their commands \
+print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, causes, \
+verdict, findings, and samples_by_second (`analyze samples`). `analyze columns TABLE` describes the columns.
+
+The SQL is that of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' is the percentile of `analyze summary`. \
+Only the columns that a query uses are read, and a GROUP BY that includes run holds one run at a time in memory.
+
+Example:
+  analyze query \"SELECT run, member_name, QUANTILE_DISC(response_ms, 0.99) AS p99_ms FROM operations
+                 WHERE phase = 'during' AND outcome = 'ok' GROUP BY run, member_name ORDER BY run, member_name\"";
+
+type Compute = fn(&Selection, &mut Messages) -> Result<Answer>;
+
+/// The tables that commands compute.
+const COMPUTED: [(&str, Compute); 5] = [
+    ("runs", |selection, messages| per_run::List { wide: false }.answer(selection, messages)),
+    ("summary", with_defaults::<per_run::Summary>),
+    ("throughput", with_defaults::<per_run::Throughput>),
+    ("cdf", with_defaults::<per_run::Cdf>),
+    ("delta", with_defaults::<delta::Delta>),
+];
+
+fn with_defaults<Options: Query + Default>(selection: &Selection, messages: &mut Messages) -> Result<Answer> {
+    Options::default().answer(selection, messages)
+}
+
+/// More rows than this are not for a terminal, and would take gigabytes as text.
+const TEXT_ROWS_MAX: usize = 10_000;
+
+/// The options of `analyze query`.
+#[derive(Debug, Args)]
+pub struct Sql {
+    /// A SELECT statement
+    #[arg(value_name = "SQL")]
+    pub sql: String,
+}
+
+impl Query for Sql {
+    fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
+        let query: sql::Query = self.sql.parse().map_err(crate::Error::Sql)?;
+        query.check_tables(&[&["factors"][..], &COMPUTED.map(|(name, _)| name)].concat())?;
+        let runs = select(selection, CapacityRuns::Keep, messages)?;
+        let mut tables = Vec::new();
+        if query.uses_table("factors") {
+            tables.push(("factors", factors::table(factors::FACTORS, &runs)?));
+        }
+        for (name, compute) in COMPUTED.into_iter().filter(|(name, _)| query.uses_table(name)) {
+            tables.push((name, compute(selection, messages)?.frame));
+        }
+        // Each table has opened the runs, and has repeated the notes about them.
+        let mut seen = std::collections::HashSet::new();
+        messages.notes.retain(|note| seen.insert(note.clone()));
+        let frame = query.run(&runs, tables, messages)?;
+        let notes = notes(&query, &frame, selection, &runs);
+        let text = text(&frame)?;
+        Ok(Answer::new(frame, text).with_notes(notes))
+    }
+}
+
+fn text(frame: &DataFrame) -> Result<TextTable> {
+    let columns: Vec<Column> = frame.get_column_names().into_iter().map(|name| Column::new(name, name)).collect();
+    let mut text = TextTable::new(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
+    if frame.height() > TEXT_ROWS_MAX {
+        text.hint(&format!("the first {TEXT_ROWS_MAX} of {} rows; all of them: --format csv", frame.height()));
+    }
+    Ok(text)
+}
+
+fn notes(query: &sql::Query, result: &DataFrame, selection: &Selection, runs: &[Run]) -> Vec<String> {
+    let mut notes = Vec::new();
+    if result.height() == 0 {
+        notes.push("no row matches the query".to_owned());
+    }
+    let has_other_kinds =
+        selection.of_kind.is_none() && runs.iter().any(|run| run.listed.manifest.spec.workload.has_others());
+    if has_other_kinds && query.uses_table("operations") && !query.uses_column("kind") {
+        notes.push(
+            "operations includes rows of leases, locks, watches or attempts; the column kind tells them apart"
+                .to_owned(),
+        );
+    }
+    notes
+}

@@ -1,0 +1,62 @@
+//! Tables for `--by` and `--where`, computed by polars expressions. The single pass of [`crate::tables`] gives the same
+//! numbers faster, but only for whole runs.
+
+pub mod cdf;
+pub mod delta;
+mod key;
+pub mod latency;
+mod pool;
+pub mod summary;
+pub mod throughput;
+mod times;
+
+use clap::Args;
+
+use crate::sql::Condition;
+use crate::sql::factors::Factor;
+
+pub use key::{COLUMNS, Key, OperationKey};
+pub use pool::{Pool, PooledRun, cell_text};
+
+/// Which operations a table is about, and how it groups them.
+#[derive(Debug, Clone, Default, PartialEq, Args)]
+pub struct Grouping {
+    /// Group by member, role, kind, phase, outcome, error, worker, run, label, or a factor of the plan such as value or load (see `analyze columns factors`); several with commas
+    #[arg(long, value_name = "KEYS", value_delimiter = ',')]
+    pub by: Vec<Key>,
+    /// Use only operations that meet an SQL condition, as in "member = 'etcd1' AND kind = 'put'" (see `analyze columns operations`)
+    #[arg(long = "where", value_name = "SQL", allow_hyphen_values = true)]
+    pub condition: Option<Condition>,
+}
+
+impl Grouping {
+    /// Whether this is the default grouping: all operations of each run together.
+    pub fn is_default(&self) -> bool {
+        let is_named_by_run = self.factors().iter().all(|factor| ["run", "label"].contains(&factor.column.name));
+        self.condition.is_none() && self.operation_keys().is_empty() && is_named_by_run && !self.pools_runs()
+    }
+
+    /// Whether a row may cover several runs: there is a factor among the keys, and the run is not.
+    pub fn pools_runs(&self) -> bool {
+        !self.factors().is_empty() && !self.has("run")
+    }
+
+    /// Whether the key with this column is among the keys.
+    pub fn has(&self, column: &str) -> bool {
+        self.by.iter().any(|key| key.column() == column)
+    }
+
+    /// Returns the keys that split a run, each once.
+    pub fn operation_keys(&self) -> Vec<OperationKey> {
+        self.distinct_keys().filter_map(|key| if let Key::Operation(key) = key { Some(key) } else { None }).collect()
+    }
+
+    /// Returns the keys that are properties of whole runs, each once.
+    pub fn factors(&self) -> Vec<&'static Factor> {
+        self.distinct_keys().filter_map(|key| if let Key::Factor(factor) = key { Some(factor) } else { None }).collect()
+    }
+
+    fn distinct_keys(&self) -> impl Iterator<Item = Key> {
+        self.by.iter().enumerate().filter(|(index, key)| !self.by[..*index].contains(key)).map(|(_, key)| *key)
+    }
+}

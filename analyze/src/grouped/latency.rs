@@ -1,0 +1,35 @@
+//! Latency of groups over time, with the columns of [`crate::tables::latency`].
+
+use polars::prelude::*;
+
+use super::times::{self, columns, divide_exactly, quantile_ms};
+use super::{Grouping, PooledRun};
+use crate::Result;
+use crate::load::Kinds;
+
+const QUANTILES: [(&str, f64); 5] = [("min", 0.0), ("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)];
+
+/// Returns a row for each bin of `bin_ns` and group of a pool in which operations were due.
+pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bin_ns: i64) -> Result<DataFrame> {
+    let own_keys = grouping.key_columns(&[]);
+    let keys = [&["from_ns"], &own_keys[..]].concat();
+    let partials = grouping.read(runs, Kinds::Mix, &times::COLUMNS_NEEDED, |operations, info| {
+        let is_measured = col("intended_ns").gt_eq(lit(0)).and(col("intended_ns").lt(lit(info.phases.end_ns())));
+        let from_ns = (col("intended_ns") - col("intended_ns") % lit(bin_ns)).alias("from_ns");
+        times::partial(operations.filter(is_measured).with_column(from_ns), &keys, &[])
+    })?;
+    let end_ns = runs.iter().map(|run| run.info.phases.end_ns()).max().unwrap_or(0);
+    let mut selected = columns(&own_keys);
+    selected.extend([
+        divide_exactly(col("from_ns"), 1e9).alias("from_s"),
+        divide_exactly((lit(end_ns) - col("from_ns")).clip_max(lit(bin_ns)), 1e9).alias("length_s"),
+        col("ok"),
+        (col("count") - col("ok")).alias("not_ok"),
+    ]);
+    for time in ["response", "service"] {
+        selected.extend(
+            QUANTILES.map(|(name, fraction)| quantile_ms(time, "ok", fraction).alias(format!("{time}_{name}_ms"))),
+        );
+    }
+    Ok(times::merge(partials.lazy(), &keys, &[]).sort(keys, times::ascending()).select(selected).collect()?)
+}

@@ -1,0 +1,58 @@
+//! Operations of groups in each second, with the columns of [`crate::tables::throughput`].
+
+use polars::prelude::*;
+
+use super::times::{self, columns, divide};
+use super::{Grouping, OperationKey, PooledRun};
+use crate::Result;
+use crate::load::Kinds;
+use crate::tables::{NS_PER_S, seconds};
+
+const COUNTS: [&str; 4] = ["ok", "failed", "unknown", "unsent"];
+
+/// Returns a row for each second and group of a pool. In a pool of several runs, rates are means over the runs.
+pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
+    let own_keys = grouping.key_columns(&[]);
+    let keys = [&["second"], &own_keys[..]].concat();
+    let partials = grouping.read(runs, Kinds::Mix, &["second", "outcome"], |operations, _| {
+        times::count_by_outcome(operations.filter(col("second").is_not_null()), &keys, &[])
+    })?;
+    let counted = partials.clone().lazy().group_by(columns(&keys)).agg(times::counts());
+    let mut cells = lengths(runs)?.lazy();
+    if !own_keys.is_empty() {
+        let groups = groups(runs, grouping, &partials)?.with_row_index("group", None);
+        cells = cells.cross_join(groups, None).sort(["second", "group"], times::ascending());
+    } else if grouping.condition.is_some() && partials.height() == 0 {
+        cells = cells.limit(0);
+    }
+    let join = JoinArgs { nulls_equal: true, maintain_order: MaintainOrderJoin::Left, ..JoinArgs::new(JoinType::Left) };
+    let rows = cells.join(counted, columns(&keys), columns(&keys), join);
+    let rates = [
+        divide(col("ok"), col("length_s")).alias("ops_per_s"),
+        divide(col("count") - col("ok"), col("count")).alias("not_ok_share"),
+    ];
+    let rows = rows.with_columns(COUNTS.map(|name| col(name).fill_null(lit(0)).cast(DataType::UInt64)));
+    Ok(rows.select([&columns(&keys)[..], &[col("length_s")], &columns(&COUNTS), &rates].concat()).collect()?)
+}
+
+/// Returns each second with the time for which workloads ran in it.
+fn lengths(runs: &[PooledRun<'_>]) -> PolarsResult<DataFrame> {
+    let ends_ns: Vec<i64> = runs.iter().map(|run| run.info.phases.end_ns()).collect();
+    let last_ns = ends_ns.iter().copied().max().unwrap_or(0);
+    let all_seconds: Vec<i64> = (0..(last_ns + NS_PER_S - 1) / NS_PER_S).collect();
+    let lengths_s = all_seconds
+        .iter()
+        .map(|second| seconds(ends_ns.iter().map(|end_ns| (end_ns - second * NS_PER_S).clamp(0, NS_PER_S)).sum()));
+    df!("second" => &all_seconds, "length_s" => lengths_s.collect::<Vec<_>>())
+}
+
+/// Returns the groups in order. Grouped by member alone, these include the members that got no request.
+fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, partials: &DataFrame) -> PolarsResult<LazyFrame> {
+    let keys = grouping.key_columns(&[]);
+    let mut groups = partials.clone().lazy().select(columns(&keys)).sort(keys, times::ascending());
+    if grouping.operation_keys() == [OperationKey::Member] && grouping.condition.is_none() {
+        let members: Vec<&str> = runs.iter().flat_map(|run| &run.info.members).map(String::as_str).collect();
+        groups = times::union(vec![df!("member" => members)?.lazy(), groups])?;
+    }
+    Ok(groups.unique_stable(None, UniqueKeepStrategy::First))
+}

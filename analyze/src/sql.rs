@@ -1,0 +1,12 @@
+//! SQL over recordings: whole queries, and conditions on operations. polars plans and runs them.
+
+mod condition;
+pub mod factors;
+mod per_run;
+mod query;
+pub mod recorded;
+mod scan;
+mod syntax;
+
+pub use condition::Condition;
+pub use query::Query;

@@ -1,0 +1,90 @@
+//! A condition on single operations, as `--where` takes it.
+
+use std::ops::ControlFlow;
+use std::str::FromStr;
+
+use polars::prelude::*;
+use sqlparser::ast::{self, visit_expressions_mut};
+
+use super::per_run::is_row_wise;
+use super::recorded::Recorded;
+use super::{factors, syntax};
+use crate::Error;
+
+/// A valid condition on the columns of the tables `operations` and `factors`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Condition {
+    sql: String,
+    predicate: Expr,
+}
+
+impl Condition {
+    /// Returns the condition as it was written.
+    pub fn as_str(&self) -> &str {
+        &self.sql
+    }
+
+    pub(crate) fn predicate(&self) -> Expr {
+        self.predicate.clone()
+    }
+
+    /// Returns the error for a condition that failed on recorded values.
+    pub(crate) fn failure(&self, error: &PolarsError) -> Error {
+        Error::Sql(format!("condition {}: {}", self.sql, syntax::first_paragraph(error)))
+    }
+
+    pub(crate) fn columns(&self) -> Vec<PlSmallStr> {
+        self.predicate().meta().root_names()
+    }
+}
+
+impl FromStr for Condition {
+    type Err = String;
+
+    fn from_str(sql: &str) -> Result<Self, String> {
+        let (mut tree, names) = syntax::parse(sql, |parser| parser.parse_expr())?;
+        if !names.tables.is_empty() {
+            return Err("cannot read other tables; use `analyze query`".to_owned());
+        }
+        let mut schema = Recorded::Operations.schema();
+        schema.merge(factors::schema());
+        let known: Vec<&str> = schema.iter_names().map(PlSmallStr::as_str).collect();
+        if let Some(problem) = names.unknown_column(sql, &known, "operations and factors") {
+            return Err(problem);
+        }
+        let _ = visit_expressions_mut(&mut tree, |expr| {
+            compare_member_by_name(expr);
+            ControlFlow::<()>::Continue(())
+        });
+        let predicate = polars::sql::sql_expr(tree.to_string()).map_err(|error| syntax::first_paragraph(&error))?;
+        if !is_row_wise(&predicate, &schema) {
+            return Err("must depend on one operation at a time; for aggregates use `analyze query`".to_owned());
+        }
+        // Evaluating it on a row of nulls finds wrong types before any run is read.
+        let result = DataFrame::full_null(&schema, 1).lazy().select([predicate.clone()]).collect();
+        match result.map_err(|error| syntax::first_paragraph(&error))?.columns() {
+            [column] if column.dtype().is_bool() => Ok(Self { sql: sql.to_owned(), predicate }),
+            _ => Err("is not true or false; compare it with a value, as in outcome = 'ok'".to_owned()),
+        }
+    }
+}
+
+/// The recorded `member` is an index, but `--by member` shows names: a comparison with text means the name.
+fn compare_member_by_name(expr: &mut ast::Expr) {
+    let column = match expr {
+        ast::Expr::BinaryOp { left, right, .. } if is_text(right) => left,
+        ast::Expr::BinaryOp { left, right, .. } if is_text(left) => right,
+        ast::Expr::InList { expr, list, .. } if list.iter().all(is_text) => expr,
+        ast::Expr::Like { expr, .. } | ast::Expr::ILike { expr, .. } => expr,
+        _ => return,
+    };
+    if let ast::Expr::Identifier(name) = column.as_mut()
+        && name.value == "member"
+    {
+        "member_name".clone_into(&mut name.value);
+    }
+}
+
+fn is_text(expr: &ast::Expr) -> bool {
+    matches!(expr, ast::Expr::Value(literal) if matches!(literal.value, ast::Value::SingleQuotedString(_)))
+}

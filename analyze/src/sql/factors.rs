@@ -1,0 +1,203 @@
+//! The table `factors`: one row for each run, with a column for everything that a plan can vary.
+
+use polars::prelude::*;
+use run_folder::spec::FaultSpec;
+use serde_json::Value;
+
+use crate::load::Run;
+use crate::tables::table_row::Documented;
+
+/// A property of a run.
+#[derive(Debug)]
+pub struct Factor {
+    /// Its column.
+    pub column: Documented,
+    /// Its name in plans, where that differs.
+    pub plan_name: Option<&'static str>,
+    source: Source,
+}
+
+#[derive(Debug)]
+enum Source {
+    /// A JSON pointer into the manifest's `spec`.
+    Spec(&'static str),
+    Computed(fn(&Run) -> Value),
+}
+
+use Source::{Computed, Spec};
+
+/// Lists factors as `column (name in plans), unit, meaning, source;`.
+macro_rules! factors {
+    ($($name:literal $(($plan_name:literal))?, $unit:literal, $meaning:literal, $source:expr;)*) => {
+        /// Every factor.
+        pub static FACTORS: &[Factor] = &[$(Factor {
+            column: Documented { name: $name, unit: $unit, meaning: concat!($meaning $(, "; ", $plan_name, " in plans")?) },
+            plan_name: factors!(@some $($plan_name)?),
+            source: $source,
+        },)*];
+        /// The columns of the table.
+        pub const COLUMNS: &[Documented] =
+            &[$(Documented { name: $name, unit: $unit, meaning: concat!($meaning $(, "; ", $plan_name, " in plans")?) },)*];
+    };
+    (@some) => { None };
+    (@some $value:literal) => { Some($value) };
+}
+
+factors! {
+    "run", "text", "name of the run folder", Computed(|run| run.listed.run.as_str().into());
+    "label", "text", "the run's label", Computed(|run| run.listed.label.as_str().into());
+    "family", "text", "the label with the fault's value replaced by #", Computed(|run| run.factors.family.as_str().into());
+    "sweep", "text", "id of the sweep", Computed(|run| run.factors.sweep.clone().into());
+    "repeat", "number", "number of the repeat, from 1", Computed(|run| run.factors.repeat.into());
+    "fault", "text", "all faults and tasks, as in delay 20ms and pause", Computed(|run| run.factors.fault.clone().into());
+    "fault_kind", "text", "kind of the first fault", Computed(|run| fault(run).map(|fault| fault.effect.kind()).into());
+    "fault_value" ("value"), "number", "its size: ms of delay and fsync, Mbit/s of rate, percent of the others",
+        Computed(|run| run.factors.value.into());
+    "window", "text", "full for a fault from the start to the end of the run, otherwise mid", Computed(window);
+    "at_ms" ("at"), "ms", "start of the first fault", Spec("/fault/at_ms");
+    "for_ms" ("for"), "ms", "its length", Spec("/fault/for_ms");
+    "target_asked" ("target"), "text", "its target: leader, follower, all, all-but-leader or a name", Spec("/fault/target");
+    "also", "text", "further faults", Computed(|run| further_faults(run, false));
+    "tasks" ("do"), "text", "maintenance tasks", Computed(|run| further_faults(run, true));
+    "jitter_us" ("jitter"), "us", "jitter of the delay", Spec("/fault/effect/jitter_us");
+    "distribution", "text", "distribution of the jitter", Spec("/fault/effect/distribution");
+    "fault_scope" ("scope"), "text", "all, peers or clients", Spec("/fault/scope");
+    "peer_asked" ("peer"), "text", "the only other member whose traffic is hit", Spec("/fault/peer");
+    "fault_direction" ("direction"), "text", "egress, ingress or both", Spec("/fault/direction");
+    "shape", "text", "step, ramp or pulse", Computed(|run| fault(run).map(|fault| fault.shape.to_string()).into());
+    "follow_leader", "yes/no", "whether the fault moves with the leadership",
+        Computed(|run| fault(run).map(|fault| fault.follow_leader).into());
+    "mechanism", "text", "the mechanism that made the fault",
+        Computed(|run| run.listed.first_fault().map(|fault| fault.mechanism.as_str()).filter(|name| !name.is_empty()).into());
+    "duration_ms" ("duration"), "ms", "planned length of the workload", Spec("/workload/duration_ms");
+    "operations", "count", "planned number of operations", Spec("/workload/operations");
+    "pacing", "text", "closed, even, constant or poisson", Spec("/workload/pacing");
+    "rate_per_s" ("rate"), "ops/s", "operations due per second in an open loop", Spec("/workload/rate_per_s");
+    "load_percent" ("load"), "percent", "share of the measured capacity", Spec("/workload/load/percent");
+    "attachment" ("attach"), "text", "the members that clients use", Spec("/workload/attachment");
+    "client_at", "text", "where the clients run", Spec("/workload/client_at");
+    "concurrency", "count", "workers", Spec("/workload/concurrency");
+    "connections", "count", "connections to each member", Spec("/workload/connections");
+    "keepalive_ms" ("keepalive"), "ms", "interval of keepalive pings", Spec("/workload/keepalive_ms");
+    "leases", "count", "leases that are kept alive", Spec("/workload/leases/count");
+    "lease_kind", "text", "how leases are renewed", Spec("/workload/leases/kind");
+    "ttl_s" ("ttl"), "s", "time to live of leases, or else of the lock",
+        Computed(|run| lease_or_lock_times(run).map(|(ttl_s, _)| ttl_s).into());
+    "renew_ms" ("renew"), "ms", "interval of their renewals",
+        Computed(|run| lease_or_lock_times(run).map(|(_, renew_ms)| renew_ms).into());
+    "candidates", "count", "candidates for the lock", Spec("/workload/lock/candidates");
+    "lock", "text", "kind of the lock", Spec("/workload/lock/kind");
+    "watchers", "count", "watchers", Computed(|run| run.listed.manifest.spec.workload.watchers.into());
+    "on_timeout", "text", "what follows an attempt that timed out", Spec("/workload/on_timeout/then");
+    "attempt_timeout_ms" ("attempt-timeout"), "ms", "timeout of one attempt", Spec("/workload/on_timeout/after_ms");
+    "mix", "text", "weights of the kinds of operation, as in get=3,put=1", Spec("/workload/mix");
+    "keys", "count", "number of keys", Spec("/workload/keys");
+    "key_distribution", "text", "how keys are chosen", Spec("/workload/key_distribution");
+    "key_size", "bytes", "size of keys", Spec("/workload/key_bytes");
+    "value_size", "bytes", "size of values", Spec("/workload/value_bytes");
+    "deadline_ms" ("deadline"), "ms", "timeout of an operation", Spec("/workload/deadline_ms");
+    "warm_up_ms" ("warm-up"), "ms", "length of the warm-up", Spec("/workload/warm_up_ms");
+    "etcd" ("etcd-flag"), "text", "etcd's version, and the flags of the run", Computed(|run| run.factors.etcd.clone().into());
+    "db_size", "bytes", "size to which the database is filled", Spec("/cluster/database/bytes");
+    "db_history_percent" ("db-history"), "percent", "share of it that is old revisions", Spec("/cluster/database/history_percent");
+    "db_value_size", "bytes", "size of the values that fill it",
+        Computed(|run| run.listed.manifest.spec.cluster.database.as_ref().map(|database| database.value_bytes).into());
+    "members" ("nodes"), "count", "members of the cluster", Spec("/cluster/nodes");
+}
+
+fn fault(run: &Run) -> Option<&FaultSpec> {
+    run.listed.manifest.spec.fault.as_ref().filter(|_| run.listed.manifest.knows("spec.fault"))
+}
+
+fn window(run: &Run) -> Value {
+    let duration_ms = run.listed.manifest.spec.workload.duration_ms;
+    let name = fault(run).map(|fault| {
+        let lasts = fault.for_ms.is_none_or(|for_ms| duration_ms.is_some_and(|duration_ms| for_ms >= duration_ms));
+        if fault.at_ms == 0 && lasts { "full" } else { "mid" }
+    });
+    name.into()
+}
+
+/// Describes the maintenance tasks, or the faults after the first one.
+fn further_faults(run: &Run, are_tasks: bool) -> Value {
+    let faults = run.listed.manifest.spec.faults().skip(usize::from(!are_tasks));
+    let texts: Vec<String> =
+        faults.filter(|fault| fault.effect.is_maintenance() == are_tasks).map(FaultSpec::in_words).collect();
+    (!texts.is_empty()).then(|| texts.join(" and ")).into()
+}
+
+fn lease_or_lock_times(run: &Run) -> Option<(u32, u64)> {
+    let workload = &run.listed.manifest.spec.workload;
+    let lock = workload.lock.map(|lock| (lock.ttl_s, lock.renew_ms));
+    workload.leases.map(|leases| (leases.ttl_s, leases.renew_ms)).or(lock)
+}
+
+impl Factor {
+    /// Finds a factor by the name of its column, or by its name in plans.
+    pub fn find(name: &str) -> Option<&'static Self> {
+        let column = name.replace('-', "_");
+        FACTORS.iter().find(|factor| factor.column.name == column || factor.plan_name == Some(name))
+    }
+
+    fn dtype(&self) -> DataType {
+        match self.column.unit {
+            "text" => DataType::String,
+            "yes/no" => DataType::Boolean,
+            "percent" | "ops/s" => DataType::Float64,
+            _ if self.column.name == "fault_value" => DataType::Float64,
+            _ => DataType::Int64,
+        }
+    }
+
+    /// Returns a column of `rows` copies of the run's value, which is null where it does not apply or is not known.
+    pub(crate) fn column(&self, run: &Run, rows: usize) -> Column {
+        let value = match self.source {
+            Computed(compute) => compute(run),
+            Spec(pointer) => spec_value(run, pointer),
+        };
+        let dtype = self.dtype();
+        let cell = match (&value, &dtype) {
+            (Value::Null, _) => AnyValue::Null,
+            (_, DataType::Boolean) => value.as_bool().into(),
+            (_, DataType::Float64) => value.as_f64().into(),
+            (_, DataType::Int64) => value.as_i64().into(),
+            _ => AnyValue::StringOwned(text(&value).into()),
+        };
+        Column::new_scalar(self.column.name.into(), Scalar::new(dtype, cell), rows)
+    }
+}
+
+fn spec_value(run: &Run, pointer: &str) -> Value {
+    let manifest = &run.listed.manifest;
+    if !manifest.knows(&format!("spec{}", pointer.replace('/', "."))) {
+        return Value::Null;
+    }
+    serde_json::json!(manifest.spec).pointer(pointer).cloned().unwrap_or_default()
+}
+
+fn text(value: &Value) -> String {
+    match value {
+        Value::String(text) => text.clone(),
+        Value::Object(fields) => {
+            let used = fields.iter().filter(|(_, value)| **value != 0);
+            used.map(|(name, value)| format!("{name}={}", text(value))).collect::<Vec<_>>().join(",")
+        }
+        other => other.to_string(),
+    }
+}
+
+pub(super) fn schema() -> Schema {
+    FACTORS.iter().map(|factor| Field::new(factor.column.name.into(), factor.dtype())).collect()
+}
+
+/// Returns these factors of each run.
+pub(crate) fn table<'a>(
+    factors: impl IntoIterator<Item = &'a Factor> + Clone,
+    runs: &[Run],
+) -> PolarsResult<DataFrame> {
+    let rows = runs.iter().map(|run| {
+        let cells = factors.clone().into_iter().map(|factor| factor.column(run, 1).as_materialized_series().clone());
+        DataFrame::new(1, cells.map(Column::from).collect())
+    });
+    Ok(crate::tables::stack(rows.collect::<PolarsResult<Vec<_>>>()?)?.unwrap_or_default())
+}

@@ -1,0 +1,151 @@
+//! Rewrites a query's plan so that whatever can be computed from one run at a time is: filters, expressions, joins with
+//! other tables, and groups that include the run. Memory then depends on the result, not on the number of runs.
+
+use std::any::Any;
+use std::sync::Arc;
+
+use polars::prelude::*;
+use polars_plan::dsl::{DslPlan, FileScanDsl};
+use polars_plan::plans::{ExprToIRContext, is_elementwise_rec, to_expr_ir};
+
+use super::scan::{TableScan, lazy_frame, projected_schema};
+
+const RUN: &str = "run";
+
+/// Replaces the largest parts of a plan that are separable by run with a scan that computes them run by run.
+pub(super) fn split(plan: &mut DslPlan) -> PolarsResult<()> {
+    if let Some(Separable { scan, .. }) = separable(plan)? {
+        let schema = schema(plan)?;
+        *plan = lazy_frame(PerRunScan { plan: plan.clone(), scan }, schema)?.logical_plan;
+        return Ok(());
+    }
+    inputs(plan).into_iter().try_for_each(split)
+}
+
+/// Removes what polars has cached about a plan, which would hide changes to it.
+pub(super) fn uncache(plan: &mut DslPlan) {
+    while let DslPlan::IR { dsl, .. } = plan {
+        *plan = dsl.as_ref().clone();
+    }
+    inputs(plan).into_iter().for_each(uncache);
+}
+
+/// Returns the inputs of a step. Those of other steps stay as they are, which costs memory but is correct.
+fn inputs(plan: &mut DslPlan) -> Vec<&mut DslPlan> {
+    match plan {
+        DslPlan::Filter { input, .. }
+        | DslPlan::Select { input, .. }
+        | DslPlan::HStack { input, .. }
+        | DslPlan::GroupBy { input, .. }
+        | DslPlan::Distinct { input, .. }
+        | DslPlan::Sort { input, .. }
+        | DslPlan::Slice { input, .. }
+        | DslPlan::MapFunction { input, .. } => vec![Arc::make_mut(input)],
+        DslPlan::Join { input_left, input_right, .. } => vec![Arc::make_mut(input_left), Arc::make_mut(input_right)],
+        DslPlan::Union { inputs, .. } | DslPlan::HConcat { inputs, .. } => inputs.iter_mut().collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// A plan whose result for all runs is the concatenation of its results for each run.
+struct Separable {
+    /// Its only scan of a recorded table.
+    scan: TableScan,
+    /// Whether its column `run` is still the scan's.
+    has_run: bool,
+}
+
+fn separable(plan: &DslPlan) -> PolarsResult<Option<Separable>> {
+    let (input, row_wise) = match plan {
+        DslPlan::Filter { input, predicate } => (input, std::slice::from_ref(predicate)),
+        DslPlan::Select { input, expr, .. } => (input, expr.as_slice()),
+        DslPlan::HStack { input, exprs, .. } => (input, exprs.as_slice()),
+        DslPlan::GroupBy { input, keys, .. } => (input, keys.as_slice()),
+        DslPlan::Join { input_left, input_right, left_on, options, .. }
+            if matches!(options.args.how, JoinType::Inner | JoinType::Left | JoinType::Semi | JoinType::Anti)
+                && input_right.into_iter().all(|step| table_scan(step).is_none()) =>
+        {
+            (input_left, left_on.as_slice())
+        }
+        _ => return Ok(table_scan(plan).map(|scan| Separable { scan: scan.clone(), has_run: true })),
+    };
+    let Some(Separable { scan, has_run }) = separable(input)? else { return Ok(None) };
+    let input_schema = schema(input)?;
+    if !row_wise.iter().all(|expr| is_row_wise(expr, &input_schema)) {
+        return Ok(None);
+    }
+    let keeps_run = has_run && row_wise.iter().any(is_run);
+    let has_run = match plan {
+        DslPlan::GroupBy { .. } if !keeps_run => return Ok(None),
+        // Constants alone make one row, whatever the input.
+        DslPlan::Select { .. } if row_wise.iter().all(|expr| expr.clone().meta().root_names().is_empty()) => {
+            return Ok(None);
+        }
+        DslPlan::Select { .. } => keeps_run,
+        DslPlan::HStack { .. } => keeps_run || (has_run && row_wise.iter().all(has_other_name)),
+        _ => has_run,
+    };
+    Ok(Some(Separable { scan, has_run }))
+}
+
+fn is_run(expr: &Expr) -> bool {
+    match expr {
+        Expr::Alias(inner, name) => name == RUN && is_run(inner),
+        Expr::Column(name) => name == RUN,
+        _ => false,
+    }
+}
+
+fn has_other_name(expr: &Expr) -> bool {
+    expr.clone().meta().output_name().is_ok_and(|name| name != RUN)
+}
+
+/// Whether each row of an expression's result depends only on the same row of its input.
+pub(super) fn is_row_wise(expr: &Expr, schema: &Schema) -> bool {
+    let mut arena = Default::default();
+    let converted = to_expr_ir(expr.clone(), &mut ExprToIRContext::new(&mut arena, schema));
+    converted.is_ok_and(|expr| is_elementwise_rec(expr.node(), &arena))
+}
+
+fn schema(plan: &DslPlan) -> PolarsResult<SchemaRef> {
+    LazyFrame::from(plan.clone()).collect_schema()
+}
+
+fn table_scan(plan: &DslPlan) -> Option<&TableScan> {
+    let DslPlan::Scan { scan_type, .. } = plan else { return None };
+    let FileScanDsl::Anonymous { function, .. } = scan_type.as_ref() else { return None };
+    function.as_any().downcast_ref()
+}
+
+/// Computes a separable plan for each run.
+struct PerRunScan {
+    plan: DslPlan,
+    scan: TableScan,
+}
+
+impl AnonymousScan for PerRunScan {
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+
+    fn allows_projection_pushdown(&self) -> bool {
+        true
+    }
+
+    fn scan(&self, args: AnonymousScanArgs) -> PolarsResult<DataFrame> {
+        let columns: Vec<Expr> = projected_schema(&args)?.iter_names_cloned().map(col).collect();
+        self.scan.set.concat(self.scan.runs.clone(), &args, |run| {
+            let mut plan = self.plan.clone();
+            replace_scan(&mut plan, TableScan { runs: run..run + 1, ..self.scan.clone() }.lazy()?.logical_plan);
+            Ok(LazyFrame::from(plan).select(&columns).collect()?)
+        })
+    }
+}
+
+/// Replaces the scan of a separable plan, which is the first input of each step.
+fn replace_scan(plan: &mut DslPlan, scan: DslPlan) {
+    match inputs(plan).into_iter().next() {
+        Some(input) => replace_scan(input, scan),
+        None => *plan = scan,
+    }
+}

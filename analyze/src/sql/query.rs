@@ -1,0 +1,136 @@
+//! Parses and runs a `SELECT` statement over runs.
+
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::str::FromStr;
+use std::sync::Arc;
+
+use polars::prelude::*;
+use polars::sql::SQLContext;
+
+use super::per_run;
+use super::recorded::Recorded;
+use super::scan::{RunSet, TableScan};
+use super::syntax::{self, Names};
+use crate::load::Run;
+use crate::{Error, Messages, Result, interruption};
+
+/// A query with valid syntax.
+#[derive(Debug, Clone)]
+pub struct Query {
+    sql: String,
+    names: Names,
+}
+
+impl FromStr for Query {
+    type Err = String;
+
+    fn from_str(sql: &str) -> Result<Self, String> {
+        let (_, names) = syntax::parse(sql, |parser| parser.parse_query())?;
+        Ok(Self { sql: sql.to_owned(), names })
+    }
+}
+
+impl Query {
+    /// Whether the query reads this table.
+    pub(crate) fn uses_table(&self, name: &str) -> bool {
+        self.names.tables.iter().any(|table| table.value == name)
+    }
+
+    pub(crate) fn uses_column(&self, name: &str) -> bool {
+        self.names.uses_column(name)
+    }
+
+    /// Checks that each table is a recorded one, one of `computed`, or defined by the query.
+    pub(crate) fn check_tables(&self, computed: &[&str]) -> Result<()> {
+        let known = [&Recorded::ALL.map(Recorded::name), computed].concat();
+        let unknown =
+            self.names.tables.iter().find(|table| {
+                !known.contains(&table.value.as_str()) && !self.names.defined_tables.contains(&table.value)
+            });
+        let Some(unknown) = unknown else { return Ok(()) };
+        let advice = format!("the tables are {}", known.join(", "));
+        Err(Error::Sql(syntax::unknown_name(&self.sql, "table", unknown, &known, &advice)))
+    }
+
+    /// Runs the query over the recorded tables of `runs` and the `computed` ones. Unreadable runs are reported and left out.
+    pub(crate) fn run(
+        &self,
+        runs: &[Run],
+        computed: Vec<(&str, DataFrame)>,
+        messages: &mut Messages,
+    ) -> Result<DataFrame> {
+        let set = RunSet::new(runs);
+        let mut tables = Vec::new();
+        for table in Recorded::ALL.into_iter().filter(|table| self.uses_table(table.name())) {
+            tables.push((table.name(), TableScan { table, set: Arc::clone(&set), runs: 0..runs.len() }.lazy()?));
+        }
+        for (name, frame) in computed {
+            tables.push((name, with_signed_integers(&frame)?.lazy()));
+        }
+        // polars panics on some SQL that it does not implement.
+        let result = catch_unwind(AssertUnwindSafe(|| self.collect(&tables))).unwrap_or_else(|_| {
+            Err(polars_err!(SQLInterface: "polars cannot run this query; write it in another way"))
+        });
+        interruption::check()?;
+        set.take_errors().into_iter().for_each(|error| messages.add(error));
+        with_plain_types(&result.map_err(|error| self.explain(&error, &mut tables))?)
+    }
+
+    fn collect(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DataFrame> {
+        let mut context = SQLContext::new();
+        for (name, table) in tables {
+            context.register(name, table.clone());
+        }
+        let mut plan = context.execute(&self.sql)?.logical_plan;
+        per_run::uncache(&mut plan);
+        per_run::split(&mut plan)?;
+        let mut frame = LazyFrame::from(plan).collect()?;
+        frame.rechunk_mut();
+        Ok(frame)
+    }
+
+    /// Names an unknown column if there is one, and otherwise repeats what polars says.
+    fn explain(&self, error: &PolarsError, tables: &mut [(&str, LazyFrame)]) -> Error {
+        let schemas: Vec<SchemaRef> = tables.iter_mut().filter_map(|(_, table)| table.collect_schema().ok()).collect();
+        let known: Vec<&str> = schemas.iter().flat_map(|schema| schema.iter_names()).map(PlSmallStr::as_str).collect();
+        let names: Vec<&str> = tables.iter().map(|(name, _)| *name).collect();
+        let problem = self.names.unknown_column(&self.sql, &known, &names.join(" and ")).unwrap_or_else(|| {
+            let advice = if self.uses_column("member") && known.contains(&"member_name") {
+                "member is an index, and member_name is text"
+            } else {
+                "`analyze columns` describes the columns"
+            };
+            format!("{}; {advice}", syntax::first_paragraph(error))
+        });
+        Error::Sql(problem)
+    }
+}
+
+/// Makes counts signed, so that their differences do not wrap around. Seeds may be too large for that.
+fn with_signed_integers(frame: &DataFrame) -> PolarsResult<DataFrame> {
+    let columns = frame.columns().iter().map(|column| match column.dtype() {
+        dtype if dtype.is_unsigned_integer() => column.strict_cast(&DataType::Int64).unwrap_or_else(|_| column.clone()),
+        _ => column.clone(),
+    });
+    DataFrame::new(frame.height(), columns.collect())
+}
+
+/// Converts a result to the types that every output format has: 64-bit numbers, booleans and text.
+fn with_plain_types(frame: &DataFrame) -> Result<DataFrame> {
+    let columns = frame.columns().iter().map(|column| {
+        let dtype = match column.dtype() {
+            dtype @ (DataType::Boolean | DataType::UInt64) => dtype.clone(),
+            dtype if dtype.is_integer() => DataType::Int64,
+            dtype if dtype.is_float() || dtype.is_decimal() => DataType::Float64,
+            dtype if dtype.is_nested() => {
+                let name = column.name();
+                return Err(Error::Sql(format!(
+                    "column {name} has several values in a row; join them with STRING_AGG"
+                )));
+            }
+            _ => DataType::String,
+        };
+        column.strict_cast(&dtype).map_err(|error| Error::Sql(syntax::first_paragraph(&error)))
+    });
+    Ok(DataFrame::new(frame.height(), columns.collect::<Result<_>>()?)?)
+}

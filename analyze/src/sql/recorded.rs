@@ -1,0 +1,260 @@
+//! The recorded tables as SQL sees them: the columns of their files, and columns that are derived from these.
+
+use polars::prelude::*;
+use run_folder::phases::Phase;
+use run_folder::spec::Effect;
+use run_folder::{fault, operation, sample};
+
+use super::factors::Factor;
+use crate::load::{Kinds, Run, RunInfo};
+use crate::tables::leader_periods::Leadership;
+use crate::tables::table_row::{Documented, documented};
+use crate::tables::{NS_PER_S, integers};
+use crate::{Result, interruption};
+
+/// The derived columns of `operations`.
+pub const OPERATIONS: &[Documented] = documented! {
+    "run", "text", "in SQL only: name of the run folder";
+    "label", "text", "in SQL only: the run's label";
+    "phase", "text", "in SQL only: warm_up, before, during, after or edge, as in summary; all in a run without a fault";
+    "second", "s", "in SQL only: second in which it ended, as in throughput; null if due in the warm-up or ended after the workload";
+    "response_ms", "ms", "in SQL only: end - intended, whatever the outcome; summary's percentiles are over outcome = 'ok'";
+    "service_ms", "ms", "in SQL only: end - start; null for unsent ones";
+    "member_name", "text", "in SQL only: name of the member that it was sent to (endpoint); null where that is not known";
+    "role", "text", "in SQL only: slow if a fault of the run hit that member, else healthy; then leader or follower, if the leader was known when it was due";
+};
+
+/// The derived columns of `samples`.
+pub const SAMPLES: &[Documented] = documented! {
+    "run", "text", "in SQL only: name of the run folder";
+    "phase", "text", "in SQL only: phase at time_ns, as in operations";
+    "second", "s", "in SQL only: time_ns rounded down to seconds";
+    "member_name", "text", "in SQL only: name of the member";
+};
+
+/// The derived columns of `faults`.
+pub const FAULTS: &[Documented] = documented! {
+    "run", "text", "in SQL only: name of the run folder";
+    "label", "text", "in SQL only: the run's label";
+    "member_name", "text", "in SQL only: name of the member that was hit (target)";
+};
+
+/// Rows that are processed together: few enough to bound memory, many enough that planning a query does not count.
+const PART_ROWS: usize = 1 << 20;
+
+/// A table that each run has a file of.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Recorded {
+    Operations,
+    Samples,
+    Faults,
+}
+
+impl Recorded {
+    pub(super) const ALL: [Self; 3] = [Self::Operations, Self::Samples, Self::Faults];
+
+    pub(super) fn name(self) -> &'static str {
+        match self {
+            Self::Operations => "operations",
+            Self::Samples => "samples",
+            Self::Faults => "faults",
+        }
+    }
+
+    fn file_schema(self) -> arrow::datatypes::SchemaRef {
+        match self {
+            Self::Operations => operation::schema(),
+            Self::Samples => sample::schema(),
+            Self::Faults => fault::schema(),
+        }
+    }
+
+    /// Returns the columns. All integers have 64 bits, because sums in polars wrap around in the type of their column.
+    pub(super) fn schema(self) -> Schema {
+        let file_schema = self.file_schema();
+        let recorded = file_schema.fields().iter().map(|field| {
+            let dtype = match field.data_type() {
+                arrow::datatypes::DataType::Boolean => DataType::Boolean,
+                other if other.is_integer() => DataType::Int64,
+                other if other.is_floating() => DataType::Float64,
+                _ => DataType::String,
+            };
+            Field::new(field.name().into(), dtype)
+        });
+        let derived = match self {
+            Self::Operations => OPERATIONS,
+            Self::Samples => SAMPLES,
+            Self::Faults => FAULTS,
+        };
+        let derived = derived.iter().map(|column| {
+            let dtype = match column.unit {
+                "s" => DataType::Int64,
+                "ms" => DataType::Float64,
+                _ => DataType::String,
+            };
+            Field::new(column.name.into(), dtype)
+        });
+        recorded.chain(derived).collect()
+    }
+
+    /// The column with the index of a row's member.
+    fn member_index(self) -> &'static str {
+        match self {
+            Self::Operations => "endpoint",
+            Self::Samples => "member",
+            Self::Faults => "target",
+        }
+    }
+
+    /// Returns the columns of the file that these columns are, or are derived from.
+    fn file_columns<'a>(self, columns: &[&'a str]) -> Vec<&'a str> {
+        let file_schema = self.file_schema();
+        let mut needed = Vec::new();
+        for &column in columns {
+            match column {
+                _ if file_schema.index_of(column).is_ok() => needed.push(column),
+                "member_name" => needed.push(self.member_index()),
+                "phase" | "second" if self == Self::Samples => needed.push("time_ns"),
+                "phase" | "second" | "response_ms" => needed.extend(["intended_ns", "end_ns"]),
+                "service_ms" => needed.extend(["start_ns", "end_ns"]),
+                "role" => needed.extend(["endpoint", "intended_ns"]),
+                _ => {}
+            }
+        }
+        if needed.is_empty() {
+            // The smallest column gives the number of rows.
+            needed.push(self.member_index());
+        }
+        needed.sort_unstable();
+        needed.dedup();
+        needed
+    }
+
+    /// Reads `columns` of a run's table, which may include factors, and passes them to `handle` in one or more parts.
+    pub(crate) fn read(
+        self,
+        run: &Run,
+        info: &RunInfo,
+        kinds: Kinds,
+        columns: &[&str],
+        mut handle: impl FnMut(DataFrame) -> Result<()>,
+    ) -> Result<()> {
+        let needs_roles = self == Self::Operations && columns.contains(&"role");
+        let leadership = if needs_roles { run.leadership(info)? } else { Leadership::default() };
+        let deriver = Deriver { table: self, run, info, leadership };
+        let file_columns = self.file_columns(columns);
+        match self {
+            Self::Samples => handle(deriver.frame(run.samples(&file_columns)?, columns)?),
+            Self::Faults => handle(deriver.frame(run.faults()?, columns)?),
+            Self::Operations => {
+                let mut batches = run.operation_batches(&file_columns, kinds)?.peekable();
+                while let Some(first) = batches.next() {
+                    let mut part = first?;
+                    while let Some(batch) = batches.next_if(|_| part.height() < PART_ROWS) {
+                        part.vstack_mut_owned(batch?)?;
+                    }
+                    interruption::check()?;
+                    handle(deriver.frame(part, columns)?)?;
+                }
+                Ok(())
+            }
+        }
+    }
+}
+
+/// Derives columns from the rows of one run's file.
+struct Deriver<'a> {
+    table: Recorded,
+    run: &'a Run,
+    info: &'a RunInfo,
+    leadership: Leadership,
+}
+
+impl Deriver<'_> {
+    fn frame(&self, mut rows: DataFrame, columns: &[&str]) -> PolarsResult<DataFrame> {
+        rows.rechunk_mut();
+        let columns = columns.iter().map(|&name| Ok(self.column(&rows, name)?.with_name(name.into())));
+        DataFrame::new(rows.height(), columns.collect::<PolarsResult<_>>()?)
+    }
+
+    fn column(&self, rows: &DataFrame, name: &str) -> PolarsResult<Column> {
+        if let Ok(column) = rows.column(name) {
+            return if column.dtype().is_integer() { column.cast(&DataType::Int64) } else { Ok(column.clone()) };
+        }
+        let phases = &self.info.phases;
+        let phase_names = Phase::ALL.map(Phase::as_str);
+        match (self.table, name) {
+            (Recorded::Samples, "phase") => {
+                let times_ns = integers(rows, "time_ns")?.into_no_null_iter();
+                texts(&phase_names, times_ns.map(|time_ns| phases.of(time_ns) as IdxSize).collect_ca(name.into()))
+            }
+            (Recorded::Samples, "second") => {
+                Ok(integers(rows, "time_ns")?.apply_values(|time_ns| time_ns.div_euclid(NS_PER_S)).into_column())
+            }
+            (_, "phase") => {
+                let indices = due_and_end(rows)?.map(|(due_ns, end_ns)| phases.of_operation(due_ns, end_ns) as IdxSize);
+                texts(&phase_names, IdxCa::from_vec(name.into(), indices.collect()))
+            }
+            (_, "second") => {
+                let seconds = due_and_end(rows)?.map(|(due_ns, end_ns)| {
+                    (due_ns >= 0 && (0..phases.end_ns()).contains(&end_ns)).then_some(end_ns / NS_PER_S)
+                });
+                Ok(seconds.collect::<Int64Chunked>().into_column())
+            }
+            (_, "response_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("intended_ns")?)?, 1e6),
+            (_, "service_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("start_ns")?)?, 1e6),
+            (_, "member_name") => texts(&self.info.members, self.members(rows)?.collect()),
+            (_, "role") => self.roles(rows),
+            _ => match Factor::find(name) {
+                Some(factor) => Ok(factor.column(self.run, rows.height())),
+                None => polars_bail!(ColumnNotFound: "{name}"),
+            },
+        }
+    }
+
+    /// Returns the index of each row's member, where the manifest has that member.
+    fn members(&self, rows: &DataFrame) -> PolarsResult<impl Iterator<Item = Option<IdxSize>>> {
+        let count = self.info.members.len() as IdxSize;
+        let indices = rows.column(self.table.member_index())?.i8()?.downcast_as_array().iter();
+        Ok(indices.map(move |index| IdxSize::try_from(*index?).ok().filter(|&index| index < count)))
+    }
+
+    fn roles(&self, rows: &DataFrame) -> PolarsResult<Column> {
+        const ROLES: [&str; 6] =
+            ["healthy", "healthy leader", "healthy follower", "slow", "slow leader", "slow follower"];
+        let harmless = [Effect::Null.kind(), Effect::Pass.kind()];
+        let faults = self.run.listed.faults.iter();
+        let harmful = faults.filter(|fault| fault.applied_ns.is_some() && !harmless.contains(&fault.kind.as_str()));
+        let slow_members: Vec<usize> = harmful.filter_map(|fault| fault.target.try_into().ok()).collect();
+        // The first and the last sample also stand for the moments outside of them.
+        let (first_ns, last_ns) = self.leadership.known_ns().unwrap_or_default();
+        let operations = self.members(rows)?.zip(integers(rows, "intended_ns")?.into_no_null_iter());
+        let indices = operations.map(|(member, due_ns)| {
+            let member = member? as usize;
+            let position = match self.leadership.leader_at(due_ns.clamp(first_ns, last_ns)) {
+                None => 0,
+                Some(leader) if leader == member => 1,
+                Some(_) => 2,
+            };
+            Some(if slow_members.contains(&member) { position + 3 } else { position })
+        });
+        texts(&ROLES, indices.collect())
+    }
+}
+
+fn due_and_end(rows: &DataFrame) -> PolarsResult<impl Iterator<Item = (i64, i64)>> {
+    let due_ns = integers(rows, "intended_ns")?.cont_slice()?;
+    let ends_ns = integers(rows, "end_ns")?.cont_slice()?;
+    Ok(due_ns.iter().copied().zip(ends_ns.iter().copied()))
+}
+
+/// Looks indices up in a few texts.
+fn texts(texts: &[impl AsRef<str>], indices: IdxCa) -> PolarsResult<Column> {
+    let texts: Vec<&str> = texts.iter().map(AsRef::as_ref).collect();
+    Column::new(PlSmallStr::EMPTY, texts).take(&indices)
+}
+
+/// Divides by a constant. polars would multiply by its reciprocal, which rounds differently from the single pass.
+pub(crate) fn divide_exactly(dividends: &Column, divisor: f64) -> PolarsResult<Column> {
+    Ok(dividends.cast(&DataType::Float64)?.f64()?.apply_values(|dividend| dividend / divisor).into_column())
+}

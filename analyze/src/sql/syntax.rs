@@ -1,0 +1,173 @@
+//! Parses SQL before polars does, to find the names in it and to say where it is wrong.
+
+use std::ops::ControlFlow;
+
+use sqlparser::ast::{self, Ident, SelectItem, Visit, Visitor};
+use sqlparser::dialect::GenericDialect;
+use sqlparser::parser::{Parser, ParserError, ParserOptions};
+use sqlparser::tokenizer::{Location, Token};
+
+use crate::load::sort_by_likeness;
+
+/// Limits that keep the recursion over a syntax tree within the stack.
+const SQL_BYTES_MAX: usize = 20_000;
+const DEPTH_MAX: usize = 64;
+
+/// Parses all of `sql` by one rule of the grammar, and collects the names in it.
+pub(super) fn parse<T: Visit>(
+    sql: &str,
+    rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
+) -> Result<(T, Names), String> {
+    if sql.len() > SQL_BYTES_MAX {
+        return Err(format!("is {} bytes long; shorten it to {SQL_BYTES_MAX} or fewer", sql.len()));
+    }
+    let options = ParserOptions::new().with_trailing_commas(true);
+    let parsed = Parser::new(&GenericDialect).with_options(options).try_with_sql(sql).and_then(|mut parser| {
+        let tree = rule(&mut parser)?;
+        while parser.consume_token(&Token::SemiColon) {}
+        match parser.peek_token() {
+            next if next.token == Token::EOF => Ok(tree),
+            next => parser.expected("the end", next),
+        }
+    });
+    let tree = parsed.map_err(|error| syntax_error(sql, error))?;
+    let mut names = Names::default();
+    if tree.visit(&mut names).is_break() {
+        return Err(too_deep());
+    }
+    Ok((tree, names))
+}
+
+fn too_deep() -> String {
+    format!("is nested more than {DEPTH_MAX} levels deep; simplify it, as with IN (...) in place of many ORs")
+}
+
+fn syntax_error(sql: &str, error: ParserError) -> String {
+    let (ParserError::ParserError(message) | ParserError::TokenizerError(message)) = error else { return too_deep() };
+    // sqlparser has the position only in its message, and none at the end of the input.
+    let located = message.rsplit_once(" at Line: ").and_then(|(problem, position)| {
+        let (line, column) = position.split_once(", Column: ")?;
+        Some((problem, Location::new(line.parse().ok()?, column.parse().ok()?)))
+    });
+    let (problem, location) = located.unwrap_or_else(|| (&message, end(sql)));
+    point_at(sql, location, "syntax error", &problem.replace("Expected:", "expected").replace("found:", "found"))
+}
+
+fn end(sql: &str) -> Location {
+    let lines: Vec<&str> = sql.trim_end().lines().collect();
+    let last_chars = lines.last().map_or(0, |line| line.chars().count());
+    Location::new(lines.len().max(1) as u64, last_chars as u64 + 1)
+}
+
+/// Formats a problem with its position, followed by the line of `sql` and a caret below that position.
+fn point_at(sql: &str, location: Location, problem: &str, advice: &str) -> String {
+    const CONTEXT_CHARS: usize = 60;
+    let Location { line, column } = location;
+    let text = sql.lines().nth(line.saturating_sub(1) as usize).unwrap_or_default();
+    let offset = column.saturating_sub(1) as usize;
+    let skipped = offset.saturating_sub(CONTEXT_CHARS);
+    let excerpt: String = text.chars().skip(skipped).take(2 * CONTEXT_CHARS).collect();
+    let excerpt = excerpt.replace(char::is_control, " ");
+    format!("{problem} at line {line}, column {column}: {advice}\n  {excerpt}\n  {}^", " ".repeat(offset - skipped))
+}
+
+/// Describes a name that is not among the known ones, and suggests the nearest. `noun` is `column` or `table`.
+pub(super) fn unknown_name(sql: &str, noun: &str, name: &Ident, known: &[&str], advice: &str) -> String {
+    let mut known = known.to_vec();
+    sort_by_likeness(&mut known, &name.value.to_lowercase());
+    let nearest = known.first().map(|nearest| format!("the nearest is {nearest}; ")).unwrap_or_default();
+    point_at(sql, name.span.start, &format!("unknown {noun} {name}"), &format!("{nearest}{advice}"))
+}
+
+/// The names that a query or a condition uses and defines.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Names {
+    pub(super) tables: Vec<Ident>,
+    pub(super) columns: Vec<Ident>,
+    /// Tables that `WITH` defines.
+    pub(super) defined_tables: Vec<String>,
+    /// Columns that `AS` defines.
+    pub(super) defined_columns: Vec<String>,
+    depth: usize,
+}
+
+impl Names {
+    pub(super) fn uses_column(&self, name: &str) -> bool {
+        self.columns.iter().any(|column| column.value == name)
+    }
+
+    /// Describes the first column that is neither known nor defined. `tables` are those that `known` are columns of.
+    pub(super) fn unknown_column(&self, sql: &str, known: &[&str], tables: &str) -> Option<String> {
+        let unknown = self
+            .columns
+            .iter()
+            .find(|column| !known.contains(&column.value.as_str()) && !self.defined_columns.contains(&column.value))?;
+        let advice = format!("text needs single quotes; `analyze columns` describes {tables}");
+        Some(unknown_name(sql, "column", unknown, known, &advice))
+    }
+
+    fn descend(&mut self, levels: usize) -> ControlFlow<()> {
+        self.depth += levels;
+        if self.depth > DEPTH_MAX { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    }
+}
+
+/// Returns the length of a chain such as `a UNION b UNION c`, which the parser nests to the left.
+fn chain_length(body: &ast::SetExpr) -> usize {
+    let links = std::iter::successors(Some(body), |body| match body {
+        ast::SetExpr::SetOperation { left, .. } => Some(left),
+        _ => None,
+    });
+    links.count()
+}
+
+impl Visitor for Names {
+    type Break = ();
+
+    fn pre_visit_query(&mut self, query: &ast::Query) -> ControlFlow<()> {
+        for table in query.with.iter().flat_map(|with| &with.cte_tables) {
+            self.defined_tables.push(table.alias.name.value.clone());
+            self.defined_columns.extend(table.alias.columns.iter().map(|column| column.name.value.clone()));
+        }
+        self.descend(chain_length(&query.body))
+    }
+
+    fn post_visit_query(&mut self, query: &ast::Query) -> ControlFlow<()> {
+        self.depth -= chain_length(&query.body);
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_select(&mut self, select: &ast::Select) -> ControlFlow<()> {
+        for item in &select.projection {
+            if let SelectItem::ExprWithAlias { alias, .. } = item {
+                self.defined_columns.push(alias.value.clone());
+            }
+        }
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_relation(&mut self, relation: &ast::ObjectName) -> ControlFlow<()> {
+        self.tables.extend(relation.0.first().and_then(|part| part.as_ident()).cloned());
+        ControlFlow::Continue(())
+    }
+
+    fn pre_visit_expr(&mut self, expr: &ast::Expr) -> ControlFlow<()> {
+        match expr {
+            ast::Expr::Identifier(name) => self.columns.push(name.clone()),
+            ast::Expr::CompoundIdentifier(parts) => self.columns.extend(parts.last().cloned()),
+            _ => {}
+        }
+        self.descend(1)
+    }
+
+    fn post_visit_expr(&mut self, _: &ast::Expr) -> ControlFlow<()> {
+        self.depth -= 1;
+        ControlFlow::Continue(())
+    }
+}
+
+/// Returns the sentence of an error of polars, without the plan that it prints below.
+pub(super) fn first_paragraph(error: &polars::error::PolarsError) -> String {
+    let message = error.to_string();
+    message.split("\n\n").next().unwrap_or_default().trim().replace('\n', " ")
+}
