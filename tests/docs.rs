@@ -150,7 +150,7 @@ fn the_readme_leads_to_every_page() {
 }
 
 /// The commands of ours in a page's blocks of code, each as its words, without what a shell does with it.
-fn commands(page: &Path) -> Vec<Vec<String>> {
+pub(crate) fn commands(page: &Path) -> Vec<Vec<String>> {
     let text = std::fs::read_to_string(page).expect("a page");
     let mut code = String::new();
     let mut is_code = false;

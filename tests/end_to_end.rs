@@ -16,6 +16,7 @@ mod diagrams;
 mod docs;
 mod edges;
 mod gate;
+mod grouping;
 mod hosts;
 mod import;
 mod interface;

@@ -3,10 +3,12 @@
 mod condition;
 pub mod factors;
 mod per_run;
+mod plan;
 mod query;
 pub mod recorded;
 mod scan;
 mod syntax;
+mod widen;
 
 pub use condition::Condition;
 pub use query::Query;

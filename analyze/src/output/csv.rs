@@ -25,9 +25,12 @@ fn write_line<'a>(cells: impl Iterator<Item = PolarsResult<AnyValue<'a>>>, out: 
 
 fn write_cell(cell: &AnyValue<'_>, out: &mut Vec<u8>) -> io::Result<()> {
     if let Some(text) = cell.get_str() {
-        return match text.is_empty() || text.contains(['"', ',', '\n', '\r']) {
-            true => write!(out, "\"{}\"", text.replace('"', "\"\"")),
-            false => out.write_all(text.as_bytes()),
+        // A spreadsheet would run such text as a formula; the apostrophe marks it as text.
+        let guard = if text.trim_start().starts_with(['=', '+', '-', '@']) { "'" } else { "" };
+        return if text.is_empty() || text.contains(['"', ',', '\n', '\r']) {
+            write!(out, "\"{guard}{}\"", text.replace('"', "\"\""))
+        } else {
+            write!(out, "{guard}{text}")
         };
     }
     match cell {

@@ -1,5 +1,7 @@
 //! Draws the effects of faults: ratios by label, on a logarithmic scale around 1.
 
+use std::collections::BTreeSet;
+
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
@@ -32,7 +34,7 @@ const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 /// drawn.
 pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) -> Result<String> {
     let rows = rows(labels, runs);
-    let count: usize = rows.iter().map(|row| row.first.runs as usize).sum();
+    let count = runs.iter().map(|row| &row.run).collect::<BTreeSet<_>>().len();
     let words: Vec<String> = rows.iter().map(Row::described).collect();
     let description = format!("Ratios by label of {subject}. {}", words.join(" "));
     let heading = Heading::new("What faults changed", description, WIDTH);

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use polars::prelude::*;
 use sqlparser::ast::{self, visit_expressions_mut};
 
-use super::per_run::is_row_wise;
+use super::plan::is_row_wise;
 use super::recorded::Recorded;
 use super::{factors, syntax};
 use crate::Error;

@@ -2,12 +2,11 @@
 //! other tables, and groups that include the run. Memory then depends on the result, not on the number of runs.
 
 use std::any::Any;
-use std::sync::Arc;
 
 use polars::prelude::*;
 use polars_plan::dsl::{DslPlan, FileScanDsl};
-use polars_plan::plans::{ExprToIRContext, is_elementwise_rec, to_expr_ir};
 
+use super::plan::{inputs, is_row_wise, schema};
 use super::scan::{TableScan, lazy_frame, projected_schema};
 
 const RUN: &str = "run";
@@ -20,31 +19,6 @@ pub(super) fn split(plan: &mut DslPlan) -> PolarsResult<()> {
         return Ok(());
     }
     inputs(plan).into_iter().try_for_each(split)
-}
-
-/// Removes what polars has cached about a plan, which would hide changes to it.
-pub(super) fn uncache(plan: &mut DslPlan) {
-    while let DslPlan::IR { dsl, .. } = plan {
-        *plan = dsl.as_ref().clone();
-    }
-    inputs(plan).into_iter().for_each(uncache);
-}
-
-/// Returns the inputs of a step. Those of other steps stay as they are, which costs memory but is correct.
-fn inputs(plan: &mut DslPlan) -> Vec<&mut DslPlan> {
-    match plan {
-        DslPlan::Filter { input, .. }
-        | DslPlan::Select { input, .. }
-        | DslPlan::HStack { input, .. }
-        | DslPlan::GroupBy { input, .. }
-        | DslPlan::Distinct { input, .. }
-        | DslPlan::Sort { input, .. }
-        | DslPlan::Slice { input, .. }
-        | DslPlan::MapFunction { input, .. } => vec![Arc::make_mut(input)],
-        DslPlan::Join { input_left, input_right, .. } => vec![Arc::make_mut(input_left), Arc::make_mut(input_right)],
-        DslPlan::Union { inputs, .. } | DslPlan::HConcat { inputs, .. } => inputs.iter_mut().collect(),
-        _ => Vec::new(),
-    }
 }
 
 /// A plan whose result for all runs is the concatenation of its results for each run.
@@ -98,17 +72,6 @@ fn is_run(expr: &Expr) -> bool {
 
 fn has_other_name(expr: &Expr) -> bool {
     expr.clone().meta().output_name().is_ok_and(|name| name != RUN)
-}
-
-/// Whether each row of an expression's result depends only on the same row of its input.
-pub(super) fn is_row_wise(expr: &Expr, schema: &Schema) -> bool {
-    let mut arena = Default::default();
-    let converted = to_expr_ir(expr.clone(), &mut ExprToIRContext::new(&mut arena, schema));
-    converted.is_ok_and(|expr| is_elementwise_rec(expr.node(), &arena))
-}
-
-fn schema(plan: &DslPlan) -> PolarsResult<SchemaRef> {
-    LazyFrame::from(plan.clone()).collect_schema()
 }
 
 fn table_scan(plan: &DslPlan) -> Option<&TableScan> {

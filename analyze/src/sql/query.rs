@@ -6,11 +6,12 @@ use std::sync::Arc;
 
 use polars::prelude::*;
 use polars::sql::SQLContext;
+use polars_plan::dsl::DslPlan;
 
-use super::per_run;
 use super::recorded::Recorded;
 use super::scan::{RunSet, TableScan};
 use super::syntax::{self, Names};
+use super::{per_run, plan, widen};
 use crate::load::Run;
 use crate::{Error, Messages, Result, interruption};
 
@@ -76,15 +77,20 @@ impl Query {
         with_plain_types(&result.map_err(|error| self.explain(&error, &mut tables))?)
     }
 
-    fn collect(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DataFrame> {
+    fn plan(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DslPlan> {
         let mut context = SQLContext::new();
         for (name, table) in tables {
             context.register(name, table.clone());
         }
-        let mut plan = context.execute(&self.sql)?.logical_plan;
-        per_run::uncache(&mut plan);
-        per_run::split(&mut plan)?;
-        let mut frame = LazyFrame::from(plan).collect()?;
+        let mut steps = context.execute(&self.sql)?.logical_plan;
+        plan::uncache(&mut steps);
+        widen::widen(&mut steps)?;
+        per_run::split(&mut steps)?;
+        Ok(steps)
+    }
+
+    fn collect(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DataFrame> {
+        let mut frame = LazyFrame::from(self.plan(tables)?).collect()?;
         frame.rechunk_mut();
         Ok(frame)
     }
@@ -94,15 +100,27 @@ impl Query {
         let schemas: Vec<SchemaRef> = tables.iter_mut().filter_map(|(_, table)| table.collect_schema().ok()).collect();
         let known: Vec<&str> = schemas.iter().flat_map(|schema| schema.iter_names()).map(PlSmallStr::as_str).collect();
         let names: Vec<&str> = tables.iter().map(|(name, _)| *name).collect();
-        let problem = self.names.unknown_column(&self.sql, &known, &names.join(" and ")).unwrap_or_else(|| {
-            let advice = if self.uses_column("member") && known.contains(&"member_name") {
+        if let Some(problem) = self.names.unknown_column(&self.sql, &known, &names.join(" and ")) {
+            return Error::Sql(problem);
+        }
+        let advice = match root_cause(error) {
+            PolarsError::Duplicate(_) => {
+                return Error::Sql("two columns of a result have the same name; name them with AS".to_owned());
+            }
+            PolarsError::SQLInterface(_) | PolarsError::SQLSyntax(_) => "the dialect is that of polars",
+            _ if self.uses_column("member") && known.contains(&"member_name") => {
                 "member is an index, and member_name is text"
-            } else {
-                "`analyze columns` describes the columns"
-            };
-            format!("{}; {advice}", syntax::first_paragraph(error))
-        });
-        Error::Sql(problem)
+            }
+            _ => "`analyze columns` describes the columns",
+        };
+        Error::Sql(format!("{}; {advice}", syntax::first_paragraph(error)))
+    }
+}
+
+fn root_cause(error: &PolarsError) -> &PolarsError {
+    match error {
+        PolarsError::Context { error, .. } | PolarsError::ExprContext { error, .. } => root_cause(error),
+        other => other,
     }
 }
 
@@ -133,4 +151,60 @@ fn with_plain_types(frame: &DataFrame) -> Result<DataFrame> {
         column.strict_cast(&dtype).map_err(|error| Error::Sql(syntax::first_paragraph(&error)))
     });
     Ok(DataFrame::new(frame.height(), columns.collect::<Result<_>>()?)?)
+}
+
+#[cfg(test)]
+mod tests {
+    use stats::bootstrap::Random;
+
+    use super::*;
+    use crate::sql::Condition;
+
+    fn tables() -> Vec<(&'static str, LazyFrame)> {
+        let operations = TableScan { table: Recorded::Operations, set: RunSet::new(&[]), runs: 0..0 };
+        vec![("operations", operations.lazy().unwrap()), ("loads", df!("run" => ["a"], "load" => [1]).unwrap().lazy())]
+    }
+
+    #[test]
+    fn groups_that_include_the_run_are_computed_run_by_run() {
+        for (sql, is_per_run) in [
+            (
+                "SELECT run, MEDIAN(response_ms) FROM operations WHERE kind IN ('put') GROUP BY run, phase ORDER BY run",
+                true,
+            ),
+            ("SELECT o.run, load, COUNT(*) FROM operations o JOIN loads l ON o.run = l.run GROUP BY o.run, load", true),
+            (
+                "WITH slow AS (SELECT * FROM operations WHERE response_ms > 9) SELECT run, COUNT(*) FROM slow GROUP BY 1",
+                true,
+            ),
+            ("SELECT label, COUNT(*) FROM operations GROUP BY label", false),
+            ("SELECT run, COUNT(*) FROM (SELECT label AS run FROM operations) t GROUP BY run", false),
+            ("SELECT run, COUNT(*) FROM (SELECT run FROM operations LIMIT 5) t GROUP BY run", false),
+        ] {
+            let plan = sql.parse::<Query>().unwrap().plan(&tables()).unwrap();
+            let groups_all_runs = plan.into_iter().any(|step| matches!(step, DslPlan::GroupBy { .. }));
+            assert_eq!(groups_all_runs, !is_per_run, "{sql}");
+        }
+    }
+
+    #[test]
+    fn random_sql_is_accepted_or_refused_without_a_panic() {
+        let words = "SELECT FROM WHERE operations kind member key ( ) , * = > + IN AND NOT NULL COUNT 'put' 1 0.5 é ' \" ; -- \n";
+        let words: Vec<&str> = words.split(' ').collect();
+        let mut random = Random::new(39);
+        let mut accepted = 0;
+        for _ in 0..3000 {
+            let length = 1 + random.below(5);
+            let text =
+                (0..length).map(|_| words[random.below(words.len() as u64) as usize]).collect::<Vec<_>>().join(" ");
+            match text.parse::<Condition>() {
+                Ok(_) => accepted += 1,
+                Err(problem) => assert!(!problem.is_empty(), "{text}"),
+            }
+            if let Ok(query) = format!("SELECT {text} FROM operations").parse::<Query>() {
+                accepted += usize::from(query.collect(&tables()).is_ok());
+            }
+        }
+        assert!(accepted > 50, "{accepted}");
+    }
 }

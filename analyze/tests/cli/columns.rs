@@ -11,9 +11,10 @@ use crate::planted::{analyze, analyze_in, sweep};
 use crate::sweeps::SWEEP;
 
 /// Names of what is documented beside commands: tables behind plots, and files.
-const NO_COMMANDS: [&str; 6] = ["latency", "phases", "operations", "faults", "samples.parquet", "final_state"];
+const NO_COMMANDS: [&str; 8] =
+    ["latency", "phases", "groups", "factors", "operations", "faults", "samples.parquet", "final_state"];
 /// Commands with `--format` that write no table of their own.
-const NO_TABLES: [&str; 2] = ["plot", "diagram"];
+const NO_TABLES: [&str; 3] = ["plot", "diagram", "query"];
 
 #[test]
 fn tables_have_the_columns_that_are_documented_and_no_others() {

@@ -1,0 +1,234 @@
+//! `--by` and `--where` on planted runs, whose numbers are known by construction.
+
+use std::fs;
+use std::path::Path;
+
+use run_folder::Operation;
+use run_folder::operation::{Kind, Outcome};
+use serde_json::{Value, json};
+
+use crate::planted::{MS, S, analyze_in, lost, plant, plant_leaders, put};
+
+/// 30 operations a second for 30 seconds, to the members in turn. Member `n` takes `n + 1` ms, but etcd1 takes `slow_ms`
+/// from second 10 to 20. Every tenth is a get.
+pub(crate) fn round_robin(slow_ms: i64) -> Vec<Operation> {
+    let operations = (0..900).map(|index| {
+        let due_ns = index * S / 30 + 10 * MS;
+        let member = (index % 3) as u8;
+        let is_slow = member == 1 && (10 * S..20 * S).contains(&due_ns);
+        let took_ms = if is_slow { slow_ms } else { i64::from(member) + 1 };
+        let kind = if index % 10 == 0 { Kind::Get } else { Kind::Put };
+        Operation {
+            kind,
+            endpoint: member,
+            member: Some(member),
+            worker: index as i32 % 25,
+            ..put(due_ns, took_ms * MS)
+        }
+    });
+    operations.collect()
+}
+
+/// Two repeats in which etcd0 leads, and the follower etcd1 takes 20 and 80 ms under the fault.
+pub(crate) fn two_repeats() -> tempfile::TempDir {
+    let results = tempfile::tempdir().unwrap();
+    for slow_ms in [20, 80] {
+        let run = plant(results.path(), "delay20_mid", &round_robin(slow_ms), true, |_| {});
+        plant_leaders(&run, &[(0, 0), (30 * S, 0)]);
+    }
+    results
+}
+
+pub(crate) fn table(results: &Path, args: &[&str]) -> Vec<Value> {
+    let (code, out, err) = analyze_in(results, &[args, &["--format", "json"]].concat());
+    assert_eq!(code, 0, "{args:?}: {err}");
+    serde_json::from_str(&out).unwrap()
+}
+
+/// Returns `columns` of the rows that have the cells of `filter`.
+pub(crate) fn cells(rows: &[Value], filter: Value, columns: &[&str]) -> Value {
+    let matching = rows.iter().filter(|row| filter.as_object().unwrap().iter().all(|(name, cell)| row[name] == *cell));
+    matching.map(|row| columns.iter().map(|name| row.get(name).expect(name).clone()).collect::<Value>()).collect()
+}
+
+#[test]
+fn summary_by_member_shows_the_slow_one() {
+    let results = two_repeats();
+    let rows = table(results.path(), &["summary", "--by", "member,role"]);
+    assert_eq!(
+        cells(&rows, json!({"kind": "all", "phase": "during"}), &["member", "role", "ok", "response_p50_ms"]),
+        json!([
+            ["etcd0", "healthy leader", 100, 1.0],
+            ["etcd1", "slow follower", 100, 20.0],
+            ["etcd2", "healthy follower", 100, 3.0],
+            ["etcd0", "healthy leader", 100, 1.0],
+            ["etcd1", "slow follower", 100, 80.0],
+            ["etcd2", "healthy follower", 100, 3.0],
+        ])
+    );
+}
+
+#[test]
+fn timeouts_count_for_the_member_that_they_were_sent_to() {
+    let results = tempfile::tempdir().unwrap();
+    let operations = [put(S, MS), Operation { endpoint: 2, ..lost(2 * S, Outcome::Unknown) }];
+    plant(results.path(), "baseline", &operations, false, |_| {});
+    let rows = table(results.path(), &["summary", "--by", "member,outcome,error"]);
+    let columns = ["member", "outcome", "error", "unknown", "response_p50_ms", "response_due_bound_from"];
+    assert_eq!(
+        cells(&rows, json!({"phase": "all"}), &columns),
+        json!([["etcd0", "ok", null, 0, 1.0, null], ["etcd2", "unknown", "deadline", 1, null, "p50"]])
+    );
+}
+
+#[test]
+fn role_follows_the_leader_and_is_not_guessed() {
+    let results = tempfile::tempdir().unwrap();
+    let changed = plant(results.path(), "changed", &round_robin(20), true, |_| {});
+    plant_leaders(&changed, &[(0, 1), (15 * S, 0), (30 * S, 0)]);
+    plant_leaders(&plant(results.path(), "unsampled", &round_robin(20), true, |_| {}), &[]);
+    let rows = table(results.path(), &["summary", "--by", "role", "--where", "member = 'etcd1'"]);
+    assert_eq!(
+        cells(&rows, json!({"kind": "all", "phase": "all"}), &["label", "role", "count"]),
+        json!([["changed", "slow follower", 150], ["changed", "slow leader", 150], ["unsampled", "slow", 300]])
+    );
+}
+
+#[test]
+fn a_factor_pools_runs_unless_the_run_is_a_key() {
+    let results = two_repeats();
+    let condition = "member IN ('etcd1') AND phase = 'during' AND fault_value >= 20 AND kind LIKE '%t'";
+    let filter = json!({"kind": "all", "phase": "during"});
+    let pooled = table(results.path(), &["summary", "--by", "value", "--where", condition]);
+    let columns = ["fault_value", "runs", "ok", "response_p50_ms", "response_p90_ms", "response_mean_ms"];
+    assert_eq!(cells(&pooled, filter.clone(), &columns), json!([[20.0, 2, 200, 20.0, 80.0, 50.0]]));
+    let rate = cells(&pooled, filter.clone(), &["ops_per_s"])[0][0].as_f64().unwrap();
+    assert!((rate - 10.0).abs() < 0.02, "the mean of the runs, not their sum: {rate}");
+    let apart = table(results.path(), &["summary", "--by", "value,run", "--where", condition]);
+    assert_eq!(cells(&apart, filter, &["fault_value", "response_p90_ms"]), json!([[20.0, 20.0], [20.0, 80.0]]));
+}
+
+#[test]
+fn throughput_has_every_second_of_every_group() {
+    let results = tempfile::tempdir().unwrap();
+    plant(results.path(), "baseline", &[put(0, MS), Operation { endpoint: 1, ..put(0, S) }], false, |_| {});
+    let rows = table(results.path(), &["throughput", "--by", "member"]);
+    assert_eq!(rows.len(), 30 * 3);
+    assert_eq!(
+        cells(&rows[..6], json!({}), &["second", "member", "ok", "not_ok_share"]),
+        json!([
+            [0, "etcd0", 1, 0.0],
+            [0, "etcd1", 0, null],
+            [0, "etcd2", 0, null],
+            [1, "etcd0", 0, null],
+            [1, "etcd1", 1, 0.0],
+            [1, "etcd2", 0, null],
+        ])
+    );
+}
+
+#[test]
+fn cdf_has_a_distribution_for_each_group() {
+    let results = two_repeats();
+    let rows = table(results.path(), &["cdf", "--by", "label,member"]);
+    let filter = json!({"kind": "all", "phase": "during", "time": "response", "fraction": 0.51});
+    assert_eq!(
+        cells(&rows, filter, &["member", "operations", "value_ms"]),
+        json!([["etcd0", 200, 1.0], ["etcd1", 200, 80.0], ["etcd2", 200, 3.0]])
+    );
+}
+
+#[test]
+fn delta_compares_each_group_with_itself() {
+    let results = two_repeats();
+    let rows = table(results.path(), &["delta", "--by", "role"]);
+    let during = json!({"kind": "all", "compared": "during/before"});
+    assert_eq!(
+        cells(&rows, during.clone(), &["member_role", "role", "runs"]),
+        json!([
+            ["healthy follower", "experiment", 2],
+            ["healthy leader", "experiment", 2],
+            ["slow follower", "experiment", 2]
+        ])
+    );
+    let ratios = cells(&rows, during, &["response_p50_ms_ratio"]);
+    // The geometric mean of 20 / 2 and 80 / 2.
+    for (ratio, expected) in ratios.as_array().unwrap().iter().zip([1.0, 1.0, 20.0]) {
+        assert!((ratio[0].as_f64().unwrap() - expected).abs() < 1e-9, "{ratios}");
+    }
+    let rows = table(results.path(), &["delta", "--by", "run,kind", "--where", "member = 'etcd1'"]);
+    assert_eq!(
+        cells(&rows, json!({"compared": "during/before"}), &["kind", "response_p50_ms"]),
+        json!([["get", 20.0], ["put", 20.0], ["get", 80.0], ["put", 80.0]])
+    );
+}
+
+#[test]
+fn a_slow_member_is_compared_with_healthy_ones_of_the_baselines() {
+    let results = tempfile::tempdir().unwrap();
+    let baseline = plant(results.path(), "baseline", &round_robin(2), false, |_| {});
+    let operations: Vec<Operation> =
+        round_robin(30).into_iter().filter(|row| row.intended_ns < 20 * S).skip(300).collect();
+    let slow = plant(results.path(), "delay20_full", &operations, true, |_| {});
+    let mut faults = run_folder::reader::faults(&slow).unwrap();
+    faults[0].asked_ns = 0;
+    crate::planted::plant_faults(&slow, &faults);
+    for run in [baseline, slow] {
+        plant_leaders(&run, &[(0, 0), (30 * S, 0)]);
+    }
+    let rows = table(results.path(), &["delta", "--by", "role", "--pattern", "delay*"]);
+    let filter = json!({"kind": "all", "compared": "during/baseline", "member_role": "slow follower"});
+    // The baseline's two followers take 2 and 3 ms; the throughput of one member says nothing about that of two.
+    assert_eq!(cells(&rows, filter, &["response_p90_ms_ratio", "ops_per_s_ratio"]), json!([[10.0, null]]));
+}
+
+#[test]
+fn a_condition_that_matches_nothing_gives_an_empty_table_and_a_note() {
+    let results = two_repeats();
+    for command in ["summary", "throughput", "cdf", "delta"] {
+        let (code, out, err) = analyze_in(results.path(), &[command, "--where", "member = 'etcd9'", "--format", "csv"]);
+        assert_eq!((code, out.lines().count()), (0, 1), "{command}: {out}{err}");
+        assert!(err.contains("note: no operation meets the condition member = 'etcd9'"), "{command}: {err}");
+    }
+}
+
+#[test]
+fn bad_keys_and_conditions_say_what_to_write() {
+    let results = two_repeats();
+    for (args, expected) in [
+        (["--by", "memebr"], "the nearest is member"),
+        (["--where", "outcom = 'ok'"], "the nearest is outcome"),
+        (["--where", "kind = = 'put'"], "syntax error at line 1, column 8"),
+        (["--where", "kind = 1"], "cannot compare"),
+        (["--where", "response_ms"], "is not true or false"),
+        (["--where", "response_ms > AVG(response_ms)"], "one operation at a time"),
+        (["--where", "CAST(kind AS INT) = 1"], "condition CAST(kind AS INT) = 1"),
+    ] {
+        let (code, out, err) = analyze_in(results.path(), &[&["summary"][..], &args].concat());
+        assert_eq!((code, out.as_str(), err.matches("error: ").count()), (2, "", 1), "{args:?}: {err}");
+        assert!(err.contains(expected), "{args:?}: {err}");
+    }
+}
+
+#[test]
+fn plots_have_a_line_for_each_group_up_to_a_limit() {
+    let results = two_repeats();
+    for kind in ["latency", "throughput", "cdf", "delta"] {
+        let (code, path, err) = analyze_in(results.path(), &["plot", "--kind", kind, "--by", "member"]);
+        assert_eq!(code, 0, "{kind}: {err}");
+        assert!(path.trim().ends_with(&format!("{kind}_all_by_member.svg")), "{path}");
+        let svg = fs::read_to_string(path.trim()).unwrap();
+        let picture = roxmltree::Document::parse(&svg).unwrap();
+        let texts = picture.descendants().filter(|node| node.has_tag_name("text")).filter_map(|node| node.text());
+        assert_eq!(texts.filter(|text| text.contains("etcd")).count(), 3, "{kind}");
+
+        let (code, _, err) = analyze_in(results.path(), &["plot", "--kind", kind, "--by", "worker"]);
+        assert_eq!(code, 2, "{kind}: {err}");
+        assert!(err.contains("25 lines (at most 20)") && err.contains("--where"), "{err}");
+    }
+    let bins = table(results.path(), &["plot", "--kind", "latency", "--by", "label,member"]);
+    assert_eq!(
+        cells(&bins, json!({"from_s": 15.0}), &["member", "ok", "response_p50_ms", "response_max_ms"]),
+        json!([["etcd0", 10, 1.0, 1.0], ["etcd1", 10, 20.0, 80.0], ["etcd2", 10, 3.0, 3.0]])
+    );
+}

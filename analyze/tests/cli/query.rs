@@ -1,0 +1,155 @@
+//! `analyze query` on planted runs.
+
+use std::fs;
+use std::path::Path;
+
+use parquet::file::reader::{FileReader, SerializedFileReader};
+use run_folder::{FaultEvent, RunFolder, reader};
+use serde_json::{Value, json};
+
+use crate::grouping::{table, two_repeats};
+use crate::planted::{analyze, analyze_in, plant_faults};
+
+/// Returns the values of the result's only column.
+fn column(results: &Path, sql: &str) -> Value {
+    table(results, &["query", sql])
+        .iter()
+        .map(|row| row.as_object().unwrap().values().next().unwrap().clone())
+        .collect()
+}
+
+#[test]
+fn results_do_not_depend_on_whether_runs_are_computed_one_by_one() {
+    let results = two_repeats();
+    for (sql, expected) in [
+        ("SELECT MAX(response_ms) AS ms FROM operations GROUP BY run ORDER BY ms", json!([20.0, 80.0])),
+        ("SELECT MAX(response_ms) FROM operations GROUP BY label", json!([80.0])),
+        ("SELECT COUNT(*) FROM operations", json!([1800])),
+        ("SELECT COUNT(*) FROM operations GROUP BY run HAVING MAX(response_ms) > 50", json!([900])),
+        ("SELECT COUNT(*) FROM (SELECT label AS run FROM operations) t GROUP BY run", json!([1800])),
+        ("SELECT DISTINCT MAX(response_ms) OVER () FROM operations", json!([80.0])),
+        ("SELECT COUNT(*) FROM (SELECT 1 AS one FROM operations) t", json!([1800])),
+        ("SELECT COUNT(*) FROM (SELECT op_id FROM operations LIMIT 901) t", json!([901])),
+        ("SELECT op_id FROM operations LIMIT 2 OFFSET 899", json!([899, 0])),
+        ("SELECT COUNT(*) FROM operations a JOIN operations b ON a.op_id = b.op_id", json!([3600])),
+        (
+            "SELECT COUNT(*) FROM operations WHERE op_id IN (SELECT op_id FROM operations WHERE response_ms > 50)",
+            json!([200]),
+        ),
+        ("SELECT MAX(fault_value) FROM operations JOIN factors USING (run) GROUP BY run", json!([20.0, 20.0])),
+        (
+            "SELECT COUNT(*) FROM operations WHERE member_name = 'etcd1' AND second = 12 AND phase = 'during'",
+            json!([20]),
+        ),
+        ("SELECT member_name FROM faults", json!(["etcd1", "etcd1"])),
+        ("SELECT COUNT(*) FROM samples WHERE member_name = 'etcd2' AND second = 30", json!([2])),
+        ("SELECT ok FROM summary WHERE kind = 'all' AND phase = 'all'", json!([900, 900])),
+    ] {
+        assert_eq!(column(results.path(), sql), expected, "{sql}");
+    }
+}
+
+#[test]
+fn integers_do_not_wrap_around() {
+    let results = two_repeats();
+    for (sql, expected) in [
+        ("SELECT COUNT(error) - COUNT(*) FROM operations", -1800_i64),
+        ("SELECT COUNT(*) * 10000000 FROM operations GROUP BY label", 18_000_000_000),
+        ("SELECT SUM(CASE WHEN outcome = 'ok' THEN 10000000 ELSE 0 END) FROM operations", 18_000_000_000),
+        ("SELECT MAX(endpoint * 100) FROM operations", 200),
+        ("SELECT MIN(failed - ok) FROM summary", -900),
+    ] {
+        assert_eq!(column(results.path(), sql), json!([expected]), "{sql}");
+    }
+}
+
+#[test]
+fn only_the_columns_of_a_query_are_read_and_a_damaged_run_is_named() {
+    let results = two_repeats();
+    let run = RunFolder::list(results.path()).unwrap().remove(0);
+    let path = run.operations_parquet();
+    let file = SerializedFileReader::new(fs::File::open(&path).unwrap()).unwrap();
+    let chunk = file.metadata().row_group(0).columns().iter().find(|chunk| chunk.column_path().string() == "revision");
+    let (start, length) = chunk.unwrap().byte_range();
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[start as usize..(start + length) as usize].fill(0xFF);
+    fs::write(&path, bytes).unwrap();
+
+    let sql = "SELECT COUNT(response_ms) FROM (SELECT * FROM operations WHERE phase = 'during') t";
+    assert_eq!(column(results.path(), sql), json!([600]));
+    let (code, out, err) =
+        analyze_in(results.path(), &["query", "SELECT COUNT(revision) AS n FROM operations", "--format", "csv"]);
+    assert_eq!((code, out.as_str()), (1, "n\n900\n"), "{err}");
+    assert!(err.contains(&run.name()), "{err}");
+}
+
+#[test]
+fn tables_have_the_documented_columns() {
+    let results = two_repeats();
+    for (name, documented_as) in [
+        ("operations", "operations"),
+        ("samples", "samples.parquet"),
+        ("faults", "faults"),
+        ("factors", "factors"),
+        ("runs", "runs"),
+    ] {
+        let (_, csv, err) =
+            analyze_in(results.path(), &["query", &format!("SELECT * FROM {name} LIMIT 1"), "--format", "csv"]);
+        let documented: Vec<Value> =
+            serde_json::from_slice(&analyze(&["columns", documented_as, "--format", "json"]).stdout).unwrap();
+        let documented: Vec<&str> = documented.iter().map(|row| row["column"].as_str().unwrap()).collect();
+        assert_eq!(csv.lines().next(), Some(documented.join(",").as_str()), "{name}: {err}");
+    }
+}
+
+#[test]
+fn bad_queries_get_one_message_with_a_next_step() {
+    let results = two_repeats();
+    let deep = format!("SELECT 1{}", " + 1".repeat(4000));
+    let long = format!("SELECT '{}'", "x".repeat(20_000));
+    for (sql, expected) in [
+        (
+            "SELECT respons_ms FROM operations",
+            "unknown column respons_ms at line 1, column 8: the nearest is response_ms",
+        ),
+        ("SELECT * FROM sumary", "unknown table sumary at line 1, column 15: the nearest is summary"),
+        (
+            "SELECT run\nFROM runs WHERE AND = 1 )",
+            "at line 2, column 25: expected the end, found )\n  FROM runs WHERE AND = 1 )\n                          ^",
+        ),
+        ("SELECT run FROM runs WHERE", "syntax error at line 1, column 27"),
+        ("DROP TABLE runs", "expected SELECT"),
+        ("SELECT * FROM read_csv('manifest.json')", "unknown table read_csv"),
+        ("SELECT run FROM operations WHERE member = 'etcd1'", "member_name is text"),
+        ("SELECT MIN(key), MAX(key) FROM operations", "name them with AS"),
+        ("SELECT ARRAY_AGG(run) FROM runs", "STRING_AGG"),
+        (&deep, "levels deep"),
+        (&long, "shorten it"),
+    ] {
+        let (code, out, err) = analyze_in(results.path(), &["query", sql]);
+        assert_eq!((code, out.as_str(), err.matches("error: ").count()), (2, "", 1), "{err}");
+        assert!(err.contains(expected), "{err}");
+    }
+}
+
+#[test]
+fn an_empty_result_has_a_note() {
+    let results = two_repeats();
+    let found = analyze_in(results.path(), &["query", "SELECT run FROM operations WHERE key < 0", "--format", "csv"]);
+    assert_eq!(found, (0, "run\n".to_owned(), "note: no row matches the query\n".to_owned()));
+}
+
+#[test]
+fn recorded_text_is_no_formula_in_csv_and_unchanged_in_json() {
+    let results = two_repeats();
+    let run = RunFolder::list(results.path()).unwrap().remove(0);
+    let fault = reader::faults(&run).unwrap().remove(0);
+    let texts = ["=1+1", "+1", "-1", "@SUM(A1)", "\t=A1", "=F(\"a\",1)", "a=b"];
+    plant_faults(&run, &texts.map(|text| FaultEvent { evidence: text.to_owned(), ..fault.clone() }));
+    let sql = format!("SELECT evidence, -1 AS number FROM faults WHERE run = '{}'", run.name());
+    let (_, csv, err) = analyze_in(results.path(), &["query", &sql, "--format", "csv"]);
+    let expected =
+        "evidence,number\n'=1+1,-1\n'+1,-1\n'-1,-1\n'@SUM(A1),-1\n'\t=A1,-1\n\"'=F(\"\"a\"\",1)\",-1\na=b,-1\n";
+    assert_eq!(csv, expected, "{err}");
+    assert_eq!(column(results.path(), &sql), json!(texts));
+}
