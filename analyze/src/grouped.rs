@@ -3,6 +3,7 @@
 
 pub mod cdf;
 pub mod delta;
+mod expressions;
 mod key;
 pub mod latency;
 mod pool;

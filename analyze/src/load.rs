@@ -217,7 +217,7 @@ impl Run {
         &self,
         columns: &[&str],
         kinds: Kinds,
-    ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
+    ) -> Result<impl Iterator<Item = Result<DataFrame>> + use<>> {
         let is_asked = self.is_asked();
         let takes_all = kinds == Kinds::All && self.of_kind.is_none();
         self.operations_in_frames(columns, move |kind| takes_all || is_asked(kind))
@@ -226,7 +226,7 @@ impl Run {
     /// Returns the faults with the columns of the current format.
     pub(crate) fn faults(&self) -> Result<DataFrame> {
         let batch = run_folder::fault::to_batch(&self.listed.faults);
-        frames::whole(frames::frames(self.folder.faults_parquet(), || Ok(iter::once(Ok(batch))))?)
+        frames::whole(frames::frames(self.folder.faults_parquet(), &|| Ok(iter::once(Ok(batch.clone()))))?)
     }
 
     /// Returns what became of leases, the lock and watches.
@@ -265,17 +265,17 @@ impl Run {
     }
 
     /// Reads `columns`, which must not be empty, of the operations of wanted kinds.
-    fn operations_in_frames(
+    fn operations_in_frames<F: Fn(Kind) -> bool>(
         &self,
         columns: &[&str],
-        is_wanted: impl Fn(Kind) -> bool,
-    ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
+        is_wanted: F,
+    ) -> Result<impl Iterator<Item = Result<DataFrame>> + use<F>> {
         let path = self.folder.operations_parquet();
         // Most runs need no second look at each row.
         let is_mixed = self.of_kind.is_some() || self.listed.manifest.spec.workload.has_others();
         let is_added = is_mixed && !columns.contains(&KIND);
         let read = if is_added { [columns, &[KIND]].concat() } else { columns.to_vec() };
-        let frames = frames::frames(path.clone(), move || reader::operations_in_views(&self.folder, &read))?;
+        let frames = frames::frames(path.clone(), &|| reader::operations_in_views(&self.folder, &read))?;
         let split_by_kind = move |frame: DataFrame| -> PolarsResult<DataFrame> {
             let kinds = frame.column(KIND)?.str()?;
             let is_wanted = |kind: Option<&str>| kind.and_then(Kind::named).is_some_and(&is_wanted);
@@ -322,7 +322,7 @@ impl Run {
     /// Reads `columns` of the samples.
     pub fn samples(&self, columns: &[&str]) -> Result<DataFrame> {
         let path = self.folder.samples_parquet();
-        frames::whole(frames::frames(path, || reader::samples(&self.folder, columns))?)
+        frames::whole(frames::frames(path, &|| reader::samples(&self.folder, columns))?)
     }
 }
 

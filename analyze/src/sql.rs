@@ -8,6 +8,7 @@ mod query;
 pub mod recorded;
 mod scan;
 mod syntax;
+pub(crate) mod text_keys;
 mod widen;
 
 pub use condition::Condition;

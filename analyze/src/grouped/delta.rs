@@ -3,8 +3,9 @@
 
 use polars::prelude::*;
 
+use super::expressions::columns;
 use super::pool::first_row_text;
-use super::times::{self, columns};
+use super::times;
 use super::{Grouping, OperationKey, PooledRun, summary};
 use crate::Result;
 use crate::load::Kinds;
@@ -38,7 +39,8 @@ pub fn measure(
     }
     let needed = [&times::COLUMNS_NEEDED[..], &["kind"]].concat();
     let selected: Vec<&str> = keys.iter().filter(|key| !needed.contains(key)).chain(&needed).copied().collect();
-    let operations = grouping.read(runs, Kinds::Mix, &needed, |operations, _| operations.select(columns(&selected)))?;
+    let operations =
+        grouping.read(runs, Kinds::Mix, &needed, |operations, _| operations.select(columns(&selected)).collect())?;
     let operations = split(&operations, &keys)?;
     let mut measured = Vec::new();
     for (group_keys, mut summary) in split(&summaries.collect()?, &keys)? {

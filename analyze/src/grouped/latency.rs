@@ -2,7 +2,8 @@
 
 use polars::prelude::*;
 
-use super::times::{self, columns, divide_exactly, quantile_ms};
+use super::expressions::{ascending, columns, divide_exactly};
+use super::times::{self, Times};
 use super::{Grouping, PooledRun};
 use crate::Result;
 use crate::load::Kinds;
@@ -13,10 +14,11 @@ const QUANTILES: [(&str, f64); 5] = [("min", 0.0), ("p50", 0.5), ("p90", 0.9), (
 pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bin_ns: i64) -> Result<DataFrame> {
     let own_keys = grouping.key_columns(&[]);
     let keys = [&["from_ns"], &own_keys[..]].concat();
+    let mut times = Times::default();
     let partials = grouping.read(runs, Kinds::Mix, &times::COLUMNS_NEEDED, |operations, info| {
         let is_measured = col("intended_ns").gt_eq(lit(0)).and(col("intended_ns").lt(lit(info.phases.end_ns())));
         let from_ns = (col("intended_ns") - col("intended_ns") % lit(bin_ns)).alias("from_ns");
-        times::partial(operations.filter(is_measured).with_column(from_ns), &keys, &[])
+        times.reduce(operations.filter(is_measured).with_column(from_ns), &keys, &[])
     })?;
     let end_ns = runs.iter().map(|run| run.info.phases.end_ns()).max().unwrap_or(0);
     let mut selected = columns(&own_keys);
@@ -28,8 +30,10 @@ pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bin_ns: i64) -> Result
     ]);
     for time in ["response", "service"] {
         selected.extend(
-            QUANTILES.map(|(name, fraction)| quantile_ms(time, "ok", fraction).alias(format!("{time}_{name}_ms"))),
+            QUANTILES.map(|(name, fraction)| {
+                times.quantile_ms(time, "ok", lit(fraction)).alias(format!("{time}_{name}_ms"))
+            }),
         );
     }
-    Ok(times::merge(partials.lazy(), &keys, &[]).sort(keys, times::ascending()).select(selected).collect()?)
+    Ok(times::merge(partials.lazy(), &keys, &[]).sort(keys, ascending()).select(selected).collect()?)
 }

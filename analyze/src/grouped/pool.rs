@@ -10,6 +10,9 @@ use crate::tables::group_by::group_items;
 use crate::tables::{outcomes, stack};
 use crate::{Error, Result};
 
+/// Rows that are grouped together: few enough for the cache, many enough that planning a query does not count.
+const PART_ROWS: usize = 1 << 17;
+
 /// Runs with the same factors; a single run unless [`Grouping::pools_runs`].
 pub struct Pool<'a> {
     /// One row with the columns that name the pool.
@@ -63,7 +66,7 @@ impl Grouping {
         runs: &[PooledRun<'_>],
         kinds: Kinds,
         columns: &[&str],
-        reduce: impl Fn(LazyFrame, &RunInfo) -> LazyFrame,
+        mut reduce: impl FnMut(LazyFrame, &RunInfo) -> PolarsResult<DataFrame>,
     ) -> Result<DataFrame> {
         let keys = self.operation_keys();
         let condition_columns = self.condition.as_ref().map(|condition| condition.columns()).unwrap_or_default();
@@ -74,7 +77,8 @@ impl Grouping {
         needed.dedup();
         let mut reduced = Vec::new();
         for PooledRun { run, info } in runs {
-            Recorded::Operations.read(run, info, kinds, &needed, |part| {
+            for part in Recorded::Operations.read(run, info, kinds, &needed, PART_ROWS)? {
+                let part = part?;
                 check_members_known(run, &keys, &part)?;
                 // An outcome of a later version would be counted in no column.
                 outcomes(&part)?;
@@ -85,9 +89,8 @@ impl Grouping {
                 if keys.contains(&OperationKey::Member) {
                     rows = rows.with_column(col(OperationKey::Member.source()).alias(OperationKey::Member.column()));
                 }
-                reduced.push(reduce(rows, info).collect().map_err(|error| self.blame_condition(error))?);
-                Ok(())
-            })?;
+                reduced.push(reduce(rows, info).map_err(|error| self.blame_condition(error))?);
+            }
         }
         Ok(stack(reduced)?.unwrap_or_default())
     }

@@ -4,7 +4,8 @@ use polars::prelude::*;
 use run_folder::operation::{Kind, Outcome};
 use run_folder::phases::{Phase, Phases};
 
-use super::times::{self, COUNTED_AS, TIMES, columns, divide, is_counted_as, quantile_ms, to_ms, union};
+use super::expressions::{COUNTED_AS, ascending, columns, divide, is_counted_as, union};
+use super::times::{self, TIMES, Times};
 use super::{Grouping, PooledRun};
 use crate::Result;
 use crate::load::Kinds;
@@ -23,20 +24,22 @@ pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
 
 /// As [`table`], with every phase for each group.
 pub(super) fn with_empty_rows(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<LazyFrame> {
+    let (groups, times) = groups(runs, grouping, Kinds::All)?;
     let is_edge = is_phase(Phase::Edge);
     let mut selected = columns(&grouping.key_columns(&KEYS));
     selected.extend(columns(&["kind", "phase", "length_s", "count", "ok", "failed", "unknown", "unsent"]));
     selected.push(when(is_edge.clone()).then(lit(NULL)).otherwise(col("in_flight")).alias("in_flight"));
     selected.push(when(is_edge).then(lit(NULL)).otherwise(divide(col("ok_due"), col("length_s"))).alias("ops_per_s"));
     for time in TIMES {
-        let mean_ms = to_ms(divide(col(time).list().sum(), col("ok")));
-        selected.push(mean_ms.alias(format!("{time}_mean_ms")));
+        selected.push(times.mean_ms(time).alias(format!("{time}_mean_ms")));
         selected.extend(
-            quantiles().map(|(name, fraction)| quantile_ms(time, "ok", fraction).alias(format!("{time}_{name}_ms"))),
+            quantiles().map(|(name, fraction)| {
+                times.quantile_ms(time, "ok", lit(fraction)).alias(format!("{time}_{name}_ms"))
+            }),
         );
     }
-    selected.extend(censored_quantiles(runs));
-    Ok(groups(runs, grouping, Kinds::All)?.select(selected))
+    selected.extend(censored_quantiles(runs, &times));
+    Ok(groups.select(selected))
 }
 
 fn quantiles() -> impl DoubleEndedIterator<Item = (&'static str, f64)> {
@@ -44,16 +47,16 @@ fn quantiles() -> impl DoubleEndedIterator<Item = (&'static str, f64)> {
 }
 
 /// Quantiles of response time over all operations due. Where the rank is without an answer, they are a lower bound.
-fn censored_quantiles(runs: &[PooledRun<'_>]) -> Vec<Expr> {
+fn censored_quantiles(runs: &[PooledRun<'_>], times: &Times) -> Vec<Expr> {
     // Older files do not contain the deadline; the slowest answer stands in for it.
     let deadline_ms =
         runs.iter().map(|run| run.info.deadline_ms).reduce(f64::min).filter(|&deadline_ms| deadline_ms > 0.0);
-    let bound_ms = deadline_ms.map_or_else(|| quantile_ms("response", "ok", 1.0), lit);
+    let bound_ms = deadline_ms.map_or_else(|| times.quantile_ms("response", "ok", lit(1.0)), lit);
     let bound_ms = when(col("count").gt(lit(0))).then(bound_ms).otherwise(lit(NULL));
     let mut expressions = Vec::new();
     let mut bound_from = lit(NULL).cast(DataType::String);
     for (name, fraction) in quantiles().rev() {
-        let exact_ms = quantile_ms("response", "count", fraction);
+        let exact_ms = times.quantile_ms("response", "count", lit(fraction));
         bound_from =
             when(exact_ms.clone().is_null().and(bound_ms.clone().is_not_null())).then(lit(name)).otherwise(bound_from);
         expressions.insert(0, exact_ms.fill_null(bound_ms.clone()).alias(format!("response_due_{name}_ms")));
@@ -64,17 +67,18 @@ fn censored_quantiles(runs: &[PooledRun<'_>]) -> Vec<Expr> {
 
 /// Returns a row for each kind, phase and group in that order, totals included, with the columns of [`times::merge`],
 /// `length_s`, `in_flight`, and `ok_due`: the acknowledged operations that were due in the time of the phase.
-pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) -> Result<LazyFrame> {
+pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) -> Result<(LazyFrame, Times)> {
     let own_keys = grouping.key_columns(&KEYS);
     let keys = [&own_keys[..], &KEYS].concat();
     let needed = [&times::COLUMNS_NEEDED[..], &KEYS].concat();
+    let mut times = Times::default();
     let partials = grouping.read(runs, kinds, &needed, |operations, info| {
         let overdue = [
             outlasts_phase(&info.phases).alias("in_flight"),
             col("end_ns").gt(lit(info.phases.end_ns())).alias("in_flight_at_end"),
         ];
         let sums = ["in_flight", "in_flight_at_end"].map(|name| col(name).sum().cast(DataType::UInt64));
-        times::partial(operations.with_columns(overdue), &keys, &sums)
+        times.reduce(operations.with_columns(overdue), &keys, &sums)
     })?;
     let kinds_found = partials.column("kind")?.unique()?;
     let kinds_of_mix: Vec<&str> = kinds_found.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).collect();
@@ -88,7 +92,7 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
         vec![position("kind", kind_order()), col("kind"), position("phase", Phase::ALL.map(Phase::as_str))],
         columns(&own_keys),
     ];
-    Ok(merged.with_column(length_s(runs)).sort_by_exprs(order.concat(), times::ascending()))
+    Ok((merged.with_column(length_s(runs)).sort_by_exprs(order.concat(), ascending()), times))
 }
 
 /// Whether an operation was still in flight at the end of the phase in which it was due.
@@ -121,7 +125,6 @@ fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>])
     ];
     let empty = partials
         .unique_generic(Some(columns(keys)), UniqueKeepStrategy::Any)
-        .with_columns(TIMES.map(|time| col(time).list().head(lit(0))))
         .with_columns([zero.clone().alias("in_flight"), zero.clone().alias("ok_due")])
         .with_columns(without_operations);
     let phases = Phase::ALL.into_iter().filter(|&phase| runs.iter().any(|run| has_phase(run, phase)));

@@ -2,7 +2,7 @@
 
 use polars::prelude::*;
 
-use super::times::{self, columns, divide};
+use super::expressions::{ascending, columns, count_by_outcome, counts, divide, union};
 use super::{Grouping, OperationKey, PooledRun};
 use crate::Result;
 use crate::load::Kinds;
@@ -15,13 +15,13 @@ pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
     let own_keys = grouping.key_columns(&[]);
     let keys = [&["second"], &own_keys[..]].concat();
     let partials = grouping.read(runs, Kinds::Mix, &["second", "outcome"], |operations, _| {
-        times::count_by_outcome(operations.filter(col("second").is_not_null()), &keys, &[])
+        count_by_outcome(operations.filter(col("second").is_not_null()), &keys, &[]).collect()
     })?;
-    let counted = partials.clone().lazy().group_by(columns(&keys)).agg(times::counts());
+    let counted = partials.clone().lazy().group_by(columns(&keys)).agg(counts());
     let mut cells = lengths(runs)?.lazy();
     if !own_keys.is_empty() {
         let groups = groups(runs, grouping, &partials)?.with_row_index("group", None);
-        cells = cells.cross_join(groups, None).sort(["second", "group"], times::ascending());
+        cells = cells.cross_join(groups, None).sort(["second", "group"], ascending());
     } else if grouping.condition.is_some() && partials.height() == 0 {
         cells = cells.limit(0);
     }
@@ -49,10 +49,10 @@ fn lengths(runs: &[PooledRun<'_>]) -> PolarsResult<DataFrame> {
 /// Returns the groups in order. Grouped by member alone, these include the members that got no request.
 fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, partials: &DataFrame) -> PolarsResult<LazyFrame> {
     let keys = grouping.key_columns(&[]);
-    let mut groups = partials.clone().lazy().select(columns(&keys)).sort(keys, times::ascending());
+    let mut groups = partials.clone().lazy().select(columns(&keys)).sort(keys, ascending());
     if grouping.operation_keys() == [OperationKey::Member] && grouping.condition.is_none() {
         let members: Vec<&str> = runs.iter().flat_map(|run| &run.info.members).map(String::as_str).collect();
-        groups = times::union(vec![df!("member" => members)?.lazy(), groups])?;
+        groups = union(vec![df!("member" => members)?.lazy(), groups])?;
     }
     Ok(groups.unique_stable(None, UniqueKeepStrategy::First))
 }

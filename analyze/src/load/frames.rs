@@ -16,8 +16,8 @@ use crate::{Error, Result};
 /// Returns a frame for each batch of the table at `path`, which `open` opens.
 pub(super) fn frames<Batches: Iterator<Item = run_folder::Result<RecordBatch>>>(
     path: PathBuf,
-    open: impl FnOnce() -> run_folder::Result<Batches>,
-) -> Result<impl Iterator<Item = Result<DataFrame>>> {
+    open: &dyn Fn() -> run_folder::Result<Batches>,
+) -> Result<impl Iterator<Item = Result<DataFrame>> + use<Batches>> {
     let mut batches = undamaged(&path, || Ok(open()?))?;
     Ok(std::iter::from_fn(move || {
         let taken = |batch: run_folder::Result<_>| frame(batch?).map_err(Error::unreadable(&path));

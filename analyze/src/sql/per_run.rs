@@ -8,6 +8,7 @@ use polars_plan::dsl::{DslPlan, FileScanDsl};
 
 use super::plan::{inputs, is_row_wise, schema};
 use super::scan::{TableScan, lazy_frame, projected_schema};
+use super::text_keys::group_by_text;
 
 const RUN: &str = "run";
 
@@ -15,10 +16,33 @@ const RUN: &str = "run";
 pub(super) fn split(plan: &mut DslPlan) -> PolarsResult<()> {
     if let Some(Separable { scan, .. }) = separable(plan)? {
         let schema = schema(plan)?;
-        *plan = lazy_frame(PerRunScan { plan: plan.clone(), scan }, schema)?.logical_plan;
+        *plan = lazy_frame(PerRunScan { plan: with_fast_groups(plan.clone())?, scan }, schema)?.logical_plan;
         return Ok(());
     }
     inputs(plan).into_iter().try_for_each(split)
+}
+
+/// Replaces each `GROUP BY` of a separable plan that has columns of text among its keys by [`group_by_text`].
+fn with_fast_groups(mut plan: DslPlan) -> PolarsResult<DslPlan> {
+    if let Some(input) = inputs(&mut plan).into_iter().next() {
+        *input = with_fast_groups(input.clone())?;
+    }
+    let DslPlan::GroupBy { input, keys, aggs, predicates, .. } = &plan else { return Ok(plan) };
+    let input_schema = schema(input)?;
+    let mut texts = Vec::new();
+    let mut others = Vec::new();
+    for key in keys {
+        match key {
+            Expr::Column(name) if input_schema.get(name) == Some(&DataType::String) => texts.push(name.as_str()),
+            other => others.push(other.clone()),
+        }
+    }
+    // HAVING may refer to the keys, which would no longer be keys.
+    if texts.is_empty() || !predicates.is_empty() {
+        return Ok(plan);
+    }
+    let columns: Vec<Expr> = schema(&plan)?.iter_names_cloned().map(col).collect();
+    Ok(group_by_text(input.as_ref().clone().into(), &texts, &others, aggs).select(columns).logical_plan)
 }
 
 /// A plan whose result for all runs is the concatenation of its results for each run.

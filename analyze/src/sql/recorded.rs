@@ -1,5 +1,7 @@
 //! The recorded tables as SQL sees them: the columns of their files, and columns that are derived from these.
 
+use std::iter;
+
 use polars::prelude::*;
 use run_folder::phases::Phase;
 use run_folder::spec::Effect;
@@ -10,7 +12,7 @@ use crate::load::{Kinds, Run, RunInfo};
 use crate::tables::leader_periods::Leadership;
 use crate::tables::table_row::{Documented, documented};
 use crate::tables::{NS_PER_S, integers};
-use crate::{Result, interruption};
+use crate::{Error, Result, interruption};
 
 /// The derived columns of `operations`.
 pub const OPERATIONS: &[Documented] = documented! {
@@ -39,8 +41,8 @@ pub const FAULTS: &[Documented] = documented! {
     "member_name", "text", "in SQL only: name of the member that was hit (target)";
 };
 
-/// Rows that are processed together: few enough to bound memory, many enough that planning a query does not count.
-const PART_ROWS: usize = 1 << 20;
+/// The first and the last sample of the leader also stand for this much time outside of them.
+const SAMPLE_REACH_NS: u64 = 1_000_000_000;
 
 /// A table that each run has a file of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -130,35 +132,47 @@ impl Recorded {
         needed
     }
 
-    /// Reads `columns` of a run's table, which may include factors, and passes them to `handle` in one or more parts.
-    pub(crate) fn read(
+    /// Reads `columns` of a run's table, which may include factors, in one or more parts of about `part_rows` rows.
+    pub(crate) fn read<'a>(
         self,
-        run: &Run,
-        info: &RunInfo,
+        run: &'a Run,
+        info: &'a RunInfo,
         kinds: Kinds,
-        columns: &[&str],
-        mut handle: impl FnMut(DataFrame) -> Result<()>,
-    ) -> Result<()> {
+        columns: &'a [&'a str],
+        part_rows: usize,
+    ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
         let needs_roles = self == Self::Operations && columns.contains(&"role");
         let leadership = if needs_roles { run.leadership(info)? } else { Leadership::default() };
-        let deriver = Deriver { table: self, run, info, leadership };
+        let deriver = Deriver { table: self, info, run, leadership };
         let file_columns = self.file_columns(columns);
-        match self {
-            Self::Samples => handle(deriver.frame(run.samples(&file_columns)?, columns)?),
-            Self::Faults => handle(deriver.frame(run.faults()?, columns)?),
-            Self::Operations => {
-                let mut batches = run.operation_batches(&file_columns, kinds)?.peekable();
-                while let Some(first) = batches.next() {
-                    let mut part = first?;
-                    while let Some(batch) = batches.next_if(|_| part.height() < PART_ROWS) {
-                        part.vstack_mut_owned(batch?)?;
-                    }
-                    interruption::check()?;
-                    handle(deriver.frame(part, columns)?)?;
+        let batches: Box<dyn Iterator<Item = Result<DataFrame>>> = match self {
+            Self::Operations => Box::new(run.operation_batches(&file_columns, kinds)?),
+            Self::Samples => Box::new(iter::once(run.samples(&file_columns))),
+            Self::Faults => Box::new(iter::once(run.faults())),
+        };
+        // Factors are added to whole parts: concatenating would write their value out for each row.
+        let (factors, own): (Vec<&str>, Vec<&str>) = columns.iter().partition(|name| self.factor(name).is_some());
+        let batches = batches.map(move |batch| {
+            interruption::check()?;
+            Ok::<_, Error>(deriver.frame(batch?, &own)?)
+        });
+        let mut batches = batches.peekable();
+        Ok(iter::from_fn(move || {
+            let part = batches.next()?.and_then(|mut part| {
+                while let Some(batch) = batches.next_if(|_| part.height() < part_rows) {
+                    part.vstack_mut_owned(batch?)?;
                 }
-                Ok(())
-            }
-        }
+                let factors = factors.iter().filter_map(|name| self.factor(name));
+                let factors: Vec<Column> = factors.map(|factor| factor.column(run, part.height())).collect();
+                Ok(part.hstack(&factors)?.select(columns.iter().copied())?)
+            });
+            Some(part)
+        }))
+    }
+
+    /// Returns the factor with this name, unless the file has such a column.
+    fn factor(self, name: &str) -> Option<&'static Factor> {
+        Factor::find(name).filter(|_| self.file_schema().index_of(name).is_err())
     }
 }
 
@@ -205,10 +219,7 @@ impl Deriver<'_> {
             (_, "service_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("start_ns")?)?, 1e6),
             (_, "member_name") => texts(&self.info.members, self.members(rows)?.collect()),
             (_, "role") => self.roles(rows),
-            _ => match Factor::find(name) {
-                Some(factor) => Ok(factor.column(self.run, rows.height())),
-                None => polars_bail!(ColumnNotFound: "{name}"),
-            },
+            _ => polars_bail!(ColumnNotFound: "{name}"),
         }
     }
 
@@ -226,12 +237,13 @@ impl Deriver<'_> {
         let faults = self.run.listed.faults.iter();
         let harmful = faults.filter(|fault| fault.applied_ns.is_some() && !harmless.contains(&fault.kind.as_str()));
         let slow_members: Vec<usize> = harmful.filter_map(|fault| fault.target.try_into().ok()).collect();
-        // The first and the last sample also stand for the moments outside of them.
         let (first_ns, last_ns) = self.leadership.known_ns().unwrap_or_default();
         let operations = self.members(rows)?.zip(integers(rows, "intended_ns")?.into_no_null_iter());
         let indices = operations.map(|(member, due_ns)| {
             let member = member? as usize;
-            let position = match self.leadership.leader_at(due_ns.clamp(first_ns, last_ns)) {
+            let sampled_ns =
+                Some(due_ns.clamp(first_ns, last_ns)).filter(|time_ns| time_ns.abs_diff(due_ns) <= SAMPLE_REACH_NS);
+            let position = match sampled_ns.and_then(|time_ns| self.leadership.leader_at(time_ns)) {
                 None => 0,
                 Some(leader) if leader == member => 1,
                 Some(_) => 2,

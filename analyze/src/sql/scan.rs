@@ -54,6 +54,8 @@ impl RunSet {
         let mut rows = DataFrame::empty_with_schema(&projected_schema(args)?);
         for result in results {
             match result {
+                // Appending to an empty frame would write out the factors of a single run.
+                Ok(frame) if rows.height() == 0 => rows = frame,
                 Ok(frame) => rows.vstack_mut_owned(frame).map(drop)?,
                 Err(Error::Table(error)) => return Err(error),
                 Err(Error::Interrupted) => polars_bail!(ComputeError: "interrupted"),
@@ -107,14 +109,10 @@ impl AnonymousScan for TableScan {
         let schema = projected_schema(&args)?;
         let columns: Vec<&str> = schema.iter_names().map(PlSmallStr::as_str).collect();
         self.set.concat(self.runs.clone(), &args, |index| {
-            interruption::check()?;
             let run = &self.set.runs[index];
-            let mut rows = DataFrame::empty_with_schema(&schema);
-            self.table.read(run, &run.facts_beforehand()?, Kinds::All, &columns, |part| {
-                rows.vstack_mut_owned(part)?;
-                Ok(())
-            })?;
-            Ok(rows)
+            let info = run.facts_beforehand()?;
+            let mut parts = self.table.read(run, &info, Kinds::All, &columns, args.n_rows.unwrap_or(usize::MAX))?;
+            parts.next().unwrap_or_else(|| Ok(DataFrame::empty_with_schema(&schema)))
         })
     }
 }

@@ -157,7 +157,7 @@ impl Sorted {
     }
 
     /// The value at `rank`, counted from 0; `None` beyond the last.
-    fn at(&self, rank: usize) -> Option<i64> {
+    pub fn at(&self, rank: usize) -> Option<i64> {
         match &self.parts[..] {
             [part] => part.get(rank),
             parts if rank < self.count => {

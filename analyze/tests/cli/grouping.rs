@@ -29,12 +29,17 @@ pub(crate) fn round_robin(slow_ms: i64) -> Vec<Operation> {
     operations.collect()
 }
 
+/// Returns a sample of the leader for each second.
+fn each_second(leader: impl Fn(i64) -> i8) -> Vec<(i64, i8)> {
+    (0..=30).map(|second| (second * S, leader(second))).collect()
+}
+
 /// Two repeats in which etcd0 leads, and the follower etcd1 takes 20 and 80 ms under the fault.
 pub(crate) fn two_repeats() -> tempfile::TempDir {
     let results = tempfile::tempdir().unwrap();
     for slow_ms in [20, 80] {
         let run = plant(results.path(), "delay20_mid", &round_robin(slow_ms), true, |_| {});
-        plant_leaders(&run, &[(0, 0), (30 * S, 0)]);
+        plant_leaders(&run, &each_second(|_| 0));
     }
     results
 }
@@ -85,12 +90,17 @@ fn timeouts_count_for_the_member_that_they_were_sent_to() {
 fn role_follows_the_leader_and_is_not_guessed() {
     let results = tempfile::tempdir().unwrap();
     let changed = plant(results.path(), "changed", &round_robin(20), true, |_| {});
-    plant_leaders(&changed, &[(0, 1), (15 * S, 0), (30 * S, 0)]);
-    plant_leaders(&plant(results.path(), "unsampled", &round_robin(20), true, |_| {}), &[]);
+    plant_leaders(&changed, &each_second(|second| i8::from(second < 15)));
+    plant_leaders(&plant(results.path(), "cut_off", &round_robin(20), true, |_| {}), &each_second(|_| 0)[..10]);
     let rows = table(results.path(), &["summary", "--by", "role", "--where", "member = 'etcd1'"]);
     assert_eq!(
         cells(&rows, json!({"kind": "all", "phase": "all"}), &["label", "role", "count"]),
-        json!([["changed", "slow follower", 150], ["changed", "slow leader", 150], ["unsampled", "slow", 300]])
+        json!([
+            ["changed", "slow follower", 150],
+            ["changed", "slow leader", 150],
+            ["cut_off", "slow", 200],
+            ["cut_off", "slow follower", 100]
+        ])
     );
 }
 
@@ -159,7 +169,7 @@ fn delta_compares_each_group_with_itself() {
     let rows = table(results.path(), &["delta", "--by", "run,kind", "--where", "member = 'etcd1'"]);
     assert_eq!(
         cells(&rows, json!({"compared": "during/before"}), &["kind", "response_p50_ms"]),
-        json!([["get", 20.0], ["put", 20.0], ["get", 80.0], ["put", 80.0]])
+        json!([["put", 20.0], ["get", 20.0], ["put", 80.0], ["get", 80.0]])
     );
 }
 
@@ -174,7 +184,7 @@ fn a_slow_member_is_compared_with_healthy_ones_of_the_baselines() {
     faults[0].asked_ns = 0;
     crate::planted::plant_faults(&slow, &faults);
     for run in [baseline, slow] {
-        plant_leaders(&run, &[(0, 0), (30 * S, 0)]);
+        plant_leaders(&run, &each_second(|_| 0));
     }
     let rows = table(results.path(), &["delta", "--by", "role", "--pattern", "delay*"]);
     let filter = json!({"kind": "all", "compared": "during/baseline", "member_role": "slow follower"});

@@ -145,7 +145,12 @@ fn recorded_text_is_no_formula_in_csv_and_unchanged_in_json() {
     let run = RunFolder::list(results.path()).unwrap().remove(0);
     let fault = reader::faults(&run).unwrap().remove(0);
     let texts = ["=1+1", "+1", "-1", "@SUM(A1)", "\t=A1", "=F(\"a\",1)", "a=b"];
-    plant_faults(&run, &texts.map(|text| FaultEvent { evidence: text.to_owned(), ..fault.clone() }));
+    let faults = texts.iter().zip(0..).map(|(text, fault_id)| FaultEvent {
+        fault_id,
+        evidence: text.to_string(),
+        ..fault.clone()
+    });
+    plant_faults(&run, &faults.collect::<Vec<_>>());
     let sql = format!("SELECT evidence, -1 AS number FROM faults WHERE run = '{}'", run.name());
     let (_, csv, err) = analyze_in(results.path(), &["query", &sql, "--format", "csv"]);
     let expected =
