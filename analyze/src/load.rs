@@ -1,7 +1,4 @@
 //! Finds and reads runs. Only this module, [`crate::bundle`] and [`crate::import`] access run folders.
-//!
-//! Parquet files are read by the `arrow` crate alone. The decoder of polars would add nearly two CPU-minutes to a
-//! build.
 
 mod factors;
 mod for_checks;

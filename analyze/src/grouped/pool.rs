@@ -10,9 +10,6 @@ use crate::tables::group_by::group_items;
 use crate::tables::{outcomes, stack};
 use crate::{Error, Result};
 
-/// Rows that are grouped together: few enough for the cache, many enough that planning a query does not count.
-const PART_ROWS: usize = 1 << 17;
-
 /// Runs with the same factors; a single run unless [`Grouping::pools_runs`].
 pub struct Pool<'a> {
     /// One row with the columns that name the pool.
@@ -77,7 +74,7 @@ impl Grouping {
         needed.dedup();
         let mut reduced = Vec::new();
         for PooledRun { run, info } in runs {
-            for part in Recorded::Operations.read(run, info, kinds, &needed, PART_ROWS)? {
+            for part in Recorded::Operations.read(run, info, kinds, &needed)? {
                 let part = part?;
                 check_members_known(run, &keys, &part)?;
                 // An outcome of a later version would be counted in no column.

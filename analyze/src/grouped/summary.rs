@@ -1,5 +1,7 @@
 //! The summary of groups, with the columns of [`crate::tables::summary`].
 
+use std::collections::HashMap;
+
 use polars::prelude::*;
 use run_folder::operation::{Kind, Outcome};
 use run_folder::phases::{Phase, Phases};
@@ -38,31 +40,34 @@ pub(super) fn with_empty_rows(runs: &[PooledRun<'_>], grouping: &Grouping) -> Re
             }),
         );
     }
-    selected.extend(censored_quantiles(runs, &times));
-    Ok(groups.select(selected))
+    selected.extend(
+        quantiles()
+            .map(|(name, fraction)| times.quantile_ms("response", "count", lit(fraction)).alias(due_column(name))),
+    );
+    Ok(groups.select(selected).with_columns(lower_bounds(runs)))
+}
+
+fn due_column(quantile: &str) -> String {
+    format!("response_due_{quantile}_ms")
 }
 
 fn quantiles() -> impl DoubleEndedIterator<Item = (&'static str, f64)> {
     stats::QUANTILES.into_iter().chain([("max", 1.0)])
 }
 
-/// Quantiles of response time over all operations due. Where the rank is without an answer, they are a lower bound.
-fn censored_quantiles(runs: &[PooledRun<'_>], times: &Times) -> Vec<Expr> {
+/// Fills in a lower bound for the quantiles over all operations due whose rank is without an answer, and names the first.
+fn lower_bounds(runs: &[PooledRun<'_>]) -> Vec<Expr> {
     // Older files do not contain the deadline; the slowest answer stands in for it.
     let deadline_ms =
         runs.iter().map(|run| run.info.deadline_ms).reduce(f64::min).filter(|&deadline_ms| deadline_ms > 0.0);
-    let bound_ms = deadline_ms.map_or_else(|| times.quantile_ms("response", "ok", lit(1.0)), lit);
+    let bound_ms = deadline_ms.map_or_else(|| col("response_max_ms"), lit);
     let bound_ms = when(col("count").gt(lit(0))).then(bound_ms).otherwise(lit(NULL));
-    let mut expressions = Vec::new();
-    let mut bound_from = lit(NULL).cast(DataType::String);
-    for (name, fraction) in quantiles().rev() {
-        let exact_ms = times.quantile_ms("response", "count", lit(fraction));
-        bound_from =
-            when(exact_ms.clone().is_null().and(bound_ms.clone().is_not_null())).then(lit(name)).otherwise(bound_from);
-        expressions.insert(0, exact_ms.fill_null(bound_ms.clone()).alias(format!("response_due_{name}_ms")));
-    }
-    expressions.push(bound_from.alias("response_due_bound_from"));
-    expressions
+    let first_bound = quantiles().rev().fold(lit(NULL).cast(DataType::String), |later, (name, _)| {
+        when(col(due_column(name)).is_null()).then(lit(name)).otherwise(later)
+    });
+    let bound_from = when(bound_ms.clone().is_not_null()).then(first_bound).otherwise(lit(NULL));
+    let filled = quantiles().map(|(name, _)| col(due_column(name)).fill_null(bound_ms.clone()));
+    filled.chain([bound_from.alias("response_due_bound_from")]).collect()
 }
 
 /// Returns a row for each kind, phase and group in that order, totals included, with the columns of [`times::merge`],
@@ -84,6 +89,7 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
     let kinds_of_mix: Vec<&str> = kinds_found.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).collect();
     let mut rows = with_phase_totals(partials.lazy(), &[&own_keys[..], &["kind"]].concat(), runs)?;
     if kinds_of_mix.len() > 1 {
+        rows = rows.collect()?.lazy();
         let of_mix = rows.clone().filter(is_any("kind", kinds_of_mix));
         rows = union(vec![rows, of_mix.with_column(lit(ALL_KINDS).alias("kind"))])?;
     }
@@ -123,12 +129,14 @@ fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>])
             .with_columns([phase_column(Phase::Before), if_ok("in_flight")])
             .with_columns(without_operations.clone()),
     ];
-    let empty = partials
-        .unique_generic(Some(columns(keys)), UniqueKeepStrategy::Any)
-        .with_columns([zero.clone().alias("in_flight"), zero.clone().alias("ok_due")])
-        .with_columns(without_operations);
     let phases = Phase::ALL.into_iter().filter(|&phase| runs.iter().any(|run| has_phase(run, phase)));
-    rows.extend(phases.map(|phase| empty.clone().with_column(phase_column(phase))));
+    let phases = df!("each_phase" => phases.map(Phase::as_str).collect::<Vec<_>>())?;
+    let empty = [col("each_phase").alias("phase"), zero.clone().alias("in_flight"), zero.clone().alias("ok_due")];
+    rows.push(
+        (partials.unique_generic(Some(columns(keys)), UniqueKeepStrategy::Any).cross_join(phases.lazy(), None))
+            .with_columns([&empty[..], &without_operations].concat())
+            .drop(cols(["each_phase"])),
+    );
     union(rows)
 }
 
@@ -139,12 +147,9 @@ fn has_phase(run: &PooledRun<'_>, phase: Phase) -> bool {
 /// The length of a row's phase, summed over the runs.
 fn length_s(runs: &[PooledRun<'_>]) -> Expr {
     let lengths = Phase::ALL.into_iter().filter_map(|phase| {
-        Some((phase, runs.iter().filter_map(|run| run.info.phases.length_s(phase)).reduce(|a, b| a + b)?))
+        Some((phase.as_str(), runs.iter().filter_map(|run| run.info.phases.length_s(phase)).reduce(|a, b| a + b)?))
     });
-    let unknown = lit(NULL).cast(DataType::Float64);
-    lengths
-        .fold(unknown, |others, (phase, length_s)| when(is_phase(phase)).then(lit(length_s)).otherwise(others))
-        .alias("length_s")
+    look_up("phase", lengths).alias("length_s")
 }
 
 fn is_of_mix(kind: &str) -> bool {
@@ -159,16 +164,24 @@ fn kind_order() -> impl Iterator<Item = &'static str> {
 }
 
 /// The position of a column's text among `names`; null for other texts.
-fn position<'a>(column: &str, names: impl IntoIterator<Item = &'a str>) -> Expr {
-    let positions = names.into_iter().zip(0_i64..);
-    let position = positions.fold(lit(NULL).cast(DataType::Int64), |others, (name, position)| {
-        when(col(column).eq(lit(name))).then(lit(position)).otherwise(others)
-    });
-    position.alias(format!("{column}_position"))
+fn position(column: &str, names: impl IntoIterator<Item = &'static str>) -> Expr {
+    look_up(column, names.into_iter().zip((0_u32..).map(f64::from))).alias(format!("{column}_position"))
+}
+
+/// The number that belongs to a column's text; null for other texts. A chain of `when` would take longer to plan than the
+/// table takes to compute.
+fn look_up(column: &str, numbers: impl Iterator<Item = (&'static str, f64)>) -> Expr {
+    let numbers: HashMap<&str, f64> = numbers.collect();
+    col(column).map(
+        move |texts| {
+            Ok(texts.str()?.iter().map(|text| numbers.get(text?).copied()).collect::<Float64Chunked>().into_column())
+        },
+        |_, texts| Ok(Field::new(texts.name().clone(), DataType::Float64)),
+    )
 }
 
 fn is_any<'a>(column: &str, names: impl IntoIterator<Item = &'a str>) -> Expr {
-    names.into_iter().fold(lit(false), |others, name| others.or(col(column).eq(lit(name))))
+    col(column).is_in(lit(Series::from_iter(names)).implode(false), false)
 }
 
 fn is_phase(phase: Phase) -> Expr {

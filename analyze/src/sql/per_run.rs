@@ -12,6 +12,19 @@ use super::text_keys::group_by_text;
 
 const RUN: &str = "run";
 
+/// Moves row-wise filters into the scans below them, so that the rejected rows are never held together.
+pub(super) fn filter_while_reading(plan: &mut DslPlan) -> PolarsResult<()> {
+    inputs(plan).into_iter().try_for_each(filter_while_reading)?;
+    if let DslPlan::Filter { input, predicate } = plan
+        && let Some(scan) = table_scan(input).filter(|scan| scan.filter.is_none())
+        && predicate.to_field(&scan.table.schema()).is_ok_and(|field| field.dtype.is_bool())
+        && is_row_wise(predicate, &scan.table.schema())
+    {
+        *plan = TableScan { filter: Some(predicate.clone()), ..scan.clone() }.lazy()?.logical_plan;
+    }
+    Ok(())
+}
+
 /// Replaces the largest parts of a plan that are separable by run with a scan that computes them run by run.
 pub(super) fn split(plan: &mut DslPlan) -> PolarsResult<()> {
     if let Some(Separable { scan, .. }) = separable(plan)? {

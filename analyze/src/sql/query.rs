@@ -2,7 +2,6 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::str::FromStr;
-use std::sync::Arc;
 
 use polars::prelude::*;
 use polars::sql::SQLContext;
@@ -63,7 +62,7 @@ impl Query {
         let set = RunSet::new(runs);
         let mut tables = Vec::new();
         for table in Recorded::ALL.into_iter().filter(|table| self.uses_table(table.name())) {
-            tables.push((table.name(), TableScan { table, set: Arc::clone(&set), runs: 0..runs.len() }.lazy()?));
+            tables.push((table.name(), TableScan::new(table, &set).lazy()?));
         }
         for (name, frame) in computed {
             tables.push((name, with_signed_integers(&frame)?.lazy()));
@@ -85,6 +84,7 @@ impl Query {
         let mut steps = context.execute(&self.sql)?.logical_plan;
         plan::uncache(&mut steps);
         widen::widen(&mut steps)?;
+        per_run::filter_while_reading(&mut steps)?;
         per_run::split(&mut steps)?;
         Ok(steps)
     }
@@ -161,7 +161,7 @@ mod tests {
     use crate::sql::Condition;
 
     fn tables() -> Vec<(&'static str, LazyFrame)> {
-        let operations = TableScan { table: Recorded::Operations, set: RunSet::new(&[]), runs: 0..0 };
+        let operations = TableScan::new(Recorded::Operations, &RunSet::new(&[]));
         vec![("operations", operations.lazy().unwrap()), ("loads", df!("run" => ["a"], "load" => [1]).unwrap().lazy())]
     }
 

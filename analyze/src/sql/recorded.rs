@@ -41,6 +41,9 @@ pub const FAULTS: &[Documented] = documented! {
     "member_name", "text", "in SQL only: name of the member that was hit (target)";
 };
 
+/// Rows that are processed together: few enough for the cache, many enough that planning a query does not count.
+const PART_ROWS: usize = 1 << 17;
+
 /// The first and the last sample of the leader also stand for this much time outside of them.
 const SAMPLE_REACH_NS: u64 = 1_000_000_000;
 
@@ -123,35 +126,29 @@ impl Recorded {
                 _ => {}
             }
         }
-        if needed.is_empty() {
-            // The smallest column gives the number of rows.
-            needed.push(self.member_index());
-        }
         needed.sort_unstable();
         needed.dedup();
         needed
     }
 
-    /// Reads `columns` of a run's table, which may include factors, in one or more parts of about `part_rows` rows.
+    /// Reads `columns` of a run's table, which may include factors, in one or more parts.
     pub(crate) fn read<'a>(
         self,
         run: &'a Run,
         info: &'a RunInfo,
         kinds: Kinds,
         columns: &'a [&'a str],
-        part_rows: usize,
     ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
         let needs_roles = self == Self::Operations && columns.contains(&"role");
         let leadership = if needs_roles { run.leadership(info)? } else { Leadership::default() };
         let deriver = Deriver { table: self, info, run, leadership };
-        let file_columns = self.file_columns(columns);
+        let own = self.own_columns(columns);
+        let file_columns = self.file_columns(&own);
         let batches: Box<dyn Iterator<Item = Result<DataFrame>>> = match self {
             Self::Operations => Box::new(run.operation_batches(&file_columns, kinds)?),
             Self::Samples => Box::new(iter::once(run.samples(&file_columns))),
             Self::Faults => Box::new(iter::once(run.faults())),
         };
-        // Factors are added to whole parts: concatenating would write their value out for each row.
-        let (factors, own): (Vec<&str>, Vec<&str>) = columns.iter().partition(|name| self.factor(name).is_some());
         let batches = batches.map(move |batch| {
             interruption::check()?;
             Ok::<_, Error>(deriver.frame(batch?, &own)?)
@@ -159,15 +156,27 @@ impl Recorded {
         let mut batches = batches.peekable();
         Ok(iter::from_fn(move || {
             let part = batches.next()?.and_then(|mut part| {
-                while let Some(batch) = batches.next_if(|_| part.height() < part_rows) {
+                while let Some(batch) = batches.next_if(|_| part.height() < PART_ROWS) {
                     part.vstack_mut_owned(batch?)?;
                 }
-                let factors = factors.iter().filter_map(|name| self.factor(name));
-                let factors: Vec<Column> = factors.map(|factor| factor.column(run, part.height())).collect();
-                Ok(part.hstack(&factors)?.select(columns.iter().copied())?)
+                Ok(self.with_factors(part, run, columns)?)
             });
             Some(part)
         }))
+    }
+
+    /// Returns those of `columns` that are no factors, but at least one, which gives the number of rows.
+    pub(super) fn own_columns<'a>(self, columns: &[&'a str]) -> Vec<&'a str> {
+        let own: Vec<&str> = columns.iter().copied().filter(|name| self.factor(name).is_none()).collect();
+        if own.is_empty() { vec![self.member_index()] } else { own }
+    }
+
+    /// Completes [`Self::own_columns`] to `columns`. This comes last, because concatenating rows would write out a
+    /// factor's value for each of them.
+    pub(super) fn with_factors(self, rows: DataFrame, run: &Run, columns: &[&str]) -> PolarsResult<DataFrame> {
+        let factors = columns.iter().filter_map(|name| self.factor(name));
+        let factors: Vec<Column> = factors.map(|factor| factor.column(run, rows.height())).collect();
+        rows.hstack(&factors)?.select(columns.iter().copied())
     }
 
     /// Returns the factor with this name, unless the file has such a column.

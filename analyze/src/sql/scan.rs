@@ -1,6 +1,7 @@
 //! Lets polars read the recorded tables of many runs. It says which columns and how many rows it needs.
 
 use std::any::Any;
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::thread::{self, ThreadId};
@@ -87,12 +88,43 @@ pub(super) struct TableScan {
     pub(super) table: Recorded,
     pub(super) set: Arc<RunSet>,
     pub(super) runs: Range<usize>,
+    /// A row-wise condition, applied to each part as it is read.
+    pub(super) filter: Option<Expr>,
 }
 
 impl TableScan {
+    /// Reads all rows of all runs.
+    pub(super) fn new(table: Recorded, set: &Arc<RunSet>) -> Self {
+        Self { table, set: Arc::clone(set), runs: 0..set.runs.len(), filter: None }
+    }
+
     pub(super) fn lazy(self) -> PolarsResult<LazyFrame> {
         let schema = Arc::new(self.table.schema());
         lazy_frame(self, schema)
+    }
+
+    /// Reads `columns` of a run, and stops early once there are `rows_max` rows.
+    fn read(&self, run: &Run, columns: &[&str], rows_max: usize) -> Result<DataFrame> {
+        let own = self.table.own_columns(columns);
+        let filtered: Vec<PlSmallStr> =
+            self.filter.iter().flat_map(|filter| filter.clone().meta().root_names()).collect();
+        let needed: BTreeSet<&str> = filtered.iter().map(PlSmallStr::as_str).chain(own.iter().copied()).collect();
+        let needed = Vec::from_iter(needed);
+        let info = run.facts_beforehand()?;
+        let mut rows = DataFrame::empty();
+        for part in self.table.read(run, &info, Kinds::All, &needed)? {
+            let part = part?;
+            let mut kept = part.select(own.iter().copied())?;
+            if let Some(filter) = &self.filter {
+                let mask = part.lazy().select([filter.clone()]).collect()?;
+                kept = kept.filter_seq(mask[0].bool()?)?;
+            }
+            rows.vstack_mut_owned(kept)?;
+            if rows.height() >= rows_max {
+                break;
+            }
+        }
+        Ok(self.table.with_factors(rows, run, columns)?)
     }
 }
 
@@ -108,11 +140,7 @@ impl AnonymousScan for TableScan {
     fn scan(&self, args: AnonymousScanArgs) -> PolarsResult<DataFrame> {
         let schema = projected_schema(&args)?;
         let columns: Vec<&str> = schema.iter_names().map(PlSmallStr::as_str).collect();
-        self.set.concat(self.runs.clone(), &args, |index| {
-            let run = &self.set.runs[index];
-            let info = run.facts_beforehand()?;
-            let mut parts = self.table.read(run, &info, Kinds::All, &columns, args.n_rows.unwrap_or(usize::MAX))?;
-            parts.next().unwrap_or_else(|| Ok(DataFrame::empty_with_schema(&schema)))
-        })
+        let rows_max = args.n_rows.unwrap_or(usize::MAX);
+        self.set.concat(self.runs.clone(), &args, |run| self.read(&self.set.runs[run], &columns, rows_max))
     }
 }

@@ -26,23 +26,30 @@ fn group_ids(columns: &mut [Column]) -> PolarsResult<Column> {
 
 /// Gives each pair of an id and a text a new id.
 fn refine(ids: &mut [u32], texts: &StringChunked) {
-    let mut by_text: PlHashMap<(u32, Option<&str>), u32> = PlHashMap::default();
-    let mut ids = ids.iter_mut();
+    const SLOT_BITS: u32 = 8;
+    /// No text has this view, because its length would be 4 GB.
+    const NULL_VIEW: u128 = u128::MAX;
+    let mut new_ids: PlHashMap<(u32, Option<&str>), u32> = PlHashMap::default();
+    let mut remaining = ids;
     for array in texts.downcast_iter() {
-        // A view is a short text itself, or the place of a long one in this array.
-        let mut by_view: PlHashMap<(u32, Option<u128>), u32> = PlHashMap::default();
-        let mut previous = None;
-        for ((row, view), id) in array.views().iter().enumerate().zip(&mut ids) {
-            let is_valid = array.validity().is_none_or(|validity| validity.get_bit(row));
-            let key = (*id, is_valid.then(|| view.as_u128()));
-            *id = match previous {
-                Some((previous_key, new_id)) if previous_key == key => new_id,
-                _ => *by_view.entry(key).or_insert_with(|| {
-                    let next_id = by_text.len() as u32;
-                    *by_text.entry((key.0, is_valid.then(|| array.value(row)))).or_insert(next_id)
-                }),
+        // A view is a short text itself, or the place of a long one in this array. Recent views spare reading the text.
+        let mut recent = [None::<((u32, u128), u32)>; 1 << SLOT_BITS];
+        let validity = array.validity();
+        let (ids, rest) = remaining.split_at_mut(array.len());
+        remaining = rest;
+        for (row, (view, id)) in array.views().iter().zip(ids).enumerate() {
+            let is_valid = validity.is_none_or(|validity| validity.get_bit(row));
+            let key = (*id, if is_valid { view.as_u128() } else { NULL_VIEW });
+            let hash = (key.1 as u64 ^ (key.1 >> 64) as u64 ^ u64::from(key.0)).wrapping_mul(0x9E37_79B9_7F4A_7C15);
+            let slot = &mut recent[(hash >> (u64::BITS - SLOT_BITS)) as usize];
+            *id = match *slot {
+                Some((recent_key, new_id)) if recent_key == key => new_id,
+                _ => {
+                    let next_id = new_ids.len() as u32;
+                    let new_id = *new_ids.entry((key.0, is_valid.then(|| array.value(row)))).or_insert(next_id);
+                    slot.insert((key, new_id)).1
+                }
             };
-            previous = Some((key, *id));
         }
     }
 }

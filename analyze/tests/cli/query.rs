@@ -41,6 +41,13 @@ fn results_do_not_depend_on_whether_runs_are_computed_one_by_one() {
             "SELECT COUNT(*) FROM operations WHERE member_name = 'etcd1' AND second = 12 AND phase = 'during'",
             json!([20]),
         ),
+        ("SELECT COUNT(*) FROM operations WHERE 1 = 1", json!([1800])),
+        ("SELECT COUNT(*) FROM operations WHERE 1 = 0", json!([0])),
+        ("SELECT DISTINCT label FROM operations WHERE label LIKE 'delay%' AND error IS NULL", json!(["delay20_mid"])),
+        (
+            "SELECT COUNT(DISTINCT phase) AS n FROM operations GROUP BY run, phase, worker % 1",
+            json!([1, 1, 1, 1, 1, 1]),
+        ),
         ("SELECT member_name FROM faults", json!(["etcd1", "etcd1"])),
         ("SELECT COUNT(*) FROM samples WHERE member_name = 'etcd2' AND second = 30", json!([2])),
         ("SELECT ok FROM summary WHERE kind = 'all' AND phase = 'all'", json!([900, 900])),
