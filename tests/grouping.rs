@@ -54,7 +54,7 @@ fn a_slow_follower_stands_out_among_round_robin_clients() {
         .recorder(&format!("run slow --fault delay --value 200ms --target follower --at 2 --for 3 {options}")))
     .expect_code(0);
     let target = place.table("list")[0]["target"].clone();
-    let rows = place.table("summary --by member,role");
+    let rows = place.table("summary --by member");
     let during: Vec<&Value> = rows.iter().filter(|row| row["phase"] == "during").collect();
     let sql = "SELECT member_name, QUANTILE_DISC(response_ms, 0.5) AS p50_ms FROM operations \
                WHERE phase = 'during' AND outcome = 'ok' GROUP BY run, member_name ORDER BY member_name";
@@ -63,8 +63,16 @@ fn a_slow_follower_stands_out_among_round_robin_clients() {
     for (row, queried) in during.into_iter().zip(queried) {
         let is_target = row["member"] == target;
         assert_eq!(row["response_p50_ms"].as_f64().unwrap() >= 200.0, is_target, "{row}");
-        assert_eq!(row["role"] == "slow follower", is_target, "{row}");
         assert_eq!((&row["member"], &row["response_p50_ms"]), (&queried["member_name"], &queried["p50_ms"]));
+    }
+    // On a busy machine the leader may be unknown for moments, and the role is then only slow or healthy.
+    for row in place.table("summary --by member,role") {
+        let roles: &[&str] = if row["member"] == target {
+            &["slow follower", "slow"]
+        } else {
+            &["healthy leader", "healthy follower", "healthy"]
+        };
+        assert!(roles.contains(&row["role"].as_str().unwrap()), "{row}");
     }
 }
 

@@ -16,12 +16,13 @@ use crate::tables::{ALL_KINDS, partition};
 /// Keys that the table has in any case.
 pub const KEYS: [&str; 2] = ["kind", "phase"];
 
-/// Summarises the groups of a pool: a row for each group, kind and phase. Under a condition, rows without operations are
-/// left out.
+/// Summarises the groups of a pool: a row for each group, kind and phase. Rows without operations are left out, except
+/// those of whole runs and members.
 pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
     let rows = with_empty_rows(runs, grouping)?;
     let has_operations = col("count").gt(lit(0)).or(col("in_flight").fill_null(lit(0)).gt(lit(0)));
-    Ok(if grouping.condition.is_some() { rows.filter(has_operations) } else { rows }.collect()?)
+    let keeps_empty = grouping.condition.is_none() && matches!(grouping.key_columns(&KEYS)[..], [] | ["member"]);
+    Ok(if keeps_empty { rows } else { rows.filter(has_operations) }.collect()?)
 }
 
 /// As [`table`], with every phase for each group.

@@ -56,7 +56,9 @@ impl FromStr for Condition {
             compare_member_by_name(expr);
             ControlFlow::<()>::Continue(())
         });
-        let predicate = polars::sql::sql_expr(tree.to_string()).map_err(|error| syntax::first_paragraph(&error))?;
+        let predicate = syntax::with_decimal_points(&tree.to_string())
+            .and_then(polars::sql::sql_expr)
+            .map_err(|error| syntax::first_paragraph(&error))?;
         if !is_row_wise(&predicate, &schema) {
             return Err("must depend on one operation at a time; for aggregates use `analyze query`".to_owned());
         }

@@ -81,7 +81,7 @@ impl Query {
         for (name, table) in tables {
             context.register(name, table.clone());
         }
-        let mut steps = context.execute(&self.sql)?.logical_plan;
+        let mut steps = context.execute(&syntax::with_decimal_points(&self.sql)?)?.logical_plan;
         plan::uncache(&mut steps);
         widen::widen(&mut steps)?;
         per_run::filter_while_reading(&mut steps)?;

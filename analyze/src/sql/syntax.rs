@@ -2,10 +2,11 @@
 
 use std::ops::ControlFlow;
 
+use polars::error::{PolarsError, PolarsResult, polars_err};
 use sqlparser::ast::{self, Ident, SelectItem, Visit, Visitor};
 use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::{Parser, ParserError, ParserOptions};
-use sqlparser::tokenizer::{Location, Token};
+use sqlparser::tokenizer::{Location, Token, Tokenizer};
 
 use crate::load::sort_by_likeness;
 
@@ -36,6 +37,16 @@ pub(super) fn parse<T: Visit>(
         return Err(too_deep());
     }
     Ok((tree, names))
+}
+
+/// Writes numbers such as `1e6` as `1.0e6`, because polars reads an exponent only after a decimal point.
+pub(super) fn with_decimal_points(sql: &str) -> PolarsResult<String> {
+    let tokens = Tokenizer::new(&GenericDialect, sql).with_unescape(false).tokenize();
+    let texts = tokens.map_err(|error| polars_err!(SQLSyntax: "{error}"))?.into_iter().map(|token| match token {
+        Token::Number(digits, _) if !digits.contains('.') => digits.to_lowercase().replace('e', ".0e"),
+        other => other.to_string(),
+    });
+    Ok(texts.collect())
 }
 
 fn too_deep() -> String {
@@ -167,7 +178,7 @@ impl Visitor for Names {
 }
 
 /// Returns the sentence of an error of polars, without the plan that it prints below.
-pub(super) fn first_paragraph(error: &polars::error::PolarsError) -> String {
+pub(super) fn first_paragraph(error: &PolarsError) -> String {
     let message = error.to_string();
     message.split("\n\n").next().unwrap_or_default().trim().replace('\n', " ")
 }

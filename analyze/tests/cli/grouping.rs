@@ -107,7 +107,7 @@ fn role_follows_the_leader_and_is_not_guessed() {
 #[test]
 fn a_factor_pools_runs_unless_the_run_is_a_key() {
     let results = two_repeats();
-    let condition = "member IN ('etcd1') AND phase = 'during' AND fault_value >= 20 AND kind LIKE '%t'";
+    let condition = "member IN ('etcd1') AND phase = 'during' AND fault_value >= 2e1 AND kind LIKE '%t'";
     let filter = json!({"kind": "all", "phase": "during"});
     let pooled = table(results.path(), &["summary", "--by", "value", "--where", condition]);
     let columns = ["fault_value", "runs", "ok", "response_p50_ms", "response_p90_ms", "response_mean_ms"];

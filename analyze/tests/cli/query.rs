@@ -48,6 +48,8 @@ fn results_do_not_depend_on_whether_runs_are_computed_one_by_one() {
             "SELECT COUNT(DISTINCT phase) AS n FROM operations GROUP BY run, phase, worker % 1",
             json!([1, 1, 1, 1, 1, 1]),
         ),
+        ("SELECT MAX(end_ns - intended_ns) / 1e6 AS \"1e6\" -- it's ms\nFROM operations", json!([80.0])),
+        ("SELECT 'it''s 1e6'", json!(["it's 1e6"])),
         ("SELECT member_name FROM faults", json!(["etcd1", "etcd1"])),
         ("SELECT COUNT(*) FROM samples WHERE member_name = 'etcd2' AND second = 30", json!([2])),
         ("SELECT ok FROM summary WHERE kind = 'all' AND phase = 'all'", json!([900, 900])),
