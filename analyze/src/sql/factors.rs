@@ -1,7 +1,7 @@
 //! The table `factors`: one row for each run, with a column for everything that a plan can vary.
 
 use polars::prelude::*;
-use run_folder::spec::FaultSpec;
+use run_folder::spec::{FaultSpec, WorkloadSpec};
 use serde_json::Value;
 
 use crate::load::Run;
@@ -56,13 +56,15 @@ factors! {
     "window", "text", "full for a fault from the start to the end of the run, otherwise mid", Computed(window);
     "at_ms" ("at"), "ms", "start of the first fault", Spec("/fault/at_ms");
     "for_ms" ("for"), "ms", "its length", Spec("/fault/for_ms");
-    "target_asked" ("target"), "text", "its target: leader, follower, all, all-but-leader or a name", Spec("/fault/target");
+    "target_asked" ("target"), "text", "its target: leader, follower, all, all-but-leader or a name",
+        Computed(|run| known(run, "spec.fault.target", fault(run).map(|fault| fault.target.to_string())));
     "also", "text", "further faults", Computed(|run| further_faults(run, false));
     "tasks" ("do"), "text", "maintenance tasks", Computed(|run| further_faults(run, true));
     "jitter_us" ("jitter"), "us", "jitter of the delay", Spec("/fault/effect/jitter_us");
     "distribution", "text", "distribution of the jitter", Spec("/fault/effect/distribution");
     "fault_scope" ("scope"), "text", "all, peers or clients", Spec("/fault/scope");
-    "peer_asked" ("peer"), "text", "the only other member whose traffic is hit", Spec("/fault/peer");
+    "peer_asked" ("peer"), "text", "the only other member whose traffic is hit",
+        Computed(|run| fault(run).and_then(|fault| fault.peer.as_ref()).map(ToString::to_string).into());
     "fault_direction" ("direction"), "text", "egress, ingress or both", Spec("/fault/direction");
     "shape", "text", "step, ramp or pulse", Computed(|run| fault(run).map(|fault| fault.shape.to_string()).into());
     "follow_leader", "yes/no", "whether the fault moves with the leadership",
@@ -74,8 +76,10 @@ factors! {
     "pacing", "text", "closed, even, constant or poisson", Spec("/workload/pacing");
     "rate_per_s" ("rate"), "ops/s", "operations due per second in an open loop", Spec("/workload/rate_per_s");
     "load_percent" ("load"), "percent", "share of the measured capacity", Spec("/workload/load/percent");
-    "attachment" ("attach"), "text", "the members that clients use", Spec("/workload/attachment");
-    "client_at", "text", "where the clients run", Spec("/workload/client_at");
+    "attachment" ("attach"), "text", "the members that clients use",
+        Computed(|run| known(run, "spec.workload.attachment", workload(run).attachment.to_string()));
+    "client_at", "text", "where the clients run",
+        Computed(|run| known(run, "spec.workload.client_at", workload(run).client_at.to_string()));
     "concurrency", "count", "workers", Spec("/workload/concurrency");
     "connections", "count", "connections to each member", Spec("/workload/connections");
     "keepalive_ms" ("keepalive"), "ms", "interval of keepalive pings", Spec("/workload/keepalive_ms");
@@ -87,7 +91,7 @@ factors! {
         Computed(|run| lease_or_lock_times(run).map(|(_, renew_ms)| renew_ms).into());
     "candidates", "count", "candidates for the lock", Spec("/workload/lock/candidates");
     "lock", "text", "kind of the lock", Spec("/workload/lock/kind");
-    "watchers", "count", "watchers", Computed(|run| run.listed.manifest.spec.workload.watchers.into());
+    "watchers", "count", "watchers", Computed(|run| workload(run).watchers.into());
     "on_timeout", "text", "what follows an attempt that timed out", Spec("/workload/on_timeout/then");
     "attempt_timeout_ms" ("attempt-timeout"), "ms", "timeout of one attempt", Spec("/workload/on_timeout/after_ms");
     "mix", "text", "weights of the kinds of operation, as in get=3,put=1", Spec("/workload/mix");
@@ -109,8 +113,17 @@ fn fault(run: &Run) -> Option<&FaultSpec> {
     run.listed.manifest.spec.fault.as_ref().filter(|_| run.listed.manifest.knows("spec.fault"))
 }
 
+fn workload(run: &Run) -> &WorkloadSpec {
+    &run.listed.manifest.spec.workload
+}
+
+/// Returns the value of a field of the manifest, unless the run was imported from files that lack it.
+fn known(run: &Run, field: &str, value: impl Into<Value>) -> Value {
+    if run.listed.manifest.knows(field) { value.into() } else { Value::Null }
+}
+
 fn window(run: &Run) -> Value {
-    let duration_ms = run.listed.manifest.spec.workload.duration_ms;
+    let duration_ms = workload(run).duration_ms;
     let name = fault(run).map(|fault| {
         let lasts = fault.for_ms.is_none_or(|for_ms| duration_ms.is_some_and(|duration_ms| for_ms >= duration_ms));
         if fault.at_ms == 0 && lasts { "full" } else { "mid" }
@@ -127,7 +140,7 @@ fn further_faults(run: &Run, are_tasks: bool) -> Value {
 }
 
 fn lease_or_lock_times(run: &Run) -> Option<(u32, u64)> {
-    let workload = &run.listed.manifest.spec.workload;
+    let workload = workload(run);
     let lock = workload.lock.map(|lock| (lock.ttl_s, lock.renew_ms));
     workload.leases.map(|leases| (leases.ttl_s, leases.renew_ms)).or(lock)
 }
@@ -168,11 +181,8 @@ impl Factor {
 }
 
 fn spec_value(run: &Run, pointer: &str) -> Value {
-    let manifest = &run.listed.manifest;
-    if !manifest.knows(&format!("spec{}", pointer.replace('/', "."))) {
-        return Value::Null;
-    }
-    serde_json::json!(manifest.spec).pointer(pointer).cloned().unwrap_or_default()
+    let value = serde_json::json!(run.listed.manifest.spec).pointer(pointer).cloned();
+    known(run, &format!("spec{}", pointer.replace('/', ".")), value)
 }
 
 fn text(value: &Value) -> String {
