@@ -91,6 +91,8 @@ fn numbers_are_those_of_the_files_and_what_they_are_is_said() {
     assert!(delta.stdout.contains("slowleader_mid20ms") && delta.stderr.contains("imported"), "{}", delta.stdout);
     let by_member = run(&mut place.analyze("throughput --by member --pattern slow*")).expect_code(1);
     assert!(by_member.stderr.contains("which member was asked is not known"), "{}", by_member.stderr);
+    let by_worker = place.table("summary --by worker --pattern slow*");
+    assert!(!by_worker.is_empty() && by_worker.iter().all(|row| row["worker"].is_null()), "{by_worker:?}");
 }
 
 #[test]

@@ -201,6 +201,13 @@ impl Deriver<'_> {
     }
 
     fn column(&self, rows: &DataFrame, name: &str) -> PolarsResult<Column> {
+        // The older scripts did not record these; their imported files have placeholders.
+        if self.table == Recorded::Operations
+            && ["worker", "endpoint", "key", "value_bytes"].contains(&name)
+            && !self.run.listed.manifest.knows(&format!("operations.{name}"))
+        {
+            return Ok(Column::full_null(name.into(), rows.height(), &DataType::Int64));
+        }
         if let Ok(column) = rows.column(name) {
             return if column.dtype().is_integer() { column.cast(&DataType::Int64) } else { Ok(column.clone()) };
         }
