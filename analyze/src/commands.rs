@@ -24,12 +24,9 @@ mod samples;
 mod severity;
 mod verdict;
 
-use std::error::Error as _;
-use std::ffi::OsString;
 use std::path::PathBuf;
 
-use clap::error::{ContextKind, ContextValue};
-use clap::{Args, Parser, Subcommand};
+use clap::{Args, Subcommand};
 use polars::prelude::DataFrame;
 
 use crate::bundle::Session;
@@ -39,13 +36,26 @@ use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::tables::runs;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result, text};
+use crate::{Error, Messages, OptionName, Result, text};
 
+pub use crate::gate::rule::Rule as GateRule;
+pub use causes::Causes;
+pub use check::Check;
+pub use columns::describe_columns;
+pub use compare::Compare;
 pub use delta::Delta;
-pub use per_run::{Cdf, Summary, Throughput};
+pub use detection::Detection;
+pub use etcd::Etcd;
+pub use gate::Gate;
+pub use per_run::{Cdf, List, Summary, Throughput};
+pub use placement::Placements;
 pub use plot::{Data, Drawn, PlotKind, ValueEnum, draw};
 pub use query::Sql;
+pub use recovery::{Recovery, RecoveryBy, RecoveryOptions};
 pub use report::page;
+pub use samples::Samples;
+pub use severity::Severity;
+pub use verdict::{Verdict, VerdictBy};
 
 /// Exit code when a rule of a gate does not hold, or a checked guarantee is violated.
 const FAILED: u8 = 4;
@@ -76,7 +86,7 @@ pub(crate) enum Command {
     Table(TableCommand),
     /// Compare two runs or two sets of runs, as after `recorder reproduce RUN`
     #[command(after_help = with_exit_codes(compare::HELP))]
-    Compare(compare::Compare),
+    Compare(compare::CompareArgs),
     /// Draw runs as SVG and print the file's path
     #[command(after_help = EXIT_CODES)]
     Plot(plot::Plot),
@@ -85,7 +95,7 @@ pub(crate) enum Command {
     Diagram(diagram::Diagram),
     /// Check runs against rules, as in `during.put.p99 <= 3 * before`; the exit code is the result
     #[command(after_help = with_exit_codes(gate::HELP))]
-    Gate(gate::Gate),
+    Gate(gate::GateArgs),
     /// Explain the columns of every table, with their units
     #[command(after_help = EXIT_CODES)]
     Columns(columns::Columns),
@@ -190,9 +200,9 @@ impl<Q: Args + Query> Table<Q> {
     }
 }
 
-/// The options that a table has of its own.
-pub(crate) trait Query {
-    /// Makes the table. Notes, and errors of single runs, are added to `messages`.
+/// The options of a table, which the command line and Python both build. `Default` has the command line's defaults.
+pub trait Query {
+    /// Validates the options and makes the table. Notes, and errors of single runs, are added to `messages`.
     fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer>;
 }
 
@@ -211,7 +221,7 @@ impl TableOutput {
     fn write(&self, answer: Answer, messages: &mut Messages) -> Result<()> {
         if self.format != Format::Table {
             // The text table contains these notes; other formats contain only rows.
-            messages.notes.extend(answer.beside);
+            messages.note_all(answer.beside);
         }
         output::write(&answer.frame, &answer.text, self.format, &Destination::new(self.output.clone()))
     }
@@ -245,11 +255,14 @@ impl Answer {
     }
 }
 
-/// Parses a metric, named as its column.
-fn metric(text: &str, known: impl Iterator<Item = &'static str>) -> Result<&'static str, String> {
-    let known: Vec<&str> = known.collect();
-    let found = known.iter().find(|metric| **metric == text);
-    found.copied().ok_or_else(|| format!("no such metric; there are {}", known.join(", ")))
+/// Looks up metrics by the names of their columns.
+fn find_metrics(names: &[String], known: &[&'static str]) -> Result<Vec<&'static str>> {
+    let found = names.iter().map(|name| {
+        known.iter().copied().find(|metric| metric == name).ok_or_else(|| {
+            Error::invalid_value(OptionName::Metric, name, format!("no such metric; there are {}", known.join(", ")))
+        })
+    });
+    found.collect()
 }
 
 /// Runs a command. Its data are written; everything else is in the returned messages.
@@ -277,41 +290,4 @@ fn write(command: Command, messages: &mut Messages) -> Result<()> {
         Command::Bundle(bundle) => bundle.write(messages),
         Command::Import(import) => import.write(messages),
     }
-}
-
-/// The arguments that [`table`] parses.
-#[derive(Parser)]
-#[command(name = "analyze", version, propagate_version = true)]
-struct TableArgs {
-    #[command(subcommand)]
-    command: Command,
-}
-
-/// Makes the table of a command as typed, as in `["delta", "--by=run"]`, of these runs. `analyze compare` takes two
-/// selections, and its names for them are typed; `analyze columns` takes none.
-pub fn table(typed: &[OsString], runs: &[Selection], messages: &mut Messages) -> Result<Answer> {
-    let typed = [&["analyze".into()], typed].concat();
-    match (TableArgs::try_parse_from(typed).map_err(|error| Error::Usage(problem(&error)))?.command, runs) {
-        (Command::Table(command), [runs]) => command.parts().0.answer(runs, messages),
-        (Command::Gate(gate), [runs]) => gate.answer(runs, messages),
-        (Command::Columns(columns), []) => columns.answer(),
-        (Command::Compare(compare), [a, b]) => compare.with_selections(a, b).answer(messages),
-        _ => Err(Error::Usage("makes no table of these runs".to_owned())),
-    }
-}
-
-/// Describes what is wrong with an option, as in `--by="kind": takes one of "label", "run"`.
-fn problem(error: &clap::Error) -> String {
-    let context = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
-    let problem = match (error.get(ContextKind::ValidValue), error.source()) {
-        (Some(ContextValue::Strings(known)), _) => {
-            let known: Vec<String> = known.iter().map(|known| format!("{known:?}")).collect();
-            format!("takes one of {}", known.join(", "))
-        }
-        (_, Some(problem)) => problem.to_string(),
-        _ => return error.to_string(),
-    };
-    let (option, value) = (context(ContextKind::InvalidArg), context(ContextKind::InvalidValue));
-    let value = if value.parse::<f64>().is_ok() { value } else { format!("{value:?}") };
-    format!("{}={value}: {problem}", option.split(' ').next().unwrap_or_default())
 }

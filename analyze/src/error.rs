@@ -1,6 +1,10 @@
 //! Errors of `analyze`, the exit code of each kind, and what else a command reports.
 
+mod message;
+
 use std::path::{Path, PathBuf};
+
+pub use message::{Message, OptionName};
 
 /// Shorthand for results of this crate.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -10,13 +14,23 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub enum Error {
     /// Invalid arguments.
     #[error("{0}")]
-    Usage(String),
+    Usage(Message),
+    /// An option has a value that it does not accept.
+    #[error("{option} {value}: {problem}")]
+    InvalidValue {
+        /// The option.
+        option: OptionName,
+        /// Its value.
+        value: String,
+        /// What is wrong with the value, and what is accepted.
+        problem: String,
+    },
     /// A query or a condition is invalid, or cannot be evaluated.
     #[error("SQL: {0}")]
     Sql(String),
     /// No runs to analyse.
     #[error("{0}")]
-    Nothing(String),
+    Nothing(Message),
     /// A run folder cannot be read.
     #[error(transparent)]
     Run(#[from] run_folder::Error),
@@ -67,7 +81,7 @@ pub enum Error {
 #[derive(Debug, Default)]
 pub struct Messages {
     /// Notes, as about runs that were left out, with the next step.
-    pub notes: Vec<String>,
+    pub notes: Vec<Message>,
     /// Errors of single runs, followed by the reason why there is no result, if there is none.
     pub errors: Vec<Error>,
     /// The exit code of a check or gate that did not pass.
@@ -75,6 +89,16 @@ pub struct Messages {
 }
 
 impl Messages {
+    /// Adds a note.
+    pub(crate) fn note(&mut self, note: impl Into<Message>) {
+        self.notes.push(note.into());
+    }
+
+    /// Adds any number of notes.
+    pub(crate) fn note_all(&mut self, notes: impl IntoIterator<Item = String>) {
+        self.notes.extend(notes.into_iter().map(Message::from));
+    }
+
     /// Adds an error of a run, unless it is there: a run can be read for several tables.
     pub(crate) fn add(&mut self, error: Error) {
         let text = error.to_string();
@@ -93,7 +117,7 @@ impl Error {
     /// Returns the exit code of the command; see [`crate::commands::EXIT_CODES`].
     pub fn exit_code(&self) -> u8 {
         match self {
-            Self::Usage(_) | Self::Sql(_) => 2,
+            Self::Usage(_) | Self::InvalidValue { .. } | Self::Sql(_) => 2,
             Self::Nothing(_) => 3,
             Self::Run(_)
             | Self::Unreadable { .. }
@@ -104,6 +128,21 @@ impl Error {
             | Self::Table(_)
             | Self::Plot(_) => 1,
         }
+    }
+
+    /// Returns the error for invalid arguments.
+    pub fn usage(message: impl Into<Message>) -> Self {
+        Self::Usage(message.into())
+    }
+
+    /// Returns the error for an option's value.
+    pub fn invalid_value(option: OptionName, value: impl ToString, problem: impl Into<String>) -> Self {
+        Self::InvalidValue { option, value: value.to_string(), problem: problem.into() }
+    }
+
+    /// Returns the error for a selection that has nothing to analyse.
+    pub fn nothing(message: impl Into<Message>) -> Self {
+        Self::Nothing(message.into())
     }
 
     /// Wraps the cause of a failed write with the file's path, for `map_err`.

@@ -67,7 +67,7 @@ pub(crate) enum StatedEnd {
 pub(crate) fn sources(asked: &Path) -> Result<Vec<Source>> {
     let cannot_read = |error: std::io::Error| Error::import(asked, format!("cannot be read: {error}"));
     if !asked.is_dir() {
-        return Err(Error::Nothing(format!("{}: no such folder; name one of the older scripts", asked.display())));
+        return Err(Error::nothing(format!("{}: no such folder; name one of the older scripts", asked.display())));
     }
     let own = Source::of(asked).map_err(cannot_read)?;
     if !own.is_empty() {
@@ -81,7 +81,7 @@ pub(crate) fn sources(asked: &Path) -> Result<Vec<Source>> {
     let below = folders.iter().map(|folder| Source::of(folder)).collect::<std::io::Result<Vec<_>>>();
     let below = below.map_err(cannot_read)?.concat();
     if below.is_empty() {
-        return Err(Error::Nothing(format!(
+        return Err(Error::nothing(format!(
             "{}: neither it nor a folder in it has any of {}",
             asked.display(),
             RunFolder::OLDER.join(", ")

@@ -58,4 +58,4 @@ pub mod sql;
 pub mod tables;
 pub mod text;
 
-pub use crate::error::{Error, Messages, Result};
+pub use crate::error::{Error, Message, Messages, OptionName, Result};

@@ -22,7 +22,7 @@ use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::{Manifest, RunFolder, Status, reader};
 
-use crate::{Error, Messages, Result, interruption};
+use crate::{Error, Message, Messages, OptionName, Result, interruption};
 
 use listed::FAULT_COLUMNS_NEEDED;
 
@@ -106,17 +106,17 @@ pub fn open_as<T: Send>(
             // A run that is named alone opens in any case.
             Ok(Found::Run(_, Some(place))) if folders.len() > 1 && made.is_second(folder, &place) => {}
             Ok(Found::Run(run, _)) => runs.push(*run),
-            Ok(Found::LeftOut(reason)) => messages.notes.push(format!("{}: left out: {reason}", folder.name())),
+            Ok(Found::LeftOut(reason)) => messages.note(Message::from(folder.name()) + ": left out: " + reason),
             Ok(Found::MeasuresCapacity) => measured_capacity += 1,
             Err(error) => messages.add(error),
         }
     }
-    messages.notes.extend(made.notes());
+    messages.note_all(made.notes());
     if measured_capacity > 0 {
         let measure = if measured_capacity == 1 { "run that measures" } else { "runs that measure" };
-        messages.notes.push(format!(
-            "left out {measured_capacity} {measure} the capacity; take in with --pattern and their label"
-        ));
+        let left_out =
+            format!("left out {measured_capacity} {measure} the capacity; to include them, select their label with ");
+        messages.note(Message::from(left_out) + OptionName::Pattern);
     }
     runs
 }
@@ -125,7 +125,7 @@ pub fn open_as<T: Send>(
 enum Found<T> {
     Run(Box<T>, Option<SweepPlace>),
     /// The run is left out, with the reason.
-    LeftOut(String),
+    LeftOut(Message),
     /// A capacity measurement that is left out.
     MeasuresCapacity,
 }
@@ -136,14 +136,16 @@ fn open_one<T>(folder: &RunFolder, terms: Terms, make: impl Fn(&RunFolder, Manif
     let measures_capacity = manifest.sweep.as_ref().is_some_and(|place| place.role == Role::Capacity);
     match &manifest.status {
         _ if terms.capacity == CapacityRuns::LeaveOut && measures_capacity => return Ok(Found::MeasuresCapacity),
-        Status::Running => return Ok(Found::LeftOut(unfinished(folder))),
+        Status::Running => return Ok(Found::LeftOut(unfinished(folder).into())),
         Status::Failed { reason, .. } if !terms.include_failed => {
-            return Ok(Found::LeftOut(format!("failed: {reason}; take it in with --include-failed")));
+            return Ok(Found::LeftOut(
+                Message::from(format!("failed: {reason}; take it in with ")) + OptionName::IncludeFailed,
+            ));
         }
         Status::Finished | Status::Failed { .. } => {}
     }
     if let Some(kind) = terms.of_kind.filter(|kind| !manifest.spec.workload.has(*kind)) {
-        return Ok(Found::LeftOut(format!("has no operations of kind {kind}")));
+        return Ok(Found::LeftOut(format!("has no operations of kind {kind}").into()));
     }
     match terms.must_be_whole {
         true => reader::check(folder, &manifest)?,
@@ -180,8 +182,8 @@ pub fn list(folders: &[RunFolder], messages: &mut Messages) -> Vec<Listed> {
         };
         let run = folder.name();
         match &manifest.status {
-            Status::Running => messages.notes.push(format!("{run}: {}", unfinished(folder))),
-            Status::Failed { reason, .. } => messages.notes.push(format!("{run}: failed: {reason}")),
+            Status::Running => messages.note(format!("{run}: {}", unfinished(folder))),
+            Status::Failed { reason, .. } => messages.note(format!("{run}: failed: {reason}")),
             Status::Finished => {}
         }
         let faults = faults.unwrap_or_else(|error| {

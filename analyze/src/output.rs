@@ -54,7 +54,7 @@ impl Destination {
 /// [`Error::Output`] when it cannot be written, [`Error::Usage`] for Parquet onto a terminal.
 pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Destination) -> Result<()> {
     if format == Format::Parquet && *to == Destination::Stdout && io::stdout().is_terminal() {
-        return Err(Error::Usage("--format parquet is not text; name a file with --output".to_owned()));
+        return Err(Error::usage("--format parquet is not text; name a file with --output"));
     }
     let mut bytes = Vec::new();
     match format {

@@ -5,7 +5,7 @@
 
 use std::any::Any;
 
-use analyze::{Error, Messages};
+use analyze::{Error, Message, Messages, OptionName};
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
 
@@ -18,7 +18,7 @@ pub(crate) struct Failure {
 
 impl From<Error> for Failure {
     fn from(error: Error) -> Self {
-        Self { class: class_of(&error), message: in_python(&error.to_string()) }
+        Self { class: class_of(&error), message: error_text(&error) }
     }
 }
 
@@ -31,11 +31,11 @@ impl From<run_folder::Error> for Failure {
 impl Failure {
     /// Creates the failure of a command. If no run was valid, it has the reasons in the messages.
     pub(crate) fn of(error: Error, messages: &Messages) -> Self {
+        let has_no_runs = matches!(error, Error::Nothing(_));
         let failure = Self::from(error);
-        let notes = messages.notes.iter().map(|note| in_python(note));
-        let reasons: Vec<String> =
-            messages.errors.iter().map(Error::to_string).chain(notes).take(REASONS_MAX).collect();
-        if failure.class != "NoRunsError" || reasons.is_empty() {
+        let notes = messages.notes.iter().map(message_text);
+        let reasons: Vec<String> = messages.errors.iter().map(error_text).chain(notes).take(REASONS_MAX).collect();
+        if !has_no_runs || reasons.is_empty() {
             return failure;
         }
         let class = messages.errors.first().map_or(failure.class, class_of);
@@ -54,7 +54,7 @@ pub(crate) fn raised(py: Python<'_>, failure: Failure) -> PyErr {
 /// Returns the name of a failure's class in `laggard.errors`.
 pub(crate) fn class_of(error: &Error) -> &'static str {
     match error {
-        Error::Usage(_) | Error::Sql(_) => "ArgumentError",
+        Error::Usage(_) | Error::InvalidValue { .. } | Error::Sql(_) => "ArgumentError",
         Error::Nothing(_) => "NoRunsError",
         Error::Run(run_folder::Error::NewerFormat { .. }) => "NewerFormatError",
         Error::Run(_) | Error::Unreadable { .. } | Error::Import { .. } => "UnreadableRunError",
@@ -82,24 +82,40 @@ pub(crate) fn internal(py: Python<'_>, panic: &(dyn Any + Send)) -> PyErr {
     named(py, "InternalError", format!("a bug in laggard: {said}; please report it with the traceback"))
 }
 
-/// What messages say of the command line, as it is called in Python. Longer texts come first.
-const OPTIONS: [(&str, &str); 7] = [
-    (
-        "name a rules file (RULES.toml), or give rules with --rule, as in --rule 'p99 <= 50ms'",
-        "give some, as in gate('p99 <= 50ms')",
-    ),
-    ("take it in with --include-failed", "open with include_failed=True"),
-    ("take in with --pattern and their label", "open them by pattern and their label"),
-    ("--include-failed", "include_failed=True"),
-    ("--dir", "path"),
-    ("--output", "another path"),
-    ("--hold", "hold_s"),
-];
-/// Options that are arguments with the same name in Python.
-const SAME: &str = "begins by certain kind margin metric pattern rule scale share sweep";
+/// Returns the argument that corresponds to an option of the command line.
+fn argument(option: OptionName) -> &'static str {
+    match option {
+        OptionName::Begins => "begins",
+        OptionName::By => "by",
+        OptionName::Certain => "certain",
+        OptionName::Dir => "path",
+        OptionName::Hold => "hold_s",
+        OptionName::IncludeFailed => "include_failed=True",
+        OptionName::Kind => "kind",
+        OptionName::Margin => "margin",
+        OptionName::Metric => "metric",
+        OptionName::Pattern => "pattern",
+        OptionName::Rule => "the argument rules",
+        OptionName::Scale => "scale",
+        OptionName::Share => "share",
+        OptionName::Sweep => "sweep",
+        OptionName::Where => "where",
+    }
+}
 
-/// Returns a message with the Python names of options.
-pub(crate) fn in_python(message: &str) -> String {
-    let message = OPTIONS.iter().fold(message.to_owned(), |message, (typed, python)| message.replace(typed, python));
-    SAME.split(' ').fold(message, |message, name| message.replace(&format!("--{name}"), name))
+/// Renders a message with the names of Python's arguments.
+pub(crate) fn message_text(message: &Message) -> String {
+    message.render(argument)
+}
+
+/// Renders an error with the names of Python's arguments.
+pub(crate) fn error_text(error: &Error) -> String {
+    match error {
+        Error::Usage(message) | Error::Nothing(message) => message_text(message),
+        Error::InvalidValue { option, value, problem } => {
+            let quote = if value.parse::<f64>().is_ok() { "" } else { "\"" };
+            format!("{}={quote}{value}{quote}: {problem}", argument(*option))
+        }
+        other => other.to_string(),
+    }
 }

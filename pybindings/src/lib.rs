@@ -1,15 +1,16 @@
 //! `laggard._core`: the compiled part of the Python module, which gives access to recordings and tables.
 //!
-//! It computes nothing: arguments become a command of `analyze`, and results an Arrow stream. Everything
+//! It computes nothing: arguments become the options of a command of `analyze`, and results an Arrow stream. Everything
 //! that takes time runs on a separate thread without Python's lock ([`work`]), and every failure is an exception of
 //! `laggard.errors` ([`errors`]).
 //!
 //! Exceptions, sequences, filters and docstrings are written in Python, where they are shorter and editors show them.
 //! The stubs of this part are written by hand and checked by stubtest.
 
+mod arguments;
 mod errors;
 mod pictures;
-mod questions;
+mod queries;
 mod recorded;
 mod selection;
 mod tables;
@@ -26,9 +27,9 @@ mod _core {
     #[pymodule_export]
     use crate::pictures::{Picture, draw, report};
     #[pymodule_export]
-    use crate::questions::{
-        causes, cdf, check, columns, compare, delta, detection, gate, list_runs, placement, recovery, samples,
-        severity, summary, table, throughput, verdict,
+    use crate::queries::{
+        causes, cdf, check, columns, compare, delta, detection, etcd, findings, gate, list_runs, placement, query,
+        recovery, samples, severity, summary, throughput, verdict,
     };
     #[pymodule_export]
     use crate::recorded::Rows;

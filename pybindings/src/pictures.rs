@@ -1,10 +1,11 @@
 //! Makes plots and reports.
 
 use analyze::Messages;
-use analyze::commands::{self, ValueEnum};
+use analyze::commands;
 use pyo3::prelude::*;
 
-use crate::errors::{self, Failure, in_python};
+use crate::arguments::{choice, grouping};
+use crate::errors::{Failure, error_text, message_text};
 use crate::selection::Selection;
 use crate::tables::Answer;
 use crate::work::apart;
@@ -30,15 +31,6 @@ impl Picture {
     }
 }
 
-/// Returns the value that has this name on the command line.
-fn named<T: ValueEnum>(py: Python<'_>, argument: &str, name: &str) -> PyResult<T> {
-    T::from_str(name, false).map_err(|_| {
-        let known = T::value_variants().iter().filter_map(T::to_possible_value);
-        let known: Vec<String> = known.map(|value| format!("{:?}", value.get_name())).collect();
-        errors::named(py, "ArgumentError", format!("{argument}={name:?}: takes one of {}", known.join(", ")))
-    })
-}
-
 /// A picture before its conversion to Python objects.
 type Drawn = (String, Option<String>, Vec<(&'static str, Answer)>);
 
@@ -48,23 +40,26 @@ pub(crate) fn draw(
     runs: &Selection,
     kind: &str,
     scale: Option<&str>,
+    by: Vec<String>,
+    condition: Option<&str>,
 ) -> PyResult<(Vec<Picture>, Vec<String>, Vec<String>)> {
-    let kind = named(py, "kind", kind)?;
-    let scale = scale.map(|scale| named(py, "scale", scale)).transpose()?;
+    let kind = choice(py, "kind", kind)?;
+    let scale = scale.map(|scale| choice(py, "scale", scale)).transpose()?;
+    let grouping = grouping(py, &by, condition)?;
     let asked = runs.asked.clone();
     let (drawn, notes, unreadable) = apart(py, move || {
         let mut messages = Messages::default();
-        let drawn = commands::draw(&asked, kind, scale, &Default::default(), &mut messages)
+        let drawn = commands::draw(&asked, kind, scale, &grouping, &mut messages)
             .map_err(|error| Failure::of(error, &messages))?;
-        let mut notes: Vec<String> = messages.notes.iter().map(|note| in_python(note)).collect();
+        let mut notes: Vec<String> = messages.notes.iter().map(message_text).collect();
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
         for picture in drawn {
             let tables = picture.tables.iter().map(|data| Ok((data.name, Answer::of_data(data)?)));
             let tables = tables.collect::<analyze::Result<Vec<_>>>()?;
-            notes.extend(picture.notes.iter().map(|note| in_python(note)));
+            notes.extend(picture.notes.iter().map(message_text));
             pictures.push((picture.svg, picture.run, tables));
         }
-        Ok::<_, Failure>((pictures, notes, messages.errors.iter().map(ToString::to_string).collect()))
+        Ok::<_, Failure>((pictures, notes, messages.errors.iter().map(error_text).collect()))
     })?;
     let pictures = drawn.into_iter().map(|(svg, run, tables)| {
         let tables = tables.into_iter().map(|(name, table)| Ok((name, Py::new(py, table)?)));
@@ -80,7 +75,7 @@ pub(crate) fn report(py: Python<'_>, runs: &Selection) -> PyResult<(String, Vec<
     apart(py, move || {
         let mut messages = Messages::default();
         let page = commands::page(&asked, &mut messages).map_err(|error| Failure::of(error, &messages))?;
-        let notes = messages.notes.iter().map(|note| in_python(note)).collect();
-        Ok::<_, Failure>((page, notes, messages.errors.iter().map(ToString::to_string).collect()))
+        let notes = messages.notes.iter().map(message_text).collect();
+        Ok::<_, Failure>((page, notes, messages.errors.iter().map(error_text).collect()))
     })
 }

@@ -56,9 +56,9 @@ pub(crate) struct FoundRun {
     manifest: String,
 }
 
-/// The result of [`Selection::find`]: valid runs, and the reasons why others are left out, each with the class of
-/// `laggard.errors` that is raised if no run is valid.
-type Found = (Vec<FoundRun>, Vec<(&'static str, String)>);
+/// The result of [`Selection::find`]: valid runs, the reasons why others are left out, and the class of `laggard.errors`
+/// that is raised with the first reason if no run is valid.
+type Found = (Vec<FoundRun>, Vec<String>, &'static str);
 
 #[pymethods]
 impl Selection {
@@ -98,19 +98,18 @@ impl Selection {
                 let (name, label) = (folder.name(), folder.label().to_string());
                 Ok(FoundRun { name, label, path: folder.dir().to_path_buf(), manifest })
             });
-            let errors = messages.errors.iter().map(|error| (errors::class_of(error), error.to_string()));
-            let mut left_out: Vec<(&'static str, String)> = errors.collect();
-            for note in &messages.notes {
-                // Each note begins with the name of its run.
-                let folder = folders.iter().find(|folder| note.starts_with(&format!("{}:", folder.name())));
-                let class = match folder.and_then(|folder| folder.manifest().ok()).map(|manifest| manifest.status) {
-                    Some(Status::Running) => "UnfinishedRunError",
-                    Some(Status::Failed { .. }) => "FailedRunError",
-                    _ => "NoRunsError",
-                };
-                left_out.push((class, errors::in_python(note)));
-            }
-            Ok::<_, Failure>((opened, left_out))
+            let notes = messages.notes.iter().map(errors::message_text);
+            let left_out = messages.errors.iter().map(errors::error_text).chain(notes).collect();
+            // Without valid runs and errors, each folder has a note, in the same order.
+            let first_status =
+                folders.first().and_then(|folder| folder.manifest().ok()).map(|manifest| manifest.status);
+            let class = match (messages.errors.first(), first_status) {
+                (Some(error), _) => errors::class_of(error),
+                (None, Some(Status::Running)) => "UnfinishedRunError",
+                (None, Some(Status::Failed { .. })) => "FailedRunError",
+                (None, _) => "NoRunsError",
+            };
+            Ok::<_, Failure>((opened, left_out, class))
         })
     }
 }

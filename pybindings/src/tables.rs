@@ -6,11 +6,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use analyze::output::arrow::{Frame, stream};
 use analyze::output::html;
 use analyze::output::text::TextTable;
-use analyze::{Error, Messages, Result, commands};
+use analyze::{Messages, Result, commands};
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
 
-use crate::errors::{in_python, internal};
+use crate::errors::{error_text, internal, message_text};
 use crate::work::not_forked;
 
 /// Name of streams in the Arrow PyCapsule interface.
@@ -41,8 +41,8 @@ impl Answer {
     pub(crate) fn of(answer: commands::Answer, messages: Messages) -> Self {
         let commands::Answer { frame, text, beside } = answer;
         let mut table = Self::new(frame, text);
-        table.notes = messages.notes.iter().chain(&beside).map(|note| in_python(note)).collect();
-        table.unreadable = messages.errors.iter().map(Error::to_string).collect();
+        table.notes = messages.notes.iter().map(message_text).chain(beside).collect();
+        table.unreadable = messages.errors.iter().map(error_text).collect();
         table.verdict = messages.verdict;
         table
     }
@@ -67,13 +67,13 @@ impl Answer {
     /// The table as the command line prints it, or its first rows.
     #[getter]
     fn text(&self) -> String {
-        in_python(&self.text.to_string())
+        self.text.to_string()
     }
 
     /// The same as HTML.
     #[getter]
     fn html(&self) -> String {
-        in_python(&html::standalone(&self.text))
+        html::standalone(&self.text)
     }
 
     /// Names of the columns.

@@ -29,12 +29,16 @@ def recorder() -> Path:
 
 
 @pytest.fixture(scope="session")
-def analyze():
+def analyzer() -> Path:
+    return program("analyze")
+
+
+@pytest.fixture(scope="session")
+def analyze(analyzer: Path):
     """Runs `analyze` with arguments and gives its standard output."""
-    path = program("analyze")
 
     def run(*arguments: object) -> str:
-        command = [str(path), *(str(argument) for argument in arguments)]
+        command = [str(analyzer), *(str(argument) for argument in arguments)]
         ran = subprocess.run(command, capture_output=True, text=True)
         # 4 and 5 are what gates and checks found.
         assert ran.returncode in (0, 4, 5), ran.stderr

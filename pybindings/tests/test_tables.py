@@ -18,6 +18,8 @@ import pytest
 import laggard
 from laggard import errors
 
+COUNTS_SQL = "SELECT run, member_name, COUNT(*) AS count FROM operations GROUP BY run, member_name ORDER BY run, member_name"
+
 QUESTIONS = [
     ("list", {}, ["list"]),
     ("summary", {}, ["summary"]),
@@ -26,6 +28,13 @@ QUESTIONS = [
     ("cdf", {}, ["cdf"]),
     ("delta", {}, ["delta"]),
     ("delta", {"by": "run"}, ["delta", "--by", "run"]),
+    ("summary", {"by": "member"}, ["summary", "--by", "member"]),
+    ("summary", {"by": "label, role", "where": "kind = 'put'"}, ["summary", "--by", "label,role", "--where", "kind = 'put'"]),
+    ("throughput", {"by": ["run", "outcome"], "where": "second < 4"}, ["throughput", "--by", "run,outcome", "--where", "second < 4"]),
+    ("cdf", {"by": ("label", "role"), "where": "phase = 'during'"}, ["cdf", "--by", "label,role", "--where", "phase = 'during'"]),
+    ("delta", {"by": "label"}, ["delta", "--by", "label"]),
+    ("delta", {"by": "role", "where": "kind = 'put'"}, ["delta", "--by", "role", "--where", "kind = 'put'"]),
+    ("query", {"sql": COUNTS_SQL}, ["query", COUNTS_SQL]),
     ("recovery", {}, ["recovery"]),
     ("recovery", {"by": "run", "hold_s": 1.0, "share": 90.0}, ["recovery", "--by", "run", "--hold", "1", "--share", "90"]),
     ("severity", {}, ["severity"]),
@@ -42,7 +51,7 @@ QUESTIONS = [
     ("gate", {"rules": "during.put.p50 <= 1.1 * before"}, ["gate", "--rule", "during.put.p50 <= 1.1 * before"]),
 ]
 
-SINGLE = [("summary", {}), ("delta", {"by": "run"}), ("recovery", {"by": "run"}), ("verdict", {"by": "run"}), ("check", {}), ("member_samples", {})]
+SINGLE = [("summary", {}), ("summary", {"by": "member"}), ("cdf", {"by": "role"}), ("delta", {"by": "run"}), ("recovery", {"by": "run"}), ("verdict", {"by": "run"}), ("check", {}), ("member_samples", {})]
 
 
 def rows_of(analyze, *typed: object) -> list[dict[str, object]]:
@@ -168,7 +177,10 @@ def test_gates_and_checks(runs: laggard.Runs) -> None:
 
 def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
     for asked, message in [
-        (lambda: runs.delta(by="kind"), r"by=.kind.: takes one of .label., .run."),
+        (lambda: runs.recovery(by="kind"), r"by=.kind.: takes one of .label., .run."),
+        (lambda: runs.verdict(hold_s=0.0), "^hold_s=0: is no number of seconds"),
+        (lambda: runs.severity(certain=math.nan), "^certain=NaN: is no percentage"),
+        (lambda: runs.gate(), "^no rules; .* with the argument rules, such as"),
         (lambda: runs.severity("p99"), "metric="),
         (lambda: runs.severity(begins=60.0), "begins 60 is not below certain 50"),
         (lambda: runs.recovery(share=20.0), "share=20: is no percentage from 50 to 100"),
@@ -192,6 +204,7 @@ def test_versions_of_etcd_are_compared_where_only_they_differ(generate, tmp_path
     made[1].write_text(json.dumps(manifest))
     rows = laggard.open(tmp_path).etcd().to_arrow().to_pylist()
     assert [row["etcd"] for row in rows] == ["3.5.1", "3.7.4"]
+    assert rows == laggard.open(tmp_path).query("SELECT * FROM etcd").to_arrow().to_pylist()
     assert rows == json.loads(analyze("etcd", "--dir", tmp_path, "--format", "json"))
     findings = laggard.open(tmp_path).etcd(findings=True).to_polars()
     assert set(findings["subject"]) == set(findings["against"]) == {"etcd 3.5.1", "etcd 3.7.4"}

@@ -45,7 +45,7 @@ pub struct Written {
 /// existing file is replaced only with `replace`.
 pub fn write(parts: Parts, to: &Path, replace: bool) -> Result<Written> {
     let taken =
-        || Error::Usage(format!("--output {}: is there already; choose another name, or --force", to.display()));
+        || Error::usage(format!("--output {}: is there already; choose another name, or --force", to.display()));
     let to = &output::end_of_links(to);
     if !replace && to.symlink_metadata().is_ok() && output::is_replaceable(to) {
         return Err(taken());

@@ -71,9 +71,9 @@ impl Bundle {
         }
         if let Some(to) = &self.output {
             let written = bundle::write(self.parts(messages)?, to, self.force)?;
-            messages.notes.extend(written.contents.left_out.iter().map(|what| format!("left out {what}")));
+            messages.note_all(written.contents.left_out.iter().map(|what| format!("left out {what}")));
             let compared = written.contents.runs.iter().filter(|run| run.reason == Reason::Compared).count();
-            messages.notes.push(format!(
+            messages.note(format!(
                 "{} ({compared} of them to compare with), {} bytes, sha256 {}",
                 runs(written.contents.runs.len()),
                 written.size_bytes,
@@ -88,7 +88,7 @@ impl Bundle {
     fn parts(&self, messages: &mut Messages) -> Result<Parts> {
         let dir = &self.runs.dir;
         if dir.is_file() {
-            return Err(Error::Usage(format!(
+            return Err(Error::usage(format!(
                 "--dir {}: is a file; what goes into a bundle is taken from a folder: open it first, with `zstd -d | tar x`",
                 dir.display()
             )));
@@ -108,7 +108,7 @@ impl Bundle {
         if opened.is_empty() {
             messages.notes.append(&mut of_opening.notes);
             let found = runs(found.len());
-            return Err(Error::Nothing(format!("nothing to bundle: none of the {found} that match is whole")));
+            return Err(Error::nothing(format!("nothing to bundle: none of the {found} that match is whole")));
         }
         let is_out = |folder: &&RunFolder| !opened.iter().any(|run| run.folder.name() == folder.name());
         let mut left_out: Vec<String> =
@@ -140,7 +140,7 @@ fn results_of(runs: &[RunFolder]) -> Result<PathBuf> {
     let results = runs.first().map(parent).unwrap_or_default();
     match runs.iter().find(|run| parent(run) != results) {
         None => Ok(results),
-        Some(other) => Err(Error::Usage(format!(
+        Some(other) => Err(Error::usage(format!(
             "{}: lies in another folder than {}; the runs of a bundle come from one results folder",
             other.dir().display(),
             results.display()

@@ -17,11 +17,12 @@ within one bucket are told apart by interpolation only. A stalled disk completes
 the slowest of them, as a lower bound (>=), and is either raised or not judged. A call that is in progress when the fault \
 ends counts as under the fault.";
 
-#[derive(Debug, Args)]
-pub(crate) struct Causes {
+/// The options of `analyze causes`.
+#[derive(Debug, Default, Args)]
+pub struct Causes {
     /// Show also normal values, and every column; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
 impl Query for Causes {

@@ -27,11 +27,12 @@ Values are not recorded, and an operation whose outcome is unknown may have been
 A check is `not applicable` where a run has nothing of its kind, as without reads, and `not checkable` where it cannot be \
 told, as in folders of older recorders.";
 
-#[derive(Debug, Args)]
-pub(crate) struct Check {
+/// The options of `analyze check`.
+#[derive(Debug, Default, Args)]
+pub struct Check {
     /// Show guarantees and details in the table; the other formats always have them
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
 impl Query for Check {

@@ -39,36 +39,39 @@ enum ColumnsFormat {
 
 impl Columns {
     pub(super) fn write(&self) -> Result<()> {
+        let table = self.table.as_deref();
         let to = Destination::new(self.output.clone());
         let format = match self.format {
-            ColumnsFormat::Markdown => return output::write_bytes(columns::markdown(&self.tables()?).as_bytes(), &to),
+            ColumnsFormat::Markdown => {
+                return output::write_bytes(columns::markdown(&find_tables(table)?).as_bytes(), &to);
+            }
             ColumnsFormat::Table => Format::Table,
             ColumnsFormat::Json => Format::Json,
             ColumnsFormat::Csv => Format::Csv,
             ColumnsFormat::Parquet => Format::Parquet,
         };
-        let Answer { frame, text, .. } = self.answer()?;
+        let Answer { frame, text, .. } = describe_columns(table)?;
         output::write(&frame, &text, format, &to)
     }
+}
 
-    /// Returns the meaning of the columns as a table.
-    pub(super) fn answer(&self) -> Result<Answer> {
-        let tables = self.tables()?;
-        Ok(Answer::new(columns::table(&tables)?, columns::text(&tables)))
-    }
+/// Returns what the columns of a table mean; without a name, those of every table.
+pub fn describe_columns(table: Option<&str>) -> Result<Answer> {
+    let tables = find_tables(table)?;
+    Ok(Answer::new(columns::table(&tables)?, columns::text(&tables)))
+}
 
-    fn tables(&self) -> Result<Vec<&'static DocumentedTable>> {
-        let Some(name) = &self.table else { return Ok(TABLES.iter().collect()) };
-        let documented_as = match name.as_str() {
-            "runs" => "list",
-            "samples_by_second" => "samples",
-            name => name,
-        };
-        if let Some(table) = TABLES.iter().find(|table| table.name == documented_as) {
-            return Ok(vec![table]);
-        }
-        let mut near: Vec<&str> = TABLES.iter().map(|table| table.name).collect();
-        sort_by_likeness(&mut near, name);
-        Err(Error::Usage(format!("{name}: no such table; the tables are {}", near.join(", "))))
+fn find_tables(name: Option<&str>) -> Result<Vec<&'static DocumentedTable>> {
+    let Some(name) = name else { return Ok(TABLES.iter().collect()) };
+    let documented_as = match name {
+        "runs" => "list",
+        "samples_by_second" => "samples",
+        name => name,
+    };
+    if let Some(table) = TABLES.iter().find(|table| table.name == documented_as) {
+        return Ok(vec![table]);
     }
+    let mut near: Vec<&str> = TABLES.iter().map(|table| table.name).collect();
+    sort_by_likeness(&mut near, name);
+    Err(Error::usage(format!("{name}: no such table; the tables are {}", near.join(", "))))
 }

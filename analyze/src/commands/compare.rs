@@ -11,7 +11,7 @@ use run_folder::RunFolder;
 use super::evidence::Evidence;
 use super::open_runs::{map, map_compared, measure, measured, one};
 use super::per_run::cdf_of_run;
-use super::{Answer, TableOutput};
+use super::{Answer, TableOutput, find_metrics};
 use crate::conclusions::compare::Conclusion;
 use crate::load::{self, Listed, Run, Selection};
 use crate::output::{self, Destination};
@@ -20,9 +20,9 @@ use crate::tables::compare::{self, CompareRow, differences};
 use crate::tables::delta::{self, METRICS};
 use crate::tables::recovery::Rule;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result, plots, text};
+use crate::{Error, Message, Messages, OptionName, Result, plots, text};
 
-use side::{Resolved, Side};
+use side::Resolved;
 
 pub(super) const HELP: &str = "\
 A and B are each the first of these that there is: a run (its folder, its name within --dir, or BUNDLE:NAME); a results folder or a bundle, with \
@@ -46,78 +46,95 @@ other workloads, clusters or faults, where both sets have some. Where all runs o
 only some did not, it cannot be told.";
 
 #[derive(Debug, Args)]
-pub(crate) struct Compare {
+pub(crate) struct CompareArgs {
     /// The original side: a run, a results folder, a sweep, or a pattern of labels
     #[arg(value_name = "A")]
-    a: Side,
+    a: String,
     /// The other side; without it A must be a run that repeats another one, which is found beside it
     #[arg(value_name = "B")]
-    b: Option<Side>,
+    b: Option<String>,
     /// Folder with the run folders, or a bundle
     #[arg(long, value_name = "DIR", default_value = run_folder::DEFAULT_RESULTS_DIR)]
     dir: PathBuf,
-    /// Largest ratio of two effects that counts as the same, at least 1; of two runs a larger noise floor takes its place. Of
-    /// not_ok_share it is always one percentage point
-    #[arg(long, value_name = "FACTOR", default_value = "1.25", value_parser = margin)]
-    margin: f64,
-    /// The metric to compare sets by, as its column in `analyze delta` is named; can be given several times
-    #[arg(long = "metric", value_name = "NAME", default_values = sets::USUAL, value_parser = metric)]
-    metrics: Vec<&'static str>,
-    /// Print one row for each finding of B against A instead
-    #[arg(long)]
-    findings: bool,
     /// Include failed runs whose files are complete
     #[arg(long)]
     include_failed: bool,
-    /// Also draw the comparison into this SVG file
-    #[arg(long, value_name = "FILE")]
-    plot: Option<PathBuf>,
+    #[command(flatten)]
+    options: Compare,
     #[command(flatten)]
     pub(super) output: TableOutput,
 }
 
-/// Parses a metric, named as its column.
-fn metric(text: &str) -> Result<&'static str, String> {
-    super::metric(text, METRICS.into_iter())
+/// The options of `analyze compare`.
+#[derive(Debug, Args)]
+pub struct Compare {
+    /// Largest ratio of two effects that counts as the same, at least 1; of two runs a larger noise floor takes its place. Of
+    /// not_ok_share it is always one percentage point
+    #[arg(long, value_name = "FACTOR", default_value_t = Self::default().margin)]
+    pub margin: f64,
+    /// The metric to compare sets by, as its column in `analyze delta` is named; can be given several times
+    #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
+    pub metrics: Vec<String>,
+    /// Print one row for each finding of B against A instead
+    #[arg(long)]
+    pub findings: bool,
+    /// Also draw the comparison into this SVG file
+    #[arg(long, value_name = "FILE")]
+    pub plot: Option<PathBuf>,
 }
 
-/// Parses a margin of at least 1.
-fn margin(text: &str) -> Result<f64, String> {
-    match text.parse::<f64>() {
-        Ok(factor) if factor >= 1.0 && factor.is_finite() => Ok(factor),
-        _ => Err("is no factor of at least 1, as in 1.25".to_owned()),
+impl Default for Compare {
+    fn default() -> Self {
+        Self { margin: 1.25, metrics: sets::USUAL.map(String::from).to_vec(), findings: false, plot: None }
     }
 }
 
-impl Compare {
-    /// Takes these runs as the two sides; what was typed are their names.
-    pub(super) fn with_selections(mut self, a: &Selection, b: &Selection) -> Self {
-        self.a.selection = Some(a.clone());
-        self.b.iter_mut().for_each(|side| side.selection = Some(b.clone()));
-        self
-    }
-
-    /// Compares the two sides, the original first.
+impl CompareArgs {
+    /// Finds the two sides and compares them, the original first.
     pub(super) fn answer(&self, messages: &mut Messages) -> Result<Answer> {
-        let mut resolve = |name: &str, side: &Side| side.resolve(name, &self.dir, self.include_failed, messages);
-        let first = resolve("A", &self.a)?;
+        let metrics = self.options.validate()?;
+        let first = side::resolve("A", &self.a, &self.dir, self.include_failed, messages)?;
         let (a, b) = match (&self.b, &first.run) {
-            (Some(b), _) => (first, resolve("B", b)?),
+            (Some(b), _) => (first, side::resolve("B", b, &self.dir, self.include_failed, messages)?),
             (None, Some(repeat)) => (Resolved::of_run(original_of(repeat)?, self.include_failed), first),
             (None, None) => {
-                return Err(Error::Usage(format!(
+                return Err(Error::usage(format!(
                     "{}: is no run that repeats another; name what to compare it with as a second argument",
                     first.name
                 )));
             }
         };
+        self.options.two_sides(a, b, &metrics, messages)
+    }
+}
+
+impl Compare {
+    /// Compares two selections, the original first. Each has a name for the output.
+    pub fn answer(&self, a: (String, Selection), b: (String, Selection), messages: &mut Messages) -> Result<Answer> {
+        let metrics = self.validate()?;
+        self.two_sides(Resolved::from_selection(a.0, a.1)?, Resolved::from_selection(b.0, b.1)?, &metrics, messages)
+    }
+
+    /// Validates the options and returns the metrics.
+    fn validate(&self) -> Result<Vec<&'static str>> {
+        if !(self.margin >= 1.0 && self.margin.is_finite()) {
+            return Err(Error::invalid_value(
+                OptionName::Margin,
+                self.margin,
+                "is no factor of at least 1, as in 1.25",
+            ));
+        }
+        find_metrics(&self.metrics, &METRICS)
+    }
+
+    fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[&'static str], messages: &mut Messages) -> Result<Answer> {
         match (a.run, b.run) {
             (Some(run_a), Some(run_b)) => self.two_runs(
                 one(run_a, a.selection.include_failed)?,
                 one(run_b, b.selection.include_failed)?,
                 messages,
             ),
-            _ => self.two_sets((a.name, a.selection), (b.name, b.selection), messages),
+            _ => self.two_sets((a.name, a.selection), (b.name, b.selection), metrics, messages),
         }
     }
 
@@ -158,10 +175,16 @@ impl Compare {
         Ok(answer)
     }
 
-    fn two_sets(&self, a: (String, Selection), b: (String, Selection), messages: &mut Messages) -> Result<Answer> {
+    fn two_sets(
+        &self,
+        a: (String, Selection),
+        b: (String, Selection),
+        metrics: &[&'static str],
+        messages: &mut Messages,
+    ) -> Result<Answer> {
         let mut measured = |side: &str, (name, selection): (String, Selection)| -> Result<(Set, Evidence)> {
             let (measured, runs) = measured(&selection, messages).map_err(|error| match error {
-                Error::Nothing(problem) => Error::Nothing(format!("{side}, {name}: {problem}")),
+                Error::Nothing(problem) => Error::nothing(Message::from(format!("{side}, {name}: ")) + problem),
                 other => other,
             })?;
             let mut repeated = Messages::default();
@@ -173,13 +196,13 @@ impl Compare {
         let (b, evidence_b) = measured("B", b)?;
         let evidence = [evidence_a, evidence_b];
         let [runs_a, runs_b] = evidence.each_ref().map(|side| side.runs.clone());
-        let compared = sets::compare_sets(&a, &b, &self.metrics, self.margin)?;
+        let compared = sets::compare_sets(&a, &b, metrics, self.margin)?;
         let conclusion = self.conclude(&evidence, &compared.rows)?;
         // Effects are not compared where the leader changed on one side only, but that is itself a difference.
         let differ_in_elections =
             evidence[0].has_elections() != evidence[1].has_elections() && conclusion.has_difference();
         if compared.rows.is_empty() && !(differ_in_elections && self.plot.is_none()) {
-            return Err(Error::Nothing(nothing_in_common((&a, &runs_a), (&b, &runs_b))));
+            return Err(Error::nothing(nothing_in_common((&a, &runs_a), (&b, &runs_b))));
         }
         let compared_of = |mut runs: Vec<Run>, label: fn(&CompareRow) -> &Option<String>| -> Vec<Run> {
             runs.retain(|run| compared.rows.iter().any(|row| label(row).as_ref() == Some(&run.listed.label)));
@@ -193,7 +216,7 @@ impl Compare {
             let more = shared.count();
             let more = if more > 0 { format!(" and {more} more") } else { String::new() };
             let first = &first.listed.run;
-            messages.notes.push(format!("both sides have {first}{more}: that a run agrees with itself says nothing"));
+            messages.note(format!("both sides have {first}{more}: that a run agrees with itself says nothing"));
         }
         let listed = |runs: &[Run]| -> Vec<Listed> { runs.iter().map(|run| run.listed.clone()).collect() };
         let (listed_a, listed_b) = (listed(&runs_a), listed(&runs_b));
@@ -272,14 +295,14 @@ fn floors(a: &Run, b: &Run, messages: &mut Messages) -> Result<Vec<delta::Floor>
 /// Returns the run that another one reproduces.
 fn original_of(repeat: &RunFolder) -> Result<RunFolder> {
     let Some(original) = repeat.manifest()?.reproduces else {
-        return Err(Error::Usage(format!(
+        return Err(Error::usage(format!(
             "{}: repeats no other run; name the run to compare it with as a second argument",
             repeat.name()
         )));
     };
     let beside = repeat.dir().parent().unwrap_or(Path::new(".")).join(&original);
     if !beside.is_dir() {
-        return Err(Error::Nothing(format!(
+        return Err(Error::nothing(format!(
             "{} repeats {original}, which is not beside it; name its folder as the first of two arguments",
             repeat.name()
         )));

@@ -1,6 +1,6 @@
 //! `analyze delta`: shows the effects of faults.
 
-use clap::{Args, ValueEnum};
+use clap::Args;
 
 use super::{Answer, Query, grouped};
 use crate::grouped::Grouping;
@@ -32,14 +32,6 @@ pub struct Delta {
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
     pub wide: bool,
-}
-
-#[derive(Debug, Clone, Copy, ValueEnum)]
-pub(super) enum By {
-    /// A label: its repeats pooled, with 95 % intervals
-    Label,
-    /// A run: both sides of each ratio; --wide with within-run intervals
-    Run,
 }
 
 impl Query for Delta {

@@ -20,11 +20,12 @@ Signs in logs are dated by the lines' own timestamps; counters are read once a s
 a second late. External clusters have no logs here. Runs without a fault are taken as if there had been one in \
 their middle third: what they show are false alarms.";
 
-#[derive(Debug, Args)]
-pub(crate) struct Detection {
+/// The options of `analyze detection`.
+#[derive(Debug, Default, Args)]
+pub struct Detection {
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
 impl Query for Detection {

@@ -89,14 +89,14 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     let picture = asked.output.as_ref().filter(|file| file.extension().is_some_and(|end| end == "svg"));
     let language = asked.format.unwrap_or(if picture.is_some() { Language::Svg } else { Language::Mermaid });
     if language == Language::Svg && asked.subject != Subject::Timeline {
-        return Err(Error::Usage(format!(
+        return Err(Error::usage(format!(
             "--format svg: only a timeline is drawn as a picture here; write a {} with --format graphviz and have \
              `dot -Tsvg` draw it",
             asked.subject.as_str()
         )));
     }
     if let Some(file) = picture.filter(|_| language != Language::Svg) {
-        return Err(Error::Usage(format!(
+        return Err(Error::usage(format!(
             "--output {}: what --format asks for is text, not a picture; leave --format out, or choose another name",
             file.display()
         )));
@@ -110,7 +110,7 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     };
     let text = written(&drawing, language)?;
     if language == Language::Mermaid && text.chars().count() > MERMAID_CHARS_MAX {
-        messages.notes.push(format!(
+        messages.note(format!(
             "this run has more than mermaid draws ({MERMAID_CHARS_MAX} characters, its maxTextSize); take --format graphviz"
         ));
     }

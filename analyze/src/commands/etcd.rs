@@ -3,7 +3,7 @@
 use clap::Args;
 
 use super::evidence::Evidence;
-use super::recovery::RuleArgs;
+use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
 use crate::conclusions::etcd::{self, EtcdRow};
 use crate::conclusions::finding_rows;
@@ -17,24 +17,25 @@ everything that was recorded: wrong answers, catch-up, locks, leases, watches, f
 of `analyze verdict`; counted events differ only with three or more repeats. Times in the table are medians over the repeats; \
 those that were not seen rank last.";
 
-#[derive(Debug, Args)]
-pub(crate) struct Etcd {
+/// The options of `analyze etcd`.
+#[derive(Debug, Default, Args)]
+pub struct Etcd {
     /// Print one row for each finding of each pair of variants instead
     #[arg(long)]
-    findings: bool,
+    pub findings: bool,
+    /// What counts as recovered.
     #[command(flatten)]
-    rule: RuleArgs,
+    pub rule: RecoveryOptions,
 }
 
 impl Query for Etcd {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let evidence = Evidence::load(selection, &self.rule.rule(), messages)?;
+        let evidence = Evidence::load(selection, &self.rule.rule()?, messages)?;
         let experiments = etcd::experiments(&evidence.tables(), &evidence.contexts)?;
         if experiments.is_empty() {
-            return Err(Error::Nothing(
+            return Err(Error::nothing(
                 "no runs with a fault differ in nothing but etcd; record a sweep whose plan has an [[etcd]] block with several \
-                 versions or flags, as `recorder sweep --preset versions`"
-                    .to_owned(),
+                 versions or flags, as `recorder sweep --preset versions`",
             ));
         }
         if self.findings {

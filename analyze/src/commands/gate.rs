@@ -9,7 +9,7 @@ use run_folder::sample::etcd::{BACKEND_COMMIT, WAL_FSYNC};
 use super::causes::seen_by;
 use super::open_runs::{map_compared, measured, unmeasured};
 use super::recovery::recoveries;
-use super::{Answer, CANNOT_TELL, FAILED};
+use super::{Answer, CANNOT_TELL, FAILED, Query};
 use crate::gate::evaluate::{self, GateRow, Health, Verdict};
 use crate::gate::file;
 use crate::gate::rule::{Limit, Reference, Rule, Source};
@@ -20,7 +20,7 @@ use crate::tables::disk_latency::DiskHistogram;
 use crate::tables::recovery::{self, RecoveryRow};
 use crate::tables::samples;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result, text};
+use crate::{Error, Message, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
 A rule is QUANTITY OP LIMIT:
@@ -65,14 +65,21 @@ only a lower bound that does not decide, a limit inside the bucket of etcd's his
 whose response_due is a lower bound, a label of which some run cannot be judged or was not seen to end, or, with `sure`, an \
 interval around the limit. The exit code says which: 0, 4 or 5.";
 
-#[derive(Debug, Args)]
-pub(crate) struct Gate {
+/// The rules of `analyze gate`.
+#[derive(Debug, Default, Args)]
+pub struct Gate {
     /// Rules file; without one at least one --rule is needed
     #[arg(value_name = "RULES.toml")]
-    rules: Option<PathBuf>,
+    pub file: Option<PathBuf>,
     /// A rule, as in 'put.p99_ms <= 50'; can be given several times, instead of a file or in addition to it
     #[arg(long = "rule", value_name = "RULE")]
-    more_rules: Vec<Rule>,
+    pub rules: Vec<Rule>,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct GateArgs {
+    #[command(flatten)]
+    gate: Gate,
     #[command(flatten)]
     runs: Selection,
     /// Format of the verdicts
@@ -105,10 +112,10 @@ enum GateFormat {
     Junit,
 }
 
-impl Gate {
+impl GateArgs {
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let rows = self.judge(&self.runs, messages)?;
+        let rows = self.gate.judge(&self.runs, messages)?;
         let markdown = || Ok(text::gate::markdown(&rows));
         let junit = || text::gate::junit(&rows).map_err(Error::output("JUnit XML"));
         let write = |text: Result<String>, to: &Destination| output::write_bytes(text?.as_bytes(), to);
@@ -130,21 +137,25 @@ impl Gate {
         };
         output::write(&GateRow::frame(&rows)?, &text::gate::table(&rows), format, &to)
     }
+}
 
-    /// Checks the runs and returns the verdicts as a table.
-    pub(super) fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer> {
+impl Query for Gate {
+    fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer> {
         let rows = self.judge(runs, messages)?;
         Ok(Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows)))
     }
+}
 
+impl Gate {
     /// Checks the runs. Rules are parsed first, so that an error in them is reported before any run is read.
     fn judge(&self, selection: &Selection, messages: &mut Messages) -> Result<Vec<GateRow>> {
-        let mut rules = self.rules.as_deref().map(file::read).transpose()?.unwrap_or_default();
-        rules.extend(self.more_rules.iter().cloned());
+        let mut rules = self.file.as_deref().map(file::read).transpose()?.unwrap_or_default();
+        rules.extend(self.rules.iter().cloned());
         if rules.is_empty() {
-            return Err(Error::Usage(
-                "no rules; name a rules file (RULES.toml), or give rules with --rule, as in --rule 'p99 <= 50ms'"
-                    .to_owned(),
+            return Err(Error::usage(
+                Message::from("no rules; name a rules file (RULES.toml), or give rules with ")
+                    + OptionName::Rule
+                    + ", such as 'p99 <= 50ms'",
             ));
         }
         let (measured, runs) = measured(selection, messages)?;

@@ -42,7 +42,7 @@ impl Import {
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let Self { folders, dir, options } = self;
         if dir.is_file() {
-            return Err(Error::Usage(format!("--dir {}: is a file; name a folder to import into", dir.display())));
+            return Err(Error::usage(format!("--dir {}: is a file; name a folder to import into", dir.display())));
         }
         let mut known = Known::of(dir)?;
         let mut made = String::new();
@@ -50,14 +50,14 @@ impl Import {
         for folder in folders {
             for source in import::sources(folder)? {
                 if source.dir.join("manifest.json").exists() {
-                    messages.notes.push(format!("{source}: left out: is a run folder already, analyze it as it is"));
+                    messages.note(format!("{source}: left out: is a run folder already, analyze it as it is"));
                     continue;
                 }
                 match import::import(&source, dir, *options, &mut known) {
                     Ok(Imported::Made { folder, manifest }) => {
                         made += &format!("{}\n", folder.dir().display());
                         let warnings = manifest.warnings.iter();
-                        messages.notes.extend(warnings.map(|warning| format!("{}: {warning}", folder.name())));
+                        messages.note_all(warnings.map(|warning| format!("{}: {warning}", folder.name())));
                     }
                     Ok(Imported::Known { run }) => {
                         earlier += 1;
@@ -65,14 +65,14 @@ impl Import {
                             true => "; its window stays as it was: remove that folder to import it again",
                             false => "",
                         };
-                        messages.notes.push(format!("{source}: was imported before, as {run}{window}"));
+                        messages.note(format!("{source}: was imported before, as {run}{window}"));
                     }
                     Err(error) => messages.errors.push(error),
                 }
             }
         }
         if made.is_empty() && earlier == 0 && messages.errors.is_empty() {
-            return Err(Error::Nothing("nothing to import".to_owned()));
+            return Err(Error::nothing("nothing to import"));
         }
         output::write_bytes(made.as_bytes(), &Destination::Stdout)
     }

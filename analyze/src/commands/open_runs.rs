@@ -46,8 +46,8 @@ pub(super) fn opened(
 pub(super) fn open(folders: Vec<RunFolder>, terms: Terms, messages: &mut Messages) -> Result<Vec<Run>> {
     let runs = load::open(&folders, terms, messages);
     interruption::check()?;
-    messages.notes.extend(imported::note(runs.iter().map(|run| &run.listed)));
-    messages.notes.extend(load::other_etcds(runs.iter().map(|run| &run.listed)));
+    messages.note_all(imported::note(runs.iter().map(|run| &run.listed)));
+    messages.note_all(load::other_etcds(runs.iter().map(|run| &run.listed)));
     if runs.is_empty() { Err(nothing(folders.len())) } else { Ok(runs) }
 }
 
@@ -70,7 +70,7 @@ pub(super) fn map<R: Sync, T: Send>(
 
 fn nothing(found: usize) -> Error {
     let runs = if found == 1 { "run that matches" } else { "runs that match" };
-    Error::Nothing(format!("nothing to analyse: none of the {found} {runs} can be used"))
+    Error::nothing(format!("nothing to analyse: none of the {found} {runs} can be used"))
 }
 
 /// As [`map`], also for the runs that the others are compared with; `work` is passed whether a run is one of the others.
@@ -99,7 +99,7 @@ pub(super) fn with_companions(selection: &Selection, messages: &mut Messages) ->
     let selected = select(selection, CapacityRuns::LeaveOut, messages)?;
     let companions = load::companions(selection, &selected, messages)?;
     let all = selected.iter().chain(&companions).map(|run| &run.listed.manifest);
-    messages.notes.extend(tables::runs::machines_note(all));
+    messages.note_all(tables::runs::machines_note(all));
     Ok((selected, companions))
 }
 
@@ -195,14 +195,14 @@ pub(super) fn named(asked: &str, dir: &Path) -> Result<RunFolder> {
     load::sort_by_likeness(&mut near, name);
     near.truncate(3);
     let near = if near.is_empty() { String::new() } else { format!("; the nearest are {}", near.join(", ")) };
-    Err(Error::Nothing(format!("{name}: neither a run folder nor the name of one in {}{near}", dir.display())))
+    Err(Error::nothing(format!("{name}: neither a run folder nor the name of one in {}{near}", dir.display())))
 }
 
 fn only_run_of(file: &Path) -> Result<RunFolder> {
     let mut runs = RunFolder::list(&bundle::results(file)?)?;
     match (runs.pop(), runs.len()) {
         (Some(run), 0) => Ok(run),
-        (_, others) => Err(Error::Usage(format!(
+        (_, others) => Err(Error::usage(format!(
             "{0}: is a bundle of {1} runs; name one of them, as in {0}:NAME, see `analyze list --dir {0}`",
             file.display(),
             others + 1
@@ -217,6 +217,9 @@ pub(super) fn one(folder: RunFolder, include_failed: bool) -> Result<Run> {
     match (load::open(&[folder], terms, &mut messages).pop(), messages.errors.pop()) {
         (Some(run), _) => Ok(run),
         (None, Some(error)) => Err(error),
-        (None, None) => Err(Error::Nothing(messages.notes.join("; "))),
+        (None, None) => {
+            let reasons = messages.notes.into_iter().reduce(|reasons, note| reasons + "; " + note);
+            Err(Error::nothing(reasons.unwrap_or_default()))
+        }
     }
 }

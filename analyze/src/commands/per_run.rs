@@ -14,8 +14,9 @@ use crate::tables::table_row::TableRow;
 use crate::tables::{cdf, throughput};
 use crate::{Messages, Result, bundle, text};
 
-#[derive(Debug, Args)]
-pub(crate) struct List {
+/// The options of `analyze list`.
+#[derive(Debug, Default, Args)]
+pub struct List {
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
     pub wide: bool,
@@ -24,14 +25,14 @@ pub(crate) struct List {
 impl Query for List {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let listed = load::list(&load::find(selection)?, messages);
-        messages.notes.extend(imported::note(&listed));
-        messages.notes.extend(load::other_etcds(&listed));
+        messages.note_all(imported::note(&listed));
+        messages.note_all(load::other_etcds(&listed));
         let rows = runs::rows(&listed);
         let mut text = text::runs::table(&rows, self.wide)?;
         let saturation = runs::saturation_note(listed.iter().map(|run| (run.run.as_str(), &run.manifest)));
         saturation.iter().for_each(|note| text.note(note));
         if selection.patterns.is_empty() {
-            messages.notes.extend(load::missing(&bundle::results(&selection.dir)?, &listed));
+            messages.note_all(load::missing(&bundle::results(&selection.dir)?, &listed));
         }
         Ok(Answer::new(RunRow::frame(&rows)?, text))
     }

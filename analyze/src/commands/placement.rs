@@ -20,11 +20,12 @@ that ask the leader or a member by name are at `target` where that is the slow o
 
 Record one with: recorder sweep --preset placement";
 
-#[derive(Debug, Args)]
-pub(crate) struct Placements {
+/// The options of `analyze placement`.
+#[derive(Debug, Default, Args)]
+pub struct Placements {
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
 /// Error message when no run can be placed.
@@ -36,7 +37,7 @@ impl Query for Placements {
         let (measured, runs) = measured(selection, messages)?;
         let rows = placement::rows(&measured, &placements(&runs, messages))?;
         if rows.is_empty() {
-            return Err(Error::Nothing(NOTHING.to_owned()));
+            return Err(Error::nothing(NOTHING));
         }
         let mut text = text::placement::table(&rows, self.wide)?;
         delta::notes(&measured)?.iter().for_each(|note| text.note(note));
@@ -50,7 +51,7 @@ pub(super) fn placements(runs: &[Run], messages: &mut Messages) -> Vec<Placement
     for run in runs {
         match Placement::of(&run.listed) {
             Ok(placement) => found.extend(placement),
-            Err(why) => messages.notes.push(format!("left out {}: {why}", run.listed.run)),
+            Err(why) => messages.note(format!("left out {}: {why}", run.listed.run)),
         }
     }
     found

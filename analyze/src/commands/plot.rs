@@ -21,7 +21,7 @@ use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::plots::cdf::Scale;
 use crate::tables::runs;
-use crate::{Error, Messages, Result};
+use crate::{Error, Message, Messages, OptionName, Result};
 
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
@@ -74,7 +74,7 @@ pub struct Drawn {
     /// The tables; `--format csv` and the like write the first one.
     pub tables: Vec<Data>,
     /// Notes to print beside the picture.
-    pub notes: Vec<String>,
+    pub notes: Vec<Message>,
 }
 
 /// A plotted table.
@@ -116,9 +116,8 @@ impl Plot {
             PlotFormat::Parquet => Some(Format::Parquet),
         };
         if self.with_data && format.is_some() {
-            return Err(Error::Usage(
-                "--with-data: puts tables beside a picture; leave it out where --format asks for the table itself"
-                    .to_owned(),
+            return Err(Error::usage(
+                "--with-data: puts tables beside a picture; leave it out where --format asks for the table itself",
             ));
         }
         let drawn = draw(&self.runs, self.kind, self.scale, &self.grouping, messages)?;
@@ -143,7 +142,7 @@ impl Plot {
     /// Writes pictures, and their tables if requested, and prints the path of each file.
     fn write_pictures(&self, drawn: Vec<Drawn>, messages: &mut Messages) -> Result<()> {
         if let (Some(path), 2..) = (&self.output, drawn.len()) {
-            return Err(Error::Usage(format!(
+            return Err(Error::usage(format!(
                 "--output {}: --kind {} draws one picture a run, and {} runs match; leave --output out, or choose one run, \
                  as with --dir RUN",
                 path.display(),
@@ -200,14 +199,16 @@ fn data_path(picture: &Path, name: Option<&str>) -> PathBuf {
 }
 
 /// Returns notes for every picture: runs in which the clients were the bottleneck, and whether it mixes sweeps.
-fn notes(runs: &[Run]) -> Vec<String> {
+fn notes(runs: &[Run]) -> Vec<Message> {
     let saturation = runs::saturation_note(runs.iter().map(|run| (run.listed.run.as_str(), &run.listed.manifest)));
     let sweeps: BTreeSet<&str> = runs.iter().filter_map(|run| run.factors.sweep.as_deref()).collect();
     let several = (sweeps.len() > 1).then(|| {
         let sweeps = sweeps.into_iter().collect::<Vec<_>>().join(", ");
-        format!("the picture shows several sweeps together; choose one with --sweep: {sweeps}")
+        Message::from("the picture shows several sweeps together; choose one with ")
+            + OptionName::Sweep
+            + format!(": {sweeps}")
     });
-    saturation.into_iter().chain(several).collect()
+    saturation.into_iter().map(Message::from).chain(several).collect()
 }
 
 /// Describes the selected runs.

@@ -4,7 +4,10 @@ use clap::Args;
 use polars::prelude::DataFrame;
 
 use super::open_runs::select;
-use super::{Answer, Query, delta, per_run};
+use super::{
+    Answer, Causes, Cdf, Delta, Detection, Etcd, List, Placements, Query, Recovery, Samples, Severity, Summary,
+    Throughput, Verdict,
+};
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::output::text::{Column, TextTable};
 use crate::sql::{self, factors};
@@ -26,12 +29,21 @@ Example:
 type Compute = fn(&Selection, &mut Messages) -> Result<Answer>;
 
 /// The tables that commands compute.
-const COMPUTED: [(&str, Compute); 5] = [
-    ("runs", |selection, messages| per_run::List { wide: false }.answer(selection, messages)),
-    ("summary", with_defaults::<per_run::Summary>),
-    ("throughput", with_defaults::<per_run::Throughput>),
-    ("cdf", with_defaults::<per_run::Cdf>),
-    ("delta", with_defaults::<delta::Delta>),
+const COMPUTED: [(&str, Compute); 14] = [
+    ("runs", with_defaults::<List>),
+    ("summary", with_defaults::<Summary>),
+    ("throughput", with_defaults::<Throughput>),
+    ("cdf", with_defaults::<Cdf>),
+    ("delta", with_defaults::<Delta>),
+    ("severity", with_defaults::<Severity>),
+    ("placement", with_defaults::<Placements>),
+    ("recovery", with_defaults::<Recovery>),
+    ("detection", with_defaults::<Detection>),
+    ("etcd", with_defaults::<Etcd>),
+    ("causes", with_defaults::<Causes>),
+    ("verdict", with_defaults::<Verdict>),
+    ("findings", |selection, messages| Verdict { findings: true, ..Verdict::default() }.answer(selection, messages)),
+    ("samples_by_second", with_defaults::<Samples>),
 ];
 
 fn with_defaults<Options: Query + Default>(selection: &Selection, messages: &mut Messages) -> Result<Answer> {
@@ -75,6 +87,7 @@ fn text(frame: &DataFrame) -> Result<TextTable> {
     let columns: Vec<Column> = frame.get_column_names().into_iter().map(|name| Column::new(name, name)).collect();
     let mut text = TextTable::new(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
     if frame.height() > TEXT_ROWS_MAX {
+        text.omitted_rows = frame.height() - TEXT_ROWS_MAX;
         text.hint(&format!("the first {TEXT_ROWS_MAX} of {} rows; all of them: --format csv", frame.height()));
     }
     Ok(text)

@@ -1,16 +1,15 @@
 //! `analyze recovery`: shows how runs recovered after their faults.
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use polars::prelude::DataFrame;
 use run_folder::spec::Pacing;
 
-use super::delta::By;
 use super::open_runs::{as_if_faulted, map, select};
 use super::{Answer, Query};
 use crate::load::{CapacityRuns, Run, RunInfo, Selection};
 use crate::tables::recovery::{self, Context, LabelRecoveryRow, RecoveryRow, Rule};
 use crate::tables::table_row::TableRow;
-use crate::{Messages, Result, text};
+use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
 All times count from the fault's end. ops/s: until the throughput of before was held; half-second bins may lack what bins \
@@ -22,50 +21,67 @@ What was not seen to recover is censored: `> 12.3` in the table; null in the oth
 `_lower_bound_s`. Medians over repeats rank it above all others. A fault that lasts to the end has no recovery. Runs without \
 a fault are taken as if there had been one in their middle third: what they show is noise.";
 
-#[derive(Debug, Args)]
-pub(crate) struct Recovery {
+/// The options of `analyze recovery`.
+#[derive(Debug, Default, Args)]
+pub struct Recovery {
     /// What a row stands for
-    #[arg(long, value_enum, default_value = "label")]
-    by: By,
+    #[arg(long, value_enum, default_value_t)]
+    pub by: RecoveryBy,
+    /// What counts as recovered.
     #[command(flatten)]
-    rule: RuleArgs,
+    pub rule: RecoveryOptions,
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
-/// Definition of recovery.
+/// What a row of `analyze recovery` stands for.
+#[derive(Debug, Clone, Copy, Default, ValueEnum)]
+pub enum RecoveryBy {
+    /// A label: its repeats pooled, with 95 % intervals
+    #[default]
+    Label,
+    /// A run
+    Run,
+}
+
+/// The options that define recovery.
 #[derive(Debug, Args)]
-pub(super) struct RuleArgs {
+pub struct RecoveryOptions {
     /// Time for which the level before must be held; 2 s is longer than etcd's election timeout
-    #[arg(long, value_name = "SECONDS", default_value = "2", value_parser = seconds)]
-    hold: f64,
+    #[arg(long = "hold", value_name = "SECONDS", default_value_t = Self::default().hold_s)]
+    pub hold_s: f64,
     /// Share of the throughput before that counts as recovered, in percent
-    #[arg(long, value_name = "PERCENT", default_value = "95", value_parser = percent)]
-    share: f64,
+    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().share)]
+    pub share: f64,
 }
 
-fn seconds(text: &str) -> Result<f64, &'static str> {
-    Rule::hold_s(text.parse().unwrap_or(f64::NAN))
+impl Default for RecoveryOptions {
+    fn default() -> Self {
+        Self { hold_s: recovery::HOLD_S, share: recovery::SHARE_PERCENT }
+    }
 }
 
-fn percent(text: &str) -> Result<f64, &'static str> {
-    Rule::share_percent(text.parse().unwrap_or(f64::NAN))
-}
-
-impl RuleArgs {
-    pub(super) fn rule(&self) -> Rule {
-        Rule { hold_s: self.hold, share_percent: self.share }
+impl RecoveryOptions {
+    /// Validates the options.
+    pub(super) fn rule(&self) -> Result<Rule> {
+        let Self { hold_s, share } = *self;
+        Ok(Rule {
+            hold_s: Rule::hold_s(hold_s).map_err(|problem| Error::invalid_value(OptionName::Hold, hold_s, problem))?,
+            share_percent: Rule::share_percent(share)
+                .map_err(|problem| Error::invalid_value(OptionName::Share, share, problem))?,
+        })
     }
 }
 
 impl Query for Recovery {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (runs, rule) = (select(selection, CapacityRuns::LeaveOut, messages)?, self.rule.rule());
+        let rule = self.rule.rule()?;
+        let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
         let rows = recoveries(&runs, &rule, messages)?;
         let (frame, text) = match self.by {
-            By::Run => (RecoveryRow::frame(&rows)?, text::recovery::by_run(&rows, self.wide, &rule)?),
-            By::Label => {
+            RecoveryBy::Run => (RecoveryRow::frame(&rows)?, text::recovery::by_run(&rows, self.wide, &rule)?),
+            RecoveryBy::Label => {
                 let rows = recovery::by_label(&rows);
                 (LabelRecoveryRow::frame(&rows)?, text::recovery::by_label(&rows, self.wide, &rule)?)
             }

@@ -87,7 +87,7 @@ pub(super) fn page_of(found: Vec<RunFolder>, selection: &Selection, messages: &m
         subject: subject(selection, &parts),
         command: command(selection),
         parts,
-        left_out: messages.notes[left_out..].to_vec(),
+        left_out: messages.notes[left_out..].iter().map(ToString::to_string).collect(),
         unreadable: messages.errors[unreadable..].iter().map(Error::to_string).collect(),
     })
 }

@@ -3,10 +3,10 @@
 use clap::Args;
 
 use super::open_runs::{map, select};
-use super::{Answer, Query};
+use super::{Answer, Query, find_metrics};
 use crate::load::{CapacityRuns, Selection};
 use crate::tables::samples::{self as members, METRICS, Metric};
-use crate::{Error, Messages, Result, text};
+use crate::{Messages, Result, text};
 
 /// Returns the explanation of the columns and metrics, below the options in `--help`.
 pub(super) fn help() -> String {
@@ -25,19 +25,17 @@ took at most is the edge of a bucket of etcd's histogram. The leader is not behi
 
 Metrics:";
 
-#[derive(Debug, Args)]
-pub(crate) struct Samples {
+/// The options of `analyze samples`.
+#[derive(Debug, Default, Args)]
+pub struct Samples {
     /// Show only this metric; can be given several times
     #[arg(long = "metric", value_name = "METRIC")]
-    metrics: Vec<String>,
+    pub metrics: Vec<String>,
 }
 
 impl Query for Samples {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        if let Some(metric) = self.metrics.iter().find(|metric| members::position(metric).is_none()) {
-            let known: Vec<&str> = METRICS.iter().map(|metric| metric.name).collect();
-            return Err(Error::Usage(format!("--metric {metric}: no such metric; there are {}", known.join(", "))));
-        }
+        find_metrics(&self.metrics, &METRICS.iter().map(|metric| metric.name).collect::<Vec<_>>())?;
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         let rows = map(&runs, messages, |run| {
             let facts = run.facts(&run.operations(&["intended_ns"])?)?;

@@ -1,15 +1,17 @@
 //! `analyze severity`: shows the loss of performance at each value of a fault, and the value from which it is too high.
 
+use std::num::ParseFloatError;
+
 use clap::Args;
 
 use super::open_runs::measured;
-use super::{Answer, Query};
+use super::{Answer, Query, find_metrics};
 use crate::load::{Run, Selection};
 use crate::tables::delta;
 use crate::tables::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
 use crate::tables::severity::{self, Aim, USUAL};
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, Result, text};
+use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
 Runs that differ in the value of their fault alone make a curve: one family (the label without the value), target, and \
@@ -26,43 +28,51 @@ which is marked.
 A curve that loses less under a more severe fault is flagged where the two intervals lie apart, and by more than the \
 noise floor; with `leader changed` where that explains it.";
 
+/// The options of `analyze severity`.
 #[derive(Debug, Args)]
-pub(crate) struct Severity {
+pub struct Severity {
     /// The metric to look at, as its column in `analyze delta` is named; can be given several times
-    #[arg(long = "metric", value_name = "NAME", default_values = USUAL, value_parser = metric)]
-    metrics: Vec<&'static str>,
+    #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
+    pub metrics: Vec<String>,
     /// Show the danger zone instead of the points: the value of the fault from which so much is lost
     #[arg(long)]
-    crossings: bool,
+    pub crossings: bool,
     /// Percent lost at which the danger zone begins
-    #[arg(long, value_name = "PERCENT", default_value_t = USUAL_PERCENT.0, value_parser = percent)]
-    begins: f64,
+    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().begins, value_parser = parse_percent)]
+    pub begins: f64,
     /// Percent lost at which it is certain
-    #[arg(long, value_name = "PERCENT", default_value_t = USUAL_PERCENT.1, value_parser = percent)]
-    certain: f64,
+    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().certain, value_parser = parse_percent)]
+    pub certain: f64,
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
-    wide: bool,
+    pub wide: bool,
 }
 
-/// Parses a metric, named as its column.
-fn metric(text: &str) -> Result<&'static str, String> {
-    super::metric(text, severity::metrics())
-}
-
-/// Parses a share that can be lost.
-fn percent(text: &str) -> Result<f64, String> {
-    match text.trim_end_matches(['%', ' ']).parse::<f64>() {
-        Ok(percent) if percent > 0.0 && percent < 100.0 => Ok(percent),
-        _ => Err("is no percentage between 0 and 100, as in 10".to_owned()),
+impl Default for Severity {
+    fn default() -> Self {
+        let (begins, certain) = USUAL_PERCENT;
+        Self { metrics: USUAL.map(String::from).to_vec(), crossings: false, begins, certain, wide: false }
     }
+}
+
+/// Parses a number with an optional percent sign.
+fn parse_percent(text: &str) -> Result<f64, ParseFloatError> {
+    text.trim_end_matches(['%', ' ']).parse()
 }
 
 impl Query for Severity {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let Self { metrics, crossings, begins, certain, wide } = self;
+        let metrics = &find_metrics(metrics, &severity::metrics().collect::<Vec<_>>())?;
+        for (option, percent) in [(OptionName::Begins, *begins), (OptionName::Certain, *certain)] {
+            if !(percent > 0.0 && percent < 100.0) {
+                return Err(Error::invalid_value(option, percent, "is no percentage between 0 and 100, as in 10"));
+            }
+        }
         if begins >= certain {
-            return Err(Error::Usage(format!("--begins {begins} is not below --certain {certain}")));
+            return Err(Error::usage(
+                OptionName::Begins + format!(" {begins} is not below ") + OptionName::Certain + format!(" {certain}"),
+            ));
         }
         let (measured, runs) = measured(selection, messages)?;
         let aims = aims(&runs);
@@ -74,7 +84,7 @@ impl Query for Severity {
             (severity::frame(&rows)?, text::severity::table(&rows, *wide)?)
         };
         if frame.height() == 0 {
-            return Err(Error::Nothing(NOTHING.to_owned()));
+            return Err(Error::nothing(NOTHING));
         }
         delta::notes(&measured)?.iter().for_each(|note| text.note(note));
         Ok(Answer::new(frame, text).with_saturation(&runs))

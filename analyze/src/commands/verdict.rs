@@ -3,7 +3,7 @@
 use clap::{Args, ValueEnum};
 
 use super::evidence::Evidence;
-use super::recovery::RuleArgs;
+use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
 use crate::conclusions::finding_rows;
 use crate::conclusions::verdict::{self, SweepVerdictRow};
@@ -22,23 +22,27 @@ run shows a large effect by itself. It is unchanged only if its whole 95 % inter
 `cannot tell`, and why. Each interval belongs to the number in front of it. `analyze check`, `recovery` and `causes` have the \
 details of wrong answers, recovery and disks.";
 
-#[derive(Debug, Args)]
-pub(crate) struct Verdict {
+/// The options of `analyze verdict`.
+#[derive(Debug, Default, Args)]
+pub struct Verdict {
     /// Subject of a sentence
-    #[arg(long, value_enum, default_value = "label")]
-    by: By,
+    #[arg(long, value_enum, default_value_t)]
+    pub by: VerdictBy,
     /// Print one row for each finding instead
     #[arg(long)]
-    findings: bool,
+    pub findings: bool,
+    /// What counts as recovered.
     #[command(flatten)]
-    rule: RuleArgs,
+    pub rule: RecoveryOptions,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, ValueEnum)]
-enum By {
+/// What a sentence of `analyze verdict` is about.
+#[derive(Debug, Clone, Copy, Default, PartialEq, ValueEnum)]
+pub enum VerdictBy {
     /// A run
     Run,
     /// A label: its repeats pooled, with 95 % intervals
+    #[default]
     Label,
     /// A sweep; runs outside of sweeps count as one
     Sweep,
@@ -46,9 +50,9 @@ enum By {
 
 impl Query for Verdict {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let evidence = Evidence::load(selection, &self.rule.rule(), messages)?;
+        let evidence = Evidence::load(selection, &self.rule.rule()?, messages)?;
         let Evidence { measured, contexts, .. } = &evidence;
-        let verdicts = if self.by == By::Run {
+        let verdicts = if self.by == VerdictBy::Run {
             verdict::by_run(&evidence.tables(), &delta::by_run(measured)?, contexts)?
         } else {
             verdict::by_label(&evidence.tables(), &delta::by_label(measured)?, contexts)?
@@ -64,8 +68,11 @@ impl Query for Verdict {
             });
             return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
-        if self.by != By::Sweep {
-            return Ok(Answer::new(verdict::frame(&verdicts, self.by == By::Run)?, text::verdict::table(&verdicts)));
+        if self.by != VerdictBy::Sweep {
+            return Ok(Answer::new(
+                verdict::frame(&verdicts, self.by == VerdictBy::Run)?,
+                text::verdict::table(&verdicts),
+            ));
         }
         let companions: Vec<&Factors> = measured.iter().filter(|run| !run.is_shown).map(|run| &run.factors).collect();
         let rows = verdict::by_sweep(&verdicts, &companions);

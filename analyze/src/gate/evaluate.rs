@@ -232,7 +232,7 @@ fn judge_group(rule: &Rule, group: &[&Measured], references: &References<'_>) ->
     let pooled = match rule.condition.quantity.source {
         Source::Health(metric) => {
             return match health::judge(rule, metric, group, references, named(String::new())) {
-                Err(Error::Nothing(why)) => Ok(named(why)),
+                Err(Error::Nothing(why)) => Ok(named(why.to_string())),
                 judged => judged,
             };
         }
@@ -241,7 +241,7 @@ fn judge_group(rule: &Rule, group: &[&Measured], references: &References<'_>) ->
     };
     let pooled = match pooled {
         Ok(pooled) => pooled,
-        Err(Error::Nothing(why)) => return Ok(named(why)),
+        Err(Error::Nothing(why)) => return Ok(named(why.to_string())),
         Err(error) => return Err(error),
     };
     let factor = match rule.condition.limit {

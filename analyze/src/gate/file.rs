@@ -44,10 +44,10 @@ fn mistake(at: Range<usize>, problem: impl Into<String>) -> Mistake {
 
 pub(crate) fn read(path: &Path) -> Result<Vec<Rule>> {
     let text = std::fs::read_to_string(path)
-        .map_err(|error| Error::Usage(format!("{}: cannot read the rules: {error}", path.display())))?;
+        .map_err(|error| Error::usage(format!("{}: cannot read the rules: {error}", path.display())))?;
     parse(&text).map_err(|Mistake { at, problem }| {
         let line = text[..at.start.min(text.len())].matches('\n').count() + 1;
-        Error::Usage(format!("{}:{line}: {problem}", path.display()))
+        Error::usage(format!("{}:{line}: {problem}", path.display()))
     })
 }
 

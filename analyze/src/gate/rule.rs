@@ -226,7 +226,7 @@ impl Of {
 
 /// A parsed rule.
 #[derive(Debug, Clone, PartialEq)]
-pub(crate) struct Rule {
+pub struct Rule {
     /// The rule's name, or its text where it has none.
     pub(crate) name: String,
     pub(crate) text: String,

@@ -12,7 +12,7 @@ use wildmatch::WildMatch;
 
 use super::{CapacityRuns, Run, Terms, open};
 use crate::load::Factors;
-use crate::{Error, Messages, Result, bundle};
+use crate::{Error, Message, Messages, OptionName, Result, bundle};
 
 /// A glob over labels: `*` matches any text, `?` one character, everything else itself.
 #[derive(Debug, Clone, PartialEq)]
@@ -129,10 +129,13 @@ impl FromStr for SweepChoice {
 pub fn find(selection: &Selection) -> Result<Vec<RunFolder>> {
     let dir = &selection.dir;
     if !dir.exists() {
-        return Err(Error::Nothing(format!(
-            "--dir {}: no such folder; name the folder that `recorder` wrote to, or a bundle of `analyze bundle`",
-            dir.display()
-        )));
+        return Err(Error::nothing(
+            OptionName::Dir
+                + format!(
+                    " {}: no such folder; name the folder that `recorder` wrote to, or a bundle of `analyze bundle`",
+                    dir.display()
+                ),
+        ));
     }
     let results = bundle::results(dir)?;
     let all = match RunFolder::open(&results) {
@@ -140,10 +143,13 @@ pub fn find(selection: &Selection) -> Result<Vec<RunFolder>> {
         _ => RunFolder::list(&results)?,
     };
     if all.is_empty() {
-        return Err(Error::Nothing(format!(
-            "--dir {}: holds no run; record one with `recorder slow-follower` or name another folder",
-            dir.display()
-        )));
+        return Err(Error::nothing(
+            OptionName::Dir
+                + format!(
+                    " {}: holds no run; record one with `recorder slow-follower` or name another folder",
+                    dir.display()
+                ),
+        ));
     }
     for pattern in &selection.patterns {
         if !all.iter().any(|run| pattern.matches(run.label())) {
@@ -175,14 +181,13 @@ fn of_sweep(folders: Vec<RunFolder>, choice: &SweepChoice, dir: &Path) -> Result
         SweepChoice::Id(id) => (id.as_str(), ids.get(id)),
     };
     let Some(&wanted) = wanted else {
-        let there = match ids.is_empty() {
-            true => "none of them belongs to a sweep; leave --sweep out".to_owned(),
-            false => format!("the sweeps are {}", ids.into_iter().cloned().collect::<Vec<_>>().join(", ")),
+        let advice = if ids.is_empty() {
+            Message::from("none of them belongs to a sweep; leave ") + OptionName::Sweep + " out"
+        } else {
+            format!("the sweeps are {}", ids.into_iter().cloned().collect::<Vec<_>>().join(", ")).into()
         };
-        return Err(Error::Nothing(format!(
-            "--sweep {typed}: no such sweep among the runs that match in {}; {there}",
-            dir.display()
-        )));
+        let problem = format!(" {typed}: no such sweep among the runs that match in {}; ", dir.display());
+        return Err(Error::nothing(OptionName::Sweep + problem + advice));
     };
     let is_wanted =
         |sweep: &run_folder::Result<Option<String>>| sweep.as_ref().map_or(true, |id| id.as_ref() == Some(wanted));
@@ -234,10 +239,13 @@ fn no_match(pattern: &Pattern, all: &[RunFolder], dir: &Path) -> Error {
     sort_by_likeness(&mut labels, &pattern.as_str().replace(['*', '?'], ""));
     labels.truncate(NEAR_MISSES);
     let more = if count > labels.len() { format!(" (of {count}; see `analyze list`)") } else { String::new() };
-    Error::Nothing(format!(
-        "--pattern {:?} matches no label in {}; the nearest are {}{more}",
-        pattern.as_str(),
-        dir.display(),
-        labels.join(", ")
-    ))
+    Error::nothing(
+        OptionName::Pattern
+            + format!(
+                " {:?} matches no label in {}; the nearest are {}{more}",
+                pattern.as_str(),
+                dir.display(),
+                labels.join(", ")
+            ),
+    )
 }

@@ -104,6 +104,8 @@ pub struct TextTable {
     above: Vec<String>,
     pub(super) right: Vec<bool>,
     pub(super) rows: Vec<(Option<String>, Vec<String>)>,
+    /// Number of further rows of the frame that were not formatted.
+    pub(crate) omitted_rows: usize,
     pub(crate) leads: Vec<String>,
     pub(crate) notes: Vec<String>,
     hints: Vec<String>,
@@ -202,8 +204,7 @@ impl TextTable {
     /// Returns the first rows of the table without hints about the command line, for use in pages.
     pub fn excerpt(mut self, rows_max: usize) -> Self {
         self.hints.clear();
-        self.notes.retain(|note| !note.contains("--"));
-        let count = self.rows.len();
+        let count = self.rows.len() + self.omitted_rows;
         if count > rows_max {
             self.rows.truncate(rows_max);
             self.notes.insert(0, format!("the first {rows_max} of {count} rows"));

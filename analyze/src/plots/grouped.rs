@@ -8,7 +8,7 @@ use super::cdf::Scale;
 use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, height_with};
 use crate::grouped::cell_text;
 use crate::tables::group_by;
-use crate::{Error, Result};
+use crate::{Error, Message, OptionName, Result};
 
 /// Limits beyond which a picture cannot be read.
 const LINES_MAX: usize = 20;
@@ -75,10 +75,12 @@ pub(crate) fn draw_svg(
     let names = group_names(table, layout.line_keys)?;
     let parts = split(table, layout.row_keys)?;
     if parts.len() > ROWS_MAX {
-        return Err(Error::Usage(format!(
-            "the plot would have {} rows of panels (at most {ROWS_MAX}); choose runs with --pattern, or pool them by adding label to --by",
-            parts.len()
-        )));
+        let problem = format!("the plot would have {} rows of panels (at most {ROWS_MAX}); ", parts.len());
+        let advice = Message::from("choose runs with ")
+            + OptionName::Pattern
+            + ", or pool them by adding label to "
+            + OptionName::By;
+        return Err(Error::usage(Message::from(problem) + advice));
     }
     let mut rows = Vec::new();
     for (title, part) in parts {
@@ -124,10 +126,10 @@ pub(crate) fn check_line_count(lines: usize, keys: &[&str]) -> Result<()> {
     if lines <= LINES_MAX {
         return Ok(());
     }
-    Err(Error::Usage(format!(
-        "--by {}: the plot would have {lines} lines (at most {LINES_MAX}); choose some with --where or --pattern, or use fewer keys",
-        keys.join(",")
-    )))
+    let problem = format!(" {}: the plot would have {lines} lines (at most {LINES_MAX}); ", keys.join(","));
+    let advice =
+        Message::from("choose some with ") + OptionName::Where + " or " + OptionName::Pattern + ", or use fewer keys";
+    Err(Error::usage(OptionName::By + problem + advice))
 }
 
 fn group_name(rows: &DataFrame, keys: &[&str]) -> PolarsResult<String> {

@@ -47,7 +47,8 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
         "raised: at least x{RATIO_LEAST}, more than the noise, and more than a trifle; noise: the largest ratio in runs that \
          should show none"
     ));
-    text.note(&format!("{hidden} rows that are normal or cannot be judged are not shown: --wide, --format csv"));
+    text.note(&format!("{hidden} rows that are normal or cannot be judged are not shown"));
+    text.hint("all rows: --wide, --format csv");
     Ok(text)
 }
 

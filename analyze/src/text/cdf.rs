@@ -23,6 +23,6 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
         SHOWN.map(|(fraction, name)| col("value_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
     let mut table = TextTable::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
     table.note("milliseconds; response_due: over all that were due; -: too few operations, or no answer in time");
-    table.note("the whole grid of fractions: --format csv");
+    table.hint("the whole grid of fractions: --format csv");
     Ok(table)
 }

@@ -118,7 +118,8 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
         "95 % within: block bootstrap in time within the two runs; it does not contain what runs differ by from one to \
          the next",
     );
-    text.note("agree: the interval is within 1/margin to margin; differ: it is wholly outside; margin: --margin");
+    text.note("agree: the interval is within 1/margin to margin; differ: it is wholly outside");
+    text.hint("another margin: --margin");
     text.note("");
     if differing.is_empty() {
         text.note("the manifests do not differ in what was asked, nor in where it ran");

@@ -87,7 +87,8 @@ pub fn table(
     text.lead(&overall(&compared.rows));
     text.lead("");
     if rows.len() < compared.rows.len() {
-        text.note("all kinds of operation together; each of them, and differences: --format csv");
+        text.note("all kinds of operation together");
+        text.hint("each kind of operation, and differences: --format csv");
     }
     text.note("effect: ratio to before the fault, or to the baselines of the same set; of all and during the level itself (ops/s, ms)");
     text.note("95 %: Welch's t interval over the runs of both sets, on the logarithm");

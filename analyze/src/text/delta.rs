@@ -43,7 +43,8 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     }
     let mut text = text.right("not ok", lost).table();
     if rows.len() < delta.len() {
-        text.note(&format!("kind of operation: {main}; each of them: --wide"));
+        text.note(&format!("kind of operation: {main}"));
+        text.hint("each kind of operation: --wide");
     }
     text.note(
         "ratio: under (or after) the fault, divided by before it or, where it lasts all the time, by the baselines",
@@ -103,7 +104,7 @@ pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     }
     let mut text = text.right("not ok", lost).table();
     text.note("from: before the fault, or the baselines where it lasts all the time; to: under (or after) the fault");
-    text.note("95 % intervals, within each run: --wide; those over repeats: --by label");
+    text.hint("95 % intervals, within each run: --wide; those over repeats: --by label");
     common_notes(&mut text, delta);
     Ok(text)
 }

@@ -51,7 +51,8 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
     sentences(placements).iter().for_each(|sentence| text.note(sentence));
     notes(&mut text, &rows);
     if rows.len() < placements.len() {
-        text.note(&format!("kind of operation: {main}; each of them: --wide"));
+        text.note(&format!("kind of operation: {main}"));
+        text.hint("each kind of operation: --wide");
     }
     text.hint("service time, and all other columns: --wide; at full precision: --format csv");
     Ok(text)

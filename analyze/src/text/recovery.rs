@@ -144,7 +144,8 @@ pub(super) fn time_or_bound(time: Option<RecoveryTime>) -> String {
 
 fn notes<R>(text: &mut TextTable, rule: &Rule, main: &Main<'_, R>) {
     if main.has_others {
-        text.note(&format!("kind of operation: {}; each of them: --wide", main.kind));
+        text.note(&format!("kind of operation: {}", main.kind));
+        text.hint("each kind of operation: --wide");
     }
     text.note(&format!(
         "back to normal: from the fault's end until {} % of the throughput before, less noise, was held for {} s; \

@@ -16,7 +16,7 @@ pub(crate) fn table(rows: &[MemberSecond], metrics: &[String]) -> TextTable {
     let mut text = text.table();
     let units = if metrics.is_empty() { "milliseconds, entries and cores; " } else { "" };
     text.note(&format!("{units}-: not sampled, nothing counted, or (raft lag) the leader itself"));
-    text.note("every metric, one a row: --format csv");
+    text.hint("every metric, one a row: --format csv");
     text
 }
 

@@ -68,7 +68,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
             row.runs,
         ));
     }
-    text.note("from which value on it is too much: --crossings; more columns: --wide; at full precision: --format csv");
+    text.hint("from which value on it is too much: --crossings; more columns: --wide; at full precision: --format csv");
     Ok(text)
 }
 

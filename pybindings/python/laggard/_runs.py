@@ -60,15 +60,14 @@ def open(  # noqa: A001
         raise missing
     patterns = words("pattern", pattern)
     source = _Source(path, include_failed, of)
-    found, left_out = _core.Selection(source.folder, set(), patterns, sweep, include_failed, of).find()
+    found, left_out, error_class = _core.Selection(source.folder, set(), patterns, sweep, include_failed, of).find()
     if not found:
         if left_out:
-            kind, message = left_out[0]
-            raise getattr(errors, kind)(message)
+            raise getattr(errors, error_class)(left_out[0])
         raise NoRunsError(f"{path}: no run matches")
-    for _, message in left_out:
+    for message in left_out:
         warnings.warn(message, LaggardWarning, stacklevel=2)
-    return Runs(source, [Run(run, source) for run in found], patterns, [message for _, message in left_out])
+    return Runs(source, [Run(run, source) for run in found], patterns, left_out)
 
 
 class _Source:
@@ -189,7 +188,7 @@ class Run(Tables):
 
 def _run_again(source: _Source, name: str) -> Run:
     """The same run in another process."""
-    found, _ = _core.Selection(source.folder, {name}, [], None, source.include_failed, source.of).find()
+    found, _, _ = _core.Selection(source.folder, {name}, [], None, source.include_failed, source.of).find()
     if not found:
         raise NoRunsError(f"{source.path}: the run {name} is not there any more")
     return Run(found[0], source)

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
 __all__ = ["Tables", "words"]
 
 _StrPath = str | os.PathLike[str]
+_Keys = str | Iterable[str] | None
 
 
 def words(name: str, given: str | Iterable[str] | None) -> list[str]:
@@ -28,6 +29,13 @@ def words(name: str, given: str | Iterable[str] | None) -> list[str]:
     if not found:
         raise ArgumentError(f"{name}=[]: has nothing in it; leave it out, or give None, to take everything")
     return found
+
+
+def _keys(by: _Keys) -> list[str]:
+    """The keys of a grouping; each string may hold several, separated by commas."""
+    if by is None:
+        return []
+    return [key.strip() for key in ",".join(words("by", by)).split(",")]
 
 
 def _table(name: str, answer: _core.Answer) -> Table:
@@ -61,50 +69,78 @@ class Tables:
         """
         return _table("list", _core.list_runs(self._selected()))
 
-    def summary(self) -> Table:
+    def summary(self, by: _Keys = None, *, where: str | None = None) -> Table:
         """Counts, throughput and exact percentiles, one row for each run, kind of operation and phase.
 
         ``service_*_ms`` is end - start and ``response_*_ms`` end - intended start, of acknowledged operations;
         ``response_due_*_ms`` is over all operations that were due. Percentiles are nearest-rank.
 
-        Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
-            UnreadableRunError: All runs are damaged.
-        """
-        return _table("summary", _core.summary(self._selected()))
-
-    def throughput(self, by: str = "run") -> Table:
-        """Operations in each second after time 0, by outcome; with ``by="member"`` one row for each second and member asked.
+        Args:
+            by: Keys to group by, as ``"member"``, ``"label,role"`` or ``["label", "role"]``: ``member``, ``role``, ``kind``,
+                ``phase``, ``outcome``, ``error``, ``worker``, ``run``, ``label``, or a column of ``laggard.columns("factors")``.
+            where: An SQL condition that operations must meet, as ``"kind = 'put'"``; see ``laggard.columns("operations")``.
 
         Raises:
             NoRunsError: No run has the data for this; the message has the reasons.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("throughput", _core.throughput(self._selected(), by))
+        return _table("summary", _core.summary(self._selected(), _keys(by), where))
 
-    def cdf(self) -> Table:
-        """Distributions of service and response time (ms) by run, kind and phase.
+    def throughput(self, by: _Keys = "run", *, where: str | None = None) -> Table:
+        """Operations in each second after time 0, by outcome; with ``by="member"`` one row for each second and member asked.
+
+        Args:
+            by, where: As in :meth:`summary`.
 
         Raises:
             NoRunsError: No run has the data for this; the message has the reasons.
             UnreadableRunError: All runs are damaged.
+            ArgumentError: An argument is invalid.
         """
-        return _table("cdf", _core.cdf(self._selected()))
+        return _table("throughput", _core.throughput(self._selected(), _keys(by), where))
 
-    def delta(self, by: str = "label") -> Table:
+    def cdf(self, by: _Keys = None, *, where: str | None = None) -> Table:
+        """Distributions of service and response time (ms) by run, kind and phase.
+
+        Args:
+            by, where: As in :meth:`summary`.
+
+        Raises:
+            NoRunsError: No run has the data for this; the message has the reasons.
+            UnreadableRunError: All runs are damaged.
+            ArgumentError: An argument is invalid.
+        """
+        return _table("cdf", _core.cdf(self._selected(), _keys(by), where))
+
+    def delta(self, by: _Keys = "label", *, where: str | None = None) -> Table:
         """Effects of faults: differences and ratios to before, or to baselines, with 95 % intervals.
 
         Args:
             by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` has each run by itself (block bootstrap within it, from
-                which nothing is called significant).
+                which nothing is called significant). Other keys of :meth:`summary` divide these rows.
+            where: As in :meth:`summary`.
 
         Raises:
             NoRunsError: No run has the data for this; the message has the reasons.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("delta_by_run" if by == "run" else "delta", _core.delta(self._selected(), by))
+        keys = _keys(by)
+        return _table("delta_by_run" if "run" in keys else "delta", _core.delta(self._selected(), keys, where))
+
+    def query(self, sql: str) -> Table:
+        """The result of an SQL ``SELECT`` over these runs, as in `analyze query`.
+
+        The tables are ``operations``, ``samples``, ``faults``, ``runs``, ``factors``, and computed ones such as ``summary``
+        and ``delta``. :func:`laggard.columns` describes their columns.
+
+        Raises:
+            ArgumentError: The SQL is invalid, or names an unknown table or column.
+            NoRunsError: No run has the data for this; the message has the reasons.
+            UnreadableRunError: All runs are damaged.
+        """
+        return _table("query", _core.query(self._selected(), sql))
 
     def recovery(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """How runs recovered after their faults; a run without an observed recovery is censored and has no number.
@@ -154,9 +190,7 @@ class Tables:
             NoRunsError: No runs with a fault differ in nothing but etcd.
             UnreadableRunError: All runs are damaged.
         """
-        if findings:
-            return _table("findings", _core.table(self._selected(), ["etcd", "--findings"]))
-        return _table("etcd", _core.table(self._selected(), ["etcd"]))
+        return _table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings)))
 
     def detection(self) -> Table:
         """When faults were felt and noticed: seconds from the injection to the clients' breach, the first sign at a member, an
@@ -204,7 +238,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("findings", _core.table(self._selected(), ["verdict", "--findings", f"--by={by}"]))
+        return _table("findings", _core.findings(self._selected(), by))
 
     def member_samples(self, metric: str | Iterable[str] | None = None) -> Table:
         """The members' samples by second, as in `analyze samples`: one row per second, member and metric.
@@ -258,23 +292,24 @@ class Tables:
         a, b = (self._name(), self._selected()), (other._name(), other._selected())
         return _table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
-    def plot(self, kind: str = "throughput", *, scale: str | None = None) -> Plot:
+    def plot(self, kind: str = "throughput", *, scale: str | None = None, by: _Keys = None, where: str | None = None) -> Plot:
         """Draws a picture.
 
         Args:
             kind: ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``, ``severity``, ``placement``,
                 ``timeouts``, or ``members``, which is of one run.
             scale: Of a ``cdf``: ``"nines"`` or ``"linear"``.
+            by, where: As in :meth:`summary`, with a line for each group; for ``throughput``, ``latency``, ``cdf`` and ``delta``.
 
         Raises:
-            ArgumentError: No such kind, or a kind of one run for several.
+            ArgumentError: No such kind, a kind of one run for several, an invalid grouping, or too many lines.
             NoRunsError: No run has what is drawn.
         """
         if kind == "members" and isinstance(self, Sized) and len(self) != 1:
             raise ArgumentError(
                 f"plot('members') draws one run, and these are {len(self)}; choose one, as in runs[0].plot('members')"
             )
-        pictures, notes, unreadable = _core.draw(self._selected(), kind, scale)
+        pictures, notes, unreadable = _core.draw(self._selected(), kind, scale, _keys(by), where)
         for message in unreadable:
             warnings.warn(message, LaggardWarning, stacklevel=2)
         return Plot(kind, pictures[0], notes)

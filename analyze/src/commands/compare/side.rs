@@ -9,27 +9,6 @@ use crate::commands::open_runs::named;
 use crate::load::{self, Pattern, Selection, SweepChoice};
 use crate::{Error, Messages, Result, bundle};
 
-/// One side of a comparison.
-#[derive(Debug, Clone)]
-pub(super) struct Side {
-    /// What was typed: the first of these that exists.
-    ///
-    /// 1. a run: a run folder, or the name of one in the results folder
-    /// 2. a results folder or a bundle, with all runs in it
-    /// 3. a sweep: its manifest (`sweeps/ID.json`), the plan that it was made from (a file; the newest sweep of it), its
-    ///    id, or `latest`
-    /// 4. a pattern of labels in the results folder
-    typed: String,
-    /// Runs that are selected already; then what was typed is only their name.
-    pub(super) selection: Option<Selection>,
-}
-
-impl From<String> for Side {
-    fn from(typed: String) -> Self {
-        Self { typed, selection: None }
-    }
-}
-
 /// The runs of a side.
 pub(super) struct Resolved {
     /// Name in the output.
@@ -45,51 +24,57 @@ impl Resolved {
         Self { name: format!("run {}", run.name()), selection, run: Some(run) }
     }
 
+    /// A selection of exactly one run is that run; any other is a set with this name.
+    pub(super) fn from_selection(name: String, selection: Selection) -> Result<Self> {
+        Ok(match <[RunFolder; 1]>::try_from(load::find(&selection)?) {
+            Ok([run]) => Self::of_run(run, selection.include_failed),
+            Err(_) => Self::of_set(name, selection),
+        })
+    }
+
     fn of_set(name: String, selection: Selection) -> Self {
         Self { name, selection, run: None }
     }
 }
 
-impl Side {
-    /// Finds the runs of side `name`. If a label is the same word as what was found, there is a note about how to select
-    /// that label.
-    pub(super) fn resolve(
-        &self,
-        name: &str,
-        dir: &Path,
-        include_failed: bool,
-        messages: &mut Messages,
-    ) -> Result<Resolved> {
-        let typed = &self.typed;
-        if let Some(selection) = &self.selection {
-            return Ok(match <[RunFolder; 1]>::try_from(load::find(selection)?) {
-                Ok([run]) => Resolved::of_run(run, selection.include_failed),
-                Err(_) => Resolved::of_set(typed.clone(), selection.clone()),
-            });
+/// Finds the runs of side `name`. `typed` is the first of these that exists:
+///
+/// 1. a run: a run folder, or the name of one in the results folder
+/// 2. a results folder or a bundle, with all runs in it
+/// 3. a sweep: its manifest (`sweeps/ID.json`), the plan that it was made from (a file; the newest sweep of it), its id,
+///    or `latest`
+/// 4. a pattern of labels in the results folder
+///
+/// If a label is the same word as what was found, there is a note about how to select that label.
+pub(super) fn resolve(
+    name: &str,
+    typed: &str,
+    dir: &Path,
+    include_failed: bool,
+    messages: &mut Messages,
+) -> Result<Resolved> {
+    let results = if dir.exists() { bundle::results(dir)? } else { dir.to_path_buf() };
+    let pattern: Option<Pattern> = typed.parse().ok();
+    let is_labelled = |run: &RunFolder| pattern.as_ref().is_some_and(|pattern| pattern.matches(run.label()));
+    let labelled = RunFolder::list(&results).unwrap_or_default().iter().filter(|run| is_labelled(run)).count();
+    let all = |dir: &Path| Selection { include_failed, ..Selection::of(dir) };
+    let Some(found) = without_labels(typed, &results, all)? else {
+        if labelled == 0 {
+            return Err(nothing(name, typed, &results));
         }
-        let results = if dir.exists() { bundle::results(dir)? } else { dir.to_path_buf() };
-        let pattern: Option<Pattern> = typed.parse().ok();
-        let is_labelled = |run: &RunFolder| pattern.as_ref().is_some_and(|pattern| pattern.matches(run.label()));
-        let labelled = RunFolder::list(&results).unwrap_or_default().iter().filter(|run| is_labelled(run)).count();
-        let all = |dir: &Path| Selection { include_failed, ..Selection::of(dir) };
-        let Some(found) = without_labels(typed, &results, all)? else {
-            if labelled == 0 {
-                return Err(nothing(name, typed, &results));
-            }
-            let selection = Selection { patterns: pattern.into_iter().collect(), ..all(&results) };
-            return Ok(Resolved::of_set(format!("labels {typed}"), selection));
-        };
-        if labelled > 0 && !typed.contains(['*', '?']) {
-            let runs = if labelled == 1 { "1 run".to_owned() } else { format!("{labelled} runs") };
-            messages.notes.push(format!(
+        let selection = Selection { patterns: pattern.into_iter().collect(), ..all(&results) };
+        return Ok(Resolved::of_set(format!("labels {typed}"), selection));
+    };
+    if labelled > 0 && !typed.contains(['*', '?']) {
+        let runs = if labelled == 1 { "1 run".to_owned() } else { format!("{labelled} runs") };
+        messages.note(format!(
                 "{name}: {typed} is taken for the {}; it is also the label of {runs} in {}, which a wildcard names, as in '{}?'",
                 found.name,
                 results.display(),
                 &typed[..typed.len() - 1]
             ));
-        }
-        Ok(found)
     }
+    Ok(found)
 }
 
 /// Resolves a word to a run, results folder or sweep; `all` selects all runs of a folder.
@@ -138,17 +123,17 @@ fn sweep_of_file(path: &Path, dir: &Path) -> Result<(PathBuf, String)> {
         let folder = folder.as_deref().and_then(Path::parent).filter(|folder| folder.ends_with("sweeps"));
         let id = path.file_stem().and_then(|stem| stem.to_str());
         let (Some(results), Some(id)) = (folder.and_then(Path::parent), id) else {
-            return Err(Error::Usage(format!(
+            return Err(Error::usage(format!(
                 "{shown}: is not in the folder `sweeps` of a results folder, where manifests of sweeps are"
             )));
         };
         let manifest = SweepManifest::read(results, id)?;
         return Ok((results.to_path_buf(), manifest.id));
     }
-    let plan = fs::read_to_string(path).map_err(|error| Error::Nothing(format!("{shown}: cannot be read: {error}")))?;
+    let plan = fs::read_to_string(path).map_err(|error| Error::nothing(format!("{shown}: cannot be read: {error}")))?;
     let newest = SweepManifest::list(dir)?.into_iter().rev().find(|sweep| sweep.plan == plan);
     newest.map(|sweep| (dir.to_path_buf(), sweep.id)).ok_or_else(|| {
-        Error::Nothing(format!(
+        Error::nothing(format!(
             "{shown}: no sweep in {} was made from this plan as it stands; name the sweep's manifest, or record it with `recorder \
              sweep {shown}`",
             dir.display()
@@ -169,5 +154,5 @@ fn nothing(side: &str, asked: &str, dir: &Path) -> Error {
         }
         Err(problem) => format!("; as a pattern of labels: {problem}"),
     };
-    Error::Nothing(format!("{side}: {known}; nor is it a results folder, or a sweep{labels}"))
+    Error::nothing(format!("{side}: {known}; nor is it a results folder, or a sweep{labels}"))
 }

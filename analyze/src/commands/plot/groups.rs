@@ -31,7 +31,7 @@ pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, mes
     };
     let explanations = grouped::notes(grouping, &runs, table.height() == 0, grouping.pools_runs());
     if table.height() == 0 {
-        return Err(Error::Nothing(format!("nothing to draw: {}", explanations.join("; "))));
+        return Err(Error::nothing(format!("nothing to draw: {}", explanations.join("; "))));
     }
     let pool_keys: Vec<&str> = grouping.pool_factors().iter().map(|factor| factor.column.name).collect();
     let pool_keys = if grouping.pools_runs() { pool_keys } else { vec!["run"] };

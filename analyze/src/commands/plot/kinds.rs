@@ -31,7 +31,7 @@ use crate::tables::table_row::TableRow;
 use crate::tables::throughput::{self, ThroughputRow};
 use crate::tables::timeouts::{self, TimeoutsOfRun, TimeoutsRow};
 use crate::tables::{cdf, runs};
-use crate::{Error, Messages, Result, text};
+use crate::{Error, Message, Messages, OptionName, Result, text};
 
 /// The kinds of plots.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -77,7 +77,14 @@ pub fn draw(
     messages: &mut Messages,
 ) -> Result<Vec<Drawn>> {
     if scale.is_some() && kind != PlotKind::Cdf {
-        return Err(Error::Usage(format!("--scale: belongs to --kind cdf; leave it out of --kind {kind}")));
+        return Err(Error::usage(
+            OptionName::Scale
+                + ": belongs to "
+                + OptionName::Kind
+                + " cdf; leave it out of "
+                + OptionName::Kind
+                + format!(" {kind}"),
+        ));
     }
     if *grouping != Grouping::default() && kind != PlotKind::Delta {
         let chart = match kind {
@@ -85,9 +92,9 @@ pub fn draw(
             PlotKind::Latency => Chart::Latency,
             PlotKind::Cdf => Chart::Cdf(scale.unwrap_or_default()),
             _ => {
-                return Err(Error::Usage(format!(
-                    "--kind {kind} takes neither --by nor --where; leave them out, or draw throughput, latency, cdf or delta"
-                )));
+                let problem =
+                    OptionName::Kind + format!(" {kind} takes neither ") + OptionName::By + " nor " + OptionName::Where;
+                return Err(Error::usage(problem + "; leave them out, or draw throughput, latency, cdf or delta"));
             }
         };
         return Ok(vec![groups::draw(selection, chart, grouping, messages)?]);
@@ -108,7 +115,7 @@ pub fn draw(
 }
 
 /// Returns the selected runs, ordered by label, with repeats ordered by time, and notes about them.
-fn in_reading_order(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Run>, Vec<String>)> {
+fn in_reading_order(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Run>, Vec<Message>)> {
     let mut runs = selected(selection, messages)?;
     let notes = notes(&runs);
     runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
@@ -218,9 +225,9 @@ fn references(
 }
 
 /// Returns the runs with those that they are compared with, the selected runs, and notes about both.
-fn compared(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Measured>, Vec<Run>, Vec<String>)> {
+fn compared(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Measured>, Vec<Run>, Vec<Message>)> {
     let (measured, opened) = measured(selection, messages)?;
-    let notes = delta::notes(&measured)?.into_iter().chain(notes(&opened)).collect();
+    let notes = delta::notes(&measured)?.into_iter().map(Message::from).chain(notes(&opened)).collect();
     Ok((measured, opened, notes))
 }
 
@@ -230,10 +237,11 @@ fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Message
     let runs = delta::by_run(&measured)?;
     let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
     if labels.is_empty() && grouping.condition.is_some() {
-        return Err(Error::Nothing(format!("nothing to draw: {}", grouping_notes.join("; "))));
+        return Err(Error::nothing(format!("nothing to draw: {}", grouping_notes.join("; "))));
     }
     plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
-    let notes = [delta::notes(&measured)?, notes(&opened), grouping_notes].concat();
+    let delta_notes = delta::notes(&measured)?.into_iter().map(Message::from);
+    let notes = delta_notes.chain(notes(&opened)).chain(grouping_notes.into_iter().map(Message::from)).collect();
     let condition = grouping.condition.iter().map(|condition| format!(", where {}", condition.as_str()));
     let svg = plots::delta::draw_svg(&labels, &runs, &(subject(selection) + &condition.collect::<String>()))?;
     let text = text::delta::by_label(&labels, false)?;
@@ -247,7 +255,7 @@ fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     let aims = aims(&opened);
     let points = severity::rows(&measured, &aims, &severity::USUAL)?;
     if points.is_empty() {
-        return Err(Error::Nothing(NO_SEVERITY.to_owned()));
+        return Err(Error::nothing(NO_SEVERITY));
     }
     let found = crossings::rows(&measured, &aims, &severity::USUAL, crossings::USUAL_PERCENT)?;
     let runs = delta::by_run(&measured)?;
@@ -262,7 +270,7 @@ fn draw_placement(selection: &Selection, messages: &mut Messages) -> Result<Draw
     let (measured, opened, notes) = compared(selection, messages)?;
     let rows = placement::rows(&measured, &placements(&opened, messages))?;
     if rows.is_empty() {
-        return Err(Error::Nothing(NO_PLACEMENT.to_owned()));
+        return Err(Error::nothing(NO_PLACEMENT));
     }
     let svg = plots::placement::draw_svg(&rows, &subject(selection))?;
     let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
@@ -279,9 +287,10 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     })?;
     let rows = timeouts::rows(runs.into_iter().flatten().collect());
     if rows.is_empty() {
-        return Err(Error::Nothing(
-            "--kind timeouts: no run has a fault that disturbs the cluster, as a pause of the leader; `recorder tune` makes such runs"
-                .to_owned(),
+        return Err(Error::nothing(
+            OptionName::Kind
+                + " timeouts: no run has a fault that disturbs the cluster, as a pause of the leader; \
+                   `recorder tune` makes such runs",
         ));
     }
     let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
@@ -323,13 +332,18 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     match count - runs.len() {
         0 => {}
         left_out if left_out == count => {
-            return Err(Error::Nothing(format!(
-                "--kind recovery: none of the {count} runs has a fault that ends, with something recorded before and after it; \
-                 `analyze list` shows windows"
-            )));
+            return Err(Error::nothing(
+                OptionName::Kind
+                    + format!(
+                        " recovery: none of the {count} runs has a fault that ends, with something recorded before \
+                 and after it; `analyze list` shows windows"
+                    ),
+            ));
         }
-        1 => notes.push("1 run whose fault lasts to the end is not drawn: there is no recovery".to_owned()),
-        more => notes.push(format!("{more} runs whose fault lasts to the end are not drawn: there is no recovery")),
+        1 => notes.push("1 run whose fault lasts to the end is not drawn: there is no recovery".into()),
+        more => {
+            notes.push(format!("{more} runs whose fault lasts to the end are not drawn: there is no recovery").into())
+        }
     }
     let svg = plots::recovery::draw_svg(&runs, &rule, &subject(selection))?;
     let (curves, recovery): (Vec<Vec<CurveRow>>, Vec<Vec<RecoveryRow>>) = runs.into_iter().map(|run| run.table).unzip();
@@ -346,11 +360,15 @@ fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Dr
     const COLUMNS_NEEDED: [&str; 6] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"];
     let opened = selected(selection, messages)?;
     if opened.len() > PICTURES_MAX {
-        return Err(Error::Usage(format!(
-            "--kind members draws one picture a run, and {} runs match (at most {PICTURES_MAX}); choose with --pattern or \
-             --sweep, or name one run folder with --dir",
-            opened.len()
-        )));
+        let problem =
+            format!(" members draws one picture a run, and {} runs match (at most {PICTURES_MAX}); ", opened.len());
+        let advice = Message::from("choose with ")
+            + OptionName::Pattern
+            + " or "
+            + OptionName::Sweep
+            + ", or name one run folder with "
+            + OptionName::Dir;
+        return Err(Error::usage(OptionName::Kind + problem + advice));
     }
     map(&opened, messages, |run| {
         let operations = run.operations(&COLUMNS_NEEDED)?;

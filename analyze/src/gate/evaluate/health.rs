@@ -66,7 +66,7 @@ impl Bounds {
 }
 
 fn not_measured(why: impl Into<String>) -> Error {
-    Error::Nothing(why.into())
+    Error::nothing(why.into())
 }
 
 impl Health {

@@ -80,7 +80,7 @@ pub(super) fn values<'a, T>(
             Err(error) => return Err(error),
         }
     }
-    if values.is_empty() { Err(Error::Nothing(unjudged.swap_remove(0))) } else { Ok(values) }
+    if values.is_empty() { Err(Error::nothing(unjudged.swap_remove(0))) } else { Ok(values) }
 }
 
 /// Pools the summaries of several runs.
@@ -92,7 +92,7 @@ pub(super) fn pooled(rule: &Rule, group: &[&Measured], references: &References<'
     // zero has no meaning.
     let lost = readings.iter().filter(|reading| reading.level.value == 0.0).count();
     if rule.condition.quantity.unit == Unit::PerS && (1..readings.len()).contains(&lost) {
-        return Err(Error::Nothing(format!("{lost} of {} runs acknowledged nothing", readings.len())));
+        return Err(Error::nothing(format!("{lost} of {} runs acknowledged nothing", readings.len())));
     }
     let pooled = Pooled::of(rule, &readings);
     let Level { is_partial, due, not_ok, .. } = pooled.level;
@@ -114,10 +114,10 @@ pub(super) fn recovered(rule: &Rule, group: &[&Measured], references: &Reference
     let rows = |run: &Measured| references.recoveries.get(&run.run);
     // The table of a baseline has its middle third in place of a fault.
     if group.iter().any(|run| run.factors.fault.is_none()) {
-        return Err(Error::Nothing("no fault, and so no recovery".to_owned()));
+        return Err(Error::nothing("no fault, and so no recovery"));
     }
     let all: Option<Vec<&[RecoveryRow]>> = group.iter().map(|run| rows(run).map(Vec::as_slice)).collect();
-    let frame = match all.ok_or_else(|| Error::Nothing("its recovery is not known".to_owned()))?[..] {
+    let frame = match all.ok_or_else(|| Error::nothing("its recovery is not known"))?[..] {
         [rows] => RecoveryRow::frame(rows)?,
         ref all => LabelRecoveryRow::frame(&recovery::by_label(&all.concat()))?,
     };
@@ -160,7 +160,7 @@ fn row_of(frame: &DataFrame, kind: &str) -> PolarsResult<Option<usize>> {
 fn level_of(quantity: &Quantity, kind: &str, frame: &DataFrame) -> Result<Level> {
     let Some(row) = row_of(frame, kind)? else {
         let kind = quantity.kind.map_or(String::new(), |kind| format!("{kind} "));
-        return Err(Error::Nothing(format!("no {kind}operations")));
+        return Err(Error::nothing(format!("no {kind}operations")));
     };
     let number = |name: &str| frame.column(name).ok().and_then(|column| column.f64().ok()?.get(row));
     let flag = |name: &str| -> PolarsResult<bool> { Ok(frame.column(name)?.bool()?.get(row) == Some(true)) };
@@ -168,7 +168,7 @@ fn level_of(quantity: &Quantity, kind: &str, frame: &DataFrame) -> Result<Level>
     let bound = name.strip_suffix("_s").and_then(|time| number(&format!("{time}_lower_bound_s")));
     let Some(value) = number(name).or(bound) else {
         let why = frame.column("why")?.str()?.get(row).map(str::to_owned);
-        return Err(Error::Nothing(why.unwrap_or_else(|| format!("no {name}"))));
+        return Err(Error::nothing(why.unwrap_or_else(|| format!("no {name}"))));
     };
     let is_bound = match name {
         "longest_gap_s" | "unavailable_s" => flag("longest_gap_censored")? || flag("unavailable_censored")?,

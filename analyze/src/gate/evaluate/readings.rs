@@ -66,18 +66,18 @@ pub(super) fn level(quantity: &Quantity, phase: Phase, run: &Measured) -> Result
     let in_part = matches!(phase, Phase::Before | Phase::During | Phase::After);
     // The summary of a baseline has thirds in place of phases.
     if in_part && run.factors.fault.is_none() {
-        return Err(Error::Nothing(format!("no fault, and so no {}", phase.as_str())));
+        return Err(Error::nothing(format!("no fault, and so no {}", phase.as_str())));
     }
     let (kinds, phases) = (run.summary.column("kind")?.str()?, run.summary.column("phase")?.str()?);
     let main = delta::main_kind(kinds);
     let kind = quantity.kind.filter(|&kind| kind != "all").unwrap_or(&main);
     let in_words = if quantity.kind.is_none() { "operations".to_owned() } else { format!("{kind} operations") };
     if !kinds.iter().any(|found| found == Some(kind)) {
-        return Err(Error::Nothing(format!("no {in_words}")));
+        return Err(Error::nothing(format!("no {in_words}")));
     }
     let is_it = |row: &usize| kinds.get(*row) == Some(kind) && phases.get(*row) == Some(phase.as_str());
     let Some(row) = (0..run.summary.height()).find(is_it) else {
-        return Err(Error::Nothing(format!("no {}: no such part in this run", phase.as_str())));
+        return Err(Error::nothing(format!("no {}: no such part in this run", phase.as_str())));
     };
     let count = |name: &str| -> PolarsResult<u64> { Ok(run.summary.column(name)?.u64()?.get(row).unwrap_or(0)) };
     let (due, ok) = (count("count")?, count("ok")?);
@@ -89,7 +89,7 @@ pub(super) fn level(quantity: &Quantity, phase: Phase, run: &Measured) -> Result
     };
     let at = if phase == Phase::All { String::new() } else { format!(" {}", phase.as_str()) };
     let Some(value) = value else {
-        return Err(Error::Nothing(match due {
+        return Err(Error::nothing(match due {
             0 => format!("no {in_words} were due{at}"),
             _ if quantity.unit == Unit::PerS => format!("the length of the part {} is not known", phase.as_str()),
             _ => format!("none of {due} {in_words} was acknowledged{at}"),

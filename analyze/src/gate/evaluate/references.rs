@@ -77,7 +77,7 @@ impl<'a> References<'a> {
         let levels: Vec<Level> = all.filter(|(name, _)| *name != run.run).map(|(_, level)| *level).collect();
         match levels.is_empty() {
             false => Ok(levels),
-            true => Err(Error::Nothing(NO_BASELINE.to_owned())),
+            true => Err(Error::nothing(NO_BASELINE)),
         }
     }
 
