@@ -9,7 +9,7 @@ use crate::grouped::{Grouping, cdf, latency, throughput};
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::plots::grouped::{Chart, Layout, draw_svg};
 use crate::tables::{ALL_KINDS, latency::bin_ns, runs};
-use crate::{Error, Messages, Result};
+use crate::{Error, Message, Messages, Result};
 
 /// Fewer bins than for a whole run, since each group has only a share of the operations.
 const BINS: usize = 60;
@@ -58,9 +58,14 @@ pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, mes
         _ if grouping.pools_runs() => format!("the pooled operations of {} runs: {}", runs.len(), subject(selection)),
         _ => format!("{} runs: {}", runs.len(), subject(selection)),
     };
-    let footnote: String = explanations.iter().map(|note| format!("({note}) ")).collect();
-    let svg = draw_svg(&drawn, chart, &layout, &subtitle, footnote.trim_end())?;
-    Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)], notes: notes(&runs) })
+    let svg = draw_svg(&drawn, chart, &layout, &(subtitle + &condition_clause(grouping)))?;
+    let notes = notes(&runs).into_iter().chain(explanations.into_iter().map(Message::from)).collect();
+    Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)], notes })
+}
+
+/// Returns what a subtitle must say about the condition.
+pub(super) fn condition_clause(grouping: &Grouping) -> String {
+    grouping.condition.iter().map(|condition| format!("; only operations where {}", condition.as_str())).collect()
 }
 
 /// Returns the distributions that are drawn: over all operations due, by phase, and of all kinds together unless the kind

@@ -242,8 +242,7 @@ fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Message
     plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
     let delta_notes = delta::notes(&measured)?.into_iter().map(Message::from);
     let notes = delta_notes.chain(notes(&opened)).chain(grouping_notes.into_iter().map(Message::from)).collect();
-    let condition = grouping.condition.iter().map(|condition| format!(", where {}", condition.as_str()));
-    let svg = plots::delta::draw_svg(&labels, &runs, &(subject(selection) + &condition.collect::<String>()))?;
+    let svg = plots::delta::draw_svg(&labels, &runs, &(subject(selection) + &groups::condition_clause(grouping)))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
