@@ -13,8 +13,8 @@ use crate::output::markdown;
 use crate::output::text::{TextTable, wrapped};
 use crate::tables::table_row::{Documented, TableRow, table_row};
 use crate::tables::{
-    causes, cdf, compare, delta, detection, distinct, factors, latency, levels, placement, recovery, runs, samples,
-    severity, summary, throughput, timeouts,
+    causes, cdf, compare, delta, detection, factors, latency, levels, placement, recovery, runs, samples, severity,
+    summary, throughput, timeouts,
 };
 use crate::{grouped, sql};
 
@@ -198,7 +198,7 @@ pub fn text(tables: &[&DocumentedTable]) -> TextTable {
         .text("unit", |(_, names, _)| names[1].to_owned())
         .text("meaning", |(.., line)| line.clone())
         .table();
-    for (placeholder, names) in distinct(tables.iter().flat_map(|table| table.placeholders)) {
+    for (placeholder, names) in tables.iter().flat_map(|table| table.placeholders).collect::<PlIndexSet<_>>() {
         text.note(&format!("{placeholder}: {}", names.join(", ")));
     }
     if let [table] = tables {

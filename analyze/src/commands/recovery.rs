@@ -82,7 +82,7 @@ impl Query for Recovery {
         let (frame, text) = match self.by {
             RecoveryBy::Run => (RecoveryRow::frame(&rows)?, text::recovery::by_run(&rows, self.wide, &rule)?),
             RecoveryBy::Label => {
-                let rows = recovery::by_label(&rows);
+                let rows = recovery::by_label(&rows)?;
                 (LabelRecoveryRow::frame(&rows)?, text::recovery::by_label(&rows, self.wide, &rule)?)
             }
         };

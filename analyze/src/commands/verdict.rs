@@ -75,7 +75,7 @@ impl Query for Verdict {
             ));
         }
         let companions: Vec<&Factors> = measured.iter().filter(|run| !run.is_shown).map(|run| &run.factors).collect();
-        let rows = verdict::by_sweep(&verdicts, &companions);
+        let rows = verdict::by_sweep(&verdicts, &companions)?;
         Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text::verdict::by_sweep(&rows)))
     }
 }

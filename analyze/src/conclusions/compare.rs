@@ -8,7 +8,7 @@ use super::finding_rows::{self, FindingRow};
 use super::observed::{RunContext, Tables};
 use super::variants::{self, Variant};
 use crate::tables::compare::CompareRow;
-use crate::tables::grouped;
+use crate::tables::group_by::{group_items, keys};
 
 /// The most labels whose differences are spelled out.
 const LABELS_MAX: usize = 4;
@@ -21,8 +21,8 @@ impl Conclusion {
     /// Compares labels of the same name, those that `rows` match, or the only label of each side. Unlike `rows`, it pools
     /// runs with and without a leader change, because that may be the difference.
     pub fn new([a, b]: [(&[RunContext], Tables<'_>); 2], rows: &[CompareRow], margin: f64) -> PolarsResult<Self> {
-        let groups_a = repeats(a.0);
-        let groups_b = repeats(b.0);
+        let groups_a = repeats(a.0)?;
+        let groups_b = repeats(b.0)?;
         let is_matched = |a: &RunContext, b: &RunContext| {
             let labels = (Some(&a.factors.label), Some(&b.factors.label));
             labels.0 == labels.1
@@ -99,6 +99,6 @@ impl Conclusion {
     }
 }
 
-fn repeats(runs: &[RunContext]) -> Vec<Vec<&RunContext>> {
-    grouped(runs, |a, b| a.factors.condition_anywhere() == b.factors.condition_anywhere())
+fn repeats(runs: &[RunContext]) -> PolarsResult<Vec<Vec<&RunContext>>> {
+    group_items(&Vec::from_iter(runs), &keys!(runs, |run| { "condition" => run.factors.condition_anywhere() })?)
 }

@@ -6,10 +6,10 @@ use polars::prelude::PolarsResult;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
 
-use super::observed::{RunContext, Tables};
+use super::observed::{RunContext, Tables, join_by_run};
 use super::variants::{self, Variant};
 use crate::tables::delta::main_kind_of;
-use crate::tables::grouped;
+use crate::tables::group_by::{group_items, keys};
 use crate::tables::recovery::{Pooled, RecoveryRow, median, pooled};
 use crate::tables::table_row::table_row;
 
@@ -48,26 +48,39 @@ pub struct Experiment {
     pub pairs: Vec<Variants>,
 }
 
+/// The runs of a variant, and their recovery.
+#[derive(Clone, Copy)]
+struct Group<'a> {
+    runs: &'a [&'a RunContext],
+    recovery: &'a [&'a RecoveryRow],
+}
+
 /// Returns each experiment that was recorded with several variants.
 pub fn experiments(tables: &Tables<'_>, contexts: &[RunContext]) -> PolarsResult<Vec<Experiment>> {
     let mut runs: Vec<&RunContext> =
         contexts.iter().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some()).collect();
     runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
-    // In a sweep, two programs of one version differ only in their labels.
-    let experiments = grouped(runs, |a, b| a.experiment == b.experiment).into_iter().map(|runs| {
-        grouped(runs, |a, b| {
-            a.factors.etcd == b.factors.etcd && (a.factors.sweep.is_none() || a.factors.label == b.factors.label)
-        })
-    });
+    let keys = keys!(&runs, |run| {
+        "experiment" => run.experiment.as_str(),
+        "etcd" => run.factors.etcd.as_deref(),
+        // In a sweep, two programs of one version differ only in their labels.
+        "label" => run.factors.sweep.is_some().then_some(run.factors.label.as_str()),
+    })?;
+    let groups = group_items(&runs, &keys)?;
+    let recovery = join_by_run(&groups, tables.recovery, |row| &row.run)?;
+    let groups: Vec<Group<'_>> =
+        groups.iter().zip(&recovery).map(|(runs, recovery)| Group { runs, recovery }).collect();
+    let keys = keys!(&groups, |group| { "experiment" => group.runs[0].experiment.as_str() })?;
+    let experiments = group_items(&groups, &keys)?.into_iter();
     experiments.filter(|groups| groups.len() > 1).map(|groups| Experiment::new(&groups, tables)).collect()
 }
 
 impl Experiment {
-    fn new(groups: &[Vec<&RunContext>], tables: &Tables<'_>) -> PolarsResult<Self> {
+    fn new(groups: &[Group<'_>], tables: &Tables<'_>) -> PolarsResult<Self> {
         let mut variants = Vec::new();
-        for runs in groups {
+        for Group { runs, .. } in groups {
             let factors = &runs[0].factors;
-            let is_ambiguous = groups.iter().filter(|other| other[0].factors.etcd == factors.etcd).count() > 1;
+            let is_ambiguous = groups.iter().filter(|other| other.runs[0].factors.etcd == factors.etcd).count() > 1;
             let name = if is_ambiguous {
                 factors.label.clone()
             } else {
@@ -77,7 +90,7 @@ impl Experiment {
         }
         let pairs = variants::compare(&variants, 1, MARGIN);
         let headline = variants_headline(&pairs);
-        let rows = groups.iter().zip(&variants).map(|(runs, variant)| row(runs, variant, tables.recovery, &headline));
+        let rows = groups.iter().zip(&variants).map(|(&group, variant)| row(group, variant, &headline));
         Ok(Self { rows: rows.collect(), pairs })
     }
 
@@ -101,11 +114,9 @@ impl Experiment {
     }
 }
 
-fn row(runs: &[&RunContext], variant: &Variant, recovery: &[RecoveryRow], headline: &str) -> EtcdRow {
-    let mut recoveries: Vec<&RecoveryRow> =
-        recovery.iter().filter(|row| runs.iter().any(|run| run.run == row.run)).collect();
-    let kind = main_kind_of(recoveries.iter().map(|row| row.kind.as_str())).to_owned();
-    recoveries.retain(|row| row.kind == kind);
+fn row(Group { runs, recovery }: Group<'_>, variant: &Variant, headline: &str) -> EtcdRow {
+    let kind = main_kind_of(recovery.iter().map(|row| row.kind.as_str()));
+    let recoveries: Vec<&RecoveryRow> = recovery.iter().copied().filter(|row| row.kind == kind).collect();
     let pooled = if recoveries.is_empty() { Default::default() } else { pooled(&recoveries) };
     let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.other_clients);
     let factors = &runs[0].factors;

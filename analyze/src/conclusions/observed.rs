@@ -10,6 +10,7 @@ use stats::QUANTILES;
 use crate::load::Factors;
 use crate::tables::causes::{self, CausesRow, Judgement};
 use crate::tables::delta::{self, METRICS, Measured};
+use crate::tables::group_by::{join_groups, keys};
 use crate::tables::recovery::{RecoveryRow, RecoveryTime};
 use crate::tables::writes::is_write;
 
@@ -125,6 +126,16 @@ impl Tables<'_> {
             observations.set(quantity, worst.filter(|worst| worst.is_raised || is_complete));
         }
     }
+}
+
+/// Returns for each group of runs its rows of a table, in their order. `run_name` returns the run of a row.
+pub(super) fn join_by_run<'a, T>(
+    groups: &[Vec<&RunContext>],
+    rows: &'a [T],
+    run_name: fn(&T) -> &str,
+) -> PolarsResult<Vec<Vec<&'a T>>> {
+    let runs = keys!(groups.concat(), |run| { "run" => run.run.as_str() })?;
+    join_groups(groups, &runs, &Vec::from_iter(rows), &keys!(rows, |row| { "run" => run_name(row) })?)
 }
 
 fn sampled(row: &CausesRow, quantity: Quantity, causes: &[CausesRow]) -> Option<Observation> {

@@ -22,6 +22,7 @@ use super::rule::{Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
 use crate::load::Factors;
 use crate::numbers::number;
 use crate::tables::delta::{IntervalKind, Measured};
+use crate::tables::group_by::{group_items, keys};
 use crate::tables::recovery::RecoveryRow;
 use crate::tables::table_row::{enum_cells, table_row};
 use crate::{Error, Result};
@@ -130,7 +131,7 @@ pub(crate) fn judge(
     for rule in rules {
         let before = judged.len();
         references.turn_to(rule)?;
-        for group in groups(rule, &shown) {
+        for group in groups(rule, &shown)? {
             judged.push(judge_group(rule, &group, &references)?);
         }
         for run in absent.iter().filter(|run| rule.takes(&run.factors)) {
@@ -150,19 +151,16 @@ pub(crate) fn judge(
 
 /// Groups the runs that a rule applies to: single runs, or the repeats of a label. Runs with and without a leader
 /// change are never pooled.
-fn groups<'a>(rule: &Rule, shown: &[&'a Measured]) -> Vec<Vec<&'a Measured>> {
-    let mut groups: Vec<Vec<&Measured>> = Vec::new();
-    for &run in shown.iter().filter(|run| rule.takes(&run.factors)) {
-        let is_repeat = |other: &Measured| {
-            other.factors.condition == run.factors.condition && (other.leader_changes > 0) == (run.leader_changes > 0)
-        };
-        // Repeats are neighbours in reading order, but those with a leader change are mixed with the others.
-        match groups.iter_mut().rev().take(2).find(|group| rule.of == Of::Label && is_repeat(group[0])) {
-            Some(group) => group.push(run),
-            None => groups.push(vec![run]),
-        }
+fn groups<'a>(rule: &Rule, shown: &[&'a Measured]) -> Result<Vec<Vec<&'a Measured>>> {
+    let runs: Vec<&Measured> = shown.iter().copied().filter(|run| rule.takes(&run.factors)).collect();
+    if rule.of == Of::Run {
+        return Ok(runs.into_iter().map(|run| vec![run]).collect());
     }
-    groups
+    let keys = keys!(&runs, |run| {
+        "condition" => run.factors.condition.as_str(),
+        "leader_changed" => run.leader_changes > 0,
+    })?;
+    Ok(group_items(&runs, &keys)?)
 }
 
 /// Returns the row of a rule that could not be applied.

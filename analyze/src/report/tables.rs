@@ -46,7 +46,7 @@ impl Tables {
     pub(crate) fn of(runs: &[ReportedRun], measured: &[Measured], seen: &[Seen]) -> Result<Self> {
         let (effects, effects_by_run) = (delta::by_label(measured)?, delta::by_run(measured)?);
         let recovery: Vec<RecoveryRow> = runs.iter().flat_map(|run| run.recovery.clone()).collect();
-        let recovery_by_label = recovery::by_label(&recovery);
+        let recovery_by_label = recovery::by_label(&recovery)?;
         let causes = causes::judged(seen);
         let contexts: Vec<RunContext> = runs.iter().map(|run| run.context.clone()).collect();
         let tables = observed::Tables { measured, recovery: &recovery, causes: &causes };
@@ -70,7 +70,7 @@ impl Tables {
             crossings: crossings::rows(measured, &aims, &severity::USUAL, crossings::USUAL_PERCENT)?,
             verdicts_by_run: verdict::by_run(&tables, &effects_by_run, &contexts)?,
             variants,
-            verdict: verdict::by_sweep(&verdicts, &companions),
+            verdict: verdict::by_sweep(&verdicts, &companions)?,
             verdicts,
             effects,
             effects_by_run,

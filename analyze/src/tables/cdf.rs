@@ -1,11 +1,10 @@
 //! Computes empirical distributions of latencies as a dense grid of exact quantiles.
 
-use std::collections::BTreeMap;
-
 use polars::prelude::*;
 
+use super::group_by::group_items;
 use super::table_row::{TableRow, table_row};
-use super::{groups, ms};
+use super::{groups, ms, stack};
 use crate::load::RunInfo;
 use run_folder::phases::Phase;
 use stats::Censored;
@@ -75,36 +74,17 @@ pub fn table(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<DataFrame>
 ///
 /// Columns: `kind`, `time`, `runs`, `fraction`, `value_ms`.
 pub fn geometric_mean(runs: &[&DataFrame]) -> PolarsResult<Option<DataFrame>> {
-    if runs.is_empty() {
-        return Ok(None);
-    }
-    let mut found: BTreeMap<Key, Vec<f64>> = BTreeMap::new();
-    for run in runs {
-        values_of_all(run)?.into_iter().for_each(|(key, value)| found.entry(key).or_default().push(value));
-    }
-    found.retain(|_, values| values.len() == runs.len());
-    let text = |of: fn(&Key) -> &String| found.keys().map(|key| of(key).as_str()).collect::<Vec<_>>();
-    let frame = df!(
-        "kind" => text(|key| &key.0),
-        "time" => text(|key| &key.1),
-        "runs" => vec![runs.len() as u64; found.len()],
-        "fraction" => found.keys().map(|key| key.2 as f64 / STEP).collect::<Vec<_>>(),
-        "value_ms" => found.values().map(|values| stats::geometric_mean(values)).collect::<Vec<_>>(),
-    )?;
-    Ok(Some(frame))
-}
-
-/// Kind, time and fraction in steps of [`STEP`].
-type Key = (String, String, u64);
-
-fn values_of_all(table: &DataFrame) -> PolarsResult<Vec<(Key, f64)>> {
-    let text = |name: &str| -> PolarsResult<&StringChunked> { table.column(name)?.str() };
-    let (kind, phase, time) = (text("kind")?, text("phase")?, text("time")?);
-    let (fraction, value_ms) = (table.column("fraction")?.f64()?, table.column("value_ms")?.f64()?);
-    let of_row = |row: usize| {
-        let step = (fraction.get(row)? * STEP).round() as u64;
-        let key = (kind.get(row)?.to_owned(), time.get(row)?.to_owned(), step);
-        (phase.get(row)? == "all").then_some((key, value_ms.get(row)?))
-    };
-    Ok((0..table.height()).filter_map(of_row).collect())
+    let Some(all) = stack(runs.iter().copied().cloned())? else { return Ok(None) };
+    let is_known = all.column("phase")?.str()?.equal(Phase::All.as_str()) & all.column("value_ms")?.is_not_null();
+    let quantiles = all.filter(&is_known)?;
+    let keys = quantiles.select(["kind", "time", "fraction"])?;
+    let values: Vec<f64> = quantiles.column("value_ms")?.f64()?.into_no_null_iter().collect();
+    let groups = group_items(&values, &keys)?;
+    let counts: UInt64Chunked = groups.iter().map(|values| Some(values.len() as u64)).collect();
+    let means: Float64Chunked = groups.iter().map(|values| stats::geometric_mean(values)).collect();
+    let is_complete = counts.equal(runs.len() as u64);
+    let mut frame = keys.unique_stable(None, UniqueKeepStrategy::First, None)?;
+    frame.insert_column(2, counts.with_name("runs".into()).into_column())?;
+    frame.with_column(means.with_name("value_ms".into()).into_column())?;
+    frame.filter(&is_complete)?.sort(keys.get_column_names_owned(), SortMultipleOptions::default()).map(Some)
 }

@@ -3,9 +3,9 @@
 //! The run is the replicate: each run gives one value for each quantile, and repeats are pooled as geometric means with
 //! t intervals on the logarithms (see [`stats::ratio_interval`]). Runs with a leader change are pooled separately.
 
-use std::collections::BTreeMap;
+use polars::prelude::*;
 
-use super::grouped;
+use super::group_by::{group_items, join_groups, join_items, keys};
 use super::summary::SummaryRow;
 use super::table_row::table_row;
 use crate::load::Factors;
@@ -137,39 +137,66 @@ pub fn by_run(runs: &[Summarised]) -> Vec<RunLevelRow> {
 
 /// Returns the levels of each condition. One whose fault lasts the whole run has no `before`; its phase `baseline` has the
 /// baselines that its runs are compared with, without a leader change.
-pub fn by_label<'a>(runs: &'a [Summarised]) -> Vec<LabelLevels<'a>> {
-    let runs = in_reading_order(runs);
+pub fn by_label(runs: &[Summarised]) -> PolarsResult<Vec<LabelLevels<'_>>> {
+    let mut runs = in_reading_order(runs);
     let levels = levels(&runs);
-    let label = |own: Vec<&'a Summarised>| {
-        let factors = &own[0].factors;
-        let mut rows = Vec::new();
-        let mut groups: BTreeMap<(&str, bool), Vec<&Level<'_>>> = BTreeMap::new();
-        let is_own = |level: &&Level<'_>| level.run.is_shown && level.run.factors.condition == factors.condition;
-        for level in levels.iter().filter(is_own) {
-            groups.entry((level.summary.kind.as_str(), level.run.leader_changes > 0)).or_default().push(level);
+    runs.retain(|run| run.is_shown);
+    let labels = group_items(&runs, &keys!(&runs, |run| { "condition" => run.factors.condition.as_str() })?)?;
+    let groups = groups(&levels)?;
+    let groups_by_label = join_items(
+        &keys!(&labels, |runs| { "condition" => runs[0].factors.condition.as_str() })?,
+        &groups,
+        &keys!(&groups, |group| { "condition" => group.levels[0].run.factors.condition.as_str() })?,
+    )?;
+    let labels = labels.iter().zip(groups_by_label).map(|(runs, groups)| {
+        let factors = &runs[0].factors;
+        LabelLevels { factors, runs: runs.len(), rows: groups.iter().flat_map(|group| group.rows(factors)).collect() }
+    });
+    Ok(labels.collect())
+}
+
+/// The levels of repeats for one kind of operation, and the levels of their baselines.
+#[derive(Clone)]
+struct Group<'a> {
+    levels: Vec<&'a Level<'a>>,
+    baselines: Vec<&'a Level<'a>>,
+}
+
+impl Group<'_> {
+    fn rows(&self, factors: &Factors) -> Vec<LevelRow> {
+        let leader_changed = self.levels[0].run.leader_changes > 0;
+        let mut levels = self.levels.clone();
+        if factors.fault.is_some() && !levels.iter().any(|level| level.phase == "before") {
+            levels.extend(&self.baselines);
         }
-        for ((kind, leader_changed), mut group) in groups {
-            if factors.fault.is_some() && !group.iter().any(|level| level.phase == "before") {
-                let own: Vec<_> = group.iter().map(|level| level.run.factors.comparable()).collect();
-                let is_baseline = |level: &&Level<'_>| {
-                    level.phase == "baseline"
-                        && level.summary.kind == kind
-                        && level.run.leader_changes == 0
-                        && own.contains(&level.run.factors.comparable())
-                };
-                group.extend(levels.iter().filter(is_baseline));
-            }
-            for phase in PHASES {
-                let of_phase: Vec<&Level<'_>> = group.iter().copied().filter(|level| level.phase == phase).collect();
-                if !of_phase.is_empty() {
-                    rows.extend(VALUES.map(|value| pooled(factors, leader_changed, &of_phase, value)));
-                }
-            }
-        }
-        LabelLevels { factors, runs: own.len(), rows }
-    };
-    let shown = runs.iter().copied().filter(|run| run.is_shown);
-    grouped(shown, |a, b| a.factors.condition == b.factors.condition).into_iter().map(label).collect()
+        levels.sort_by_key(|level| PHASES.iter().position(|phase| *phase == level.phase));
+        let phases = levels.chunk_by(|a, b| a.phase == b.phase);
+        phases.flat_map(|levels| VALUES.map(|value| pooled(factors, leader_changed, levels, value))).collect()
+    }
+}
+
+/// Groups the levels of the shown runs, ordered by kind, and joins them with their baselines.
+fn groups<'a>(levels: &'a [Level<'a>]) -> PolarsResult<Vec<Group<'a>>> {
+    let mut shown: Vec<_> = levels.iter().filter(|level| level.run.is_shown).collect();
+    shown.sort_by_key(|level| (&level.summary.kind, level.run.leader_changes > 0));
+    let keys = keys!(&shown, |level| {
+        "condition" => level.run.factors.condition.as_str(),
+        "kind" => level.summary.kind.as_str(),
+        "leader_changed" => level.run.leader_changes > 0,
+    })?;
+    let groups = group_items(&shown, &keys)?;
+    let baselines: Vec<_> =
+        levels.iter().filter(|level| level.phase == "baseline" && level.run.leader_changes == 0).collect();
+    let baselines = join_groups(&groups, &baseline_keys(&groups.concat())?, &baselines, &baseline_keys(&baselines)?)?;
+    Ok(groups.into_iter().zip(baselines).map(|(levels, baselines)| Group { levels, baselines }).collect())
+}
+
+fn baseline_keys(levels: &[&Level<'_>]) -> PolarsResult<DataFrame> {
+    keys!(levels, |level| {
+        "cohort" => level.run.factors.cohort.as_str(),
+        "block" => format!("{:?}", level.run.factors.block),
+        "kind" => level.summary.kind.as_str(),
+    })
 }
 
 /// Returns a quantile of the same kind and phase of several runs.
@@ -245,7 +272,8 @@ mod tests {
     }
 
     /// Label, whether the leader changed, phase, runs, value and whether there is an interval, of response p50.
-    fn medians(labels: &[LabelLevels<'_>]) -> Vec<String> {
+    fn medians(runs: &[Summarised]) -> Vec<String> {
+        let labels = by_label(runs).expect("levels");
         let rows = labels.iter().flat_map(|label| &label.rows);
         rows.filter(|row| row.time == "response" && row.quantile == "p50")
             .map(|row| {
@@ -273,7 +301,7 @@ mod tests {
             "delay_mid true during 1 100.0 false",
             "delay_mid true after 1 1.0 false",
         ];
-        assert_eq!(medians(&by_label(&runs)), expected);
+        assert_eq!(medians(&runs), expected);
     }
 
     #[test]
@@ -293,7 +321,7 @@ mod tests {
             "delay_full false baseline 2 2.0 true",
             "delay_full false during 1 5.0 false",
         ];
-        let mut found = medians(&by_label(&runs));
+        let mut found = medians(&runs);
         found.sort();
         assert_eq!(found, expected);
     }
@@ -310,7 +338,7 @@ mod tests {
             on("b", "baseline", Phase::All, 4.0),
             on("b", "delay_full", Phase::During, 12.0),
         ];
-        let found = medians(&by_label(&runs));
+        let found = medians(&runs);
         assert!(found.contains(&"delay_full false baseline 1 4.0 false".to_owned()), "{found:?}");
     }
 
@@ -321,6 +349,6 @@ mod tests {
         // Of 150 operations p99 leaves one above it; p99.9 would be the maximum.
         assert_eq!(&values[..4], [Some(1.0), Some(2.0), Some(3.0), None]);
         assert_eq!(&values[8..12], [None; 4]);
-        assert!(by_label(&[]).is_empty());
+        assert!(medians(&[]).is_empty());
     }
 }

@@ -17,7 +17,7 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, FaultSpec, Target};
 
 use super::delta::{self, Compared, DeltaRow, IntervalKind, Measured, NOT_OK_SHARE};
-use super::grouped;
+use super::group_by::{group_items, join_items, keys};
 use super::spread::{self, Estimate};
 use super::table_row::named_enum;
 use crate::load::{Listed, reading_order};
@@ -86,15 +86,6 @@ impl Placement {
         let attachment = if is_hit { Attachment::Target } else { typed.clone() };
         let client_at = manifest.spec.workload.client_at.clone();
         Ok(Some(Self { run: run.run.clone(), fault, attachment, clients, client_at }))
-    }
-
-    fn is_like(&self, other: &Self) -> bool {
-        self.attachment == other.attachment && self.clients == other.clients && self.differs_by_attachment(other)
-    }
-
-    /// Whether two runs differ at most in the members that clients use.
-    fn differs_by_attachment(&self, other: &Self) -> bool {
-        self.fault == other.fault && self.client_at == other.client_at
     }
 
     /// Order for reading.
@@ -176,20 +167,27 @@ impl Group<'_> {
         self.logs.iter().flatten().filter_map(Estimate::kind).min()
     }
 
-    /// Returns the clients at a healthy member that those at the slow one are compared with.
-    fn healthy<'b, 'c>(&self, groups: &'b [Group<'c>]) -> Option<&'b Group<'c>> {
-        if self.placement.clients != Clients::Slow || self.leader_changes() > 0 {
-            return None;
-        }
-        // Groups are in order of preference: clients at a follower before those at the leader, which is faster anyway.
-        groups.iter().find(|group| {
-            group.placement.clients == Clients::Healthy
-                && group.leader_changes() == 0
-                && group.placement.differs_by_attachment(self.placement)
-                && group.setting == self.setting
-                && (&group.runs[0].kind, group.runs[0].compared) == (&self.runs[0].kind, self.runs[0].compared)
-        })
+    /// Whether its clients use these members, and the leader did not change.
+    fn is_steady_at(&self, clients: Clients) -> bool {
+        self.placement.clients == clients && self.leader_changes() == 0
     }
+}
+
+/// Returns for each group the groups that differ only in that their clients use healthy members. They are in order of
+/// preference: clients at a follower before those at the leader, which is faster anyway.
+fn healthy_groups<'a, 'b>(groups: &'a [Group<'b>]) -> PolarsResult<Vec<Vec<&'a Group<'b>>>> {
+    let healthy: Vec<&Group<'_>> = groups.iter().filter(|group| group.is_steady_at(Clients::Healthy)).collect();
+    join_items(&setting_keys(&Vec::from_iter(groups))?, &healthy, &setting_keys(&healthy)?)
+}
+
+fn setting_keys(groups: &[&Group<'_>]) -> PolarsResult<DataFrame> {
+    keys!(groups, |group| {
+        "setting" => group.setting.as_str(),
+        "fault" => format!("{:?}", group.placement.fault),
+        "client_at" => format!("{:?}", group.placement.client_at),
+        "kind" => group.runs[0].kind.as_str(),
+        "compared" => group.runs[0].compared.as_str(),
+    })
 }
 
 /// Groups the rows of [`delta::by_run`] by placement, in reading order. Runs without a placement, such as baselines,
@@ -206,15 +204,20 @@ fn groups<'a>(
         let name = row.run.as_deref()?;
         Some((row, &measured.get(name)?.factors, *placements.get(name)?))
     });
-    // Runs of other workloads or clusters are no repeats.
-    let repeats = grouped(placed, |(a, factors_a, placement_a), (b, factors_b, placement_b)| {
-        placement_a.is_like(placement_b)
-            && factors_a.cohort == factors_b.cohort
-            && (a.role, &a.kind, a.compared) == (b.role, &b.kind, b.compared)
-            && (a.leader_changes > 0) == (b.leader_changes > 0)
-    });
+    let placed: Vec<_> = placed.collect();
+    let keys = keys!(placed.iter().copied(), |(row, factors, placement)| {
+        "cohort" => factors.cohort.as_str(),
+        "fault" => format!("{:?}", placement.fault),
+        "client_at" => format!("{:?}", placement.client_at),
+        "attachment" => format!("{:?}", placement.attachment),
+        "clients" => placement.clients.as_str(),
+        "role" => row.role.as_str(),
+        "kind" => row.kind.as_str(),
+        "compared" => row.compared.as_str(),
+        "leader_changed" => row.leader_changes > 0,
+    })?;
     let mut groups: Vec<Group<'a>> = Vec::new();
-    for repeats in repeats {
+    for repeats in group_items(&placed, &keys)? {
         let (first, factors, placement) = repeats[0];
         let mut own: Vec<&DeltaRow> = repeats.iter().map(|(row, ..)| *row).collect();
         delta::leave_out_without_baseline(&mut own, |row| row.baselines != Some(0));

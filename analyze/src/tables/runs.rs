@@ -1,6 +1,7 @@
 //! Lists runs: one row for each run folder, including those that cannot be analysed.
 
 use chrono::{DateTime, SecondsFormat};
+use polars::prelude::PlIndexMap;
 use run_folder::in_words::beside_the_mix;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, FaultSpec, Pacing, Peer, WorkloadSpec};
@@ -8,7 +9,6 @@ use run_folder::{FaultEvent, Manifest};
 
 use crate::load::Listed;
 use crate::load::imported;
-use crate::tables::grouped;
 use crate::tables::table_row::table_row;
 use run_folder::phases::Phases;
 
@@ -244,14 +244,17 @@ pub fn saturation_note<'a>(runs: impl Iterator<Item = (&'a str, &'a Manifest)>) 
 /// Returns a note about runs of different machines, which are not comparable; `None` where all are of one machine.
 pub fn machines_note<'a>(runs: impl Iterator<Item = &'a Manifest>) -> Option<String> {
     let hosts = runs.filter(|manifest| manifest.imported.is_none()).map(|manifest| &manifest.host);
-    let machines = hosts.map(|host| format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores));
-    let machines = grouped(machines, |a, b| a == b);
-    let in_words =
-        |runs: &Vec<String>| format!("{} in {} {}", runs[0], runs.len(), if runs.len() == 1 { "run" } else { "runs" });
+    let mut machines: PlIndexMap<String, usize> = PlIndexMap::default();
+    for host in hosts {
+        *machines.entry(format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores)).or_default() += 1;
+    }
+    let counts = machines
+        .iter()
+        .map(|(machine, &runs)| format!("{machine} in {runs} {}", if runs == 1 { "run" } else { "runs" }));
     (machines.len() > 1).then(|| {
         format!(
             "recorded on different machines, which differ for that alone, and each by its own clock: {}",
-            machines.iter().map(in_words).collect::<Vec<_>>().join("; ")
+            counts.collect::<Vec<_>>().join("; ")
         )
     })
 }

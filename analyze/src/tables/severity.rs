@@ -22,7 +22,7 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Direction, FaultSpec, Scope, SeverityScale};
 
 use super::delta::{self, Compared, DeltaRow, METRICS, Measured, NOT_OK_SHARE};
-use super::grouped;
+use super::group_by::{group_items, keys};
 use super::spread::{self, Estimate};
 use crate::load::{Factors, Listed};
 use stats::intervals::Spread;
@@ -193,6 +193,8 @@ fn percent(loss: f64) -> f64 {
 }
 
 struct OnCurve<'a> {
+    /// Index of its row.
+    index: usize,
     /// That of the curve, without its metric.
     name: CurveName,
     /// As in [`Aim`].
@@ -203,14 +205,6 @@ struct OnCurve<'a> {
 }
 
 impl OnCurve<'_> {
-    /// Whether both are on one curve: either their labels or their faults differ only in the value.
-    fn is_on_curve_of(&self, other: &Self) -> bool {
-        (self.name.family == other.name.family || self.faults == other.faults)
-            // Runs of other workloads or clusters are no repeats.
-            && self.factors.cohort == other.factors.cohort
-            && self.name == CurveName { family: self.name.family.clone(), ..other.name.clone() }
-    }
-
     fn by_severity(&self, other: &Self) -> Ordering {
         let place = |run: &Self| place(run.name.fault_kind, run.value);
         let has_changed = |run: &Self| run.row.leader_changes > 0;
@@ -225,7 +219,7 @@ fn curves(runs: &[Measured], aims: &[Aim], metrics: &[&str]) -> PolarsResult<Vec
     let aims: BTreeMap<&str, &Aim> = aims.iter().map(|aim| (aim.run.as_str(), aim)).collect();
     let factors: BTreeMap<&str, &Factors> = runs.iter().map(|run| (run.run.as_str(), &run.factors)).collect();
     let rows = by_run.iter().filter(|row| row.role == Role::Experiment && row.compared != Compared::AfterBefore);
-    let rows = rows.filter_map(|row| {
+    let rows = rows.enumerate().filter_map(|(index, row)| {
         let run = row.run.as_deref()?;
         let aim = aims.get(run)?;
         let name = CurveName {
@@ -238,12 +232,13 @@ fn curves(runs: &[Measured], aims: &[Aim], metrics: &[&str]) -> PolarsResult<Vec
             metric: USUAL[0],
             fault_unit: SeverityScale::of_kind(aim.fault_kind).map_or("", |scale| scale.unit),
         };
-        Some(OnCurve { name, faults: &aim.faults, factors: factors.get(run)?, value: row.fault_value?, row })
+        Some(OnCurve { index, name, faults: &aim.faults, factors: factors.get(run)?, value: row.fault_value?, row })
     });
+    let rows: Vec<OnCurve<'_>> = rows.collect();
     let mut curves = Vec::new();
-    for mut runs_on in grouped(rows, |a, b| a.is_on_curve_of(b)) {
-        let OnCurve { name, factors, .. } = &runs_on[0];
-        let (name, cohort) = (name.clone(), name.compared.shared_cohort(factors));
+    for mut runs_on in group_by_curve(&rows)? {
+        let OnCurve { name, factors, .. } = runs_on[0];
+        let cohort = name.compared.shared_cohort(factors);
         runs_on.sort_by(|a, b| a.by_severity(b));
         for metric in self::metrics().filter(|metric| metrics.contains(metric)) {
             let shared = spread::shared(runs, cohort, &name.kind, metric)?;
@@ -255,7 +250,29 @@ fn curves(runs: &[Measured], aims: &[Aim], metrics: &[&str]) -> PolarsResult<Vec
     Ok(curves)
 }
 
-fn point(runs: &[OnCurve<'_>], metric: &str, shared: Option<&[Spread]>) -> Point {
+/// Groups the runs whose labels or whose faults differ only in the value, in the order of their first rows.
+fn group_by_curve<'a, 'b>(runs: &'a [OnCurve<'b>]) -> PolarsResult<Vec<Vec<&'a OnCurve<'b>>>> {
+    let keys = keys!(runs, |run| {
+        "sweep" => run.name.sweep.as_deref(),
+        "cohort" => run.factors.cohort.as_str(),
+        "target" => run.name.target.as_str(),
+        "fault_kind" => run.name.fault_kind,
+        "kind" => run.name.kind.as_str(),
+        "compared" => run.name.compared.as_str(),
+    })?;
+    let mut curves: Vec<Vec<&OnCurve<'_>>> = Vec::new();
+    for mut rest in group_items(&Vec::from_iter(runs), &keys)? {
+        // "Same family or same faults" is not transitive, so it cannot be a key.
+        while let Some(&first) = rest.first() {
+            let curve = rest.extract_if(.., |run| run.name.family == first.name.family || run.faults == first.faults);
+            curves.push(curve.collect());
+        }
+    }
+    curves.sort_by_key(|runs| runs[0].index);
+    Ok(curves)
+}
+
+fn point(runs: &[&OnCurve<'_>], metric: &str, shared: Option<&[Spread]>) -> Point {
     let mut rows: Vec<&DeltaRow> = runs.iter().map(|run| run.row).collect();
     delta::leave_out_without_baseline(&mut rows, |row| row.baselines != Some(0));
     let effects: Vec<delta::Effect> = rows.iter().map(|row| row.effect(metric)).collect();

@@ -8,10 +8,11 @@ use run_folder::sample::metric::RAFT_TERM;
 use stats::intervals::Bounded;
 use stats::{probability_at_least, probability_at_most};
 
+use super::group_by::{group_items, keys};
 use super::sampled::rows as sampled;
+use super::seconds;
 use super::table_row::table_row;
 use super::writes::is_write;
-use super::{grouped, seconds};
 use crate::load::Listed;
 
 /// Columns of `operations` that are read.
@@ -75,11 +76,6 @@ impl TimeoutsOfRun {
             resilience: disturbances.judge(),
         }))
     }
-
-    fn is_together(&self, other: &Self) -> bool {
-        let timeouts = (self.election_ms, self.heartbeat_ms);
-        timeouts == (other.election_ms, other.heartbeat_ms) && self.sweep == other.sweep && self.fault == other.fault
-    }
 }
 
 fn flag(manifest: &Manifest, name: &str) -> Option<u64> {
@@ -87,13 +83,19 @@ fn flag(manifest: &Manifest, name: &str) -> Option<u64> {
 }
 
 /// Returns a row for each pair of timeouts, the shortest election timeout first.
-pub fn rows(runs: Vec<TimeoutsOfRun>) -> Vec<TimeoutsRow> {
-    let mut rows: Vec<_> = grouped(runs, TimeoutsOfRun::is_together).into_iter().map(row).collect();
+pub fn rows(runs: Vec<TimeoutsOfRun>) -> PolarsResult<Vec<TimeoutsRow>> {
+    let keys = keys!(&runs, |run| {
+        "sweep" => run.sweep.as_deref(),
+        "fault" => run.fault.as_str(),
+        "election_ms" => run.election_ms,
+        "heartbeat_ms" => run.heartbeat_ms,
+    })?;
+    let mut rows: Vec<_> = group_items(&runs, &keys)?.into_iter().map(row).collect();
     rows.sort_by(|a, b| {
         let key = |row: &TimeoutsRow| (row.election_timeout_ms, row.heartbeat_interval_ms);
         (&a.sweep, &a.fault, key(a)).cmp(&(&b.sweep, &b.fault, key(b)))
     });
-    rows
+    Ok(rows)
 }
 
 fn row(runs: Vec<TimeoutsOfRun>) -> TimeoutsRow {
@@ -136,7 +138,7 @@ mod tests {
                 failovers_ns: vec![Some(2_000_000_000), Some(1_000_000_000), Some(3_000_000_000), None],
             },
         };
-        let rows = rows(vec![run(2000, 0), run(1000, 4), run(2000, 0), run(2000, 0)]);
+        let rows = rows(vec![run(2000, 0), run(1000, 4), run(2000, 0), run(2000, 0)]).expect("rows");
         let found: Vec<_> = rows
             .iter()
             .map(|row| (row.election_timeout_ms, row.runs, row.disturbed, row.needless, row.deaths))

@@ -1,9 +1,10 @@
 //! Prints the results of checks.
 
+use polars::prelude::PlIndexMap;
+
 use crate::check::Verdict;
 use crate::conclusions::check::CheckRow;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::grouped;
 
 /// Returns the printed table, followed by contradictions and undecided checks; with `wide` also by each guarantee and
 /// detail.
@@ -34,8 +35,11 @@ pub(crate) fn table(rows: &[CheckRow], wide: bool) -> TextTable {
             .for_each(|example| text.note(&format!("  {example}")));
     }
     // A reason that applies to many runs is printed once.
-    let undecided = rows.iter().filter(|row| row.result == Verdict::NotCheckable);
-    for same in grouped(undecided, |a, b| a.check == b.check && a.detail == b.detail) {
+    let mut undecided: PlIndexMap<_, Vec<&CheckRow>> = PlIndexMap::default();
+    for row in rows.iter().filter(|row| row.result == Verdict::NotCheckable) {
+        undecided.entry((row.check.as_str(), &row.detail)).or_default().push(row);
+    }
+    for same in undecided.values() {
         let first = same[0];
         let runs = match same.len() {
             1 => first.run.clone(),

@@ -1,5 +1,6 @@
 //! Prints the comparison of etcd's versions and flags.
 
+use polars::prelude::PlIndexSet;
 use run_folder::known_faults;
 
 use super::delta::percent;
@@ -7,7 +8,6 @@ use super::recovery::time_or_bound as in_words;
 use crate::conclusions::etcd::{EtcdRow, Experiment};
 use crate::conclusions::variants;
 use crate::output::text::{TextTable, or_missing};
-use crate::tables::distinct;
 
 /// Returns the printed table below the conclusion of each experiment.
 pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
@@ -55,7 +55,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     text.hint("every finding of every pair: --findings");
     // As in `3.7.4 max-wals=2`, or `3.7.4, 3.6.17, 3.7.4`.
     let versions = rows.iter().flat_map(|(_, row)| row.etcd.split(", ")).filter_map(|part| part.split(' ').next());
-    for version in distinct(versions) {
+    for version in versions.collect::<PlIndexSet<_>>() {
         known_faults::of(version).for_each(|fault| text.note(&format!("known of etcd {version}: {fault}")));
     }
     text

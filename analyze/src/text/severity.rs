@@ -5,7 +5,6 @@ use polars::prelude::*;
 use crate::numbers::ratio_in_words;
 use crate::output::text::{MISSING, TextTable};
 use crate::tables::delta::{IntervalKind, main_kind_of};
-use crate::tables::distinct;
 use crate::tables::severity::crossings::{CrossingRow, Side};
 use crate::tables::severity::{CurveName, SeverityRow, frame, is_falling};
 use crate::tables::table_row::TableRow;
@@ -20,7 +19,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
         return TextTable::of_all(&frame(severity)?, "metric", severity.iter().map(group).collect());
     }
-    let mut metrics = distinct(severity.iter().map(|row| row.curve.metric));
+    let mut metrics: PlIndexSet<&str> = severity.iter().map(|row| row.curve.metric).collect();
     metrics.truncate(SHOWN_MAX);
     // Each point is found by its row of the first metric; the other metrics are looked up.
     let main = main_kind_of(severity.iter().map(|row| row.curve.kind.as_str()));

@@ -284,7 +284,7 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
             (run.operations(&timeouts::COLUMNS_NEEDED)?, run.samples(&timeouts::SAMPLES_NEEDED)?);
         Ok(TimeoutsOfRun::of(&run.listed, &operations, &samples)?)
     })?;
-    let rows = timeouts::rows(runs.into_iter().flatten().collect());
+    let rows = timeouts::rows(runs.into_iter().flatten().collect())?;
     if rows.is_empty() {
         return Err(Error::nothing(
             OptionName::Kind
@@ -308,7 +308,7 @@ fn draw_phases(selection: &Selection, messages: &mut Messages) -> Result<Drawn> 
         Ok(Summarised { run: facts.run, factors: run.factors.clone(), leader_changes, is_shown, summary })
     };
     let summarised = map_compared(&opened, &companions, messages, summarise)?;
-    let (labels, runs) = (levels::by_label(&summarised), levels::by_run(&summarised));
+    let (labels, runs) = (levels::by_label(&summarised)?, levels::by_run(&summarised));
     let svg = plots::phases::draw_svg(&labels, &runs, &subject(selection))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;

@@ -1,6 +1,7 @@
 //! The rows of the table: verdicts on single runs, or on the repeats of a label.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 
 use findings::text::{self, Subject};
 use findings::{Finding, Observations, Quantity, Reference};
@@ -9,14 +10,14 @@ use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phase;
 
 use super::columns::{Effect, lost_p};
-use crate::conclusions::observed::{RunContext, Tables};
+use crate::conclusions::observed::{RunContext, Tables, join_by_run};
 use crate::load::Factors;
 use crate::numbers::counted;
 use crate::tables::causes::{CausesRow, Judgement};
 use crate::tables::delta::{Compared, DeltaRow, IntervalKind, NOT_OK_SHARE, main_kind_of};
+use crate::tables::group_by::{group_items, join_items, keys};
 use crate::tables::recovery::{Pooled, RecoveryRow, pooled};
 use crate::tables::table_row::{TableRow, table_row};
-use crate::tables::{distinct, grouped};
 
 table_row! {
     /// The verdict on a run or, with its repeats pooled, on a label.
@@ -101,20 +102,24 @@ impl Verdict {
 pub fn by_run(tables: &Tables<'_>, delta: &[DeltaRow], contexts: &[RunContext]) -> PolarsResult<Vec<Verdict>> {
     let mut contexts: Vec<&RunContext> = contexts.iter().collect();
     contexts.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.run.cmp(&b.run)));
-    contexts.into_iter().map(|context| verdict(&[context], tables, delta, true)).collect()
+    let groups: Vec<_> = contexts.into_iter().map(|context| vec![context]).collect();
+    let delta = join_by_run(&groups, delta, |row| row.run.as_deref().unwrap_or_default())?;
+    verdicts(&groups, tables, &delta, true)
 }
 
 /// Returns the verdict on each label, its repeats pooled; those with a leader change are separate. `delta` is by label.
 pub fn by_label(tables: &Tables<'_>, delta: &[DeltaRow], contexts: &[RunContext]) -> PolarsResult<Vec<Verdict>> {
-    let mut groups = grouped(contexts, |a, b| {
-        a.factors.condition == b.factors.condition && (a.leader_changes > 0) == (b.leader_changes > 0)
-    });
+    let keys = keys!(contexts, |run| {
+        "condition" => run.factors.condition.as_str(),
+        "leader_changed" => run.leader_changes > 0,
+    })?;
+    let mut groups = group_items(&Vec::from_iter(contexts), &keys)?;
     groups.sort_by(|a, b| {
         a[0].factors
             .reading_order(&b[0].factors)
             .then_with(|| (a[0].leader_changes > 0).cmp(&(b[0].leader_changes > 0)))
     });
-    groups.iter().map(|group| verdict(group, tables, delta, false)).collect()
+    verdicts(&groups, tables, &join_by_label(&groups, delta)?, false)
 }
 
 /// Whether a run is among those that a row of [`by_label`] pools.
@@ -128,20 +133,29 @@ pub fn frame(verdicts: &[Verdict], is_by_run: bool) -> PolarsResult<DataFrame> {
     Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })
 }
 
-/// Whether effects are those of these runs.
-fn is_of(row: &DeltaRow, group: &[&RunContext], is_by_run: bool) -> bool {
-    if is_by_run {
-        return row.run.as_ref() == Some(&group[0].run);
-    }
-    let factors = &group[0].factors;
+/// Returns the effects of each group of repeats.
+fn join_by_label<'a>(groups: &[Vec<&RunContext>], delta: &'a [DeltaRow]) -> PolarsResult<Vec<Vec<&'a DeltaRow>>> {
     // Rows of different conditions are distinguished by the columns that describe these.
-    row.label == factors.label
-        && row.sweep == factors.sweep
-        && row.fault == factors.fault
-        && row.etcd == factors.etcd
+    let group_keys = keys!(groups, |runs| {
+        "label" => runs[0].factors.label.as_str(),
+        "sweep" => runs[0].factors.sweep.as_deref(),
+        "fault" => runs[0].factors.fault.as_deref(),
+        "etcd" => runs[0].factors.etcd.as_deref(),
+        "leader_changed" => runs[0].leader_changes > 0,
+    })?;
+    let keys = keys!(delta, |row| {
+        "label" => row.label.as_str(),
+        "sweep" => row.sweep.as_deref(),
+        "fault" => row.fault.as_deref(),
+        "etcd" => row.etcd.as_deref(),
+        "leader_changed" => row.leader_changes > 0,
+    })?;
+    let mut matches = join_items(&group_keys, &Vec::from_iter(delta), &keys)?;
+    for (rows, runs) in matches.iter_mut().zip(groups) {
         // A rare kind may occur in only some of the runs.
-        && row.runs <= group.len() as u64
-        && (row.leader_changes > 0) == (group[0].leader_changes > 0)
+        rows.retain(|row| row.runs <= runs.len() as u64);
+    }
+    Ok(matches)
 }
 
 /// Returns the effects under the fault: of several rows the one that covers most of the runs, and of these the first.
@@ -206,23 +220,37 @@ fn clients(group: &[&RunContext]) -> Option<String> {
 /// Counts the runs that have a row of fsync times for which `is_counted` holds.
 fn runs_with_fsync(causes: &[&CausesRow], is_counted: fn(Judgement) -> bool) -> u64 {
     let rows = causes.iter().filter(|row| row.metric == "wal_fsync_p99_ms" && row.judged.is_some_and(is_counted));
-    distinct(rows.map(|row| &row.run)).len() as u64
+    rows.map(|row| &row.run).collect::<BTreeSet<_>>().len() as u64
 }
 
-fn verdict(group: &[&RunContext], tables: &Tables<'_>, delta: &[DeltaRow], is_by_run: bool) -> PolarsResult<Verdict> {
+/// Returns the verdict on each group of runs; `delta` has the effects of each group.
+fn verdicts(
+    groups: &[Vec<&RunContext>],
+    tables: &Tables<'_>,
+    delta: &[Vec<&DeltaRow>],
+    is_by_run: bool,
+) -> PolarsResult<Vec<Verdict>> {
+    let recovery = join_by_run(groups, tables.recovery, |row| &row.run)?;
+    let causes = join_by_run(groups, tables.causes, |row| &row.run)?;
+    (0..groups.len()).map(|i| verdict(&groups[i], tables, &delta[i], &recovery[i], &causes[i], is_by_run)).collect()
+}
+
+fn verdict(
+    group: &[&RunContext],
+    tables: &Tables<'_>,
+    delta: &[&DeltaRow],
+    recovery: &[&RecoveryRow],
+    causes: &[&CausesRow],
+    is_by_run: bool,
+) -> PolarsResult<Verdict> {
     let first = group[0];
-    let delta: Vec<&DeltaRow> = delta.iter().filter(|row| is_of(row, group, is_by_run)).collect();
-    let mut recovery: Vec<&RecoveryRow> =
-        tables.recovery.iter().filter(|row| group.iter().any(|run| run.run == row.run)).collect();
-    let causes: Vec<&CausesRow> =
-        tables.causes.iter().filter(|row| group.iter().any(|run| run.run == row.run)).collect();
     let kind =
         main_kind_of(delta.iter().map(|row| row.kind.as_str()).chain(recovery.iter().map(|row| row.kind.as_str())))
             .to_owned();
-    recovery.retain(|row| row.kind == kind);
+    let recovery: Vec<&RecoveryRow> = recovery.iter().copied().filter(|row| row.kind == kind).collect();
     let recovery = (!recovery.is_empty()).then(|| pooled(&recovery));
     let recovered = recovery.as_ref().filter(|row| row.recovery.runs > 0 && first.factors.fault.is_some());
-    let effects = effects_during(&delta, &kind);
+    let effects = effects_during(delta, &kind);
     let findings = assess(group, tables, effects)?;
 
     // Repeats may have affected different members.
@@ -273,8 +301,8 @@ fn verdict(group: &[&RunContext], tables: &Tables<'_>, delta: &[DeltaRow], is_by
             .filter(|row| row.metric == "leaderless_s")
             .filter_map(|row| row.all)
             .reduce(f64::max),
-        fsync_raised: runs_with_fsync(&causes, |judgement| judgement == Judgement::Raised),
-        fsync_judged: runs_with_fsync(&causes, |_| true),
+        fsync_raised: runs_with_fsync(causes, |judgement| judgement == Judgement::Raised),
+        fsync_judged: runs_with_fsync(causes, |_| true),
         recovery: recovered.map(|row| row.recovery),
         response_p50_recovery: recovered.map(|row| row.response_p50_recovery),
         response_p99_recovery: recovered.map(|row| row.response_p99_recovery),

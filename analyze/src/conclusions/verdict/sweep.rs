@@ -2,12 +2,13 @@
 
 use findings::Finding;
 use findings::text::enumerate;
+use polars::prelude::{PlIndexSet, PolarsResult};
 use run_folder::manifest::Role;
 
 use super::{Verdict, VerdictRow};
 use crate::load::Factors;
 use crate::numbers::counted;
-use crate::tables::distinct;
+use crate::tables::group_by::{group_items, keys};
 use crate::tables::table_row::table_row;
 
 const NAMED_MAX: usize = 3;
@@ -39,24 +40,23 @@ table_row! {
 
 /// Returns the verdict on each sweep; runs outside of sweeps are treated as one sweep. `labels` is the result of
 /// [`super::by_label`]; `companions` are the references that were not selected themselves.
-pub fn by_sweep(labels: &[Verdict], companions: &[&Factors]) -> Vec<SweepVerdictRow> {
-    let sweeps = distinct(labels.iter().map(|verdict| verdict.row.factors.sweep.as_deref()));
-    sweeps.into_iter().map(|sweep| row(sweep, labels, companions)).collect()
+pub fn by_sweep(labels: &[Verdict], companions: &[&Factors]) -> PolarsResult<Vec<SweepVerdictRow>> {
+    let keys = keys!(labels, |verdict| { "sweep" => verdict.row.factors.sweep.as_deref() })?;
+    Ok(group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, companions)).collect())
 }
 
-fn row(sweep: Option<&str>, all: &[Verdict], companions: &[&Factors]) -> SweepVerdictRow {
-    let is_of = |factors: &Factors, role: Role| factors.sweep.as_deref() == sweep && factors.role == role;
-    let experiments: Vec<&Verdict> =
-        all.iter().filter(|verdict| is_of(&verdict.row.factors, Role::Experiment)).collect();
-    let controls: Vec<&Verdict> = all.iter().filter(|verdict| is_of(&verdict.row.factors, Role::Control)).collect();
-    let has_other_controls = companions.iter().any(|factors| is_of(factors, Role::Control));
+fn row(all: &[&Verdict], companions: &[&Factors]) -> SweepVerdictRow {
+    let sweep = &all[0].row.factors.sweep;
+    let [experiments, controls] = [Role::Experiment, Role::Control]
+        .map(|role| Vec::from_iter(all.iter().copied().filter(|verdict| verdict.row.factors.role == role)));
+    let has_other_controls = companions.iter().any(|factors| factors.sweep == *sweep && factors.role == Role::Control);
     let first = experiments.iter().copied().min_by(|a, b| a.cmp_by_harm(b));
     let worst = first.filter(|verdict| verdict.harm().is_some()).map(|verdict| &verdict.row);
     let total = count(&experiments, |_| true);
     let headline = headline(first, total);
     let sentences = [headline.clone(), tally(&experiments), control_sentence(&controls, has_other_controls)];
     SweepVerdictRow {
-        sweep: sweep.map(str::to_owned),
+        sweep: sweep.clone(),
         sentence: sentences.into_iter().filter(|sentence| !sentence.is_empty()).collect::<Vec<_>>().join(" "),
         labels: total,
         runs: experiments.iter().map(|verdict| verdict.row.runs).sum(),
@@ -84,7 +84,8 @@ fn row(sweep: Option<&str>, all: &[Verdict], companions: &[&Factors]) -> SweepVe
 
 /// Returns the labels of the wanted verdicts. A label has two verdicts if the leader changed in some of its runs.
 fn labels<'a>(verdicts: &[&'a Verdict], is_wanted: impl Fn(&Verdict) -> bool) -> Vec<&'a str> {
-    distinct(verdicts.iter().filter(|verdict| is_wanted(verdict)).map(|verdict| verdict.row.label.as_str()))
+    let labels = verdicts.iter().filter(|verdict| is_wanted(verdict)).map(|verdict| verdict.row.label.as_str());
+    PlIndexSet::from_iter(labels).into_iter().collect()
 }
 
 fn count(verdicts: &[&Verdict], is_wanted: fn(&VerdictRow) -> bool) -> u64 {

@@ -119,7 +119,7 @@ pub(super) fn recovered(rule: &Rule, group: &[&Measured], references: &Reference
     let all: Option<Vec<&[RecoveryRow]>> = group.iter().map(|run| rows(run).map(Vec::as_slice)).collect();
     let frame = match all.ok_or_else(|| Error::nothing("its recovery is not known"))?[..] {
         [rows] => RecoveryRow::frame(rows)?,
-        ref all => LabelRecoveryRow::frame(&recovery::by_label(&all.concat()))?,
+        ref all => LabelRecoveryRow::frame(&recovery::by_label(&all.concat())?)?,
     };
     let main = delta::main_kind(frame.column("kind")?.str()?);
     let kind = quantity.kind.filter(|&kind| kind != "all").unwrap_or(&main);

@@ -183,7 +183,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
         summary: run.summary.clone(),
     });
     let runs: Vec<Summarised> = summarised.collect();
-    let svg = plots::phases::draw_svg(&levels::by_label(&runs), &levels::by_run(&runs), &part.subject())?;
+    let svg = plots::phases::draw_svg(&levels::by_label(&runs)?, &levels::by_run(&runs), &part.subject())?;
     let table = text::delta::by_run(by_run, false)?;
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))

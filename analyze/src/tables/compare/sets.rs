@@ -11,11 +11,13 @@
 mod effects;
 mod rows;
 
+use std::collections::BTreeSet;
+
 use polars::prelude::*;
 
 use super::{CompareRow, METRICS};
 use crate::tables::delta::{Measured, NOT_OK_SHARE};
-use crate::tables::distinct;
+use crate::tables::group_by::{join_items, keys};
 
 use effects::{Effects, Key, effects, levels_where_needed};
 
@@ -62,45 +64,49 @@ pub fn compare_sets(a: &Set, b: &Set, metrics: &[&'static str], margin: f64) -> 
     levels_where_needed(a, &mut of_a, &of_b, metrics)?;
     levels_where_needed(b, &mut of_b, &of_a, metrics)?;
     let matched = matched(&of_a, &of_b);
-    let others = |key: &Key| (key.has_changed, key.kind.clone(), key.compared, key.metric);
-    let is_repeat = |a: &Effects, b: &Effects| a.key.label == b.key.label && others(&a.key) == others(&b.key);
-    let is_same = |a: &Effects, b: &Effects| {
-        let is_label = match matched {
-            Matched::ByLabel => a.key.label == b.key.label,
-            Matched::ByValue => a.value == b.value,
-            Matched::One => true,
-        };
-        is_label && others(&a.key) == others(&b.key)
-    };
-    let counterpart = |a: &Effects| {
-        let others: Vec<&Effects> = of_b.iter().filter(|b| is_same(a, b)).collect();
-        let is_same_condition = |a: &Effects, b: &Effects| a.key.condition == b.key.condition;
-        if let Some(same) = others.iter().copied().find(|b| is_same_condition(a, b)) {
-            return Some(same);
-        }
-        // The sets may have been recorded under different conditions: these are matched where each set has exactly one
-        // left.
-        let repeats: Vec<&Effects> = of_a.iter().filter(|other| is_repeat(a, other)).collect();
-        let left_a = repeats.iter().filter(|a| !others.iter().any(|b| is_same_condition(a, b))).count();
-        let mut left_b = others.iter().filter(|b| !repeats.iter().any(|a| is_same_condition(a, b)));
-        let only = left_b.next().copied();
-        only.filter(|_| left_a == 1 && left_b.next().is_none())
-    };
-    let pairs = of_a.iter().filter_map(|a| Some((a, counterpart(a)?)));
+    let candidates = join(&of_a, &of_b, matched)?;
+    let repeats = join(&of_a, &of_a, Matched::ByLabel)?;
+    let pairs = of_a.iter().enumerate().filter_map(|(i, a)| Some((a, counterpart(a, &repeats[i], &candidates[i])?)));
     let mut pairs: Vec<(&Effects, &Effects)> =
         pairs.filter(|(a, b)| !(a.is_nothing() && b.is_nothing() && a.is_time())).collect();
     // All rows of a label are neighbours, ordered by part.
     let subject = |key: &Key| (key.label.clone(), key.condition.clone(), key.has_changed);
-    let subjects = distinct(pairs.iter().map(|(a, _)| subject(&a.key)));
+    let subjects: PlIndexSet<_> = pairs.iter().map(|(a, _)| subject(&a.key)).collect();
     pairs.sort_by_cached_key(|(Effects { key, .. }, _)| {
         let part = ["during/before", "after/before", "during/baseline"].iter().position(|part| *part == key.compared);
-        let subject = subjects.iter().position(|known| *known == subject(key));
-        (subject, key.kind == "all", key.kind.clone(), part)
+        (subjects.get_index_of(&subject(key)), key.kind == "all", key.kind.clone(), part)
     });
     let only_a = only(&of_a, &pairs.iter().map(|(a, _)| *a).collect::<Vec<_>>());
     let only_b = only(&of_b, &pairs.iter().map(|(_, b)| *b).collect::<Vec<_>>());
     let rows = pairs.into_iter().map(|pair| rows::row(pair, (&a.name, &b.name), margin)).collect();
     Ok(Compared { rows, matched, only_a, only_b })
+}
+
+/// Returns for each of `left` the effects in `right` that are about the same label and number, under any condition.
+fn join<'a>(left: &[Effects], right: &'a [Effects], matched: Matched) -> PolarsResult<Vec<Vec<&'a Effects>>> {
+    let [left_keys, right_keys] = [left, right].map(|side| {
+        keys!(side, |Effects { key, value, .. }| {
+            "label" => (matched == Matched::ByLabel).then_some(key.label.as_str()),
+            "value" => value.filter(|_| matched == Matched::ByValue),
+            "leader_changed" => key.has_changed,
+            "kind" => key.kind.as_str(),
+            "compared" => key.compared,
+            "metric" => key.metric,
+        })
+    });
+    join_items(&left_keys?, &Vec::from_iter(right), &right_keys?)
+}
+
+/// Returns the candidate with the condition of `a`. The sets may have been recorded under different conditions: these
+/// are matched where each set has exactly one left. `repeats` are `a` and its like in its own set.
+fn counterpart<'a>(a: &Effects, repeats: &[&Effects], candidates: &[&'a Effects]) -> Option<&'a Effects> {
+    if let Some(same) = candidates.iter().find(|b| b.key.condition == a.key.condition) {
+        return Some(same);
+    }
+    let left_a = repeats.iter().filter(|a| candidates.iter().all(|b| a.key.condition != b.key.condition)).count();
+    let mut left_b = candidates.iter().filter(|b| repeats.iter().all(|a| a.key.condition != b.key.condition));
+    let only = left_b.next().copied();
+    only.filter(|_| left_a == 1 && left_b.next().is_none())
 }
 
 /// Describes the effects of a set without a counterpart; `paired` are those that have one.
@@ -121,16 +127,15 @@ fn only(effects: &[Effects], paired: &[&Effects]) -> Vec<String> {
 }
 
 fn matched(a: &[Effects], b: &[Effects]) -> Matched {
-    let labels = |effects: &[Effects]| distinct(effects.iter().map(|effects| effects.key.label.clone()));
-    let (labels_a, labels_b) = (labels(a), labels(b));
-    if labels_a.iter().any(|label| labels_b.contains(label)) {
+    let [labels_a, labels_b] = [a, b].map(|set| BTreeSet::from_iter(set.iter().map(|effects| &effects.key.label)));
+    if !labels_a.is_disjoint(&labels_b) {
         return Matched::ByLabel;
     }
     if labels_a.len() == 1 && labels_b.len() == 1 {
         return Matched::One;
     }
     let is_family = |effects: &[Effects]| {
-        let families = distinct(effects.iter().map(|effects| &effects.family));
+        let families: BTreeSet<_> = effects.iter().map(|effects| &effects.family).collect();
         families.len() == 1 && effects.iter().all(|effects| effects.value.is_some())
     };
     if is_family(a) && is_family(b) { Matched::ByValue } else { Matched::ByLabel }

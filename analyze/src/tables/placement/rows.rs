@@ -5,7 +5,7 @@ use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Peer, Scope, Target};
 
-use super::{Clients, Group, METRICS, Placement, groups};
+use super::{Clients, Group, METRICS, Placement, groups, healthy_groups};
 use crate::tables::delta::{self, Compared, IntervalKind, Measured};
 use crate::tables::table_row::{cells_by, table_row};
 
@@ -124,12 +124,12 @@ impl PlacedEffect {
 pub fn rows(runs: &[Measured], placements: &[Placement]) -> PolarsResult<Vec<PlacementRow>> {
     let by_run = delta::by_run(runs)?;
     let groups = groups(&by_run, runs, placements)?;
-    Ok(groups.iter().map(|group| row(group, &groups)).collect())
+    Ok(groups.iter().zip(healthy_groups(&groups)?).map(|(group, healthy)| row(group, &healthy)).collect())
 }
 
-fn row(group: &Group<'_>, all: &[Group<'_>]) -> PlacementRow {
+fn row(group: &Group<'_>, healthy: &[&Group<'_>]) -> PlacementRow {
     let placed = placed(group);
-    let Some(healthy) = group.healthy(all) else {
+    let Some(&healthy) = healthy.first().filter(|_| group.is_steady_at(Clients::Slow)) else {
         let times_healthy = [TimesHealthy::default(); METRICS.len()];
         return PlacementRow { placed, healthy_attachment: None, times_healthy_interval: None, times_healthy };
     };

@@ -1,7 +1,9 @@
 //! Pools the recovery of repeats by label.
 
+use polars::prelude::PolarsResult;
+
 use super::{LabelRecoveryRow, Levels, Pooled, RecoveryRow, RecoveryTime};
-use crate::tables::grouped;
+use crate::tables::group_by::{group_items, keys};
 use crate::tables::groups::ALL_KINDS;
 
 const CONFIDENCE: f64 = 0.95;
@@ -13,15 +15,18 @@ const CONFIDENCE: f64 = 0.95;
 /// represent both. Censored runs rank above all others; where a middle one is censored, the median is a lower bound:
 /// that of the times with each censored run at its own bound. Its 95 % interval comes from order statistics (binomial,
 /// without any assumption about the distribution; W. R. Thompson, 1936).
-pub fn by_label(runs: &[RecoveryRow]) -> Vec<LabelRecoveryRow> {
-    let mut groups = grouped(runs, |a, b| {
-        a.kind == b.kind && has_changes(a) == has_changes(b) && a.factors.condition == b.factors.condition
-    });
+pub fn by_label(runs: &[RecoveryRow]) -> PolarsResult<Vec<LabelRecoveryRow>> {
+    let keys = keys!(runs, |row| {
+        "condition" => row.factors.condition.as_str(),
+        "kind" => row.kind.as_str(),
+        "leader_changed" => has_changes(row),
+    })?;
+    let mut groups = group_items(&Vec::from_iter(runs), &keys)?;
     groups.sort_by(|a, b| {
         let place = |row: &RecoveryRow| (has_changes(row), row.kind == ALL_KINDS);
         a[0].factors.reading_order(&b[0].factors).then_with(|| place(a[0]).cmp(&place(b[0])))
     });
-    groups.iter().map(|group| pooled(group)).collect()
+    Ok(groups.iter().map(|group| pooled(group)).collect())
 }
 
 fn has_changes(row: &RecoveryRow) -> bool {

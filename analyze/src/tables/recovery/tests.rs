@@ -336,12 +336,12 @@ fn repeats_are_pooled_with_the_censored_ones_last() {
 fn labels_tell_how_many_came_back() {
     let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
     let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
-    let labels = by_label(&runs);
+    let labels = by_label(&runs).expect("rows");
     assert_eq!(labels.len(), 1);
     check_near(exact(labels[0].recovery.median), 2.0, 0.05);
     assert_eq!(labels[0].recovery.interval_s.1, None);
     let [first, _, never] = runs;
-    let label = &by_label(&[first, never])[0];
+    let label = &by_label(&[first, never]).expect("rows")[0];
     check_near(bound(label.recovery.median), (1.0 + 10.0) / 2.0, 0.05);
     check_near(label.levels.under_50_s, (11.0 + 20.0) / 2.0, 0.5);
 }

@@ -7,6 +7,7 @@ use run_folder::manifest::Role;
 
 use super::Set;
 use crate::tables::delta::{self, Measured};
+use crate::tables::group_by::{group_items, keys};
 use crate::tables::spread::{self, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::Spread;
@@ -25,6 +26,7 @@ pub(super) struct Key {
 }
 
 /// The effects of the repeats of one label.
+#[derive(Clone)]
 pub(super) struct Effects {
     pub(super) key: Key,
     pub(super) family: String,
@@ -69,6 +71,17 @@ impl Effects {
             shared: Some(Vec::new()),
             noise: None,
         }
+    }
+
+    /// Adds the effects of a repeat.
+    fn merge(mut self, other: Self) -> Self {
+        self.effects.extend(other.effects);
+        self.lost += other.lost;
+        self.within = self.within.or(other.within);
+        self.sweeps.extend(other.sweeps);
+        self.leader_changes += other.leader_changes;
+        self.noise = self.noise.into_iter().chain(other.noise).reduce(f64::max);
+        self
     }
 
     pub(super) fn runs(&self) -> usize {
@@ -127,22 +140,22 @@ pub(super) fn effects(measured: &[Measured], metrics: &[&'static str]) -> Polars
             // A run whose due operations were never acknowledged has no ratio, but still counts as lost.
             let is_lost = row.effect(delta::NOT_OK_SHARE).value == Some(1.0) && row.baselines != Some(0);
             if effect.is_some() || (is_lost && can_be_lost(metric)) {
-                let one = Effects {
+                found.push(Effects {
                     within: within.filter(|_| effect.is_some()),
                     cohort: row.compared.shared_cohort(&run.factors).map(str::to_owned),
                     // The noise floor is a ratio.
                     noise: of_metric.noise.filter(|_| !is_share),
                     ..Effects::of(run, &row.kind, row.compared.as_str(), metric, effect)
-                };
-                push(&mut found, one);
+                });
             }
         }
     }
+    for measured in measured.iter().filter(|measured| measured.is_shown && measured.factors.role == Role::Baseline) {
+        found.extend(levels(measured, Phase::All, metrics)?);
+    }
+    let mut found = pool_repeats(&found)?;
     for effects in &mut found {
         effects.shared = spread::shared(measured, effects.cohort.as_deref(), &effects.key.kind, effects.key.metric)?;
-    }
-    for measured in measured.iter().filter(|measured| measured.is_shown && measured.factors.role == Role::Baseline) {
-        levels(measured, Phase::All, metrics)?.into_iter().for_each(|effects| push(&mut found, effects));
     }
     Ok(found)
 }
@@ -164,10 +177,10 @@ pub(super) fn levels_where_needed(
         let phases = measured.summary.column("phase")?.str()?;
         let is_full = !phases.iter().any(|phase| phase == Some(Phase::Before.as_str()));
         if is_full && !(has_ratios(effects, label) && has_ratios(other, label)) {
-            levels(measured, Phase::During, metrics)?.into_iter().for_each(|level| push(&mut added, level));
+            added.extend(levels(measured, Phase::During, metrics)?);
         }
     }
-    effects.extend(added);
+    effects.extend(pool_repeats(&added)?);
     Ok(())
 }
 
@@ -196,16 +209,14 @@ fn levels(measured: &Measured, phase: Phase, metrics: &[&'static str]) -> Polars
     Ok(found)
 }
 
-fn push(found: &mut Vec<Effects>, one: Effects) {
-    match found.iter_mut().find(|known| known.key == one.key) {
-        Some(known) => {
-            known.effects.extend(one.effects);
-            known.lost += one.lost;
-            known.within = known.within.or(one.within);
-            known.sweeps.extend(one.sweeps);
-            known.leader_changes += one.leader_changes;
-            known.noise = known.noise.into_iter().chain(one.noise).reduce(f64::max);
-        }
-        None => found.push(one),
-    }
+fn pool_repeats(runs: &[Effects]) -> PolarsResult<Vec<Effects>> {
+    let keys = keys!(runs, |Effects { key, .. }| {
+        "label" => key.label.as_str(),
+        "condition" => key.condition.as_str(),
+        "leader_changed" => key.has_changed,
+        "kind" => key.kind.as_str(),
+        "compared" => key.compared,
+        "metric" => key.metric,
+    })?;
+    Ok(group_items(runs, &keys)?.into_iter().filter_map(|runs| runs.into_iter().reduce(Effects::merge)).collect())
 }
