@@ -198,7 +198,7 @@ pub fn list(folders: &[RunFolder], messages: &mut Messages) -> Vec<Listed> {
 impl Run {
     /// Reads `columns` of the operations: one row for each that was due, of the mix or of the kind that was asked for.
     pub fn operations(&self, columns: &[&str]) -> Result<DataFrame> {
-        frames::whole(self.operations_in_frames(columns, self.is_asked())?)
+        frames::whole(self.operations_in_frames(columns, reader::BATCH_ROWS, self.is_asked())?)
     }
 
     /// Reads `columns`, the kind among them, of the operations that are not of the mix; `None` where there are none, or
@@ -207,19 +207,19 @@ impl Run {
         if self.of_kind.is_some() || !self.listed.manifest.spec.workload.has_others() {
             return Ok(None);
         }
-        let others = frames::whole(self.operations_in_frames(columns, |kind| !kind.is_of_mix())?)?;
+        let others = frames::whole(self.operations_in_frames(columns, reader::BATCH_ROWS, |kind| !kind.is_of_mix())?)?;
         Ok((others.height() > 0).then_some(others))
     }
 
-    /// Reads `columns`, which must not be empty, of the operations in batches; there is at least one.
-    pub(crate) fn operation_batches(
+    /// Reads `columns`, which must not be empty, of the operations in parts for polars; there is at least one.
+    pub(crate) fn operation_parts(
         &self,
         columns: &[&str],
         kinds: Kinds,
     ) -> Result<impl Iterator<Item = Result<DataFrame>> + use<>> {
         let is_asked = self.is_asked();
         let takes_all = kinds == Kinds::All && self.of_kind.is_none();
-        self.operations_in_frames(columns, move |kind| takes_all || is_asked(kind))
+        self.operations_in_frames(columns, PART_ROWS, move |kind| takes_all || is_asked(kind))
     }
 
     /// Returns the faults with the columns of the current format.
@@ -246,7 +246,7 @@ impl Run {
         runs: usize,
         mut take: impl FnMut(&DataFrame) -> PolarsResult<()>,
     ) -> Result<()> {
-        let mut frames = self.operations_in_frames(columns, self.is_asked())?;
+        let mut frames = self.operations_in_frames(columns, reader::BATCH_ROWS, self.is_asked())?;
         let take = |part: Result<DataFrame>| {
             interruption::check()?;
             Ok(take(&part?)?)
@@ -267,6 +267,7 @@ impl Run {
     fn operations_in_frames<F: Fn(Kind) -> bool>(
         &self,
         columns: &[&str],
+        batch_rows: usize,
         is_wanted: F,
     ) -> Result<impl Iterator<Item = Result<DataFrame>> + use<F>> {
         let path = self.folder.operations_parquet();
@@ -274,7 +275,7 @@ impl Run {
         let is_mixed = self.of_kind.is_some() || self.listed.manifest.spec.workload.has_others();
         let is_added = is_mixed && !columns.contains(&KIND);
         let read = if is_added { [columns, &[KIND]].concat() } else { columns.to_vec() };
-        let frames = frames::frames(path.clone(), &|| reader::operations_in_views(&self.folder, &read))?;
+        let frames = frames::frames(path.clone(), &|| reader::operations_in_views(&self.folder, &read, batch_rows))?;
         let split_by_kind = move |frame: DataFrame| -> PolarsResult<DataFrame> {
             let kinds = frame.column(KIND)?.str()?;
             let is_wanted = |kind: Option<&str>| kind.and_then(Kind::named).is_some_and(&is_wanted);
@@ -327,6 +328,9 @@ impl Run {
 
 /// Limit on the length of a run, one year: a table with more seconds would take all memory.
 const RUN_NS_MAX: i64 = 366 * 24 * 3600 * 1_000_000_000;
+
+/// Rows that polars gets at a time: few enough to bound memory, many enough that planning a query does not count.
+const PART_ROWS: usize = 1 << 18;
 
 /// Number of parts that are decoded ahead.
 const PARTS_AHEAD: usize = 4;

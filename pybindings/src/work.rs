@@ -33,7 +33,7 @@ pub(crate) fn apart<T: Send + 'static, E: Into<Failure> + Send + 'static>(
     // could use.
     let result = Mutex::new(result);
     let flag = interruption.clone();
-    let thread = std::thread::Builder::new().spawn(move || {
+    let thread = std::thread::Builder::new().stack_size(STACK_BYTES).spawn(move || {
         let result = catch_unwind(AssertUnwindSafe(|| flag.over(work)));
         // If the caller has returned already, the result is dropped here.
         let _ = done.send(result);
@@ -53,6 +53,9 @@ pub(crate) fn apart<T: Send + 'static, E: Into<Failure> + Send + 'static>(
         }
     }
 }
+
+/// The stack of a program's main thread, which the limits on the depth of SQL assume.
+const STACK_BYTES: usize = 8 << 20;
 
 /// The process that imported the module. A forked copy of it lacks the threads that computing tables needs.
 static PROCESS: OnceLock<u32> = OnceLock::new();

@@ -134,7 +134,7 @@ impl Summarizer {
         let is_ok = outcome == Outcome::Ok;
         let due_in = phases.of(intended_ns);
         let phase = phases.of_operation(intended_ns, end_ns);
-        if phases.end_of(due_in).is_some_and(|over_ns| end_ns > over_ns) {
+        if phases.is_outlasted(intended_ns, end_ns) {
             let summary = &mut self.0[due_in as usize].summary;
             summary.under_way += 1;
             summary.ok_at_edge += u64::from(phase != due_in && is_ok);

@@ -80,7 +80,7 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
     let mut times = Times::default();
     let partials = grouping.read(runs, kinds, &needed, |operations, info| {
         let overdue = [
-            outlasts_phase(&info.phases).alias("in_flight"),
+            outlasts_phase(info.phases).alias("in_flight"),
             col("end_ns").gt(lit(info.phases.end_ns())).alias("in_flight_at_end"),
         ];
         let sums = ["in_flight", "in_flight_at_end"].map(|name| col(name).sum().cast(DataType::UInt64));
@@ -103,15 +103,17 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
 }
 
 /// Whether an operation was still in flight at the end of the phase in which it was due.
-fn outlasts_phase(phases: &Phases) -> Expr {
-    let intervals = [Phase::WarmUp, Phase::Before, Phase::During, Phase::After];
-    let intervals = if phases.window().is_some() { &intervals[..] } else { &[Phase::WarmUp, Phase::All] };
-    let outlasts = intervals.iter().filter_map(|&phase| {
-        let (from_ns, to_ns) = phases.due_range(phase)?;
-        let is_due = col("intended_ns").gt_eq(lit(from_ns)).and(col("intended_ns").lt(lit(to_ns)));
-        Some(is_due.and(col("end_ns").gt(lit(phases.end_of(phase)?))))
-    });
-    outlasts.fold(lit(false), Expr::or)
+fn outlasts_phase(phases: Phases) -> Expr {
+    let outlasts = move |times: &mut [Column]| {
+        let due_ns = times[0].i64()?.rechunk();
+        let ends_ns = times[1].i64()?.rechunk();
+        let operations = due_ns.cont_slice()?.iter().zip(ends_ns.cont_slice()?);
+        let flags = operations.map(|(&due_ns, &end_ns)| phases.is_outlasted(due_ns, end_ns));
+        Ok(BooleanChunked::from_iter_values(PlSmallStr::EMPTY, flags).into_column())
+    };
+    map_multiple(outlasts, [col("intended_ns"), col("end_ns")], |_, times| {
+        Ok(Field::new(times[0].name().clone(), DataType::Boolean))
+    })
 }
 
 /// Adds to partial rows: their copies for the phase `all`, and an empty row for each group and phase of the runs.

@@ -2,7 +2,7 @@
 //!
 //! polars reduces each part of a run to one row for each group and outcome. The times of each row are sorted once, and
 //! the row keeps their index. Totals over parts, runs, phases and kinds are groups of these few rows, whose quantiles
-//! are looked up across the sorted parts: concatenating and sorting them again took three times as long.
+//! are looked up across the sorted parts, without sorting again.
 
 use std::sync::Arc;
 

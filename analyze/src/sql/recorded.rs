@@ -12,7 +12,7 @@ use crate::load::{Kinds, Run, RunInfo};
 use crate::tables::leader_periods::Leadership;
 use crate::tables::table_row::{Documented, documented};
 use crate::tables::{NS_PER_S, integers};
-use crate::{Error, Result, interruption};
+use crate::{Result, interruption};
 
 /// The derived columns of `operations`.
 pub const OPERATIONS: &[Documented] = documented! {
@@ -40,9 +40,6 @@ pub const FAULTS: &[Documented] = documented! {
     "label", "text", "in SQL only: the run's label";
     "member_name", "text", "in SQL only: name of the member that was hit (target)";
 };
-
-/// Rows that are processed together: few enough for the cache, many enough that planning a query does not count.
-const PART_ROWS: usize = 1 << 17;
 
 /// The first and the last sample of the leader also stand for this much time outside of them.
 const SAMPLE_REACH_NS: u64 = 1_000_000_000;
@@ -144,24 +141,14 @@ impl Recorded {
         let deriver = Deriver { table: self, info, run, leadership };
         let own = self.own_columns(columns);
         let file_columns = self.file_columns(&own);
-        let batches: Box<dyn Iterator<Item = Result<DataFrame>>> = match self {
-            Self::Operations => Box::new(run.operation_batches(&file_columns, kinds)?),
+        let parts: Box<dyn Iterator<Item = Result<DataFrame>>> = match self {
+            Self::Operations => Box::new(run.operation_parts(&file_columns, kinds)?),
             Self::Samples => Box::new(iter::once(run.samples(&file_columns))),
             Self::Faults => Box::new(iter::once(run.faults())),
         };
-        let batches = batches.map(move |batch| {
+        Ok(parts.map(move |part| {
             interruption::check()?;
-            Ok::<_, Error>(deriver.frame(batch?, &own)?)
-        });
-        let mut batches = batches.peekable();
-        Ok(iter::from_fn(move || {
-            let part = batches.next()?.and_then(|mut part| {
-                while let Some(batch) = batches.next_if(|_| part.height() < PART_ROWS) {
-                    part.vstack_mut_owned(batch?)?;
-                }
-                Ok(self.with_factors(part, run, columns)?)
-            });
-            Some(part)
+            Ok(self.with_factors(deriver.frame(part?, &own)?, run, columns)?)
         }))
     }
 
@@ -233,17 +220,23 @@ impl Deriver<'_> {
             }
             (_, "response_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("intended_ns")?)?, 1e6),
             (_, "service_ms") => divide_exactly(&(rows.column("end_ns")? - rows.column("start_ns")?)?, 1e6),
-            (_, "member_name") => texts(&self.info.members, self.members(rows)?.collect()),
+            (_, "member_name") => texts(&self.info.members, self.members(rows)?),
             (_, "role") => self.roles(rows),
             _ => polars_bail!(ColumnNotFound: "{name}"),
         }
     }
 
     /// Returns the index of each row's member, where the manifest has that member.
-    fn members(&self, rows: &DataFrame) -> PolarsResult<impl Iterator<Item = Option<IdxSize>>> {
-        let count = self.info.members.len() as IdxSize;
-        let indices = rows.column(self.table.member_index())?.i8()?.downcast_as_array().iter();
-        Ok(indices.map(move |index| IdxSize::try_from(*index?).ok().filter(|&index| index < count)))
+    fn members(&self, rows: &DataFrame) -> PolarsResult<IdxCa> {
+        let indices = rows.column(self.table.member_index())?.i8()?;
+        let known = 0..self.info.members.len().min(i8::MAX as usize) as i8;
+        if indices.min_max().is_some_and(|(min, max)| known.contains(&min) && known.contains(&max)) {
+            return Ok(indices.cast(&IDX_DTYPE)?.idx()?.clone());
+        }
+        Ok(indices
+            .iter()
+            .map(|index| index.filter(|index| known.contains(index)).map(|index| index as IdxSize))
+            .collect())
     }
 
     fn roles(&self, rows: &DataFrame) -> PolarsResult<Column> {
@@ -254,7 +247,8 @@ impl Deriver<'_> {
         let harmful = faults.filter(|fault| fault.applied_ns.is_some() && !harmless.contains(&fault.kind.as_str()));
         let slow_members: Vec<usize> = harmful.filter_map(|fault| fault.target.try_into().ok()).collect();
         let (first_ns, last_ns) = self.leadership.known_ns().unwrap_or_default();
-        let operations = self.members(rows)?.zip(integers(rows, "intended_ns")?.into_no_null_iter());
+        let members = self.members(rows)?;
+        let operations = members.iter().zip(integers(rows, "intended_ns")?.into_no_null_iter());
         let indices = operations.map(|(member, due_ns)| {
             let member = member? as usize;
             let sampled_ns =

@@ -59,6 +59,14 @@ fn results_do_not_depend_on_whether_runs_are_computed_one_by_one() {
 }
 
 #[test]
+fn the_deepest_sql_that_is_accepted_runs() {
+    let results = two_repeats();
+    let sum = format!("endpoint{}", " + 1".repeat(60));
+    assert_eq!(column(results.path(), &format!("SELECT MAX({sum}) FROM operations GROUP BY run")), json!([62, 62]));
+    assert!(!table(results.path(), &["summary", "--where", &format!("{sum} > 61")]).is_empty());
+}
+
+#[test]
 fn integers_do_not_wrap_around() {
     let results = two_repeats();
     for (sql, expected) in [

@@ -199,11 +199,10 @@ impl Phases {
         }
     }
 
-    /// Returns the times `[from_ns, to_ns)` for which [`Self::of`] is this phase; `None` for edges, and where it never is.
-    pub fn due_range(&self, phase: Phase) -> Option<(i64, i64)> {
-        let from_ns = if phase == Phase::WarmUp { i64::MIN } else { self.start_of(phase)? };
-        let to_ns = self.end_of(phase).filter(|&to_ns| self.of(to_ns) != phase).unwrap_or(i64::MAX);
-        (self.of(from_ns) == phase).then_some((from_ns, to_ns))
+    /// Whether an operation was still in flight at the end of the phase in which it was due; never for edges.
+    #[inline]
+    pub fn is_outlasted(&self, intended_ns: i64, end_ns: i64) -> bool {
+        self.end_of(self.of(intended_ns)).is_some_and(|over_ns| end_ns > over_ns)
     }
 
     /// Returns the end of a phase in nanoseconds after time 0; `None` for [`Phase::Edge`], which consists of two

@@ -15,19 +15,21 @@ use crate::phases::Phases;
 use crate::table_row::TableRow;
 use crate::{Error, FaultEvent, FinalKey, Manifest, Operation, Result, RunFolder, Sample};
 
-const BATCH_ROWS: usize = 16 * 1024;
+/// Rows of a batch, unless the caller chooses.
+pub const BATCH_ROWS: usize = 16 * 1024;
 
 /// Reads `columns` of `operations.parquet`, or all of them if none is named, in the order in which operations ended.
 /// Columns are in the schema's order. A table without rows gives one batch without rows.
 pub fn operations(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<>> {
     let path = folder.operations_parquet();
-    batches(folder, &path, columns, open::<Operation>(folder, &path)?)
+    batches(folder, &path, columns, BATCH_ROWS, open::<Operation>(folder, &path)?)
 }
 
-/// As [`operations`], with texts as views, which are not copied for each row.
+/// As [`operations`], with texts as views, which are not copied for each row, and in batches of `batch_rows`.
 pub fn operations_in_views(
     folder: &RunFolder,
     columns: &[&str],
+    batch_rows: usize,
 ) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<>> {
     let path = folder.operations_parquet();
     let table = open::<Operation>(folder, &path)?;
@@ -40,13 +42,13 @@ pub fn operations_in_views(
     let metadata = ArrowReaderMetadata::try_new(table.metadata().clone(), options)
         .map_err(|error| damaged(folder, &path, error.to_string()))?;
     let file = File::open(&path).map_err(Error::io(&path, "cannot open the table"))?;
-    batches(folder, &path, columns, ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata))
+    batches(folder, &path, columns, batch_rows, ParquetRecordBatchReaderBuilder::new_with_metadata(file, metadata))
 }
 
 /// Reads `samples.parquet` in the same way as [`operations`].
 pub fn samples(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<>> {
     let path = folder.samples_parquet();
-    batches(folder, &path, columns, open::<Sample>(folder, &path)?)
+    batches(folder, &path, columns, BATCH_ROWS, open::<Sample>(folder, &path)?)
 }
 
 /// Calls `take` with each operation, in the order in which operations ended.
@@ -109,7 +111,7 @@ fn each_row_of<Row: TableRow, R: ChunkReader + 'static>(
     if row_count(&table) == 0 {
         return Ok(());
     }
-    for batch in batches(folder, path, &[], table)? {
+    for batch in batches(folder, path, &[], BATCH_ROWS, table)? {
         let rows = Row::rows(&batch?);
         let rows = rows.map_err(|column| damaged(folder, path, format!("column {column} is damaged")))?;
         rows.into_iter().for_each(&mut take);
@@ -157,6 +159,7 @@ fn batches<R: ChunkReader + 'static>(
     folder: &RunFolder,
     path: &Path,
     columns: &[&str],
+    batch_rows: usize,
     table: ParquetRecordBatchReaderBuilder<R>,
 ) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<R>> {
     if let Some(unknown) = columns.iter().find(|column| table.schema().index_of(column).is_err()) {
@@ -171,7 +174,7 @@ fn batches<R: ChunkReader + 'static>(
     };
     let broken = |folder: &RunFolder, path: &Path, error: String| damaged(folder, path, format!("is damaged: {error}"));
     let is_empty = row_count(&table) == 0;
-    let reader = table.with_batch_size(BATCH_ROWS).build();
+    let reader = table.with_batch_size(batch_rows).build();
     let reader = reader.map_err(|error| broken(folder, path, error.to_string()))?;
     let columns_alone = is_empty.then(|| Ok(RecordBatch::new_empty(reader.schema())));
     let (folder, path) = (folder.clone(), path.to_path_buf());
