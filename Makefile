@@ -189,9 +189,10 @@ bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, bes
 bench-fsync: ## What the supervisor of slow disks costs a call, and how exactly it holds (PLACE=folder: on that disk)
 	cargo run --release --package recorder --example fsync-cost -- $(PLACE)
 
+bench-analyze: PROFILE = release-lto
 bench-analyze: needs-bench-analyze ## Time and memory of analyze beside DuckDB, polars and pandas on made-up runs (PARTS='--only sweep': a part of it)
-	cargo build --profile release-lto --workspace --bins --example generate-runs
-	$(BENCH_PYTHON)/bin/python tests/speed/compare --programs $(TARGET)/release-lto $(PARTS)
+	cargo build --profile $(PROFILE) --workspace --bin analyze --example generate-runs
+	$(BENCH_PYTHON)/bin/python tests/speed/compare --programs $(TARGET)/$(PROFILE) $(PARTS)
 
 needs-bench-analyze:
 	@python3 -m venv $(BENCH_PYTHON) && $(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --requirement tests/speed/requirements.txt

@@ -33,7 +33,7 @@ pub struct Grouping {
 impl Grouping {
     /// Whether this is the default grouping: all operations of each run together.
     pub fn is_default(&self) -> bool {
-        let is_named_by_run = self.factors().iter().all(|factor| ["run", "label"].contains(&factor.column.name));
+        let is_named_by_run = self.factors().iter().all(|factor| ["run", "label"].contains(&factor.name));
         self.condition.is_none() && self.operation_keys().is_empty() && is_named_by_run && !self.pools_runs()
     }
 

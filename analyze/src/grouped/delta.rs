@@ -92,7 +92,7 @@ fn group(run: &PooledRun<'_>, grouping: &Grouping, mut keys: DataFrame) -> Polar
         baseline_keys.with_column(Column::new("role".into(), [role]))?;
         keys.rename("role", MEMBER_ROLE.into())?;
     }
-    let factors = grouping.factors().into_iter().filter(|factor| !OWN_FACTORS.contains(&factor.column.name));
+    let factors = grouping.factors().into_iter().filter(|factor| !OWN_FACTORS.contains(&factor.name));
     let factors = factors.map(|factor| factor.column(run.run, 1).take_materialized_series().into());
     let keys = DataFrame::new(1, factors.chain(keys.into_columns()).collect())?;
     Ok(Group { name: first_row_text(&keys), keys, baseline: first_row_text(&baseline_keys), has_other_size: by_role })

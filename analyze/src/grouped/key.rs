@@ -67,7 +67,7 @@ impl Key {
     pub fn column(self) -> &'static str {
         match self {
             Self::Operation(key) => key.column(),
-            Self::Factor(factor) => factor.column.name,
+            Self::Factor(factor) => factor.name,
         }
     }
 }
@@ -92,7 +92,7 @@ impl FromStr for Key {
         }
         let usual: Vec<&str> = operation_keys.iter().map(|key| key.column()).chain(["run", "label"]).collect();
         let mut known = usual.clone();
-        known.extend(FACTORS.iter().flat_map(|factor| factor.plan_name.into_iter().chain([factor.column.name])));
+        known.extend(FACTORS.iter().flat_map(|factor| factor.plan_name.into_iter().chain([factor.name])));
         sort_by_likeness(&mut known, &name.to_lowercase());
         Err(format!(
             "unknown key; the nearest is {}. The keys are {}, and the columns of the table factors",

@@ -32,7 +32,7 @@ impl Grouping {
         let mut factors = self.factors();
         if !self.pools_runs() {
             let names = ["run", "label"];
-            factors.retain(|factor| !names.contains(&factor.column.name));
+            factors.retain(|factor| !names.contains(&factor.name));
             factors.splice(0..0, names.into_iter().filter_map(Factor::find));
         }
         factors

@@ -174,6 +174,11 @@ fn draw_row(canvas: &Canvas<'_>, chart: Chart, row: &Row, grid: &Grid, top: f64)
         let (x_ticks, y_ticks) = chart.ticks(x, y);
         panel.axes(canvas, &x_ticks, &y_ticks, Labelled { x: true, y: true })?;
         facet.lines.iter().try_for_each(|line| line.draw(canvas, &panel))?;
+        // Each line's marks get a row of their own, so that none hides another's.
+        for (index, line) in facet.lines.iter().filter(|line| !line.marks.is_empty()).enumerate() {
+            let y = panel.top() + 4.0 + 6.0 * index as f64;
+            line.marks.iter().try_for_each(|&x| canvas.cross((panel.x.at(x), y), 2.6, style(line.group).0))?;
+        }
     }
     Ok(())
 }
@@ -187,7 +192,6 @@ impl Line {
                 _ => panel.line(canvas, piece, style, 1.0, 1.6)?,
             }
         }
-        let y = panel.top() + 4.0 + 6.0 * (self.group % 4) as f64;
-        self.marks.iter().try_for_each(|&x| canvas.cross((panel.x.at(x), y), 2.6, style.0))
+        Ok(())
     }
 }

@@ -10,8 +10,9 @@ use crate::tables::table_row::Documented;
 /// A property of a run.
 #[derive(Debug)]
 pub struct Factor {
-    /// Its column.
-    pub column: Documented,
+    /// The name of its column.
+    pub name: &'static str,
+    unit: &'static str,
     /// Its name in plans, where that differs.
     pub plan_name: Option<&'static str>,
     source: Source,
@@ -31,7 +32,8 @@ macro_rules! factors {
     ($($name:literal $(($plan_name:literal))?, $unit:literal, $meaning:literal, $source:expr;)*) => {
         /// Every factor.
         pub static FACTORS: &[Factor] = &[$(Factor {
-            column: Documented { name: $name, unit: $unit, meaning: concat!($meaning $(, "; ", $plan_name, " in plans")?) },
+            name: $name,
+            unit: $unit,
             plan_name: factors!(@some $($plan_name)?),
             source: $source,
         },)*];
@@ -149,15 +151,15 @@ impl Factor {
     /// Finds a factor by the name of its column, or by its name in plans.
     pub fn find(name: &str) -> Option<&'static Self> {
         let column = name.replace('-', "_");
-        FACTORS.iter().find(|factor| factor.column.name == column || factor.plan_name == Some(name))
+        FACTORS.iter().find(|factor| factor.name == column || factor.plan_name == Some(name))
     }
 
     fn dtype(&self) -> DataType {
-        match self.column.unit {
+        match self.unit {
             "text" => DataType::String,
             "yes/no" => DataType::Boolean,
             "percent" | "ops/s" => DataType::Float64,
-            _ if self.column.name == "fault_value" => DataType::Float64,
+            _ if self.name == "fault_value" => DataType::Float64,
             _ => DataType::Int64,
         }
     }
@@ -176,7 +178,7 @@ impl Factor {
             (_, DataType::Int64) => value.as_i64().into(),
             _ => AnyValue::StringOwned(text(&value).into()),
         };
-        Column::new_scalar(self.column.name.into(), Scalar::new(dtype, cell), rows)
+        Column::new_scalar(self.name.into(), Scalar::new(dtype, cell), rows)
     }
 }
 
@@ -197,7 +199,7 @@ fn text(value: &Value) -> String {
 }
 
 pub(super) fn schema() -> Schema {
-    FACTORS.iter().map(|factor| Field::new(factor.column.name.into(), factor.dtype())).collect()
+    FACTORS.iter().map(|factor| Field::new(factor.name.into(), factor.dtype())).collect()
 }
 
 /// Returns these factors of each run.

@@ -33,7 +33,7 @@ pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, mes
     if table.height() == 0 {
         return Err(Error::nothing(format!("nothing to draw: {}", explanations.join("; "))));
     }
-    let pool_keys: Vec<&str> = grouping.pool_factors().iter().map(|factor| factor.column.name).collect();
+    let pool_keys: Vec<&str> = grouping.pool_factors().iter().map(|factor| factor.name).collect();
     let pool_keys = if grouping.pools_runs() { pool_keys } else { vec!["run"] };
     let operation_keys = grouping.key_columns(&[]);
     // Without a key that splits runs, the pools themselves are the lines to compare.
@@ -71,7 +71,7 @@ pub(super) fn condition_clause(grouping: &Grouping) -> String {
 /// Returns the distributions that are drawn: over all operations due, by phase, and of all kinds together unless the kind
 /// is a key.
 fn drawn_distributions(table: &DataFrame, grouping: &Grouping) -> PolarsResult<DataFrame> {
-    let pool: Vec<Expr> = grouping.pool_factors().iter().map(|factor| col(factor.column.name)).collect();
+    let pool: Vec<Expr> = grouping.pool_factors().iter().map(|factor| col(factor.name)).collect();
     let is_total = col("kind").eq(lit(ALL_KINDS));
     let is_kind =
         if grouping.has("kind") { is_total.not() } else { is_total.clone().or(is_total.any(true).over(&pool)?.not()) };

@@ -4,6 +4,7 @@ use polars::prelude::*;
 use run_folder::phases::Phase;
 
 use super::{Compared, Comparison, KindKey, Level, METRICS, Measured, is_reference, levels};
+use crate::tables::group_by::{join_items, keys};
 
 /// The numbers of a kind and phase of a run.
 struct Entry<'a> {
@@ -15,23 +16,36 @@ struct Entry<'a> {
     level: Level,
 }
 
+impl Entry<'_> {
+    /// Whether these are the numbers of a whole run without a fault.
+    fn is_baseline(&self) -> bool {
+        self.phase == Phase::All && self.run.factors.fault.is_none()
+    }
+}
+
 /// Returns every possible comparison, including hidden runs, in reading order and then in order of time.
 pub(super) fn comparisons(runs: &[Measured]) -> PolarsResult<Vec<Comparison<'_>>> {
     let entries = entries(runs)?;
-    let matched = match_references(&entries)?;
-    let changed = matched.column("entry")?.u32()?.into_no_null_iter();
-    let against_baselines = matched.column("against_baselines")?.bool()?.iter();
+    let changed =
+        select(&entries, |entry| entry.phase == Phase::During || entry.phase == Phase::After || entry.is_baseline());
+    let befores = select(&entries, |entry| entry.phase == Phase::Before);
+    let baselines = select(&entries, |entry| entry.is_baseline() && is_reference(entry.run));
+    let befores = join_items(&run_keys(&changed)?, &befores, &run_keys(&befores)?)?;
+    let baselines = join_items(&setting_keys(&changed)?, &baselines, &setting_keys(&baselines)?)?;
     let mut found = Vec::new();
-    for (row, (entry, against_baselines)) in changed.zip(against_baselines).enumerate() {
-        let Entry { run, kind, phase, level, .. } = &entries[entry as usize];
-        let indices = matched.column("references")?.list()?.get_as_series(row).unwrap_or_default();
-        let mut references: Vec<Level> =
-            indices.u32()?.iter().flatten().map(|index| entries[index as usize].level).collect();
-        if against_baselines != Some(true) {
+    for ((entry, before), baselines) in changed.into_iter().zip(befores).zip(baselines) {
+        let Entry { run, kind, phase, level, .. } = entry;
+        if let (Some(before), Phase::During | Phase::After) = (before.first(), phase) {
             let compared = if *phase == Phase::During { Compared::DuringBefore } else { Compared::AfterBefore };
-            found.push(Comparison::new(run, kind, compared, *level, references, None));
+            found.push(Comparison::new(run, kind, compared, *level, vec![before.level], None));
             continue;
         }
+        let lasting = if run.factors.fault.is_none() { Phase::All } else { Phase::During };
+        if *phase != lasting {
+            continue;
+        }
+        let others = baselines.into_iter().filter(|baseline| baseline.run.run != run.run);
+        let mut references: Vec<Level> = others.map(|baseline| baseline.level).collect();
         let baselines = references.len();
         if run.factors.fault.is_none() {
             // A single baseline has nothing to be compared with, which needs no note.
@@ -74,48 +88,22 @@ fn entries(runs: &[Measured]) -> PolarsResult<Vec<Entry<'_>>> {
     Ok(entries)
 }
 
-/// Returns a row for each comparison, in the order of the entries: the index `entry`, the list of indices `references`,
-/// and `against_baselines`.
-fn match_references(entries: &[Entry<'_>]) -> PolarsResult<DataFrame> {
-    let table = df!(
-        "entry" => (0..entries.len() as u32).collect::<Vec<_>>(),
-        "position" => cells(entries, |entry| entry.position),
-        "run" => cells(entries, |entry| entry.run.run.as_str()),
-        "kind" => cells(entries, |entry| entry.kind.1.as_str()),
-        "phase" => cells(entries, |entry| entry.phase.as_str()),
-        "cohort" => cells(entries, |entry| entry.run.factors.cohort.as_str()),
-        "block" => cells(entries, |entry| format!("{:?}", entry.run.factors.block)),
-        "group" => cells(entries, |entry| entry.run.group.baseline.as_str()),
-        "is_baseline" => cells(entries, |entry| entry.run.factors.fault.is_none()),
-        "is_reference" => cells(entries, |entry| is_reference(entry.run)),
-    )?
-    .lazy();
-    let same_run = ["position", "kind"].map(col);
-    let before = table.clone().filter(is_phase(Phase::Before));
-    let with_itself = (table.clone().filter(is_phase(Phase::During).or(is_phase(Phase::After))))
-        .join(before.clone(), &same_run, &same_run, JoinType::Inner.into())
-        .select([col("entry"), col("entry_right"), lit(false).alias("against_baselines")]);
-
-    let without_before = table.clone().filter(is_phase(Phase::During).and(col("is_baseline").not()));
-    let without_before = without_before.join(before, &same_run, &same_run, JoinType::Anti.into());
-    let baselines = table.filter(is_phase(Phase::All).and(col("is_baseline")));
-    let same_setting = ["cohort", "block", "group", "kind"].map(col);
-    let other_run = when(col("run").neq(col("run_right"))).then(col("entry_right")).otherwise(lit(NULL));
-    let with_baselines = concat([without_before, baselines.clone()], UnionArgs::default())?
-        .join(baselines.filter(col("is_reference")), &same_setting, &same_setting, JoinType::Left.into())
-        .select([col("entry"), other_run.alias("entry_right"), lit(true).alias("against_baselines")]);
-
-    concat([with_itself, with_baselines], UnionArgs::default())?
-        .sort(["entry", "entry_right"], SortMultipleOptions::default())
-        .group_by_stable(["entry", "against_baselines"])
-        .agg([col("entry_right").alias("references")])
-        .collect()
+fn select<'a, 'b>(entries: &'a [Entry<'b>], is_wanted: fn(&Entry<'_>) -> bool) -> Vec<&'a Entry<'b>> {
+    entries.iter().filter(|entry| is_wanted(entry)).collect()
 }
 
-fn cells<'a, T>(entries: &'a [Entry<'_>], cell: impl Fn(&'a Entry<'_>) -> T) -> Vec<T> {
-    entries.iter().map(cell).collect()
+/// What the phases of a run have in common.
+fn run_keys(entries: &[&Entry<'_>]) -> PolarsResult<DataFrame> {
+    keys!(entries, |entry| { "position" => entry.position, "kind" => entry.kind.1.as_str() })
 }
 
-fn is_phase(phase: Phase) -> Expr {
-    col("phase").eq(lit(phase.as_str()))
+/// What a run has in common with its baselines.
+fn setting_keys(entries: &[&Entry<'_>]) -> PolarsResult<DataFrame> {
+    keys!(entries, |entry| {
+        "cohort" => entry.run.factors.cohort.as_str(),
+        "repeat" => entry.run.factors.block.as_ref().map(|(repeat, _)| *repeat),
+        "machine" => entry.run.factors.block.as_ref().map(|(_, machine)| machine.as_str()),
+        "group" => entry.run.group.baseline.as_str(),
+        "kind" => entry.kind.1.as_str(),
+    })
 }

@@ -10,7 +10,7 @@ use super::noise::{Noise, is_within};
 use super::{Compared, Comparison, Group, Level, METRICS, Measured, NOT_OK_SHARE, comparisons, is_time, main_kind_of};
 use super::{is_at_least, is_supported};
 use crate::load::reading_order;
-use crate::tables::group_by::group_items;
+use crate::tables::group_by::{group_items, keys};
 use crate::tables::stack;
 use crate::tables::table_row::{Cells, TableRow, table_row};
 use stats::intervals::holm;
@@ -188,13 +188,13 @@ pub fn group_count(rows: &[DeltaRow]) -> usize {
 
 /// Groups the comparisons that are repeats of each other.
 fn repeats<'a, 'b>(rows: &[&'a Comparison<'b>]) -> PolarsResult<Vec<Vec<&'a Comparison<'b>>>> {
-    let keys = df!(
-        "condition" => rows.iter().map(|row| row.run.factors.condition.as_str()).collect::<Vec<_>>(),
-        "leader_changed" => rows.iter().map(|row| row.run.leader_changes > 0).collect::<Vec<_>>(),
-        "group" => rows.iter().map(|row| row.run.group.name.as_str()).collect::<Vec<_>>(),
-        "kind" => rows.iter().map(|row| row.kind.1.as_str()).collect::<Vec<_>>(),
-        "compared" => rows.iter().map(|row| row.compared.as_str()).collect::<Vec<_>>(),
-    )?;
+    let keys = keys!(rows, |row| {
+        "condition" => row.run.factors.condition.as_str(),
+        "leader_changed" => row.run.leader_changes > 0,
+        "group" => row.run.group.name.as_str(),
+        "kind" => row.kind.1.as_str(),
+        "compared" => row.compared.as_str(),
+    })?;
     group_items(rows, &keys)
 }
 
