@@ -33,16 +33,16 @@ pub(crate) fn join_groups<M, T: Clone>(
     keys: &DataFrame,
 ) -> PolarsResult<Vec<Vec<T>>> {
     let group_indices = groups.iter().zip(0..).flat_map(|(group, index)| group.as_ref().iter().map(move |_| index));
-    let members = member_keys.hstack(&[IdxCa::from_vec("group".into(), group_indices.collect()).into_column()])?;
+    let members = member_keys.hstack(&[IdxCa::from_vec("__group".into(), group_indices.collect()).into_column()])?;
     let on = keys.get_column_names_owned();
     let args = JoinArgs { nulls_equal: true, ..JoinArgs::new(JoinType::Inner) };
     let pairs = members
         .unique_stable(None, UniqueKeepStrategy::First, None)?
-        .join(&keys.with_row_index("item".into(), None)?, &on, &on, args, None)?
-        .select(["group", "item"])?
-        .sort(["item"], SortMultipleOptions::default())?;
+        .join(&keys.with_row_index("__item".into(), None)?, &on, &on, args, None)?
+        .select(["__group", "__item"])?
+        .sort(["__item"], SortMultipleOptions::default())?;
     let mut matches = vec![Vec::new(); groups.len()];
-    for (group, item) in pairs["group"].idx()?.into_no_null_iter().zip(pairs["item"].idx()?.into_no_null_iter()) {
+    for (group, item) in pairs["__group"].idx()?.into_no_null_iter().zip(pairs["__item"].idx()?.into_no_null_iter()) {
         matches[group as usize].push(items[item as usize].clone());
     }
     Ok(matches)
