@@ -43,6 +43,9 @@ DIST = $(TARGET)/dist$(if $(filter-out release-lto,$(PROFILE)),-$(PROFILE))
 help: ## Say what there is
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
 
+# Both shorten the first build: nothing is edited yet, and huge pages spare rustc most of its page faults.
+demo: export CARGO_INCREMENTAL = 0
+demo: export MALLOC_CONF = thp:always,metadata_thp:always
 demo: needs-demo build ## Record a quick sweep (baseline, slow follower, controls) and plot it (about a minute after the build)
 	$(RECORDER) sweep --preset quick --cluster sandbox --force --dir $(RESULTS)
 	$(ANALYZE) delta --sweep latest --dir $(RESULTS)
