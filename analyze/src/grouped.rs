@@ -22,8 +22,14 @@ pub use pool::{Pool, PooledRun, cell_text};
 /// Which operations a table is about, and how it groups them.
 #[derive(Debug, Clone, Default, PartialEq, Args)]
 pub struct Grouping {
-    /// Group by member, role, kind, phase, outcome, error, worker, run, label, or a factor of the plan such as value or load (see `analyze columns factors`); several with commas
-    #[arg(long, value_name = "KEYS", value_delimiter = ',')]
+    /// Group by these keys, several with commas:
+    /// - member: the member that the request was sent to
+    /// - role: slow or healthy, leader or follower
+    /// - kind, phase, outcome, error, worker: as in `analyze columns operations`
+    /// - run: keep runs apart
+    /// - label: pool repeats
+    /// - value, load and other factors of the plan: see `analyze columns factors`
+    #[arg(long, value_name = "KEYS", value_delimiter = ',', verbatim_doc_comment)]
     pub by: Vec<Key>,
     /// Use only operations that meet an SQL condition, as in "member = 'etcd1' AND kind = 'put'" (see `analyze columns operations`)
     #[arg(long = "where", value_name = "SQL", allow_hyphen_values = true)]
