@@ -43,7 +43,7 @@ DIST = $(TARGET)/dist$(if $(filter-out release-lto,$(PROFILE)),-$(PROFILE))
 help: ## Say what there is
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
 
-# Both shorten the first build: nothing is edited yet, and huge pages spare rustc most of its page faults.
+# Both shorten the first build: nothing is edited yet, and huge pages spare rustc page faults.
 demo: export CARGO_INCREMENTAL = 0
 demo: export MALLOC_CONF = thp:always,metadata_thp:always
 demo: needs-demo build ## Record a quick sweep (baseline, slow follower, controls) and plot it (about a minute after the build)

@@ -107,7 +107,7 @@ pub const TABLES: &[DocumentedTable] = &[
     table_of("gate", "analyze gate", "one row a rule and run, or a rule and label", &[GateRow::COLUMNS]),
     table_of("columns", "analyze columns", "one row a column of a table", &[ColumnRow::COLUMNS]),
     table_of("groups", "analyze summary, throughput, cdf or delta with --by",
-        "the rows of that table, with a column for each key: these, or those of factors", &[grouped::COLUMNS]),
+        "the rows of that table, with a column for each key: one of these, or a column of factors", &[grouped::COLUMNS]),
     table_of("factors", "analyze query",
         "one row a run, with what a plan can vary; null where it does not apply or is not known", &[sql::factors::COLUMNS]),
     table_of("operations", "operations.parquet of a run folder",

@@ -55,7 +55,7 @@ impl Columns {
     }
 }
 
-/// Returns what the columns of a table mean; without a name, those of every table.
+/// Returns what the columns of a table mean; without a name, of all tables.
 pub fn describe_columns(table: Option<&str>) -> Result<Answer> {
     let tables = find_tables(table)?;
     Ok(Answer::new(columns::table(&tables)?, columns::text(&tables)))

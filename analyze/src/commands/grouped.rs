@@ -45,7 +45,8 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
     if let Some(condition) = &grouping.condition {
         let condition = condition.as_str();
         notes.push(if is_empty {
-            format!("no operation meets the condition {condition}")
+            // Most tables leave out some operations, such as the warm-up or leases, and these may well meet it.
+            format!("no operation meets the condition {condition} among the kinds and phases that the table covers")
         } else {
             format!("only operations where {condition}; rates are theirs over the whole phase or second")
         });

@@ -19,7 +19,7 @@ response_ms and member_name. Tables of runs: runs (as in `analyze list`) and fac
 print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, causes, \
 verdict, findings, and samples_by_second (`analyze samples`). `analyze columns TABLE` describes the columns.
 
-The SQL is that of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' is the percentile of `analyze summary`. \
+Queries use the SQL dialect of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' equals the p99 of `analyze summary`. \
 Only the columns that a query uses are read, and a GROUP BY that includes run holds one run at a time in memory.
 
 Example:

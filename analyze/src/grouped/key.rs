@@ -8,7 +8,7 @@ use crate::load::sort_by_likeness;
 use crate::sql::factors::{FACTORS, Factor};
 use crate::tables::table_row::{Documented, documented};
 
-/// The columns that keys add to a table, besides those of factors.
+/// The columns that keys add to a table, other than factors.
 pub const COLUMNS: &[Documented] = documented! {
     "member", "text", "name of the member that the request was sent to";
     "role", "text", "role of that member, as in operations: slow follower, healthy leader and so on; member_role in delta, which has a column role";

@@ -17,7 +17,7 @@ use crate::tables::{ALL_KINDS, partition};
 pub const KEYS: [&str; 2] = ["kind", "phase"];
 
 /// Summarises the groups of a pool: a row for each group, kind and phase. Rows without operations are left out, except
-/// those of whole runs and members.
+/// for whole runs and members.
 pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
     let rows = with_empty_rows(runs, grouping)?;
     let has_operations = col("count").gt(lit(0)).or(col("in_flight").fill_null(lit(0)).gt(lit(0)));
@@ -119,8 +119,7 @@ fn outlasts_phase(phases: Phases) -> Expr {
 /// Adds to partial rows: their copies for the phase `all`, and an empty row for each group and phase of the runs.
 fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>]) -> PolarsResult<LazyFrame> {
     let zero = lit(0_u64).cast(DataType::UInt64);
-    let if_ok = |count: &str| when(is_counted_as(Outcome::Ok)).then(col(count)).otherwise(zero.clone()).alias("ok_due");
-    let partials = partials.with_column(if_ok("count"));
+    let partials = partials.with_column(ok_due("count"));
     let without_operations = [zero.clone().alias("count"), lit(NULL).cast(DataType::String).alias(COUNTED_AS)];
     let measured = [Phase::Before, Phase::During, Phase::After, Phase::Edge].map(Phase::as_str);
     let mut rows = vec![
@@ -129,7 +128,7 @@ fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>])
             .with_columns([phase_column(Phase::All), col("in_flight_at_end").alias("in_flight")]),
         // Operations that the fault caught in flight belong to the edge, but count for the rate of `before`.
         (partials.clone().filter(is_phase(Phase::Edge).and(col("in_flight").gt(lit(0)))))
-            .with_columns([phase_column(Phase::Before), if_ok("in_flight")])
+            .with_columns([phase_column(Phase::Before), ok_due("in_flight")])
             .with_columns(without_operations.clone()),
     ];
     let phases = Phase::ALL.into_iter().filter(|&phase| runs.iter().any(|run| has_phase(run, phase)));
@@ -141,6 +140,11 @@ fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>])
             .drop(cols(["each_phase"])),
     );
     union(rows)
+}
+
+/// The column `ok_due`: `count` in rows of acknowledged operations, and 0 in the others.
+fn ok_due(count: &str) -> Expr {
+    when(is_counted_as(Outcome::Ok)).then(col(count)).otherwise(lit(0_u64).cast(DataType::UInt64)).alias("ok_due")
 }
 
 fn has_phase(run: &PooledRun<'_>, phase: Phase) -> bool {
@@ -171,8 +175,7 @@ fn position(column: &str, names: impl IntoIterator<Item = &'static str>) -> Expr
     look_up(column, names.into_iter().zip((0_u32..).map(f64::from))).alias(format!("{column}_position"))
 }
 
-/// The number that belongs to a column's text; null for other texts. A chain of `when` would take longer to plan than the
-/// table takes to compute.
+/// The number that belongs to a column's text; null for other texts. A chain of `when` would enlarge the plan.
 fn look_up(column: &str, numbers: impl Iterator<Item = (&'static str, f64)>) -> Expr {
     let numbers: HashMap<&str, f64> = numbers.collect();
     col(column).map(

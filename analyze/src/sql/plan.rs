@@ -14,7 +14,7 @@ pub(super) fn uncache(plan: &mut DslPlan) {
     inputs(plan).into_iter().for_each(uncache);
 }
 
-/// Returns the inputs of a step. Those of other steps stay as they are, which costs memory but is correct.
+/// Returns the inputs of a step. Other kinds of steps stay as they are, which costs memory but is correct.
 pub(super) fn inputs(plan: &mut DslPlan) -> Vec<&mut DslPlan> {
     match plan {
         DslPlan::Filter { input, .. }

@@ -107,7 +107,7 @@ impl Query {
             PolarsError::Duplicate(_) => {
                 return Error::Sql("two columns of a result have the same name; name them with AS".to_owned());
             }
-            PolarsError::SQLInterface(_) | PolarsError::SQLSyntax(_) => "the dialect is that of polars",
+            PolarsError::SQLInterface(_) | PolarsError::SQLSyntax(_) => "queries use the SQL dialect of polars",
             _ if self.uses_column("member") && known.contains(&"member_name") => {
                 "member is an index, and member_name is text"
             }

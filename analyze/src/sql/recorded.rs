@@ -152,7 +152,7 @@ impl Recorded {
         }))
     }
 
-    /// Returns those of `columns` that are no factors, but at least one, which gives the number of rows.
+    /// Returns the `columns` that are not factors, but at least one, which gives the number of rows.
     pub(super) fn own_columns<'a>(self, columns: &[&'a str]) -> Vec<&'a str> {
         let own: Vec<&str> = columns.iter().copied().filter(|name| self.factor(name).is_none()).collect();
         if own.is_empty() { vec![self.member_index()] } else { own }

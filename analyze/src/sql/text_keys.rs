@@ -1,6 +1,6 @@
 //! Groups many rows by columns of text, such as phase and member, which have few different values.
 //!
-//! polars would encode and hash the keys of every row, which takes half of a query's time. Here each row gets one
+//! polars would encode and hash the keys of every row. Here each row gets one
 //! integer instead, mostly without reading its texts.
 
 use polars::prelude::*;

@@ -9,6 +9,7 @@ use run_folder::{FaultEvent, Manifest};
 
 use crate::load::Listed;
 use crate::load::imported;
+use crate::numbers::counted;
 use crate::tables::table_row::table_row;
 use run_folder::phases::Phases;
 
@@ -248,9 +249,7 @@ pub fn machines_note<'a>(runs: impl Iterator<Item = &'a Manifest>) -> Option<Str
     for host in hosts {
         *machines.entry(format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores)).or_default() += 1;
     }
-    let counts = machines
-        .iter()
-        .map(|(machine, &runs)| format!("{machine} in {runs} {}", if runs == 1 { "run" } else { "runs" }));
+    let counts = machines.iter().map(|(machine, &runs)| format!("{machine} in {}", counted(runs, "run")));
     (machines.len() > 1).then(|| {
         format!(
             "recorded on different machines, which differ for that alone, and each by its own clock: {}",

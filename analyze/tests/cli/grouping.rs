@@ -203,6 +203,22 @@ fn a_condition_that_matches_nothing_gives_an_empty_table_and_a_note() {
 }
 
 #[test]
+fn operations_that_a_table_leaves_out_are_not_said_to_be_absent() {
+    let results = tempfile::tempdir().unwrap();
+    plant(results.path(), "baseline", &[put(-S / 2, MS), put(S, MS)], false, |_| {});
+    let condition = ["--where", "phase = 'warm_up'"];
+    assert_eq!(
+        cells(&table(results.path(), &[&["summary"][..], &condition].concat()), json!({}), &["ok"]),
+        json!([[1]])
+    );
+    for kind in ["throughput", "latency", "cdf"] {
+        let (code, out, err) = analyze_in(results.path(), &[&["plot", "--kind", kind][..], &condition].concat());
+        assert_eq!((code, out.as_str()), (3, ""), "{kind}: {err}");
+        assert!(err.contains("among the kinds and phases that the table covers"), "{kind}: {err}");
+    }
+}
+
+#[test]
 fn bad_keys_and_conditions_say_what_to_write() {
     let results = two_repeats();
     for (args, expected) in [

@@ -29,8 +29,9 @@ pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, mes
         Chart::Throughput => ("seconds", grouped::table(&runs, grouping, messages, throughput::table)?),
         Chart::Cdf(_) => ("runs", grouped::table(&runs, grouping, messages, cdf::table)?),
     };
-    let explanations = grouped::notes(grouping, &runs, table.height() == 0, grouping.pools_runs());
-    if table.height() == 0 {
+    let drawn = if let Chart::Cdf(_) = chart { drawn_distributions(&table, grouping)? } else { table.clone() };
+    let explanations = grouped::notes(grouping, &runs, drawn.height() == 0, grouping.pools_runs());
+    if drawn.height() == 0 {
         return Err(Error::nothing(format!("nothing to draw: {}", explanations.join("; "))));
     }
     let pool_keys: Vec<&str> = grouping.pool_factors().iter().map(|factor| factor.name).collect();
@@ -42,7 +43,6 @@ pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, mes
     } else {
         (pool_keys, operation_keys)
     };
-    let drawn = if let Chart::Cdf(_) = chart { drawn_distributions(&table, grouping)? } else { table.clone() };
     let pools = grouping.pools(&runs)?;
     let window_s = |rows: &DataFrame| {
         let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));

@@ -308,7 +308,8 @@ fn draw_phases(selection: &Selection, messages: &mut Messages) -> Result<Drawn> 
         Ok(Summarised { run: facts.run, factors: run.factors.clone(), leader_changes, is_shown, summary })
     };
     let summarised = map_compared(&opened, &companions, messages, summarise)?;
-    let (labels, runs) = (levels::by_label(&summarised)?, levels::by_run(&summarised));
+    let labels = levels::by_label(&summarised)?;
+    let runs = levels::by_run(&summarised);
     let svg = plots::phases::draw_svg(&labels, &runs, &subject(selection))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
