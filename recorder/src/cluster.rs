@@ -2,6 +2,7 @@
 
 pub mod access;
 pub mod action;
+pub mod address;
 pub mod addresses;
 pub mod agent;
 mod channel;
@@ -53,6 +54,7 @@ use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use crate::system::{CLIENT_PORT, PEER_PORT};
 use action::{Condition, MemberAction};
+use address::Address;
 use client::Answer;
 pub use client::{client, client_with_keepalive};
 use containers::Containers;
@@ -195,21 +197,21 @@ pub struct Member {
     /// etcd's own id.
     pub id: MemberId,
     /// Address for clients.
-    pub client_address: SocketAddr,
+    pub client_address: Address,
     /// Address for other members.
     pub peer_address: SocketAddr,
     /// Its address on each of its networks, by the network's name.
     pub addresses: BTreeMap<String, Ipv4Addr>,
     /// Address for connections from its own namespace. They use the loopback, so no fault on the member's link affects
     /// them.
-    pub own_address: SocketAddr,
+    pub own_address: Address,
     /// The location in its network namespace.
     pub location: NetworkLocation,
 }
 
 impl Member {
     /// Makes a request from its own network namespace, where no fault on its link delays it.
-    async fn request<F>(&self, request: impl FnOnce(Sockets, SocketAddr) -> F) -> Result<F::Output>
+    async fn request<F>(&self, request: impl FnOnce(Sockets, Address) -> F) -> Result<F::Output>
     where
         F: Future<Output: Send + 'static> + Send + 'static,
     {

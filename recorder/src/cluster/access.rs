@@ -1,19 +1,21 @@
 //! How members are spoken to: in plain text or by TLS, and as which user of etcd.
 
+pub mod refusal;
 mod tls;
 mod user;
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::io::{self, IsTerminal};
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use tokio::net::TcpStream;
+use tokio::net::{TcpStream, UnixStream};
 use tokio_util::either::Either;
 
 use self::tls::Tls;
 use self::user::User;
 pub(super) use self::user::UserChannel;
+use super::address::Address;
 use super::channel::Channel;
 use super::client::{client, reason};
 use super::sockets::Sockets;
@@ -21,8 +23,10 @@ use crate::system::access_options::{AccessOptions, Secret};
 use crate::system::error::{Error, Result};
 use crate::system::{etcd_flags, terminal};
 
+/// A connection to a member, below TLS.
+pub type Socket = Either<TcpStream, UnixStream>;
 /// A connection to a member.
-pub type Stream = Either<TcpStream, tls::Stream>;
+pub type Stream = Either<Socket, tls::Stream>;
 
 /// Protocol of a connection, which TLS negotiates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -98,7 +102,7 @@ pub struct Access {
 impl Access {
     /// Returns the access to members that the recorder did not make, by the options of this process. `hosts` has the host
     /// that the certificate must name, for each address at which TLS is spoken.
-    pub fn given(hosts: BTreeMap<SocketAddr, String>) -> Result<Self> {
+    pub fn given(hosts: HashMap<Address, String>) -> Result<Self> {
         Self::new(&options(), hosts)
     }
 
@@ -113,10 +117,10 @@ impl Access {
         let options = AccessOptions { insecure_skip_tls_verify: true, user, ..AccessOptions::default() };
         let clients = clients.filter(|_| etcd_flags::is_set(flags, etcd_flags::TLS));
         let peers = peers.filter(|_| etcd_flags::is_set(flags, etcd_flags::PEER_TLS));
-        Self::new(&options, clients.chain(peers).map(|address| (address, address.ip().to_string())).collect())
+        Self::new(&options, clients.chain(peers).map(|address| (address.into(), address.ip().to_string())).collect())
     }
 
-    fn new(options: &AccessOptions, hosts: BTreeMap<SocketAddr, String>) -> Result<Self> {
+    fn new(options: &AccessOptions, hosts: HashMap<Address, String>) -> Result<Self> {
         let tls = if hosts.is_empty() { None } else { Some(Arc::new(Tls::new(options, hosts)?)) };
         Ok(Self { tls, user: User::new(options)?.map(Arc::new) })
     }
@@ -139,17 +143,21 @@ impl Access {
     }
 
     /// Whether TLS is spoken at an address.
-    pub fn is_tls(&self, address: SocketAddr) -> bool {
+    pub fn is_tls(&self, address: Address) -> bool {
         self.tls.as_ref().is_some_and(|tls| tls.is_spoken_at(address))
     }
 
-    /// Returns the URL of an address.
-    pub fn url(&self, address: impl std::fmt::Display, at: SocketAddr) -> String {
-        format!("{}://{address}", if self.is_tls(at) { "https" } else { "http" })
+    /// Returns the URL of an address, with `host` as the host and port of a TCP address.
+    pub fn url(&self, host: impl std::fmt::Display, address: Address) -> String {
+        let tls = if self.is_tls(address) { "s" } else { "" };
+        match address {
+            Address::Tcp(_) => format!("http{tls}://{host}"),
+            Address::Unix(socket) => format!("unix{tls}://{socket}"),
+        }
     }
 
     /// Creates the user at a new cluster, and makes its members ask for users.
-    pub async fn switch_users_on(&self, sockets: &Sockets, address: SocketAddr) -> Result<()> {
+    pub async fn switch_users_on(&self, sockets: &Sockets, address: Address) -> Result<()> {
         if !self.has_user() {
             return Ok(());
         }
@@ -163,12 +171,7 @@ impl Access {
     }
 
     /// Negotiates TLS on a new connection, where it is spoken.
-    pub(super) async fn secure(
-        &self,
-        stream: TcpStream,
-        address: SocketAddr,
-        protocol: Protocol,
-    ) -> io::Result<Stream> {
+    pub(super) async fn secure(&self, stream: Socket, address: Address, protocol: Protocol) -> io::Result<Stream> {
         match self.tls.as_ref().filter(|tls| tls.is_spoken_at(address)) {
             Some(tls) => Ok(Either::Right(tls.connect(stream, address, protocol).await?)),
             None => Ok(Either::Left(stream)),
@@ -176,7 +179,7 @@ impl Access {
     }
 
     /// Returns a member's channel with the user's token in each request; `None` without a user.
-    pub(super) fn user_channel(&self, channel: &Channel, address: SocketAddr) -> Option<UserChannel> {
+    pub(super) fn user_channel(&self, channel: &Channel, address: Address) -> Option<UserChannel> {
         self.user.clone().map(|user| UserChannel::new(channel.clone(), user, address))
     }
 }

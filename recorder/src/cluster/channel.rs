@@ -6,7 +6,6 @@
 
 use std::future::poll_fn;
 use std::io;
-use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
@@ -31,6 +30,7 @@ use tower::util::BoxCloneSyncService;
 use tower::{BoxError, Service};
 
 use super::access::Protocol;
+use super::address::Address;
 use super::http2_stream::Http2Stream;
 use super::sockets::Sockets;
 use crate::system::clock::monotonic_ns;
@@ -48,7 +48,7 @@ pub(super) struct Channel(Arc<Member>);
 
 struct Member {
     sockets: Sockets,
-    address: SocketAddr,
+    address: Address,
     authority: Authority,
     keepalive: Option<Duration>,
     /// Connects and serves the connections, wherever requests come from.
@@ -70,8 +70,8 @@ struct Connection {
 impl Channel {
     /// Must be called from a task at the location where connections start. With `keepalive`, a connection is checked that
     /// has been silent for so long during a request.
-    pub(super) fn new(sockets: &Sockets, address: SocketAddr, keepalive: Option<Duration>) -> Self {
-        let authority = address.to_string().parse().expect("an address and a port are an authority");
+    pub(super) fn new(sockets: &Sockets, address: Address, keepalive: Option<Duration>) -> Self {
+        let authority = address.authority().parse().expect("an address and a port are an authority");
         let (sockets, runtime) = (sockets.clone(), Handle::current());
         Self(Arc::new(Member { sockets, address, authority, keepalive, runtime, connecting: Mutex::default() }))
     }
@@ -177,7 +177,7 @@ impl Service<Request<Body>> for Channel {
     }
 }
 
-async fn connect(sockets: Sockets, address: SocketAddr, keepalive: Option<Duration>) -> io::Result<Connection> {
+async fn connect(sockets: Sockets, address: Address, keepalive: Option<Duration>) -> io::Result<Connection> {
     let heard_ns = Arc::new(AtomicI64::new(monotonic_ns()));
     let stream = Http2Stream::new(sockets.open(address, Protocol::Grpc).await?, heard_ns.clone());
     let mut settings = Builder::new();
@@ -303,7 +303,7 @@ mod tests {
     /// payload. Then it also resets the stream, whose request it has not read.
     async fn call(http: u16, parts: &[usize], grpc: Option<&'static str>) -> Result<usize, Code> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap(), None);
+        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), None);
         let serving = async {
             let mut connection = h2::server::handshake(listener.accept().await.unwrap().0).await.unwrap();
             let (request, mut respond) = connection.accept().await.unwrap().unwrap();
@@ -347,7 +347,7 @@ mod tests {
         runtime().unwrap().block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let address = listener.local_addr().unwrap();
-            let channel = Channel::new(&Sockets::default(), address, None);
+            let channel = Channel::new(&Sockets::default(), address.into(), None);
             let request = || channel.clone().send(Request::new(Body::empty()));
             let serving = async {
                 serve(&listener, 2).await;

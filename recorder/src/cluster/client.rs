@@ -1,14 +1,14 @@
 //! Makes etcd clients of single members, and asks members for their status.
 
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use etcd_client::{Client, MemberListResponse, ResponseHeader, StatusResponse};
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 
-use super::access;
-use super::identity::{self, Identity};
+use super::access::{self, refusal};
+use super::address::Address;
+use super::identity::Identity;
 use super::member_status::printable;
 use super::sockets::Sockets;
 use super::unary::UnaryClient;
@@ -19,14 +19,14 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Returns a client of a single member. Must be called from a task at the location where the connection starts. It
 /// connects at the first request and again after a break, and never repeats a request.
-pub async fn client(sockets: &Sockets, address: SocketAddr) -> error::Result<Client> {
+pub async fn client(sockets: &Sockets, address: Address) -> error::Result<Client> {
     client_with_keepalive(sockets, address, None).await
 }
 
 /// As [`client`], with a keepalive ping when the connection has been silent for `keepalive` during a request.
 pub async fn client_with_keepalive(
     sockets: &Sockets,
-    address: SocketAddr,
+    address: Address,
     keepalive: Option<Duration>,
 ) -> error::Result<Client> {
     UnaryClient::new(sockets, address, keepalive).etcd_client().await
@@ -72,7 +72,7 @@ pub fn member_id(status: &StatusResponse) -> u64 {
 }
 
 /// Requests a member's status, connecting included, and its member list.
-pub async fn ask(sockets: &Sockets, address: SocketAddr) -> Result<Answer, String> {
+pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> {
     let mut client = client(sockets, address).await.map_err(|error| error.to_string())?;
     let asked = Instant::now();
     let status = match status(&mut client, ANSWER_TIMEOUT).await {
@@ -80,9 +80,9 @@ pub async fn ask(sockets: &Sockets, address: SocketAddr) -> Result<Answer, Strin
         // A silent member would be silent again.
         Err(problem) if asked.elapsed() >= ANSWER_TIMEOUT => return Err(problem),
         Err(problem) => {
-            return Err(match identity::user_problem(&problem) {
+            return Err(match refusal::user_problem(&problem) {
                 Some(advice) => format!("{advice} ({problem})"),
-                None => identity::tls_problem(sockets, address).await.unwrap_or(problem),
+                None => refusal::tls_problem(sockets, address).await.unwrap_or(problem),
             });
         }
     };
@@ -91,13 +91,13 @@ pub async fn ask(sockets: &Sockets, address: SocketAddr) -> Result<Answer, Strin
 }
 
 /// Requests the status of several members at once, so that one without an answer delays nothing.
-pub async fn ask_all(sockets: &Sockets, addresses: impl Iterator<Item = SocketAddr>) -> Vec<Result<Answer, String>> {
-    join_all(addresses.map(|address| ask(sockets, address))).await
+pub async fn ask_all(sockets: &Sockets, addresses: impl Iterator<Item: Into<Address>>) -> Vec<Result<Answer, String>> {
+    join_all(addresses.map(|address| ask(sockets, address.into()))).await
 }
 
 /// Requests a member's status at all its addresses at once, and returns the first answer.
-pub async fn ask_by_any(sockets: &Sockets, addresses: impl Iterator<Item = SocketAddr>) -> Result<Answer, String> {
-    let mut answers: FuturesUnordered<_> = addresses.map(|address| ask(sockets, address)).collect();
+pub async fn ask_by_any(sockets: &Sockets, addresses: impl Iterator<Item: Into<Address>>) -> Result<Answer, String> {
+    let mut answers: FuturesUnordered<_> = addresses.map(|address| ask(sockets, address.into())).collect();
     let mut answer = Err("there is no way to it".to_owned());
     while answer.is_err()
         && let Some(next) = answers.next().await

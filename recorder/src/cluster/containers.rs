@@ -142,11 +142,11 @@ impl Containers {
             Ok(Member {
                 name: member.name.clone(),
                 id: MemberId::default(),
-                client_address: self.reached[at],
+                client_address: self.reached[at].into(),
                 peer_address: (member.address, member.peer_port).into(),
                 addresses: member.addresses.clone(),
                 // From within, its own address is routed over the loopback; members may listen on that address alone.
-                own_address: member.client_address(),
+                own_address: member.client_address().into(),
                 location: NetworkLocation::with_sockets(
                     Sockets::lent(self.members[at].clone(), self.access.clone()),
                     &member.name,

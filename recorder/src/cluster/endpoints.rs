@@ -2,7 +2,7 @@
 //! fail, and are recorded as failed.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
@@ -15,7 +15,6 @@ use super::sockets::Sockets;
 use super::{Cluster, Member, MemberId, Platform, identity};
 use crate::cluster::addresses::Endpoint;
 use crate::system::error::{Error, Result};
-use crate::system::is_own_address;
 use crate::system::terminal;
 
 /// Time limit for members to agree on a leader: an election may be in progress.
@@ -23,6 +22,8 @@ const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 const LEADER_POLL: Duration = Duration::from_millis(100);
 /// Maximum number of members; rows store their index in a byte.
 const ENDPOINTS_MAX: usize = 100;
+/// Stands for the peer address of a member at a Unix socket until the member lists it.
+const UNKNOWN_PEER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
 impl Cluster {
     /// Returns the cluster of these endpoints. Clients run in this process's network namespace.
@@ -32,7 +33,7 @@ impl Cluster {
             name: endpoint.name.clone(),
             id: MemberId::default(),
             client_address: endpoint.address,
-            peer_address: endpoint.address,
+            peer_address: endpoint.address.tcp().unwrap_or(UNKNOWN_PEER),
             addresses: BTreeMap::new(),
             own_address: endpoint.address,
             location: beside.clone(),
@@ -95,7 +96,7 @@ impl Cluster {
             member.id.set(seen.identity().member);
             let listed = seen.list.iter().flat_map(|list| list.members()).find(|listed| listed.id() == member.id.get());
             if let Some(url) = listed.and_then(|listed| listed.peer_urls().first()) {
-                member.peer_address = peer_address(url, member.client_address);
+                member.peer_address = peer_address(url, member.peer_address);
             }
             identities.push((member.name.as_str(), seen.identity()));
         }
@@ -156,11 +157,10 @@ pub fn check(endpoints: &[Endpoint], allow_remote: bool) -> Result<()> {
     if endpoints.len() > ENDPOINTS_MAX {
         return Err(Error::usage(format!("--endpoints: more than {ENDPOINTS_MAX} members")));
     }
-    match endpoints.iter().find(|endpoint| !allow_remote && !is_own_address(endpoint.address.ip())) {
+    match endpoints.iter().find(|endpoint| !allow_remote && !endpoint.address.is_local()) {
         Some(Endpoint { name, address, .. }) => Err(Error::usage(format!(
-            "--endpoints: {name} leads to {}, which is not an address of this machine; the load goes to whatever \
-             is there, so add --allow-remote only where no other users are disturbed",
-            address.ip()
+            "--endpoints: {name} leads to {address}, which is not an address of this machine; the load goes to whatever \
+             is there, so add --allow-remote only where no other users are disturbed"
         ))),
         None => Ok(()),
     }

@@ -114,10 +114,10 @@ impl Cluster {
                 location: NetworkLocation::with_sockets(sockets, &name, 1)?,
                 name,
                 id: MemberId::default(),
-                client_address: (host.address(), CLIENT_PORT).into(),
+                client_address: SocketAddr::from((host.address(), CLIENT_PORT)).into(),
                 peer_address: (host.address(), PEER_PORT).into(),
                 addresses: [(String::new(), host.address())].into(),
-                own_address: host.route.forwarded,
+                own_address: host.route.forwarded.into(),
             });
         }
         let client = NetworkLocation::with_sockets(Sockets::own(access), "client", client_threads())?;
@@ -157,7 +157,8 @@ impl Cluster {
     /// Fails when a member cannot be reached by clients: so far, all went over SSH.
     async fn check_way_of_clients(&self) -> Result<()> {
         for member in &self.members {
-            let (sockets, address) = (self.client.sockets().clone(), member.client_address);
+            let Some(address) = member.client_address.tcp() else { continue };
+            let sockets = self.client.sockets().clone();
             let connecting = async move { sockets.time_connect(address, REACH_TIMEOUT).await };
             if !matches!(self.client.run(connecting).await?, Ok((_, Some(_)))) {
                 return Err(Error::environment(format!(

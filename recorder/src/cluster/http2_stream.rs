@@ -89,7 +89,7 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let (mut member, _) = listener.accept().await.unwrap();
-            let mut stream = Http2Stream::new(Either::Left(stream), Arc::default());
+            let mut stream = Http2Stream::new(Either::Left(Either::Left(stream)), Arc::default());
             let other = [&PING_ANSWER[..9], b"12345678"].concat();
             for answer in [&other[..], &PING_ANSWER, &other] {
                 stream.write_all(answer).await.unwrap();

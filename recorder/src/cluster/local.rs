@@ -1,10 +1,11 @@
 //! Runs members as processes in the sandbox.
 
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
 
 use super::access::Access;
+use super::address::Address;
 use super::data::DataDir;
 use super::etcd;
 use super::filled_data::FilledData;
@@ -60,10 +61,10 @@ impl Local {
                 location: NetworkLocation::at(host, &name, &access.with_own_tokens(), 1)?,
                 name,
                 id: MemberId::default(),
-                client_address: (host.address, CLIENT_PORT).into(),
+                client_address: Address::Tcp((host.address, CLIENT_PORT).into()),
                 peer_address: (host.address, PEER_PORT).into(),
                 addresses: [(String::new(), host.address)].into(),
-                own_address: (Ipv4Addr::LOCALHOST, CLIENT_PORT).into(),
+                own_address: Address::Tcp((Ipv4Addr::LOCALHOST, CLIENT_PORT).into()),
             };
             if index + 1 < network.members.len() {
                 wait_for_peer_port(&member).await?;
@@ -110,7 +111,8 @@ fn access(programs: &[etcd::Program], network: &Network) -> Result<Access> {
 
 /// Waits until a member answers its peers. A member that does not is reported later, when the cluster is not ready.
 async fn wait_for_peer_port(member: &Member) -> Result<()> {
-    let (sockets, address): (_, SocketAddr) = (member.location.sockets().clone(), member.peer_address);
+    let sockets = member.location.sockets().clone();
+    let address = Address::Tcp(member.peer_address);
     let answer = async move {
         let ask = || tokio::time::timeout(PEER_PORT_TIMEOUT, http::get(&sockets, address, "/members"));
         while !matches!(ask().await, Ok(Ok(_))) {

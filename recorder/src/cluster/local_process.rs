@@ -1,10 +1,17 @@
 //! Finds the processes of members that run on this machine and were started by others, by the ports that they listen on.
 
 use std::net::SocketAddr;
+use std::os::unix::net::UnixStream;
 
+use nix::sys::socket::{UnixAddr, getsockopt, sockopt};
+
+use super::address::Address;
 use super::proc_net::{Socket, sockets_of};
 use crate::system::error::{Error, Result};
 use crate::system::is_own_address;
+
+/// The end of the path of the database that every member keeps open, and no gateway or proxy has.
+const DATABASE: &str = "member/snap/db";
 
 /// A member's process.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -15,56 +22,79 @@ pub struct LocalProcess {
     pub ports: Vec<u16>,
 }
 
-/// Returns the processes of etcd that listen at these addresses.
-pub fn listening_at(addresses: impl Iterator<Item = SocketAddr>) -> Result<Vec<LocalProcess>> {
+/// Returns the members' processes that listen at these addresses. Fails if one is not proven to be a member.
+pub fn listening_at(addresses: impl Iterator<Item = Address>) -> Result<Vec<LocalProcess>> {
     let sockets = sockets_of("self");
-    addresses.map(|address| process_at(address, &sockets)).collect()
+    let processes = addresses.map(|address| {
+        process_at(address, &sockets).map_err(|problem| Error::environment(format!("{address}: {problem}")))
+    });
+    processes.collect()
 }
 
-fn process_at(address: SocketAddr, sockets: &[Socket]) -> Result<LocalProcess> {
-    let is_at = |socket: &&Socket| {
+fn process_at(address: Address, sockets: &[Socket]) -> std::result::Result<LocalProcess, String> {
+    let id = match address {
+        Address::Tcp(address) => tcp_listener(address, sockets)?,
+        Address::Unix(socket) => unix_listener(socket)?,
+    };
+    let files = open_files(id).ok_or(OTHER_USER)?;
+    let name = std::fs::read_to_string(format!("/proc/{id}/comm")).map_err(|_| NO_PROCESS)?;
+    let name = name.trim_end();
+    let has_database = files.iter().any(|file| file.ends_with(DATABASE));
+    let problem = match (name.starts_with("etcd"), has_database) {
+        (true, true) => return Ok(LocalProcess { id, ports: listening_ports(&files, sockets) }),
+        (true, false) => "which has no database, so it is a gateway or proxy; name the members' own addresses",
+        (false, true) => "which has etcd built in, so a fault would hit all of it; use --cluster sandbox",
+        (false, false) => "which is not etcd; if it forwards connections, start the recorder where the member runs",
+    };
+    Err(format!("{name} (process {id}) listens there, {problem}, or record without a fault"))
+}
+
+const NO_PROCESS: &str = "no process of this machine listens there, so the member cannot be slowed";
+const OTHER_USER: &str =
+    "the process that listens there belongs to another user; start the recorder as that user or as root";
+
+fn tcp_listener(address: SocketAddr, sockets: &[Socket]) -> std::result::Result<i32, &'static str> {
+    let listener = sockets.iter().find(|socket| {
         let ip = socket.local.ip();
         // A socket that listens on all addresses has only those of this machine.
         let is_ip = ip == address.ip() || ip.is_unspecified() && is_own_address(address.ip());
         socket.is_listening && socket.local.port() == address.port() && is_ip
-    };
-    let listener = sockets.iter().find(is_at).ok_or_else(|| {
-        Error::environment(format!(
-            "{address}: no process of this machine listens there, so the member cannot be slowed"
-        ))
-    })?;
-    let id = processes().find(|id| sockets_held_by(*id).contains(&listener.inode)).ok_or_else(|| {
-        Error::environment(format!(
-            "{address}: the process that listens there belongs to another user; start the recorder as that user or as root"
-        ))
-    })?;
-    let name = std::fs::read_to_string(format!("/proc/{id}/comm")).unwrap_or_default();
-    if !name.starts_with("etcd") {
-        return Err(Error::environment(format!(
-            "{address}: {} (process {id}) listens there, which is not etcd; if it forwards connections, start the recorder where \
-             the member runs, or record without a fault",
-            name.trim_end()
-        )));
-    }
-    let held = sockets_held_by(id);
-    let own = sockets.iter().filter(|socket| socket.is_listening && held.contains(&socket.inode));
-    let mut ports: Vec<_> = own.map(|socket| socket.local.port()).collect();
+    });
+    let file = socket_file(listener.ok_or(NO_PROCESS)?);
+    process_ids().find(|id| open_files(*id).is_some_and(|files| files.contains(&file))).ok_or(OTHER_USER)
+}
+
+fn unix_listener(socket: UnixAddr) -> std::result::Result<i32, &'static str> {
+    let stream = socket.path().and_then(|path| UnixStream::connect(path).ok()).ok_or(NO_PROCESS)?;
+    // The id is 0 for a process outside this PID namespace.
+    let peer = getsockopt(&stream, sockopt::PeerCredentials).ok().filter(|peer| peer.pid() != 0);
+    Ok(peer.ok_or(NO_PROCESS)?.pid())
+}
+
+fn listening_ports(files: &[String], sockets: &[Socket]) -> Vec<u16> {
+    let listeners = sockets.iter().filter(|socket| socket.is_listening && files.contains(&socket_file(socket)));
+    let mut ports: Vec<_> = listeners.map(|socket| socket.local.port()).collect();
     ports.sort_unstable();
     ports.dedup();
-    Ok(LocalProcess { id, ports })
+    ports
 }
 
 /// Returns the ids of all processes.
-fn processes() -> impl Iterator<Item = i32> {
+pub(super) fn process_ids() -> impl Iterator<Item = i32> {
     let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
 }
 
-/// Returns the sockets that a process has open; none if it belongs to another user.
-fn sockets_held_by(id: i32) -> Vec<u64> {
-    let open = std::fs::read_dir(format!("/proc/{id}/fd")).into_iter().flatten().flatten();
-    let target = open.filter_map(|file| std::fs::read_link(file.path()).ok());
-    target.filter_map(|target| target.to_str()?.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()).collect()
+/// Returns the files that a process has open; `None` if it belongs to another user or has exited.
+fn open_files(id: i32) -> Option<Vec<String>> {
+    let descriptors = std::fs::read_dir(format!("/proc/{id}/fd")).ok()?.flatten();
+    let targets = descriptors.filter_map(|descriptor| std::fs::read_link(descriptor.path()).ok());
+    Some(targets.map(|target| target.to_string_lossy().into_owned()).collect())
+}
+
+/// Returns the name of a socket among a process's open files.
+fn socket_file(socket: &Socket) -> String {
+    format!("socket:[{}]", socket.inode)
 }
 
 #[cfg(test)]
@@ -76,10 +106,10 @@ mod tests {
     #[test]
     fn a_port_that_is_not_etcds_is_refused_with_its_owner() {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = listener.local_addr().unwrap();
+        let address = listener.local_addr().unwrap().into();
         let message = listening_at([address].into_iter()).unwrap_err().to_string();
         assert!(message.contains(&format!("process {}", std::process::id())), "{message}");
-        let unused = "127.0.0.1:1".parse().unwrap();
+        let unused = Address::Tcp("127.0.0.1:1".parse().unwrap());
         let message = listening_at([unused].into_iter()).unwrap_err().to_string();
         assert!(message.contains("no process"), "{message}");
     }

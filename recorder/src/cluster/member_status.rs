@@ -8,6 +8,7 @@ use run_folder::spec::Backend;
 use serde::{Deserialize, Serialize};
 
 use super::action::Condition;
+use super::address::Address;
 use super::client::Answer;
 use super::identity::{self, Identity};
 
@@ -115,7 +116,7 @@ impl MemberStatusRow {
     }
 
     /// Returns the row of a member from its answer or error.
-    pub fn of(name: &str, address: SocketAddr, answer: Result<Answer, String>) -> Self {
+    pub fn of(name: &str, address: Address, answer: Result<Answer, String>) -> Self {
         let (identity, answer) = match answer {
             Ok(answer) => (answer.identity(), answer.status),
             Err(problem) => return Self::unreachable(name, &address.to_string(), problem),

@@ -1,12 +1,12 @@
 //! Watches the free space of an external cluster: past its quota, etcd refuses all writes, those of its users too,
 //! until it is cleaned up by hand.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use etcd_client::{Client, StatusResponse};
 use tokio::task::JoinSet;
 
+use super::address::Address;
 use super::sockets::Sockets;
 use super::{Cluster, client, http};
 use crate::system::error::{Error, Result};
@@ -139,7 +139,7 @@ fn db_size(status: &StatusResponse) -> u64 {
 }
 
 /// Requests a member's quota.
-async fn quota_bytes(sockets: Sockets, address: SocketAddr) -> Option<u64> {
+async fn quota_bytes(sockets: Sockets, address: Address) -> Option<u64> {
     let page = http::get(&sockets, address, "/metrics");
     let page = tokio::time::timeout(ANSWER_TIMEOUT, page).await.ok()?.ok()?;
     quota_on(&String::from_utf8_lossy(&page))

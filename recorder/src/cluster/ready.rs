@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use etcd_client::StatusResponse;
 use futures_util::future::join_all;
 
+use super::access::refusal;
 use super::client::member_id;
 use super::{Cluster, Member, Ports, STATUS_TIMEOUT, etcd, identity};
 use crate::system::error::{Error, Result};
@@ -124,8 +125,7 @@ impl Cluster {
     /// Fails when a member that does not answer expects TLS, or other certificates: waiting does not help.
     async fn check_for_tls(&self, statuses: &[std::result::Result<StatusResponse, String>]) -> Result<()> {
         for (member, _) in self.members.iter().zip(statuses).filter(|(_, status)| status.is_err()) {
-            let asked =
-                member.request(|sockets, address| async move { identity::tls_problem(&sockets, address).await });
+            let asked = member.request(|sockets, address| async move { refusal::tls_problem(&sockets, address).await });
             if let Some(problem) = asked.await? {
                 return Err(Error::environment(format!("{}: {problem}", member.name)));
             }
@@ -137,7 +137,7 @@ impl Cluster {
     pub async fn check_access(&self, key: Vec<u8>) -> Result<()> {
         let tried = self.members.iter().map(|member| {
             let key = key.clone();
-            member.request(|sockets, address| async move { identity::refusal(&sockets, address, &key).await })
+            member.request(|sockets, address| async move { refusal::refusal(&sockets, address, &key).await })
         });
         for (member, answer) in self.members.iter().zip(join_all(tried).await) {
             if let Some(problem) = answer? {
@@ -151,7 +151,7 @@ impl Cluster {
     pub(super) fn check_for_users<T>(&self, answers: &[std::result::Result<T, String>]) -> Result<()> {
         let refused = self.members.iter().zip(answers).find_map(|(member, answer)| {
             let reason = answer.as_ref().err()?;
-            Some(format!("{}: {} ({reason})", member.name, identity::user_problem(reason)?))
+            Some(format!("{}: {} ({reason})", member.name, refusal::user_problem(reason)?))
         });
         refused.map_or(Ok(()), |refused| Err(Error::environment(refused)))
     }

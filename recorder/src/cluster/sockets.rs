@@ -8,9 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, net};
 
-use tokio::net::{TcpSocket, TcpStream};
+use tokio::net::{TcpSocket, TcpStream, UnixStream};
+use tokio_util::either::Either;
 
 use crate::cluster::access::{Access, Protocol, Stream};
+use crate::cluster::address::Address;
 use crate::cluster::agent::Agent;
 use crate::cluster::hosts::Host;
 use crate::faults::connections::{self, Connection};
@@ -93,9 +95,17 @@ impl Sockets {
     }
 
     /// Connects to the member at `address` as it expects it.
-    pub async fn open(&self, address: SocketAddr, protocol: Protocol) -> io::Result<Stream> {
-        let stream = self.connect(address).await?;
-        stream.set_nodelay(true)?;
-        self.access.secure(stream, address, protocol).await
+    pub async fn open(&self, address: Address, protocol: Protocol) -> io::Result<Stream> {
+        let socket = match address {
+            Address::Tcp(address) => {
+                let stream = self.connect(address).await?;
+                stream.set_nodelay(true)?;
+                Either::Left(stream)
+            }
+            Address::Unix(socket) => {
+                Either::Right(UnixStream::connect(socket.path().ok_or(io::ErrorKind::InvalidInput)?).await?)
+            }
+        };
+        self.access.secure(socket, address, protocol).await
     }
 }

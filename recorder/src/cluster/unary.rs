@@ -3,7 +3,6 @@
 //! The messages are etcd-client's. Its clients are not used here: they treat each request as a stream, with buffers and
 //! boxed futures that would add a tenth to the recorder's CPU time.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use etcd_client::Client;
@@ -20,6 +19,7 @@ use prost::Message;
 use tonic::Status;
 
 use super::access::UserChannel;
+use super::address::Address;
 use super::channel::Channel;
 use super::sockets::Sockets;
 use crate::system::error::{self, Error};
@@ -65,7 +65,7 @@ pub struct UnaryClient {
 impl UnaryClient {
     /// Must be called from a task at the location where the connection starts. With `keepalive`, the member gets a ping
     /// when the connection has been silent for so long during a request.
-    pub fn new(sockets: &Sockets, address: SocketAddr, keepalive: Option<Duration>) -> Self {
+    pub fn new(sockets: &Sockets, address: Address, keepalive: Option<Duration>) -> Self {
         let channel = Channel::new(sockets, address, keepalive);
         Self { of_user: sockets.access().user_channel(&channel, address), channel }
     }

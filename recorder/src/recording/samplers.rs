@@ -5,7 +5,6 @@ mod member_logs;
 pub mod metrics_page;
 mod signs;
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use etcd_client::{ResponseHeader, StatusResponse};
@@ -14,6 +13,7 @@ use run_folder::Sample;
 use run_folder::sample::metric;
 use tokio::time::MissedTickBehavior;
 
+use crate::cluster::address::Address;
 use crate::cluster::leader_index::LeaderIndex;
 use crate::cluster::sockets::Sockets;
 use crate::cluster::{self, Cluster, client};
@@ -74,7 +74,7 @@ struct Place {
     sink: RowSink,
     member: i8,
     sockets: Sockets,
-    address: SocketAddr,
+    address: Address,
 }
 
 impl Place {

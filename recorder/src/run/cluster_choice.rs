@@ -347,7 +347,8 @@ fn refuse_options_for_own(places: &Places) -> Result<()> {
 /// Returns the choice for the containers behind `--endpoints`; `None` if the members run in none of this machine.
 fn containers_behind(places: &Places) -> Result<Option<Choice>> {
     let endpoints = addresses::parse(places.endpoints.as_deref().unwrap_or_default())?;
-    clusters::ask_for(clusters::Asked::Behind(endpoints.iter().map(|endpoint| endpoint.address).collect()));
+    let Some(addresses) = addresses::tcp_addresses(&endpoints) else { return Ok(None) };
+    clusters::ask_for(clusters::Asked::Behind(addresses));
     subprocess::find_out(|| match runtime()?.block_on(clusters::are_there()) {
         true => look(&Places { cluster: ClusterKind::Docker, ..places.clone() }).map(Some),
         false => Ok(None),

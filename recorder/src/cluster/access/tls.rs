@@ -1,12 +1,10 @@
 //! TLS connections to members, with the checks that etcdctl makes.
 
-use std::collections::BTreeMap;
+use std::collections::HashMap;
 use std::io;
-use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
 
-use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::client::WantsClientCert;
 use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
@@ -18,12 +16,13 @@ use tokio_rustls::rustls::{
     InvalidMessage, RootCertStore, SignatureScheme,
 };
 
-use super::Protocol;
+use super::{Protocol, Socket};
+use crate::cluster::address::Address;
 use crate::system::access_options::AccessOptions;
 use crate::system::error::{Error, Result};
 
 /// A secured connection.
-pub(super) type Stream = tokio_rustls::client::TlsStream<TcpStream>;
+pub(super) type Stream = tokio_rustls::client::TlsStream<Socket>;
 
 /// Problem of a member that closes the connection before TLS begins.
 pub(super) const CLOSED: &str =
@@ -36,7 +35,7 @@ pub(super) struct Tls {
     grpc: TlsConnector,
     http: TlsConnector,
     /// The host that the certificate must name, for each address at which TLS is spoken.
-    hosts: BTreeMap<SocketAddr, ServerName<'static>>,
+    hosts: HashMap<Address, ServerName<'static>>,
 }
 
 impl std::fmt::Debug for Tls {
@@ -47,8 +46,8 @@ impl std::fmt::Debug for Tls {
 
 impl Tls {
     /// Reads the files that the options name.
-    pub(super) fn new(options: &AccessOptions, hosts: BTreeMap<SocketAddr, String>) -> Result<Self> {
-        let named = |(address, host): (SocketAddr, String)| {
+    pub(super) fn new(options: &AccessOptions, hosts: HashMap<Address, String>) -> Result<Self> {
+        let named = |(address, host): (Address, String)| {
             let name = ServerName::try_from(host.clone());
             name.map(|name| (address, name))
                 .map_err(|_| Error::usage(format!("{host:?}: no certificate names such a host")))
@@ -63,13 +62,14 @@ impl Tls {
         Ok(Self { grpc: for_protocol(&[b"h2"]), http: for_protocol(&[]), hosts })
     }
 
-    pub(super) fn is_spoken_at(&self, address: SocketAddr) -> bool {
+    pub(super) fn is_spoken_at(&self, address: Address) -> bool {
         self.hosts.contains_key(&address)
     }
 
-    pub(super) async fn connect(&self, stream: TcpStream, at: SocketAddr, protocol: Protocol) -> io::Result<Stream> {
+    /// Secures a connection to an address at which TLS is spoken.
+    pub(super) async fn connect(&self, stream: Socket, at: Address, protocol: Protocol) -> io::Result<Stream> {
         let connector = if protocol == Protocol::Grpc { &self.grpc } else { &self.http };
-        let host = self.hosts.get(&at).cloned().unwrap_or_else(|| ServerName::from(at.ip()));
+        let host = self.hosts[&at].clone();
         // A member that speaks no TLS closes the connection without an answer.
         connector.connect(host, stream).await.map_err(|error| match error.kind() {
             io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {

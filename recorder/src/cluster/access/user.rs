@@ -1,7 +1,6 @@
 //! Logs in as a user of etcd, and adds the user's token to each request.
 
 use std::collections::HashMap;
-use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
@@ -17,6 +16,7 @@ use tonic::{Code, Status};
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, Service};
 
+use crate::cluster::address::Address;
 use crate::cluster::channel::Channel;
 use crate::system::access_options::{AccessOptions, Secret};
 use crate::system::error::{Error, Result};
@@ -35,7 +35,7 @@ const STREAMS: [&str; 3] =
 pub(super) struct User {
     name: String,
     password: Secret,
-    tokens: Mutex<HashMap<SocketAddr, Token>>,
+    tokens: Mutex<HashMap<Address, Token>>,
 }
 
 /// The token for a member: unknown until the first request, and `None` where none is needed. Locked while it is asked
@@ -80,7 +80,7 @@ pub(in crate::cluster) struct UserChannel {
 }
 
 impl UserChannel {
-    pub(super) fn new(channel: Channel, user: Arc<User>, address: SocketAddr) -> Self {
+    pub(super) fn new(channel: Channel, user: Arc<User>, address: Address) -> Self {
         let token = lock(&user.tokens).entry(address).or_default().clone();
         Self { channel, user, token }
     }

@@ -18,7 +18,8 @@ pub fn access_to(cluster: &FoundCluster) -> Result<Access> {
         return Access::to_own(&cluster.flags, clients, std::iter::empty());
     }
     let hosts = cluster.members.iter().filter_map(|member| Some((member, member.tls_host.as_ref()?)));
-    let hosts = hosts.flat_map(|(member, host)| member.client_addresses().map(|address| (address, host.clone())));
+    let hosts =
+        hosts.flat_map(|(member, host)| member.client_addresses().map(|address| (address.into(), host.clone())));
     Access::given(hosts.collect())
 }
 
@@ -30,7 +31,7 @@ pub async fn while_locked<T>(act: impl AsyncFnOnce(&[Endpoint], &Access) -> T) -
     let Ok(lock) = engine.lock(&cluster, &SessionLabel::of_this_process("keys")).await else { return Ok(None) };
     let endpoint = |member: &MemberContainer| {
         let name = member.name.clone();
-        member.client_addresses().map(move |address| Endpoint { name: name.clone(), address, is_tls: None })
+        member.client_addresses().map(move |address| Endpoint::new(name.clone(), address))
     };
     let endpoints: Vec<_> = cluster.members.iter().flat_map(endpoint).collect();
     let acted = act(&endpoints, &access_to(&cluster)?).await;
@@ -44,7 +45,7 @@ pub async fn rows(cluster: &FoundCluster) -> Result<Vec<MemberStatusRow>> {
     let row = async |member: &MemberContainer| {
         let answer = client::ask_by_any(sockets, member.client_addresses()).await;
         let listener = member.published_client.map(|address| address.to_string());
-        let row = MemberStatusRow::of(&member.name, member.client_address(), answer);
+        let row = MemberStatusRow::of(&member.name, member.client_address().into(), answer);
         MemberStatusRow { listener, condition: Some(Condition::Running), ..row }
     };
     Ok(join_all(cluster.members.iter().map(row)).await)

@@ -110,9 +110,8 @@ fn check_options(typed: &BenchCommand, status: &ClusterStatus) -> Result<()> {
 
 /// Returns the members of a running cluster with the addresses for the workload.
 fn running_members(status: &ClusterStatus) -> Result<RunningMembers> {
-    let endpoint = |row: &MemberStatusRow| {
-        Some(Endpoint { name: row.member.clone(), address: client_address(row, status.backend)?, is_tls: None })
-    };
+    let endpoint =
+        |row: &MemberStatusRow| Some(Endpoint::new(row.member.clone(), client_address(row, status.backend)?));
     let endpoints: Vec<_> = status.members.iter().filter_map(endpoint).collect();
     if endpoints.is_empty() {
         return Err(Error::environment(

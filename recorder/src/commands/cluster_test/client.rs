@@ -1,6 +1,5 @@
 //! The client with which checks call a member: every call has a time limit, and every error names the member.
 
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use etcd_client::{
@@ -11,6 +10,7 @@ use etcd_client::{
 
 use super::finding::{CheckError, in_words};
 use crate::cluster;
+use crate::cluster::address::Address;
 use crate::cluster::client::{self, reason};
 use crate::cluster::sockets::Sockets;
 use crate::system::error::Result;
@@ -49,7 +49,7 @@ pub(super) fn revision_of(header: Option<&ResponseHeader>) -> i64 {
 
 impl Member {
     /// Returns the member at this address. It connects at the first call, and again after a break.
-    pub(super) async fn at(name: &str, sockets: &Sockets, address: SocketAddr) -> Result<Self> {
+    pub(super) async fn at(name: &str, sockets: &Sockets, address: Address) -> Result<Self> {
         Ok(Self { name: name.to_owned(), client: cluster::client(sockets, address).await? })
     }
 

@@ -9,6 +9,7 @@ use serde::Serialize;
 use crate::cli::cluster_test::{TestCommand, parse_node_count};
 use crate::cli::up::{KeptKind, UpCommand, UpKind};
 use crate::cluster::access::Access;
+use crate::cluster::address::Address;
 use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::endpoints::without_learners;
 use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
@@ -43,7 +44,7 @@ pub(super) struct Node {
     pub(super) endpoint: Option<String>,
     /// Its address for this process.
     #[serde(skip)]
-    pub(super) address: Option<SocketAddr>,
+    pub(super) address: Option<Address>,
     /// Why it is not healthy, as far as the backend reports it.
     #[serde(skip)]
     pub(super) problem: Option<String>,
@@ -133,8 +134,8 @@ impl Node {
 
     fn running(row: MemberStatusRow, access: &Access) -> Self {
         let address = row.reachable_at();
-        let endpoint = address.map(|address| access.url(as_typed(address), address));
-        Self { name: row.member, endpoint, address, problem: row.problem }
+        let endpoint = address.map(|address| access.url(as_typed(address), address.into()));
+        Self { name: row.member, endpoint, address: address.map(Address::Tcp), problem: row.problem }
     }
 }
 
@@ -154,7 +155,8 @@ pub(super) fn kept_kind(typed: Option<UpKind>) -> KeptKind {
 
 /// Whether the members at these endpoints are the containers of one cluster on this machine.
 fn are_containers(endpoints: &[Endpoint]) -> Result<bool> {
-    clusters::ask_for(clusters::Asked::Behind(endpoints.iter().map(|endpoint| endpoint.address).collect()));
+    let Some(addresses) = addresses::tcp_addresses(endpoints) else { return Ok(false) };
+    clusters::ask_for(clusters::Asked::Behind(addresses));
     block_on(async { Ok(clusters::are_there().await) })
 }
 

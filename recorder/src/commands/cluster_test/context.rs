@@ -12,7 +12,7 @@ use super::cluster_source::{Node, TestedCluster};
 use super::control::MemberControl;
 use super::finding::{CheckError, names};
 use crate::cli::cluster_test::CheckName;
-use crate::cluster::identity;
+use crate::cluster::access::refusal;
 use crate::cluster::sockets::Sockets;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
@@ -89,7 +89,7 @@ impl TestContext {
         let sockets = &Sockets::own(cluster.access.clone());
         let refusals =
             cluster.nodes.iter().filter_map(|node| Some((node, node.address?))).map(async |(node, address)| {
-                let problem = identity::refusal(sockets, address, self.prefix.as_bytes()).await?;
+                let problem = refusal::refusal(sockets, address, self.prefix.as_bytes()).await?;
                 Some(format!("{}: {problem}", node.name))
             });
         match join_all(refusals).await.into_iter().flatten().next() {

@@ -1,11 +1,11 @@
 //! Reads the status of a running cluster, or of members at given addresses.
 
-use std::collections::BTreeMap;
-use std::net::SocketAddr;
+use std::collections::{BTreeMap, HashMap};
 
 use run_folder::spec::Backend;
 
 use crate::cli::up::KeptKind;
+use crate::cluster::address::Address;
 use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::client;
 use crate::cluster::member_status::{ClusterStatus, MemberStatusRow, hexadecimal, printable};
@@ -26,7 +26,7 @@ pub(super) struct EndpointMembers {
     endpoints: Vec<Endpoint>,
     sockets: Sockets,
     /// Ids of the members that have answered.
-    ids: BTreeMap<SocketAddr, String>,
+    ids: HashMap<Address, String>,
     /// Names of all members by id.
     names: BTreeMap<String, String>,
 }
@@ -34,7 +34,7 @@ pub(super) struct EndpointMembers {
 impl Source {
     pub(super) fn at(endpoints: Vec<Endpoint>) -> Result<Self> {
         let sockets = Sockets::own(addresses::access(&endpoints)?);
-        Ok(Self::Endpoints(EndpointMembers { endpoints, sockets, ids: BTreeMap::new(), names: BTreeMap::new() }))
+        Ok(Self::Endpoints(EndpointMembers { endpoints, sockets, ids: HashMap::new(), names: BTreeMap::new() }))
     }
 
     /// Returns the current status; `None` when no cluster is running. Members that do not answer are no error.

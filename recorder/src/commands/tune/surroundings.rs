@@ -1,13 +1,13 @@
 //! Finds out what network and disk the trials need: as typed, as the members of `--endpoints` measure them, or as this
 //! machine has them.
 
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use run_folder::sample::etcd::{PEER_RTT, WAL_FSYNC};
 
 use crate::cli::TuneCommand;
+use crate::cluster::address::Address;
 use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::sockets::Sockets;
 use crate::commands::{block_on, doctor};
@@ -112,7 +112,7 @@ fn look(endpoints: &[Endpoint]) -> Result<Seen> {
     })
 }
 
-async fn page(sockets: &Sockets, address: SocketAddr) -> Option<String> {
+async fn page(sockets: &Sockets, address: Address) -> Option<String> {
     tokio::time::timeout(ANSWER_MAX, metrics_page::fetch(sockets, address)).await.ok()?.ok()
 }
 
@@ -127,11 +127,11 @@ fn means_s(page: &str, metric: &str) -> Vec<f64> {
 }
 
 /// Returns the median time of some connections to a member.
-async fn connect_us(address: SocketAddr) -> Option<u64> {
+async fn connect_us(address: Address) -> Option<u64> {
     let mut times_us = Vec::new();
     for _ in 0..CONNECTIONS {
         let began = Instant::now();
-        tokio::time::timeout(ANSWER_MAX, Sockets::default().connect(address)).await.ok()?.ok()?;
+        tokio::time::timeout(ANSWER_MAX, Sockets::default().connect(address.tcp()?)).await.ok()?.ok()?;
         times_us.push(began.elapsed().as_micros() as u64);
     }
     times_us.sort_unstable();

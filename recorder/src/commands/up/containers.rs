@@ -263,8 +263,8 @@ pub(super) fn endpoints(place: &str) -> Result<Option<Reached>> {
         let mut endpoints = Vec::new();
         for member in &cluster.members {
             for address in member.client_addresses() {
-                if client::ask(&sockets, address).await.is_ok() {
-                    endpoints.push(sockets.access().url(address, address));
+                if client::ask(&sockets, address.into()).await.is_ok() {
+                    endpoints.push(sockets.access().url(address, address.into()));
                     break;
                 }
             }

@@ -1,9 +1,8 @@
 //! Fetches a member's `/metrics` page and selects the metrics that are recorded.
 
-use std::net::SocketAddr;
-
 use run_folder::sample::etcd;
 
+use crate::cluster::address::Address;
 use crate::cluster::http;
 use crate::cluster::sockets::Sockets;
 
@@ -19,7 +18,7 @@ pub struct Entry<'a> {
 }
 
 /// Fetches the lines of the metrics that are recorded, without their quotes.
-pub async fn fetch(sockets: &Sockets, address: SocketAddr) -> Result<String, Box<dyn std::error::Error + Send + Sync>> {
+pub async fn fetch(sockets: &Sockets, address: Address) -> Result<String, Box<dyn std::error::Error + Send + Sync>> {
     Ok(wanted_lines(&String::from_utf8_lossy(&http::get(sockets, address, "/metrics").await?)))
 }
 

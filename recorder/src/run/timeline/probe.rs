@@ -55,7 +55,7 @@ impl Probes {
         let probe = |(index, from): (usize, Option<usize>), sink: Option<&RowSink>| {
             let member = &cluster.members[index];
             let (place, address) = match from {
-                None => (&cluster.client, member.client_address),
+                None => (&cluster.client, member.client_address.tcp()?),
                 Some(from) => (&cluster.members[from].location, member.peer_address),
             };
             let label = format!("from={}", from.map_or("client", |from| &cluster.members[from].name));
@@ -70,13 +70,13 @@ impl Probes {
                 sink: sink.cloned(),
                 finished: finished.clone(),
             };
-            place.spawn(link.probe_forever(place.clone())).abort_handle()
+            Some(place.spawn(link.probe_forever(place.clone())).abort_handle())
         };
         let usual: Vec<_> = scopes.iter().flat_map(|scope| links(*scope, members)).collect();
         let more = unprobed(&usual, single);
-        let tasks = usual.into_iter().map(|link| probe(link, Some(sink)));
+        let tasks = usual.into_iter().filter_map(|link| probe(link, Some(sink)));
         Self {
-            tasks: tasks.chain(more.into_iter().map(|link| probe(link, None))).collect(),
+            tasks: tasks.chain(more.into_iter().filter_map(|link| probe(link, None))).collect(),
             only_from_clients,
             finished,
         }

@@ -43,7 +43,8 @@ pub(super) async fn forward(listeners: Vec<TcpListener>, cluster: &Cluster) -> R
         let failed = |error: std::io::Error| Error::run(format!("a listener cannot be used: {error}"));
         listener.set_nonblocking(true).map_err(failed)?;
         let listener = cluster.client.run(async move { tokio::net::TcpListener::from_std(listener) }).await?;
-        cluster.client.spawn(serve(listener.map_err(failed)?, member.client_address));
+        let address = member.client_address.tcp().expect("members of a sandbox listen on TCP");
+        cluster.client.spawn(serve(listener.map_err(failed)?, address));
     }
     Ok(())
 }
