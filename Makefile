@@ -23,7 +23,7 @@ export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 # program=package pairs for .ci/need.
 BUILD_NEEDS := cc=gcc protoc=protobuf-compiler /usr/include/google/protobuf/descriptor.proto=libprotobuf-dev
 RUN_NEEDS := etcd=etcd-server ip=iproute2 iptables-restore=iptables
-TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux python3=python3 /usr/lib/python3/dist-packages/pandas=python3-pandas \
+TEST_NEEDS := /usr/bin/etcd=etcd-server jq=jq script=bsdutils setpriv=util-linux unshare=util-linux python3=python3 /usr/lib/python3/dist-packages/pandas=python3-pandas \
 	openssl=openssl dot=graphviz rsvg-convert=librsvg2-bin node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
@@ -71,7 +71,6 @@ else
 endif
 
 test-all: needs-test ## Run all tests, those too that repeat what `make test` shows with other faults, backends, numbers and versions of etcd
-	@.ci/need /usr/bin/etcd=etcd-server
 	.ci/all-tests $(TOGETHER) --include-ignored --skip netem::
 	$(MAKE) test-python test-python-older test-netem test-dist
 

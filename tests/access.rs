@@ -1,13 +1,12 @@
 //! Clusters that others run, with certificates and users: what `recorder` records there, what it leaves alone, and what it
 //! says where it cannot.
 
-use std::io::copy;
-use std::net::{TcpListener, TcpStream};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use end_to_end::certificates::{Certificates, HERE};
 use end_to_end::external_cluster::Foreign;
+use end_to_end::proxies::forward;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
 use end_to_end::{Finished, beside_one, beside_others, run, skip};
@@ -16,7 +15,7 @@ use end_to_end::{Finished, beside_one, beside_others, run, skip};
 const PASSWORD: &str = "thicket-41";
 
 /// Locked by tests that slow processes of this machine, which one recorder does at a time.
-static PROCESSES: Mutex<()> = Mutex::new(());
+pub(crate) static PROCESSES: Mutex<()> = Mutex::new(());
 
 /// Runs a command of the recorder on these members, with the password in the environment.
 fn recorder(home: &Home, members: &Foreign, arguments: &str) -> Finished {
@@ -154,24 +153,8 @@ fn a_user_without_rights_is_told_which_are_needed() {
 fn members_behind_a_forwarder_are_recorded_and_not_slowed() {
     let _turn = beside_others();
     let (home, members) = (Home::new(), Foreign::start(1, ""));
-    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-    let (forwarder, member) = (listener.local_addr().unwrap(), members.endpoints[0].clone());
     // As `kubectl port-forward` does.
-    std::thread::spawn(move || {
-        for client in listener.incoming().flatten() {
-            let Ok(member) = TcpStream::connect(&member) else { continue };
-            for (mut from, mut to) in
-                [(client.try_clone(), member.try_clone()), (member.try_clone(), client.try_clone())]
-                    .into_iter()
-                    .filter_map(|(from, to)| from.ok().zip(to.ok()))
-            {
-                std::thread::spawn(move || {
-                    let _ = copy(&mut from, &mut to);
-                    let _ = to.shutdown(std::net::Shutdown::Write);
-                });
-            }
-        }
-    });
+    let forwarder = forward(&members.endpoints, b"");
     let run = |fault: &str| {
         home.recorder(&format!("run far --duration 2 --warm-up 0 --rate 50 {fault} --endpoints {forwarder}"))
     };

@@ -562,7 +562,7 @@ fn a_cluster_of_other_users_is_not_filled_up() {
     }
     // A closed loop writes what it can: it is ended before the cluster refuses anything.
     let stopped = bench("--duration 10m --value-size 10000 --concurrency 1").expect_code(1);
-    for part in ["of its quota of 33.6 MB", "etcdctl compact", "etcdctl defrag", "alarm disarm"] {
+    for part in ["its quota of 33.6 MB", "etcdctl compact", "etcdctl defrag", "alarm disarm"] {
         assert!(stopped.stderr.contains(part), "{part} in: {}", stopped.stderr);
     }
     assert_eq!(etcdctl(listener, "alarm list").expect_code(0).stdout, "");
@@ -609,7 +609,7 @@ fn wrong_arguments_are_named_before_anything_is_done() {
         ("--rate -1", ["--rate must be between", "a second"]),
         ("--rate 5 --operations 5 --duration 5", ["--rate", "do not go together"]),
         ("--endpoints localhost:2379,127.0.0.1:2379", ["--endpoints", "the same address"]),
-        ("--endpoints unix://etcd", ["--endpoints", "neither http nor https"]),
+        ("--endpoints tcp://etcd", ["--endpoints", "has a scheme other than"]),
         ("--endpoints localhost:2379 --nodes 5", ["--endpoints", "--nodes"]),
         ("--endpoints 192.0.2.1:2379", ["192.0.2.1", "--allow-remote"]),
         ("--hdr missing/latency.hlog", ["--hdr", "missing/latency.hlog"]),

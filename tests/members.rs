@@ -220,7 +220,7 @@ fn endpoints_are_asked_and_those_that_refuse_are_named() {
     }
     for (options, problem) in [
         ("--endpoints 127.0.0.1:9,localhost:9", "same address"),
-        ("--endpoints unix://localhost", "neither http nor https"),
+        ("--endpoints tcp://localhost", "has a scheme other than"),
         ("--endpoints localhost --cluster docker", "cannot be used with"),
         ("--watch 1ms", "--watch: 1ms"),
         ("--watch 1", "has no unit"),

@@ -10,13 +10,13 @@ use end_to_end::recorded::Recorded;
 use end_to_end::user_home::{Home, etcdctl};
 use serde_json::Value;
 
-fn status(endpoint: &str) -> Value {
+pub(crate) fn status(endpoint: &str) -> Value {
     let output = etcdctl(endpoint, "endpoint status --write-out json").expect_code(0);
     serde_json::from_str::<Value>(&output.stdout).unwrap()[0]["Status"].take()
 }
 
 /// Records a run through `endpoint`, and calls `action` after its warm-up.
-fn record_with(home: &Home, label: &str, endpoint: &str, action: impl FnOnce()) {
+pub(crate) fn record_with(home: &Home, label: &str, endpoint: &str, action: impl FnOnce()) {
     let start_revision = status(endpoint)["header"]["revision"].as_u64().unwrap();
     let mut command = home.command(&format!("run {label} --endpoints {endpoint} --rate 20 --duration 5 --warm-up 0.5"));
     let recorder = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the recorder starts");

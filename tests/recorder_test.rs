@@ -440,8 +440,8 @@ fn endpoints_are_tested_as_far_as_they_answer() {
     // What is not there is not tested, and said.
     let two =
         parsed(&home.recorder(&format!("test --json --endpoints {},{}", listeners[0], listeners[1])).expect_code(1));
-    let seen = only_failure(&two, "members", &[&listeners[0], &listeners[1]]);
-    assert!(seen.contains("knows 3 members (etcd0, etcd1, etcd2)"), "{seen}");
+    assert_eq!(by_result(&two)["not_made"], ["members"], "{two}");
+    assert!(check(&two, "members")["detail"].as_str().is_some_and(|detail| detail.contains("2 of 3 members")), "{two}");
     let dead = "127.0.0.1:1";
     let half = parsed(
         &home

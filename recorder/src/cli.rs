@@ -21,7 +21,7 @@ use crate::system::access_options::AccessOptions;
 use bench::BenchCommand;
 use cluster_test::TestCommand;
 pub use etcd_options::EtcdOptions;
-pub use places::{ClusterKind, ClusterParser, Places};
+pub use places::{ClusterKind, ClusterParser, ExternalOptions, Places};
 pub use run::{AUTO, DEFAULT_TARGET, FaultKind, RunCommand, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
 use status::StatusCommand;
 pub use sweep::{Preset, Scheduler, SweepCommand};

@@ -17,12 +17,14 @@ pub mod http;
 mod http2_stream;
 pub mod identity;
 pub mod in_use;
-pub mod leader_index;
+mod inspection;
 pub mod local;
 pub mod local_process;
 pub mod maintenance;
+pub mod member_index;
 mod member_processes;
 pub mod member_status;
+pub mod metrics;
 pub mod network;
 pub mod network_location;
 pub mod offloads;
@@ -32,6 +34,7 @@ pub mod quota;
 mod ready;
 pub mod sandbox;
 pub mod sockets;
+pub mod survey;
 pub mod unary;
 
 use std::collections::BTreeMap;
@@ -79,8 +82,12 @@ pub fn member_name(index: impl std::fmt::Display) -> String {
 pub struct Cluster {
     /// The members, by index.
     pub members: Vec<Member>,
-    /// Indices of reported leaders.
-    pub leader_index: leader_index::LeaderIndex,
+    /// Indices of members by their ids.
+    pub member_index: member_index::MemberIndex,
+    /// Where the members' metrics are; empty before [`Cluster::locate_metrics`].
+    pub metrics: Vec<metrics::MetricsSource>,
+    /// The storage quota; unknown before [`Cluster::read_quota`].
+    pub quota: quota::Quota,
     /// Number of voting members that an external cluster lists, which may exceed `members`.
     pub voters: Option<usize>,
     /// Where the clients are.
@@ -103,6 +110,8 @@ pub struct Cluster {
     pub engine: Option<String>,
     /// Notes for the reader of any results, in sentences.
     pub notes: Vec<String>,
+    /// Notes on how the cluster is reached, which hold for all its runs.
+    pub setup_notes: Vec<String>,
     /// The TCP ports of the cluster's traffic.
     pub ports: Ports,
     platform: Platform,
@@ -288,7 +297,10 @@ impl Cluster {
     /// Returns a fresh cluster without further facts.
     fn new(members: Vec<Member>, client: NetworkLocation, platform: Platform) -> Self {
         Self {
-            leader_index: leader_index::LeaderIndex::new(&members),
+            member_index: member_index::MemberIndex::new(&members),
+            metrics: Vec::new(),
+            quota: quota::Quota::unknown(0),
+            setup_notes: Vec::new(),
             voters: None,
             members,
             client,
@@ -431,7 +443,7 @@ impl Cluster {
             let reported = |status: &StatusResponse| (status.leader(), status.raft_term());
             let agreeing = statuses.iter().filter(|other| reported(other) == reported(&status)).count() + 1;
             if status.leader() != 0 && agreeing > self.members.len() / 2 {
-                return Ok(self.leader_index.resolve(status.leader()));
+                return Ok(self.member_index.resolve(status.leader()));
             }
             statuses.push(status);
         }
@@ -439,7 +451,7 @@ impl Cluster {
             return Err(Error::run("no member says who leads"));
         }
         let newest = statuses.iter().filter(|status| status.leader() != 0).max_by_key(|status| status.raft_term());
-        Ok(newest.and_then(|status| self.leader_index.resolve(status.leader())))
+        Ok(newest.and_then(|status| self.member_index.resolve(status.leader())))
     }
 
     /// Returns the condition of each process, and why it cannot answer if it is the cause. `None` outside of the

@@ -26,8 +26,7 @@ use self::timeline::probe::Probes;
 use self::timeline::{EndSignals, PREPARE_AHEAD_NS, Ready};
 use crate::cluster::Cluster;
 use crate::cluster::containers;
-use crate::cluster::member_status::hexadecimal;
-use crate::cluster::quota::Quota;
+use crate::cluster::quota::QuotaWatch;
 use crate::faults::placement;
 use crate::plan::{self, PlannedRun};
 use crate::recording::samplers::Samplers;
@@ -98,7 +97,7 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
     record_final_state(&planned.spec, &cluster, &folder, &mut manifest, setting.signals.clone()).await;
     manifest.cluster.hosts = cluster.member_hosts();
     manifest.leaders.end = cluster.leader().await.ok().flatten();
-    manifest.cluster.outside_leaders = cluster.leader_index.outside_ids().into_iter().map(hexadecimal).collect();
+    manifest::member_ids(&mut manifest, &cluster);
     // A cluster is not reused after a failed run, because it may be the cause.
     if setting.keeps_cluster && ended.is_ok() {
         *kept = Some(cluster);
@@ -156,11 +155,14 @@ async fn execute(
 ) -> Result<()> {
     let leader = leader_at_start(cluster).await?;
     let reachable_leader = leader.filter(|leader| *leader < cluster.members.len());
-    if reachable_leader != leader && spec.workload.attachment == Attachment::Leader {
-        let name = manifest.member_name(0);
+    let is_by_role = !matches!(spec.workload.attachment, Attachment::RoundRobin | Attachment::Member(_));
+    let first = manifest.member_name(0).to_owned();
+    if leader.is_none() && is_by_role {
+        manifest.warnings.push(format!("--attach: no leader was known at the start, so {first} was taken for it"));
+    } else if reachable_leader != leader && spec.workload.attachment == Attachment::Leader {
         manifest
             .warnings
-            .push(format!("--attach leader: the leader is not among the endpoints, so the clients use {name}"));
+            .push(format!("--attach leader: the leader is not among the endpoints, so the clients use {first}"));
     }
     let route = Arc::new(start::route(spec, cluster, reachable_leader.unwrap_or(0)));
     let sink = recording.sink();
@@ -196,8 +198,7 @@ async fn execute(
         let over = EndSignals { workload_ended: workload_ended.clone(), stopped: stopped.clone() };
         timeline::execute(ready, &context, &over, &stop).await
     };
-    // Past its quota a cluster refuses all writes, those of its other users too.
-    let watches_quota = cluster.is_endpoints() || cluster.adopted && !spec.workload.key_prefix.is_empty();
+    let watches_quota = start::is_quota_watched(spec, cluster);
     let (trouble, (end_ns, (mut injected, healed))) = {
         let mut running = std::pin::pin!(async { tokio::join!(load, faults) });
         tokio::select! {
@@ -211,7 +212,7 @@ async fn execute(
 
     drop((progress, probes, ready));
     cluster.wait_for_logs().await;
-    manifest.warnings.extend(samplers.finish().await);
+    manifest.warnings.extend(samplers.finish(&cluster.names()).await);
     manifest.clock.workload_end_ns = *end_ns.as_ref().unwrap_or(&clock.now_ns());
     manifest.clock.ended_unix_ns = clock::unix_ns();
     let unconfirmed = injected.iter_mut().find_map(|injected| injected.unconfirmed.take());
@@ -293,7 +294,7 @@ async fn first_trouble(
         if !watches_quota {
             return std::future::pending().await;
         }
-        match Quota::of(cluster).await {
+        match QuotaWatch::new(cluster).await {
             Ok(room) => room.run_out().await,
             Err(error) => error,
         }

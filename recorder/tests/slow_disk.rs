@@ -187,7 +187,7 @@ async fn wal_fsyncs(cluster: &Cluster, member: usize) -> (f64, f64) {
     let (sockets, address) = (member.location.sockets().clone(), member.own_address);
     let page = member.location.run(async move { http::get(&sockets, address, "/metrics").await });
     let page = page.await.expect("the member's place is there").expect("the member answers");
-    let page = String::from_utf8_lossy(page.as_ref()).into_owned();
+    let page = String::from_utf8_lossy(page.body()).into_owned();
     let value = |name: &str| {
         let line = page.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
         line.and_then(|value| value.parse::<f64>().ok()).unwrap_or_else(|| panic!("no {name} in {page}"))

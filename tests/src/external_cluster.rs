@@ -21,12 +21,21 @@ pub struct Foreign {
 }
 
 impl Foreign {
-    /// Starts `nodes` members with additional flags, separated by spaces, and waits for a leader.
+    /// Starts `nodes` members with additional flags, separated by spaces, and waits for a leader. In the flags, `@N`
+    /// stands for the member's index.
     ///
     /// # Panics
     /// When they do not come up.
     pub fn start(nodes: usize, flags: &str) -> Self {
-        Self::start_with("http", nodes, flags, "")
+        Self::start_program("etcd", nodes, flags)
+    }
+
+    /// As [`Foreign::start`], with another etcd than the one on PATH.
+    ///
+    /// # Panics
+    /// When they do not come up.
+    pub fn start_program(program: &str, nodes: usize, flags: &str) -> Self {
+        Self::start_with(program, "http", nodes, flags, "")
     }
 
     /// As [`Foreign::start`], with clients that speak TLS by the certificate of this name.
@@ -38,7 +47,7 @@ impl Foreign {
         let flags = format!("--cert-file={} --key-file={} {flags}", certificate.display(), key.display());
         let client =
             format!("--cert {} --key {}", made.file("member.pem").display(), made.file("member.key").display());
-        Self::start_with("https", nodes, &flags, &format!("--insecure-skip-tls-verify {client}"))
+        Self::start_with("etcd", "https", nodes, &flags, &format!("--insecure-skip-tls-verify {client}"))
     }
 
     /// Makes the members ask for users. There is `root`, and `guest` who may do nothing, both with this password.
@@ -66,7 +75,7 @@ impl Foreign {
         etcdctl(&self.endpoints[0], &format!("{} {arguments}", self.options))
     }
 
-    fn start_with(scheme: &str, nodes: usize, flags: &str, options: &str) -> Self {
+    fn start_with(program: &str, scheme: &str, nodes: usize, flags: &str, options: &str) -> Self {
         let data = tempfile::Builder::new().prefix("laggard-").tempdir().expect("a temporary folder can be made");
         // Held until all are known, so that no two are the same.
         let held: Vec<_> =
@@ -77,7 +86,7 @@ impl Foreign {
         let (clients, peers) = addresses.split_at(nodes);
         let cluster: Vec<_> = peers.iter().enumerate().map(|(index, peer)| format!("m{index}=http://{peer}")).collect();
         let start = |index: usize| {
-            let mut etcd = Command::new("etcd");
+            let mut etcd = Command::new(program);
             etcd.arg(format!("--name=m{index}"))
                 .arg(format!("--data-dir={}", data.path().join(index.to_string()).display()));
             for (flag, address) in [
@@ -88,7 +97,8 @@ impl Foreign {
             ] {
                 etcd.arg(format!("--{flag}={address}"));
             }
-            etcd.arg(format!("--initial-cluster={}", cluster.join(","))).args(flags.split_whitespace());
+            etcd.arg(format!("--initial-cluster={}", cluster.join(",")))
+                .args(flags.replace("@N", &index.to_string()).split_whitespace());
             etcd.env_remove("ETCD_VERSION").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
             etcd.spawn().expect("etcd starts")
         };

@@ -11,6 +11,7 @@ pub mod graphviz;
 pub mod grid;
 pub mod mermaid;
 pub mod processes;
+pub mod proxies;
 pub mod recorded;
 pub mod user_home;
 pub mod vm;

@@ -12,6 +12,8 @@ use crate::load::OlderFiles;
 pub(crate) struct Known {
     /// Number of members; `None` where rows do not name the member that was asked.
     pub(crate) members: Option<usize>,
+    /// Whether members other than those may respond, as behind a load balancer.
+    pub(crate) has_outside_members: bool,
     /// Whether unacknowledged operations that were sent have a start time.
     pub(crate) starts: bool,
 }
@@ -222,7 +224,7 @@ fn problem(row: &Operation, known: Known) -> Option<String> {
         }
     }
     let members = known.members?;
-    let named = [Some(row.endpoint), row.member].into_iter().flatten();
+    let named = [Some(row.endpoint), row.member.filter(|_| !known.has_outside_members)].into_iter().flatten();
     let unknown = named.into_iter().find(|member| usize::from(*member) >= members)?;
     Some(format!("names member {unknown} of {members}"))
 }

@@ -11,7 +11,7 @@ use super::*;
 use crate::load::OlderFiles;
 
 const MS: i64 = 1_000_000;
-const KNOWN: Known = Known { members: Some(3), starts: true };
+const KNOWN: Known = Known { members: Some(3), has_outside_members: false, starts: true };
 
 /// Returns an acknowledged operation on key 0 at member 0, in flight from `from` to `to` milliseconds.
 fn op(op_id: i64, kind: Kind, (from, to): (i64, i64), revision: i64) -> Operation {

@@ -79,6 +79,7 @@ fn judge(run: &Run, older_files: &OlderFiles) -> Result<Vec<Finding>> {
     let names_members = manifest.knows("operations.endpoint") && manifest.knows("cluster.members");
     let known = Known {
         members: names_members.then_some(manifest.cluster.members.len()),
+        has_outside_members: !manifest.cluster.outside_leaders.is_empty(),
         // The older scripts recorded only when an operation failed.
         starts: manifest.imported.is_none(),
     };

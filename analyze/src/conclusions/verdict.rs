@@ -31,6 +31,9 @@ pub fn clients_in_words(manifest: &Manifest) -> String {
         _ => format!("clients on {name}, not the slow member"),
     };
     match &manifest.spec.workload.attachment {
+        Attachment::RoundRobin if targets.is_empty() && manifest.cluster.unsampled_voters() > 0 => {
+            "clients on the named endpoints".to_owned()
+        }
         Attachment::RoundRobin if targets.is_empty() => "clients on all members".to_owned(),
         Attachment::RoundRobin if targets.len() >= members => "clients on all members, all slow".to_owned(),
         Attachment::RoundRobin => "clients on all members, the slow one among them".to_owned(),

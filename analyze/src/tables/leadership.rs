@@ -55,7 +55,7 @@ impl Run {
         let manifest = &self.listed.manifest;
         let cluster = &manifest.cluster;
         let is_endpoints = manifest.spec.cluster.backend == Backend::Endpoints;
-        if cluster.voters.is_some() || !(is_endpoints || cluster.adopted) {
+        if cluster.voters.is_some() || !cluster.shared_endpoints.is_empty() || !(is_endpoints || cluster.adopted) {
             return Ok(Coverage { unsampled: cluster.unsampled_voters(), is_no_leader_ambiguous: false });
         }
         let samples = self.samples(&["time_ns", "member", "metric", "label", "value"])?;

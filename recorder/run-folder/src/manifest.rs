@@ -190,15 +190,21 @@ pub struct Cluster {
     /// Number of voting members of an external cluster, of which `members` may be a subset; absent where not known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub voters: Option<usize>,
-    /// Ids of the leaders that are not among `members`, in hexadecimal. Their indices follow those of `members`.
+    /// Ids of the members that led or responded but are not among `members`, in hexadecimal. Their indices follow those
+    /// of `members`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outside_leaders: Vec<String>,
+    /// Indices of the entries in `members` that are no member, but an endpoint that leads to several.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub shared_endpoints: Vec<usize>,
 }
 
 impl Cluster {
-    /// Returns the number of voting members that are known not to be among `members`.
+    /// Returns the number of voting members that are known not to be among `members`. Shared endpoints may all reach the
+    /// same member, so with one of them the entries never count as a majority.
     pub fn unsampled_voters(&self) -> usize {
-        self.voters.map_or(0, |voters| voters.saturating_sub(self.members.len()))
+        let unlisted = self.voters.map_or(0, |voters| voters.saturating_sub(self.members.len()));
+        if self.shared_endpoints.is_empty() { unlisted } else { unlisted.max(self.members.len()) }
     }
 
     /// Returns the `members` argument of [`crate::leaders::changes`]. Unsampled voters are assumed to agree with any

@@ -6,7 +6,7 @@ use clap::Args;
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::up::KeptKind;
-use super::{ClusterParser, EtcdOptions};
+use super::{ClusterParser, EtcdOptions, ExternalOptions};
 
 pub(super) const BENCH_HELP: &str = "\
 Three workloads follow each other on one cluster: puts; linearizable gets of the same keys; and transactions that \
@@ -51,6 +51,9 @@ pub struct BenchCommand {
     /// Allow endpoints on other machines; the load slows their users down
     #[arg(long, requires = "endpoints", help_heading = "Cluster")]
     pub allow_remote: bool,
+    /// What the members may not tell themselves.
+    #[command(flatten)]
+    pub external: ExternalOptions,
     /// Which cluster: the one of this kind that is up, else one that is made; docker:NAME for one of several clusters of containers
     #[arg(long, value_parser = ClusterParser::<KeptKind>::of_kinds(), default_value = "auto", help_heading = "Cluster")]
     pub cluster: KeptKind,

@@ -9,7 +9,9 @@ use clap::{Args, ValueEnum};
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::EtcdOptions;
+use crate::cluster::addresses::{self, Endpoint};
 use crate::docker::clusters;
+use crate::system::units;
 
 /// Places that a run needs on this machine, and what its cluster runs in.
 #[derive(Debug, Clone, Args)]
@@ -37,6 +39,29 @@ pub struct Places {
     /// Allow endpoints on other machines; the load slows their users down
     #[arg(long, requires = "endpoints", help_heading = "Cluster")]
     pub allow_remote: bool,
+    /// What the members at `--endpoints` may not tell themselves.
+    #[command(flatten)]
+    pub external: ExternalOptions,
+}
+
+/// Options for members whose metrics are not at their client port.
+#[derive(Debug, Clone, Default, Args)]
+pub struct ExternalOptions {
+    /// Where the members at --endpoints serve /metrics, in any order [default: at their client port, else where the
+    /// settings of a member on this machine say]
+    // The full path keeps clap from taking the list for a repeated option.
+    #[arg(long, value_name = "HOST:PORT,...", value_parser = addresses::parse_metrics, requires = "endpoints", help_heading = "Cluster")]
+    pub metrics_endpoints: Option<std::vec::Vec<Endpoint>>,
+    /// Storage quota of the members, as in 8GiB, where they do not report it
+    #[arg(long, value_name = "SIZE", value_parser = parse_quota, help_heading = "Cluster")]
+    pub quota: Option<u64>,
+}
+
+fn parse_quota(text: &str) -> Result<u64, String> {
+    match units::bytes("the quota", text).map_err(|error| error.to_string())? {
+        0 => Err("give a size above 0; etcd's default is 2GiB".into()),
+        bytes => Ok(bytes),
+    }
 }
 
 /// Checks the name of a host.

@@ -29,6 +29,7 @@ Exit codes:
         "Take the round-trip time and the disk from these members, as in node1:2379,node2:2379; they are only asked for their metrics",
     )),
     mut_arg("allow_remote", |allow| allow.hide(true)),
+    mut_arg("quota", |quota| quota.hide(true)),
 )]
 pub struct TuneCommand {
     /// Round-trip time between members

@@ -22,14 +22,19 @@ pub struct Endpoint {
     pub address: Address,
     /// Whether its scheme asks for TLS or refuses it.
     pub is_tls: Option<bool>,
-    /// Whether it is known to lead to several members, as a load balancer does.
-    pub is_shared: bool,
+    /// Ids of the members that responded there; empty before a survey.
+    pub member_ids: Vec<u64>,
 }
 
 impl Endpoint {
     /// Returns an endpoint without a scheme.
     pub fn new(name: String, address: impl Into<Address>) -> Self {
-        Self { name, address: address.into(), is_tls: None, is_shared: false }
+        Self { name, address: address.into(), is_tls: None, member_ids: Vec::new() }
+    }
+
+    /// Whether it is known to lead to several members, as a load balancer does.
+    pub fn is_shared(&self) -> bool {
+        self.member_ids.len() > 1
     }
 
     /// Returns the host that its certificate must name. Like etcdctl, takes the file name of a socket for one.
@@ -52,34 +57,34 @@ pub fn tcp_addresses(endpoints: &[Endpoint]) -> Option<Vec<SocketAddr>> {
 
 /// Parses the value of `--endpoints`. Names are resolved, IPv4 first.
 pub fn parse(text: &str) -> Result<Vec<Endpoint>> {
-    parse_list("--endpoints", split_list(text), CLIENT_PORT)
+    parse_list(&split_list(text), CLIENT_PORT).map_err(|problem| Error::usage(format!("--endpoints: {problem}")))
 }
 
-/// Parses the value of `--metrics-endpoints`. Without a scheme they speak plain HTTP, even if clients need TLS.
-pub fn parse_metrics(text: &str) -> Result<Vec<Endpoint>> {
-    let entries = split_list(text).into_iter().map(|entry| entry.strip_suffix("/metrics").unwrap_or(entry));
-    let mut endpoints = parse_list("--metrics-endpoints", entries.collect(), METRICS_PORT)?;
+/// Parses a list of addresses of metrics. Without a scheme they speak plain HTTP, even if clients need TLS.
+pub fn parse_metrics(text: &str) -> std::result::Result<Vec<Endpoint>, String> {
+    let entries: Vec<_> = split_list(text).into_iter().map(|entry| entry.trim_end_matches("/metrics")).collect();
+    let mut endpoints = parse_list(&entries, METRICS_PORT)?;
     for endpoint in &mut endpoints {
         endpoint.is_tls.get_or_insert(false);
     }
     Ok(endpoints)
 }
 
-fn parse_list(option: &str, entries: Vec<&str>, default_port: u16) -> Result<Vec<Endpoint>> {
+fn parse_list(entries: &[&str], default_port: u16) -> std::result::Result<Vec<Endpoint>, String> {
     let advice = format!("give hosts and ports as in node1:{default_port},node2:{default_port}");
     if entries.is_empty() {
-        return Err(Error::usage(format!("{option}: an empty list is not an address; {advice}")));
+        return Err(format!("an empty list is not an address; {advice}"));
     }
     let mut endpoints: Vec<Endpoint> = Vec::new();
     for entry in entries {
-        let endpoint = parse_endpoint(entry, default_port)
-            .map_err(|problem| Error::usage(format!("{option}: {entry:?} {problem}; {advice}")))?;
+        let endpoint =
+            parse_endpoint(entry, default_port).map_err(|problem| format!("{entry:?} {problem}; {advice}"))?;
         if let Some(known) = endpoints.iter().find(|known| known.address == endpoint.address) {
-            return Err(Error::usage(if known.name == endpoint.name {
-                format!("{option}: {} is listed twice; leave one out", known.name)
+            return Err(if known.name == endpoint.name {
+                format!("{} is listed twice; leave one out", known.name)
             } else {
-                format!("{option}: {} and {} are the same address; leave one out", known.name, endpoint.name)
-            }));
+                format!("{} and {} are the same address; leave one out", known.name, endpoint.name)
+            });
         }
         endpoints.push(endpoint);
     }
@@ -87,7 +92,7 @@ fn parse_list(option: &str, entries: Vec<&str>, default_port: u16) -> Result<Vec
 }
 
 /// Splits a list that may have been copied from JSON, YAML, Python, a log of etcd, or the help of etcdctl.
-pub(super) fn split_list(text: &str) -> Vec<&str> {
+fn split_list(text: &str) -> Vec<&str> {
     let text = text.trim_matches(|c: char| c == ',' || c.is_whitespace() || is_quote(c));
     let inner = text.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
     // Brackets also enclose IPv6 addresses, as in `[::1],[::2]`.
@@ -102,7 +107,7 @@ fn is_quote(c: char) -> bool {
     matches!(c, '"' | '\'' | '“' | '”' | '‘' | '’')
 }
 
-pub(super) fn parse_endpoint(text: &str, default_port: u16) -> std::result::Result<Endpoint, String> {
+fn parse_endpoint(text: &str, default_port: u16) -> std::result::Result<Endpoint, String> {
     let (rest, is_tls) = match text.split_once(':') {
         Some(("unix", path)) => return parse_socket(path, None),
         Some(("unixs", path)) => return parse_socket(path, Some(true)),

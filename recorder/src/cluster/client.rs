@@ -37,8 +37,10 @@ pub async fn client_with_keepalive(
 pub struct Answer {
     /// Its status.
     pub status: StatusResponse,
-    /// All members that it knows; absent when it does not answer.
+    /// All members that it knows; absent when it does not list them, or a proxy hides them.
     pub list: Option<MemberListResponse>,
+    /// Whether the response came through etcd's grpc-proxy, which lists itself in place of the members.
+    pub is_proxied: bool,
 }
 
 impl Answer {
@@ -47,6 +49,12 @@ impl Answer {
         let ids = self.status.header().map(|header| (header.member_id(), header.cluster_id()));
         let (member, cluster) = ids.unwrap_or_default();
         Identity { member, cluster, listed: self.list.as_ref().map_or(0, |list| list.members().len()) }
+    }
+
+    /// Returns the name of a member in its list; one that was never started has none.
+    pub fn name_of(&self, id: u64) -> Option<&str> {
+        let member = self.list.as_ref()?.members().iter().find(|member| member.id() == id)?;
+        Some(member.name()).filter(|name| !name.is_empty())
     }
 }
 
@@ -86,8 +94,10 @@ pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> 
             });
         }
     };
-    let list = tokio::time::timeout(ANSWER_TIMEOUT, client.member_list()).await;
-    Ok(Answer { status, list: list.ok().and_then(Result::ok) })
+    let list = within(ANSWER_TIMEOUT, client.member_list()).await.ok();
+    let id = member_id(&status);
+    let is_proxied = list.as_ref().is_some_and(|list| list.members().iter().all(|member| member.id() != id));
+    Ok(Answer { status, list: list.filter(|_| !is_proxied), is_proxied })
 }
 
 /// Requests the status of several members at once, so that one without an answer delays nothing.

@@ -8,11 +8,13 @@ use std::time::{Duration, Instant};
 use futures_util::future::join_all;
 
 use super::access::Access;
-use super::client::{self, Answer};
+use super::client::Answer;
+use super::identity::{self, Identity};
 use super::local_process::LocalProcess;
+use super::member_index::MemberIndex;
 use super::network_location::{NetworkLocation, client_threads};
 use super::sockets::Sockets;
-use super::{Cluster, Member, MemberId, Platform, identity};
+use super::{Cluster, Member, MemberId, Platform, etcd};
 use crate::cluster::addresses::Endpoint;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
@@ -41,7 +43,12 @@ impl Cluster {
         let client = NetworkLocation::with_sockets(Sockets::own(access.clone()), "client", client_threads())?;
         let members = endpoints.iter().map(member).collect();
         let mut cluster = Self { adopted: true, ..Self::new(members, client, Platform::Endpoints(processes.to_vec())) };
+        cluster.member_index = MemberIndex::for_endpoints(&cluster.members, endpoints);
         cluster.look_at_endpoints().await?;
+        // Numbered now, so that the manifest of a killed recorder has them too.
+        for id in endpoints.iter().flat_map(|endpoint| &endpoint.member_ids) {
+            cluster.member_index.resolve(*id);
+        }
         Ok(cluster)
     }
 
@@ -86,13 +93,17 @@ impl Cluster {
             terminal::line(format_args!("warning: {note}"));
         }
         self.notes = notes;
-        if let Some(seen) = seen.first() {
-            seen.status.version().clone_into(&mut self.version);
+        if !seen.is_empty() {
+            self.version = etcd::common_version(seen.iter().map(|answer| answer.status.version()));
         }
         self.voters = count_voters(seen.iter().copied());
         let mut identities = Vec::new();
-        for (member, answer) in self.members.iter_mut().zip(&answers) {
+        for (index, (member, answer)) in self.members.iter_mut().zip(&answers).enumerate() {
             let Ok(seen) = answer else { continue };
+            if self.member_index.is_shared(index) {
+                identities.push((member.name.as_str(), Identity { member: 0, ..seen.identity() }));
+                continue;
+            }
             member.id.set(seen.identity().member);
             let listed = seen.list.iter().flat_map(|list| list.members()).find(|listed| listed.id() == member.id.get());
             if let Some(url) = listed.and_then(|listed| listed.peer_urls().first()) {
@@ -122,34 +133,6 @@ pub fn count_voters<'a>(answers: impl Iterator<Item = &'a Answer>) -> Option<usi
 
 fn knows_leader(answer: &Answer) -> bool {
     answer.status.leader() != 0
-}
-
-/// Returns the endpoints without learners, which accept neither puts nor linearizable reads, with their members' answers,
-/// and a note on each learner.
-pub async fn voters(
-    endpoints: Vec<Endpoint>,
-    access: &Access,
-) -> (Vec<(Endpoint, std::result::Result<Answer, String>)>, Vec<String>) {
-    let answers =
-        client::ask_all(&Sockets::own(access.clone()), endpoints.iter().map(|endpoint| endpoint.address)).await;
-    let (mut voters, mut notes) = (Vec::new(), Vec::new());
-    for (endpoint, answer) in endpoints.into_iter().zip(answers) {
-        match answer {
-            Ok(answer) if answer.status.is_learner() => notes.push(format!(
-                "{} is a learner, which takes no puts, and is left out until it is promoted (etcdctl member promote)",
-                endpoint.name
-            )),
-            // A member that does not answer is reported later.
-            answer => voters.push((endpoint, answer)),
-        }
-    }
-    (voters, notes)
-}
-
-/// As [`voters`], without the answers.
-pub async fn without_learners(endpoints: Vec<Endpoint>, access: &Access) -> (Vec<Endpoint>, Vec<String>) {
-    let (voters, notes) = voters(endpoints, access).await;
-    (voters.into_iter().map(|(endpoint, _)| endpoint).collect(), notes)
 }
 
 /// Refuses endpoints that should not get a high load.

@@ -3,7 +3,7 @@
 /// The ids that a member reports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Identity {
-    /// etcd's id of the member.
+    /// etcd's id of the member; 0 for an endpoint that leads to several.
     pub member: u64,
     /// etcd's id of its cluster.
     pub cluster: u64,
@@ -40,7 +40,7 @@ pub fn problem(members: &[(&str, Identity)]) -> Option<String> {
         ));
     }
     let twice = members.iter().enumerate().find_map(|(at, (_, its))| {
-        members[..at].iter().any(|(_, earlier)| earlier.member == its.member).then_some(its.member)
+        members[..at].iter().any(|(_, earlier)| its.member != 0 && earlier.member == its.member).then_some(its.member)
     })?;
     Some(format!("{} are the same member; leave all but one out", names(&|its| its.member == twice)))
 }

@@ -1,14 +1,12 @@
-//! Watches the free space of an external cluster: past its quota, etcd refuses all writes, those of its users too,
-//! until it is cleaned up by hand.
+//! Watches the free space of a cluster: past its quota, etcd refuses all writes, also those of its other users, until it
+//! is cleaned up by hand.
 
 use std::time::Duration;
 
 use etcd_client::{Client, StatusResponse};
 use tokio::task::JoinSet;
 
-use super::address::Address;
-use super::sockets::Sockets;
-use super::{Cluster, client, http};
+use super::{Cluster, client};
 use crate::system::error::{Error, Result};
 use crate::system::units::bytes_in_words;
 
@@ -16,69 +14,114 @@ use crate::system::units::bytes_in_words;
 pub const DEFAULT_QUOTA_BYTES: u64 = 2 << 30;
 /// One part in this many of the quota is left free, for the users and for what is written between two checks.
 const LEFT_FREE: u64 = 8;
+/// While the quota is unknown, the database may grow by one part in this many, or by [`UNKNOWN_GROWTH_BYTES`].
+const UNKNOWN_GROWTH: u64 = 16;
+const UNKNOWN_GROWTH_BYTES: u64 = 8 << 20;
 /// Pause between two checks.
-const LOOK_INTERVAL: Duration = Duration::from_millis(250);
-/// The same where less than this many bytes are free, which the fastest clients fill within that pause.
-const LOOK_INTERVAL_SMALL: Duration = Duration::from_millis(10);
+const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+/// The same where less than [`SMALL_BYTES`] are free, which the fastest clients fill within that pause.
+const CHECK_INTERVAL_SMALL: Duration = Duration::from_millis(10);
 const SMALL_BYTES: u64 = 256 << 20;
-/// Time limit for a member's answer.
-const ANSWER_TIMEOUT: Duration = Duration::from_secs(1);
-const QUOTA_METRIC: &str = "etcd_server_quota_backend_bytes ";
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// The alarm that members raise past the quota.
 const ALARM: &str = "alarm:NOSPACE";
-/// Advice for the cluster's operators.
-const NEXT_STEP: &str = "`etcdctl compact` and `etcdctl defrag` on each member make room, and `etcdctl alarm disarm` takes a \
-                         NOSPACE alarm back";
+const FULL_NEXT_STEP: &str = "`etcdctl compact` and `etcdctl defrag` on each member make room, and `etcdctl alarm disarm` \
+                              takes a NOSPACE alarm back";
+pub(super) const UNKNOWN_NEXT_STEP: &str =
+    "name the members' --listen-metrics-urls with --metrics-endpoints, or their --quota-backend-bytes with --quota";
 
 /// Returns how much of a quota may be used.
 pub fn usable(quota_bytes: u64) -> u64 {
     quota_bytes - quota_bytes / LEFT_FREE
 }
 
-/// Members and their quotas.
-pub struct Quota(Vec<Watched>);
-
-/// A member whose database size is watched.
-struct Watched {
-    name: String,
-    client: Client,
-    quota_bytes: u64,
+/// The storage quota of a cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Quota {
+    /// The smallest quota of its members, in bytes.
+    Known(u64),
+    /// No member reports one.
+    Unknown {
+        /// The size to which the database may grow all the same.
+        allowed_bytes: u64,
+    },
+    /// The members have none.
+    Disabled,
 }
 
 impl Quota {
-    /// Reads the quotas of the cluster's members. A member that does not report one has the default.
-    pub async fn of(cluster: &Cluster) -> Result<Self> {
-        let sockets = cluster.client.sockets();
-        let asked: Vec<_> = cluster
-            .members
-            .iter()
-            .map(|member| tokio::spawn(quota_bytes(sockets.clone(), member.client_address)))
-            .collect();
-        let mut watched = Vec::new();
-        for (member, asked) in cluster.members.iter().zip(asked) {
-            let client = client(sockets, member.client_address).await?;
-            let quota_bytes = asked.await.ok().flatten().unwrap_or(DEFAULT_QUOTA_BYTES);
-            watched.push(Watched { name: member.name.clone(), client, quota_bytes });
-        }
-        Ok(Self(watched))
+    /// Returns the limit for a database of this size whose quota is unknown.
+    pub(super) fn unknown(db_bytes: u64) -> Self {
+        let grown = db_bytes + UNKNOWN_GROWTH_BYTES.max(db_bytes / UNKNOWN_GROWTH);
+        let may_be_default = db_bytes < DEFAULT_QUOTA_BYTES;
+        Self::Unknown { allowed_bytes: if may_be_default { grown.min(usable(DEFAULT_QUOTA_BYTES)) } else { grown } }
     }
 
-    /// Checks that `bytes_to_write` fit in every member that answers. `options` are those that they follow from.
+    fn allowed_bytes(self) -> u64 {
+        match self {
+            Self::Known(bytes) => usable(bytes),
+            Self::Unknown { allowed_bytes } => allowed_bytes,
+            Self::Disabled => u64::MAX,
+        }
+    }
+
+    /// Returns why the database may not grow further.
+    fn reason(self) -> String {
+        match self {
+            Self::Known(bytes) => {
+                format!("past its quota of {} the cluster refuses every write", bytes_in_words(bytes))
+            }
+            _ => format!("may only grow to {} while its quota is unknown", bytes_in_words(self.allowed_bytes())),
+        }
+    }
+
+    fn next_step(self) -> &'static str {
+        if matches!(self, Self::Unknown { .. }) { UNKNOWN_NEXT_STEP } else { FULL_NEXT_STEP }
+    }
+}
+
+/// Compares the members' database sizes with the quota.
+pub struct QuotaWatch(Vec<WatchedMember>);
+
+struct WatchedMember {
+    name: String,
+    client: Client,
+    quota: Quota,
+}
+
+/// Why nothing more may be written.
+struct Shortage {
+    problem: String,
+    next_step: &'static str,
+}
+
+impl QuotaWatch {
+    /// Returns a watch of the cluster's members, by the quota that [`Cluster::read_quota`] has found.
+    pub async fn new(cluster: &Cluster) -> Result<Self> {
+        let mut members = Vec::new();
+        for member in &cluster.members {
+            let client = client(cluster.client.sockets(), member.client_address).await?;
+            members.push(WatchedMember { name: member.name.clone(), client, quota: cluster.quota });
+        }
+        Ok(Self(members))
+    }
+
+    /// Checks that `bytes_to_write` fit in every member that responds. `options` are those that they follow from.
     pub async fn check(&mut self, options: &str, bytes_to_write: u64) -> Result<()> {
         for member in &mut self.0 {
             let Some(status) = member.status().await else { continue };
-            if let Some(problem) = member.problem(&status) {
-                return Err(Error::environment(format!("{problem}, so nothing was written; {NEXT_STEP}")));
+            if let Some(Shortage { problem, next_step }) = member.shortage(&status) {
+                return Err(Error::environment(format!("{problem}, so nothing was written; {next_step}")));
             }
-            let (held, quota_bytes) = (db_size(&status), member.quota_bytes);
-            if held + bytes_to_write > usable(quota_bytes) {
+            if db_size(&status) + bytes_to_write > member.quota.allowed_bytes() {
                 return Err(Error::usage(format!(
-                    "{options}: puts and transactions would write {}, but the database of {} holds {} already, and past its quota \
-                     of {} the cluster refuses every write; measure less, or make room: {NEXT_STEP}",
+                    "{options}: puts and transactions would write {}, but the database of {} holds {} already, and {}; \
+                     measure less, or else: {}",
                     bytes_in_words(bytes_to_write),
                     member.name,
-                    bytes_in_words(held),
-                    bytes_in_words(quota_bytes)
+                    bytes_in_words(db_size(&status)),
+                    member.quota.reason(),
+                    member.quota.next_step()
                 )));
             }
         }
@@ -88,68 +131,51 @@ impl Quota {
     /// Checks the members at intervals, and returns the reason once nothing more may be written.
     pub async fn run_out(self) -> Error {
         // One task for each, so that a silent member does not delay the checks of the others.
-        let mut looks: JoinSet<_> = self.0.into_iter().map(Watched::run_out).collect();
-        while let Some(look) = looks.join_next().await {
-            if let Ok(problem) = look {
-                return Error::run(format!("{problem}, so the run was ended; {NEXT_STEP}"));
+        let mut checks: JoinSet<_> = self.0.into_iter().map(WatchedMember::run_out).collect();
+        match checks.join_next().await {
+            Some(Ok(Shortage { problem, next_step })) => {
+                Error::run(format!("{problem}, so the run was ended; {next_step}"))
             }
+            Some(Err(error)) => Error::run(format!("the database's size cannot be watched: {error}")),
+            None => std::future::pending().await,
         }
-        std::future::pending().await
     }
 }
 
-impl Watched {
+impl WatchedMember {
+    /// Returns `None` for a member that does not respond, which shows in the operations.
     async fn status(&mut self) -> Option<StatusResponse> {
-        client::status(&mut self.client, ANSWER_TIMEOUT).await.ok()
+        client::status(&mut self.client, STATUS_TIMEOUT).await.ok()
     }
 
-    async fn run_out(mut self) -> String {
-        let mut interval = LOOK_INTERVAL_SMALL;
+    async fn run_out(mut self) -> Shortage {
+        let mut interval = CHECK_INTERVAL_SMALL;
         loop {
             tokio::time::sleep(interval).await;
-            // That it does not answer shows in the operations.
             let Some(status) = self.status().await else { continue };
-            let is_small = usable(self.quota_bytes).saturating_sub(db_size(&status)) < SMALL_BYTES;
-            interval = if is_small { LOOK_INTERVAL_SMALL } else { LOOK_INTERVAL };
-            if let Some(problem) = self.problem(&status) {
-                return problem;
+            let is_small = self.quota.allowed_bytes().saturating_sub(db_size(&status)) < SMALL_BYTES;
+            interval = if is_small { CHECK_INTERVAL_SMALL } else { CHECK_INTERVAL };
+            if let Some(shortage) = self.shortage(&status) {
+                return shortage;
             }
         }
     }
 
-    /// Returns why nothing more may be written.
-    fn problem(&self, status: &StatusResponse) -> Option<String> {
+    fn shortage(&self, status: &StatusResponse) -> Option<Shortage> {
         if status.errors().iter().any(|error| error.contains(ALARM)) {
-            return Some(format!("the cluster refuses every write (alarm NOSPACE, as {} says)", self.name));
+            let problem = format!("the cluster refuses every write (alarm NOSPACE, as {} says)", self.name);
+            return Some(Shortage { problem, next_step: FULL_NEXT_STEP });
         }
-        let held = db_size(status);
-        (held > usable(self.quota_bytes)).then(|| {
-            format!(
-                "the database of {} holds {} of its quota of {}, past which the cluster refuses every write",
-                self.name,
-                bytes_in_words(held),
-                bytes_in_words(self.quota_bytes)
-            )
+        (db_size(status) > self.quota.allowed_bytes()).then(|| {
+            let size = bytes_in_words(db_size(status));
+            let problem = format!("the database of {} holds {size}, and {}", self.name, self.quota.reason());
+            Shortage { problem, next_step: self.quota.next_step() }
         })
     }
 }
 
-fn db_size(status: &StatusResponse) -> u64 {
-    u64::try_from(status.db_size()).unwrap_or(0)
-}
-
-/// Requests a member's quota.
-async fn quota_bytes(sockets: Sockets, address: Address) -> Option<u64> {
-    let page = http::get(&sockets, address, "/metrics");
-    let page = tokio::time::timeout(ANSWER_TIMEOUT, page).await.ok()?.ok()?;
-    quota_on(&String::from_utf8_lossy(&page))
-}
-
-/// Returns the quota from a page of metrics. etcd reports 0 or less where none is set, and then uses the default or
-/// none.
-fn quota_on(page: &str) -> Option<u64> {
-    let value: f64 = page.lines().find_map(|line| line.strip_prefix(QUOTA_METRIC))?.trim().parse().ok()?;
-    (value >= 1.0).then_some(value as u64)
+pub(super) fn db_size(status: &StatusResponse) -> u64 {
+    status.db_size().max(0).unsigned_abs()
 }
 
 #[cfg(test)]
@@ -157,18 +183,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_quota_is_read_from_the_metrics() {
-        let page =
-            |value: &str| format!("# TYPE etcd_server_quota_backend_bytes gauge\n{QUOTA_METRIC}{value}\nother 1\n");
-        assert_eq!(quota_on(&page("2.147483648e+09")), Some(DEFAULT_QUOTA_BYTES));
-        assert_eq!(quota_on(&page("3.3554432e+07")), Some(32 << 20));
-        for unknown in [page("0"), page("-1"), page("NaN"), page("much"), "other 1\n".to_owned()] {
-            assert_eq!(quota_on(&unknown), None, "{unknown}");
-        }
+    fn an_eighth_stays_free() {
+        assert_eq!(Quota::Known(DEFAULT_QUOTA_BYTES).allowed_bytes(), (2 << 30) - (256 << 20));
     }
 
     #[test]
-    fn an_eighth_stays_free() {
-        assert_eq!(usable(DEFAULT_QUOTA_BYTES), (2 << 30) - (256 << 20));
+    fn an_unknown_quota_allows_little_growth() {
+        let allowed_mib = [0, 100, 1600, 1780, 4096].map(|mib| Quota::unknown(mib << 20).allowed_bytes() >> 20);
+        assert_eq!(allowed_mib, [8, 108, 1700, 1792, 4352]);
     }
 }

@@ -42,6 +42,7 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
         endpoints: None,
         hosts: Vec::new(),
         allow_remote: false,
+        external: typed.external.clone(),
     };
     let (running, notes) = cluster_source::choose(typed, &places, &mut specs)?;
     // From here on, something has to be removed at the end, so signals must not end the process.

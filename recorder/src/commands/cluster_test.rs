@@ -25,7 +25,7 @@ use crate::cli::up::KeptKind;
 use crate::commands::up::containers;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::{signals, terminal};
-use cluster_source::TestedCluster;
+use cluster_source::{Reach, TestedCluster};
 use context::TestContext;
 use finding::{CheckError, Failure, Finding, in_words, names};
 use report::{CheckResult, TestReport, Verdict};
@@ -210,6 +210,11 @@ async fn run_check(check: CheckName, test: &TestContext, signals: &Signals) -> C
 /// Runs a check. A check that succeeded on only some of the members counts as not made, so that `--skip members` with a
 /// dead member does not pass.
 async fn find(check: CheckName, test: &TestContext) -> Finding {
+    if let (CheckName::Members | CheckName::Replication, Reach::Hidden(endpoint)) = (check, &test.reach) {
+        return Err(CheckError::NotMade(format!(
+            "{endpoint} is a proxy or load balancer; name the members' own addresses, or add --skip {check}"
+        )));
+    }
     if check == CheckName::Members {
         return members::check(test).await;
     }

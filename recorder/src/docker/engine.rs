@@ -44,8 +44,8 @@ impl Engine {
         }
         let settings =
             set("DOCKER_CONFIG").map(PathBuf::from).or_else(|| Some(Path::new(&set("HOME")?).join(".docker")));
-        let context = settings.and_then(|folder| context(&folder, set("DOCKER_CONTEXT")));
-        let Some((name, host)) = context else { return Self::connect_to(None).await };
+        let context = settings.map(|folder| context(&folder, set("DOCKER_CONTEXT"))).transpose()?;
+        let Some((name, host)) = context.flatten() else { return Self::connect_to(None).await };
         let connected = Self::connect_to(Some(&host)).await;
         connected.map_err(|error| {
             Error::environment(format!(
@@ -110,15 +110,25 @@ impl Engine {
 }
 
 /// Returns name and address of the Docker context that a variable or the user's settings select; `None` for the default
-/// one.
-fn context(settings: &Path, asked: Option<String>) -> Option<(String, String)> {
-    let read = |path: PathBuf| serde_json::from_slice::<serde_json::Value>(&std::fs::read(path).ok()?).ok();
-    let in_use = || Some(read(settings.join("config.json"))?["currentContext"].as_str()?.to_owned());
-    let name = asked.or_else(in_use).filter(|name| !name.is_empty() && name != "default")?;
-    let all = std::fs::read_dir(settings.join("contexts/meta")).ok()?.flatten();
-    let mut all = all.filter_map(|folder| read(folder.path().join("meta.json")));
-    let host = all.find(|meta| meta["Name"] == name.as_str())?["Endpoints"]["docker"]["Host"].as_str()?.to_owned();
-    Some((name, host))
+/// one. Fails if the selected one cannot be read, since the default engine has other containers.
+fn context(settings: &Path, asked: Option<String>) -> Result<Option<(String, String)>> {
+    // Like Docker's client, ignores a damaged config.json.
+    let name = asked.or_else(|| Some(read_json(&settings.join("config.json"))?["currentContext"].as_str()?.to_owned()));
+    let Some(name) = name.filter(|name| !name.is_empty() && name != "default") else { return Ok(None) };
+    let folders = std::fs::read_dir(settings.join("contexts/meta")).into_iter().flatten().flatten();
+    let mut contexts = folders.filter_map(|folder| read_json(&folder.path().join("meta.json")));
+    let meta = contexts.find(|meta| meta["Name"] == name.as_str());
+    match meta.as_ref().and_then(|meta| meta["Endpoints"]["docker"]["Host"].as_str()) {
+        Some(host) => Ok(Some((name, host.to_owned()))),
+        None => Err(Error::environment(format!(
+            "Docker context {name} is not found in {}; `docker context use default` or unsetting DOCKER_CONTEXT leaves it",
+            settings.display()
+        ))),
+    }
+}
+
+fn read_json(path: &Path) -> Option<serde_json::Value> {
+    serde_json::from_slice(&std::fs::read(path).ok()?).ok()
 }
 
 /// Returns the socket in `DOCKER_HOST`.
@@ -223,19 +233,20 @@ mod tests {
             std::fs::create_dir_all(folder.join(path).parent().unwrap()).unwrap();
             std::fs::write(folder.join(path), text).unwrap();
         };
-        assert_eq!(context(folder, None), None);
+        assert_eq!(context(folder, None).unwrap(), None);
         for (id, name) in [("a1", "rootless"), ("b2", "far")] {
             let meta = format!(r#"{{"Name":"{name}","Endpoints":{{"docker":{{"Host":"unix:///run/{name}.sock"}}}}}}"#);
             write(&format!("contexts/meta/{id}/meta.json"), &meta);
         }
-        assert_eq!(context(folder, None), None);
+        assert_eq!(context(folder, None).unwrap(), None);
         let named = |name: &str| Some((name.to_owned(), format!("unix:///run/{name}.sock")));
         write("config.json", r#"{"currentContext":"rootless"}"#);
-        assert_eq!(context(folder, None), named("rootless"));
-        assert_eq!(context(folder, Some("far".into())), named("far"));
-        assert_eq!(context(folder, Some("default".into())), None);
+        assert_eq!(context(folder, None).unwrap(), named("rootless"));
+        assert_eq!(context(folder, Some("far".into())).unwrap(), named("far"));
+        assert_eq!(context(folder, Some("default".into())).unwrap(), None);
+        assert!(context(folder, Some("gone".into())).unwrap_err().to_string().contains("context gone is not found"));
         write("config.json", "{");
-        assert_eq!(context(folder, None), None);
+        assert_eq!(context(folder, None).unwrap(), None);
     }
 
     #[test]

@@ -6,9 +6,10 @@ use run_folder::spec::{Backend, ClientPlace, Direction, Effect, FaultSpec, Scope
 use crate::cli::Places;
 use crate::cluster::access::Access;
 use crate::cluster::addresses::{self, Endpoint};
-use crate::cluster::client::Answer;
-use crate::cluster::endpoints::{check, count_voters, voters};
+use crate::cluster::endpoints::{check, count_voters};
+use crate::cluster::etcd::common_version;
 use crate::cluster::local_process::{self, LocalProcess};
+use crate::cluster::survey::Survey;
 use crate::faults::{Mechanism, kinds};
 use crate::system::error::{Error, Result};
 use crate::system::{runtime, terminal};
@@ -35,12 +36,22 @@ pub struct RunningMembers {
     pub version: String,
     /// etcd's id of the cluster; 0 when unknown.
     pub cluster_id: u64,
+    /// Notes on the endpoints, in sentences.
+    pub notes: Vec<String>,
 }
 
 impl RunningMembers {
     /// Returns members at these addresses, of which nothing else is known.
     pub fn at(endpoints: Vec<Endpoint>, access: Access) -> Self {
-        Self { endpoints, access, processes: Vec::new(), enter: None, version: String::new(), cluster_id: 0 }
+        Self {
+            endpoints,
+            access,
+            processes: Vec::new(),
+            enter: None,
+            version: String::new(),
+            cluster_id: 0,
+            notes: Vec::new(),
+        }
     }
 }
 
@@ -52,8 +63,6 @@ pub(super) struct Found {
     no_process: Option<Error>,
     /// Number of members with a vote; 0 if none of them lists the others.
     voters: usize,
-    /// Notes on the endpoints, in sentences.
-    pub(super) notes: Vec<String>,
 }
 
 /// Finds the members at `--endpoints`, with the names that they have in their cluster.
@@ -62,31 +71,45 @@ pub(super) fn find(places: &Places) -> Result<Found> {
     let endpoints = addresses::parse(typed)?;
     check(&endpoints, places.allow_remote)?;
     let access = addresses::access(&endpoints)?;
-    let (voters, notes) = runtime()?.block_on(voters(endpoints, &access));
-    let answers = || voters.iter().filter_map(|(_, answer)| answer.as_ref().ok());
-    let version = answers().next().map_or("", |answer| answer.status.version()).to_owned();
-    let cluster_id = answers().next().map_or(0, |answer| answer.identity().cluster);
-    let count = count_voters(answers()).unwrap_or(0);
-    let names: Vec<_> = voters.iter().map(|(_, answer)| name_of(answer.as_ref().ok()?)).collect();
-    let is_own = |name: &String| !name.is_empty() && names.iter().flatten().filter(|other| *other == name).count() == 1;
-    let named = voters.into_iter().zip(&names).map(|((endpoint, _), name)| match name {
-        Some(name) if is_own(name) => Endpoint { name: name.clone(), ..endpoint },
-        _ => endpoint,
-    });
-    let endpoints: Vec<_> = named.collect();
-    let processes = local_process::listening_at(endpoints.iter().map(|endpoint| endpoint.address));
-    let (processes, no_process) = match processes {
+    let survey = runtime()?.block_on(Survey::new(endpoints, &access)).without_learners();
+    let version = common_version(survey.answers().map(|answer| answer.status.version()));
+    let cluster_id = survey.answers().next().map_or(0, |answer| answer.identity().cluster);
+    let voters = count_voters(survey.answers()).unwrap_or(0);
+    let endpoints = with_member_names(&survey);
+    let (processes, no_process) = match find_processes(&endpoints) {
         Ok(processes) => (processes, None),
         Err(error) => (Vec::new(), Some(error)),
     };
-    let members = RunningMembers { processes, version, cluster_id, ..RunningMembers::at(endpoints, access) };
-    Ok(Found { members, no_process, voters: count, notes })
+    let members =
+        RunningMembers { endpoints, access, processes, enter: None, version, cluster_id, notes: survey.notes };
+    Ok(Found { members, no_process, voters })
 }
 
-/// Returns the name that a member has in its cluster.
-fn name_of(answer: &Answer) -> Option<String> {
-    let id = answer.identity().member;
-    answer.list.as_ref()?.members().iter().find(|member| member.id() == id).map(|member| member.name().to_owned())
+/// Names each endpoint after its member, if it leads to only one and no other endpoint's member has that name.
+fn with_member_names(survey: &Survey) -> Vec<Endpoint> {
+    let names = survey.responses.iter().map(|(endpoint, response)| match endpoint.member_ids[..] {
+        [id] => response.as_ref().ok()?.name_of(id),
+        _ => None,
+    });
+    let names: Vec<_> = names.collect();
+    let mut endpoints = survey.endpoints();
+    for (endpoint, name) in endpoints.iter_mut().zip(&names) {
+        if let Some(name) = name.filter(|_| names.iter().filter(|other| *other == name).count() == 1) {
+            name.clone_into(&mut endpoint.name);
+        }
+    }
+    endpoints
+}
+
+fn find_processes(endpoints: &[Endpoint]) -> Result<Vec<LocalProcess>> {
+    if let Some(shared) = endpoints.iter().find(|endpoint| endpoint.is_shared()) {
+        return Err(Error::environment(format!(
+            "{} leads to several members, so a fault has no target; name the members' own addresses, or record without \
+             a fault",
+            shared.name
+        )));
+    }
+    local_process::listening_at(endpoints.iter().map(|endpoint| endpoint.address))
 }
 
 /// Keeps the keys of a run below the recorder's own prefix.
@@ -98,7 +121,7 @@ pub(super) fn keep_to_own_keys(workload: &mut WorkloadSpec) {
 
 /// Prepares the specs of runs on these members, which get the faults that are possible there.
 pub(super) fn apply(specs: &mut [&mut RunSpec], found: &Found) -> Result<()> {
-    found.notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
+    found.members.notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
     let members = found.members.endpoints.len();
     if let Some(error) = &found.no_process
         && specs.iter().any(|spec| spec.has_fault())
@@ -141,6 +164,13 @@ fn check_packets(fault: &FaultSpec, found: &Found) -> Result<()> {
         return Err(Error::usage(format!(
             "--fault {kind}: {} has an IPv6 address, and packets are held for IPv4 only; name its IPv4 address",
             endpoint.name
+        )));
+    }
+    let has_socket_file = endpoints.iter().any(|endpoint| endpoint.address.tcp().is_none());
+    let lacks_ports = found.members.processes.iter().any(|process| process.ports.is_empty());
+    if has_socket_file && fault.scope == Scope::Clients || lacks_ports {
+        return Err(Error::usage(format!(
+            "--fault {kind}: traffic through a Unix socket has no packets; use --fault pause or cpu"
         )));
     }
     match found.voters {

@@ -5,6 +5,7 @@ use run_folder::manifest::{self, Clock, Generator, Leaders, Manifest, Member, Ro
 use run_folder::spec::Attachment;
 
 use crate::cluster::Cluster;
+use crate::cluster::member_status::hexadecimal;
 use crate::plan::PlannedRun;
 use crate::recording::Recording;
 use crate::run::timeline::Injected;
@@ -59,13 +60,25 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         hosts: Vec::new(),
         voters: cluster.voters,
         outside_leaders: Vec::new(),
+        shared_endpoints: cluster.member_index.shared_endpoints().to_vec(),
     };
-    manifest.warnings.extend(cluster.notes.iter().cloned());
+    member_ids(manifest, cluster);
+    manifest.warnings.extend(cluster.setup_notes.iter().chain(&cluster.notes).cloned());
     let known = known_faults::in_run(&cluster.version, &manifest.spec);
     let known: Vec<_> = known.map(|fault| format!("etcd {}: {fault}", cluster.version)).collect();
     manifest.warnings.extend(known);
     if cluster.data_file_system == "tmpfs" {
         manifest.warnings.push("the members' data lie on a tmpfs, where fsync costs nothing".into());
+    }
+}
+
+/// Adds the ids of members that were unknown so far. A member that was replaced keeps the id that it had at the start.
+pub(super) fn member_ids(manifest: &mut Manifest, cluster: &Cluster) {
+    manifest.cluster.outside_leaders = cluster.member_index.outside_ids().into_iter().map(hexadecimal).collect();
+    if cluster.is_endpoints() {
+        for (recorded, member) in manifest.cluster.members.iter_mut().zip(&cluster.members) {
+            recorded.id = hexadecimal(member.id.get());
+        }
     }
 }
 
@@ -106,8 +119,13 @@ fn fault(manifest: &mut Manifest, number: usize, injected: Injected) {
 /// Adds how well the recorder kept up, and the machine's load meanwhile.
 pub(super) fn generator(manifest: &mut Manifest, start: &Usage, recording: &Recording) {
     let now = Usage::now();
-    let total_ticks = now.ticks.1.saturating_sub(start.ticks.1).max(1);
-    manifest.host.steal_percent = now.ticks.0.saturating_sub(start.ticks.0) as f64 * 100.0 / total_ticks as f64;
+    match start.ticks.zip(now.ticks) {
+        Some(((steal_before, total_before), (steal, total))) => {
+            let total_ticks = total.saturating_sub(total_before).max(1);
+            manifest.host.steal_percent = steal.saturating_sub(steal_before) as f64 * 100.0 / total_ticks as f64;
+        }
+        None => manifest.warnings.push("/proc/stat cannot be read, so this machine's steal time is unknown".into()),
+    }
     manifest.host.load_average[1] = host_info::load_average();
     let live = recording.sink().live();
     let (generator, counts) = (live.generator(), live.counts());
@@ -127,7 +145,7 @@ pub(super) fn generator(manifest: &mut Manifest, start: &Usage, recording: &Reco
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Usage {
     cpu_ns: u64,
-    ticks: (u64, u64),
+    ticks: Option<(u64, u64)>,
 }
 
 impl Usage {

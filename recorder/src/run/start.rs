@@ -6,7 +6,7 @@ use run_folder::spec::{ClientPlace, RunSpec, Target};
 use crate::cluster::containers::Containers;
 use crate::cluster::etcd::Program;
 use crate::cluster::filled_data::FilledData;
-use crate::cluster::quota::Quota;
+use crate::cluster::quota::QuotaWatch;
 use crate::cluster::{Cluster, member_name};
 use crate::faults::target;
 use crate::plan::PlannedRun;
@@ -35,6 +35,9 @@ pub(super) async fn start(
         None => new_cluster(planned, members, folder).await?,
     };
     let ready = async {
+        if cluster.served_runs == 0 {
+            inspect(planned, &mut cluster).await?;
+        }
         fill_database(planned, members, &mut cluster).await?;
         if let Some(member) = client_member(&planned.spec, &cluster).await? {
             cluster.place_clients(member)?;
@@ -64,11 +67,9 @@ async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &Run
             return Cluster::on_hosts(hosts, programs, &data, planned.places.data_dir.as_deref()).await;
         }
         ClusterSource::Endpoints(addressed) => {
-            let cluster = Cluster::of_endpoints(&addressed.endpoints, &addressed.access, &addressed.processes).await?;
-            // Of other runs it is not known how much they will write; the quota is watched meanwhile.
-            let is_benchmark = planned.spec.workload.key_prefix == KEY_PREFIX;
-            let bytes = if is_benchmark { bytes_to_write(&planned.spec.workload) } else { 0 };
-            Quota::of(&cluster).await?.check("--operations, --duration and --value-size", bytes).await?;
+            let mut cluster =
+                Cluster::of_endpoints(&addressed.endpoints, &addressed.access, &addressed.processes).await?;
+            cluster.setup_notes.clone_from(&addressed.notes);
             cluster
         }
         ClusterSource::Containers => {
@@ -80,6 +81,27 @@ async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &Run
     // The version of members for which the run names an etcd is that one.
     let is_named = planned.spec.cluster.etcd.program(&member_name(0)).is_some();
     check_version(cluster, planned.places.etcd.version.as_deref().filter(|_| !is_named)).await
+}
+
+/// Finds the metrics of a new cluster and, where it matters, its quota.
+async fn inspect(planned: &PlannedRun, cluster: &mut Cluster) -> Result<()> {
+    let options = &planned.places.external;
+    let pages = cluster.locate_metrics(options.metrics_endpoints.as_deref()).await?;
+    if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() {
+        cluster.read_quota(&pages, options.quota).await;
+    }
+    if cluster.is_endpoints() {
+        // Only a benchmark knows how much it will write.
+        let is_benchmark = planned.spec.workload.key_prefix == KEY_PREFIX;
+        let bytes = if is_benchmark { bytes_to_write(&planned.spec.workload) } else { 0 };
+        QuotaWatch::new(cluster).await?.check("--operations, --duration and --value-size", bytes).await?;
+    }
+    Ok(())
+}
+
+/// Whether a run has to end before the quota is used up, which would stop the writes of the cluster's other users too.
+pub(super) fn is_quota_watched(spec: &RunSpec, cluster: &Cluster) -> bool {
+    cluster.is_endpoints() || cluster.adopted && !spec.workload.key_prefix.is_empty()
 }
 
 /// Returns where the run's filled database is kept for others, if it is.
@@ -132,7 +154,11 @@ async fn client_member(spec: &RunSpec, cluster: &Cluster) -> Result<Option<usize
     let names = cluster.names();
     Ok(match &spec.workload.client_at {
         ClientPlace::Member(name) => names.iter().position(|known| known == name),
-        ClientPlace::Target => first_targets(spec, &names, cluster.leader().await?.unwrap_or(0)).first().copied(),
+        ClientPlace::Target => {
+            let leader =
+                cluster.leader().await?.ok_or_else(|| Error::run("the cluster lost its leader before the start"))?;
+            first_targets(spec, &names, leader).first().copied()
+        }
         ClientPlace::Auto | ClientPlace::Own | ClientPlace::Host => None,
     })
 }

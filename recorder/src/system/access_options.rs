@@ -6,6 +6,9 @@ use std::str::FromStr;
 
 use clap::Args;
 
+/// How etcdctl's variables may spell true.
+const TRUE: [&str; 6] = ["1", "t", "T", "true", "True", "TRUE"];
+
 /// How to reach members that the recorder did not start.
 #[derive(Debug, Clone, Default, Args)]
 #[command(next_help_heading = "Members with TLS or users")]
@@ -34,7 +37,7 @@ impl AccessOptions {
     /// Returns the options with etcdctl's variables where nothing was typed.
     pub fn with_environment(self) -> Self {
         let of = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
-        let skips = || of("ETCDCTL_INSECURE_SKIP_TLS_VERIFY").is_some_and(|value| value == "true" || value == "1");
+        let skips = || of("ETCDCTL_INSECURE_SKIP_TLS_VERIFY").is_some_and(|value| TRUE.contains(&value.as_str()));
         Self {
             cacert: self.cacert.or_else(|| of("ETCDCTL_CACERT").map(PathBuf::from)),
             cert: self.cert.or_else(|| of("ETCDCTL_CERT").map(PathBuf::from)),

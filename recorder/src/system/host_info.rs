@@ -35,13 +35,12 @@ pub fn load_average() -> f64 {
     text.split(' ').next().and_then(|first| first.parse().ok()).unwrap_or(0.0)
 }
 
-/// Returns the CPU time of all CPUs since boot, in clock ticks: `(steal, total)`.
-pub fn cpu_ticks() -> (u64, u64) {
-    let text = fs::read_to_string("/proc/stat").unwrap_or_default();
-    let ticks: Vec<u64> =
-        text.lines().next().unwrap_or_default().split_whitespace().skip(1).flat_map(str::parse).collect();
+/// Returns the CPU time of all CPUs since boot, in clock ticks: `(steal, total)`; `None` where `/proc/stat` is hidden.
+pub fn cpu_ticks() -> Option<(u64, u64)> {
+    let text = fs::read_to_string("/proc/stat").ok()?;
+    let ticks: Vec<u64> = text.lines().next()?.split_whitespace().skip(1).flat_map(str::parse).collect();
     // The fields are user nice system idle iowait irq softirq steal; the guest time after them is part of user already.
-    (ticks.get(7).copied().unwrap_or(0), ticks.iter().take(8).sum())
+    Some((*ticks.get(7)?, ticks.iter().take(8).sum()))
 }
 
 /// Converts clock ticks of `/proc/stat` to seconds.

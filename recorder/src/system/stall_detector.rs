@@ -67,7 +67,11 @@ impl StallDetector {
     /// Stops the detector. Returns an error if the run cannot be trusted, and a warning if its times of day are wrong.
     pub fn finish(mut self) -> (Option<Error>, Option<String>) {
         self.end = None;
-        let warning = self.thread.take().and_then(|thread| thread.join().ok()).flatten();
+        let warning = self.thread.take().and_then(|thread| {
+            thread
+                .join()
+                .unwrap_or_else(|_| Some("the stall detector failed, so pauses of this machine are unknown".into()))
+        });
         let trouble = self.trouble.borrow().clone().map(Error::Run);
         (trouble, warning)
     }

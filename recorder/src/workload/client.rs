@@ -15,9 +15,10 @@ use tonic::Status;
 use super::operation_generator::OperationContent;
 use super::outcome::classify;
 use super::{RunningWorkload, Workload};
+use crate::cluster::Cluster;
 use crate::cluster::client::reason;
+use crate::cluster::member_index::MemberIndex;
 use crate::cluster::unary::UnaryClient;
-use crate::cluster::{Cluster, MemberId};
 use crate::system::error::Result;
 
 /// Limit on an answer, which is gRPC's default.
@@ -28,7 +29,8 @@ pub(super) struct Clients {
     /// One entry for each connection to a member, with a client of every member.
     connections: Vec<Vec<UnaryClient>>,
     answer_bytes_max: usize,
-    member_ids: Vec<MemberId>,
+    members: usize,
+    member_index: MemberIndex,
 }
 
 /// An operation that is due.
@@ -74,8 +76,12 @@ impl Clients {
         for _ in 0..spec.connections.max(1) {
             connections.push(unary_clients_of(cluster, spec.keepalive_ms.map(Duration::from_millis)).await?);
         }
-        let member_ids = cluster.members.iter().map(|member| member.id.clone()).collect();
-        Ok(Self { connections, answer_bytes_max, member_ids })
+        Ok(Self {
+            connections,
+            answer_bytes_max,
+            members: cluster.members.len(),
+            member_index: cluster.member_index.clone(),
+        })
     }
 
     /// Returns a worker's clients, one for each member. Workers are assigned to the connections in turn, so that their
@@ -88,7 +94,7 @@ impl Clients {
     /// the same load.
     pub(super) fn of_operation(&self, number: i64, member: usize) -> &UnaryClient {
         // Members are chosen by the number itself, so the division lets each of them use all of its connections.
-        let turn = number.unsigned_abs() as usize / self.member_ids.len().max(1);
+        let turn = number.unsigned_abs() as usize / self.members.max(1);
         &self.connections[turn % self.connections.len()][member]
     }
 
@@ -100,11 +106,14 @@ impl Clients {
 
     /// Returns the number of members.
     pub(super) fn members(&self) -> usize {
-        self.member_ids.len()
+        self.members
     }
 
-    pub(super) fn member_of(&self, id: u64) -> Option<u8> {
-        self.member_ids.iter().position(|known| known.get() == id).map(|index| index as u8)
+    /// Returns the index of the member that responded with `id` at `endpoint`.
+    pub(super) fn responder(&self, endpoint: u8, id: u64) -> Option<u8> {
+        let index = self.member_index.responder(endpoint.into(), id)?;
+        // Rows store it in a signed byte.
+        i8::try_from(index).ok().map(i8::cast_unsigned)
     }
 }
 
@@ -187,7 +196,7 @@ impl RunningWorkload {
         let (key, bytes_max) = (draws.key(draw.key), clients.answer_bytes_max);
         let acknowledged = |header: Option<PbResponseHeader>| Operation {
             outcome: Outcome::Ok,
-            member: header.and_then(|header| clients.member_of(header.member_id)),
+            member: header.and_then(|header| clients.responder(row.endpoint, header.member_id)),
             raft_term: header.map(|header| header.raft_term as i64),
             revision: header.map(|header| header.revision),
             ..row

@@ -11,7 +11,7 @@ use run_folder::spec::DatabaseSpec;
 use super::client::clients_of;
 use super::failover::Failover;
 use crate::cluster::Cluster;
-use crate::cluster::quota::Quota;
+use crate::cluster::quota::QuotaWatch;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use crate::system::units::bytes_in_words;
@@ -40,7 +40,7 @@ pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     {
         return Ok(false);
     }
-    let mut quota = Quota::of(cluster).await?;
+    let mut quota = QuotaWatch::new(cluster).await?;
     quota.check("--db-size", database.bytes).await?;
     terminal::line(format_args!("filling the database with {}", bytes_in_words(database.bytes)));
     let next = Arc::new(AtomicU64::new(0));

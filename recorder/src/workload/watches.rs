@@ -211,12 +211,13 @@ impl Watcher {
             // Between the workload's keys there may be others.
             let Some(key) = draws.number(kv.key()) else { continue };
             let (write, now_ns) = writes.tell(self.number, key, revision, || workload.clock.now_ns());
+            let row = self.row(workload, write, revision, now_ns);
             sink.operation(Operation {
                 outcome: Outcome::Ok,
-                member: header.and_then(|header| clients.member_of(header.member_id())),
+                member: header.and_then(|header| clients.responder(row.endpoint, header.member_id())),
                 raft_term: header.map(|header| header.raft_term() as i64),
                 value_bytes: kv.value().len() as i32,
-                ..self.row(workload, write, revision, now_ns)
+                ..row
             });
         }
     }

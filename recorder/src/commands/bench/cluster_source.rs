@@ -12,9 +12,10 @@ use crate::cli::Places;
 use crate::cli::bench::BenchCommand;
 use crate::cli::up::KeptKind;
 use crate::cluster::addresses::{self, Endpoint};
-use crate::cluster::endpoints::{self, without_learners};
+use crate::cluster::endpoints;
 use crate::cluster::member_status::{ClusterStatus, MemberStatusRow, Role};
 use crate::cluster::sandbox::ParentDeathSignal;
+use crate::cluster::survey::Survey;
 use crate::commands::{block_on, up};
 use crate::run::cluster_choice::Choice;
 use crate::run::external::RunningMembers;
@@ -29,13 +30,14 @@ pub(super) fn choose(
     places: &Places,
     specs: &mut [RunSpec],
 ) -> Result<(Option<RunningMembers>, Vec<String>)> {
-    let (backend, members, notes) = if let Some(text) = &typed.endpoints {
+    let (backend, members, notes): (_, _, Vec<String>) = if let Some(text) = &typed.endpoints {
         let endpoints = addresses::parse(text)?;
         endpoints::check(&endpoints, typed.allow_remote)?;
         let access = addresses::access(&endpoints)?;
-        let (endpoints, mut notes) = block_on(async { Ok(without_learners(endpoints, &access).await) })?;
-        notes.extend(note_on_listeners(&endpoints));
-        (Backend::Endpoints, RunningMembers::at(endpoints, access), notes)
+        let survey = block_on(async { Ok(Survey::new(endpoints, &access).await.without_learners()) })?;
+        let endpoints = survey.endpoints();
+        let notes = note_on_listeners(&endpoints).into_iter().collect();
+        (Backend::Endpoints, RunningMembers { notes: survey.notes, ..RunningMembers::at(endpoints, access) }, notes)
     } else if let Some(status) = subprocess::find_out(|| up::status(typed.cluster))? {
         check_options(typed, &status)?;
         if typed.cluster == KeptKind::Auto && status.backend == Backend::Docker {
@@ -55,7 +57,7 @@ pub(super) fn choose(
         Choice::make(places, false)?.apply(specs.iter_mut())?;
         return Ok((None, Vec::new()));
     };
-    notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
+    members.notes.iter().chain(&notes).for_each(|note| terminal::line(format_args!("warning: {note}")));
     for spec in specs {
         spec.cluster.backend = backend;
         spec.cluster.nodes = members.endpoints.len() as u8;

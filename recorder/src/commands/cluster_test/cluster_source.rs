@@ -11,8 +11,9 @@ use crate::cli::up::{KeptKind, UpCommand, UpKind};
 use crate::cluster::access::Access;
 use crate::cluster::address::Address;
 use crate::cluster::addresses::{self, Endpoint};
-use crate::cluster::endpoints::without_learners;
+use crate::cluster::endpoints::count_voters;
 use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
+use crate::cluster::survey::Survey;
 use crate::commands::{block_on, up};
 use crate::docker::clusters;
 use crate::system::error::{Error, Result};
@@ -34,6 +35,32 @@ pub(super) struct TestedCluster {
     pub(super) kept: Option<KeptKind>,
     /// Whether `recorder test --cleanup` may remove it.
     pub(super) is_ours: bool,
+    pub(super) reach: Reach,
+}
+
+/// Which members the nodes lead to.
+#[derive(Debug, Clone)]
+pub(super) enum Reach {
+    /// Each leads to one member, and none is known to be missing.
+    All,
+    /// They are fewer than this number of voting members.
+    Subset(usize),
+    /// This endpoint is a load balancer or a proxy that hides the members.
+    Hidden(String),
+}
+
+impl Reach {
+    fn from_survey(survey: &Survey) -> Self {
+        let voters = count_voters(survey.answers());
+        let hiding = survey.responses.iter().find(|(endpoint, response)| {
+            endpoint.is_shared() || response.as_ref().is_ok_and(|answer| answer.is_proxied)
+        });
+        match (hiding, voters) {
+            (Some((endpoint, _)), _) => Self::Hidden(endpoint.name.clone()),
+            (None, Some(voters)) if voters > survey.responses.len() => Self::Subset(voters),
+            (None, _) => Self::All,
+        }
+    }
 }
 
 /// A member. Two fields are part of the report.
@@ -67,12 +94,13 @@ impl TestedCluster {
             // they exist.
             if !typed.kill_member || !are_containers(&endpoints)? {
                 let access = addresses::access(&endpoints)?;
-                let (endpoints, learners) = block_on(async { Ok(without_learners(endpoints, &access).await) })?;
-                learners.iter().for_each(|learner| terminal::line(format_args!("warning: {learner}")));
-                let count = endpoints.len();
+                let survey = block_on(async { Ok(Survey::new(endpoints, &access).await.without_learners()) })?;
+                survey.notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
+                let count = survey.responses.len();
                 check_count(count, &format!("--endpoints names {count}; a test needs every member's"))?;
-                let nodes = endpoints.into_iter().map(|endpoint| Node::external(endpoint, &access)).collect();
-                return Ok(Self { backend: Backend::Endpoints, nodes, access, kept: None, is_ours: false });
+                let nodes = survey.endpoints().into_iter().map(|endpoint| Node::external(endpoint, &access)).collect();
+                let reach = Reach::from_survey(&survey);
+                return Ok(Self { backend: Backend::Endpoints, nodes, access, kept: None, is_ours: false, reach });
             }
             kind = KeptKind::Docker;
         }
@@ -123,7 +151,7 @@ impl TestedCluster {
         let is_ours = kind == KeptKind::Sandbox || up::containers::are_made_by_recorder()?;
         let access = up::access(&status)?;
         let nodes = status.members.into_iter().map(|row| Node::running(row, &access)).collect();
-        Ok(Self { backend: status.backend, nodes, access, kept: Some(kind), is_ours })
+        Ok(Self { backend: status.backend, nodes, access, kept: Some(kind), is_ours, reach: Reach::All })
     }
 }
 

@@ -8,7 +8,7 @@ use etcd_client::StatusResponse;
 use futures_util::future::join_all;
 
 use super::client::{Answered, Member};
-use super::cluster_source::{Node, TestedCluster};
+use super::cluster_source::{Node, Reach, TestedCluster};
 use super::control::MemberControl;
 use super::finding::{CheckError, names};
 use crate::cli::cluster_test::CheckName;
@@ -31,6 +31,7 @@ pub(super) struct TestContext {
     pub(super) unreachable: Vec<Absent>,
     /// Expected number of members.
     pub(super) nodes: usize,
+    pub(super) reach: Reach,
     /// `None` for an external cluster.
     pub(super) control: Option<MemberControl>,
     /// Known reasons why members do not answer.
@@ -76,6 +77,7 @@ impl TestContext {
             members,
             unreachable,
             nodes: cluster.nodes.len(),
+            reach: cluster.reach.clone(),
             control: cluster.kept.map(MemberControl::new),
             problems: RefCell::default(),
             prefix: format!("laggard/test/{unique:x}/"),

@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 
 use etcd_client::{ResponseHeader, StatusResponse};
 
+use super::cluster_source::Reach;
 use super::context::TestContext;
 use super::finding::{CheckError, Failure, Finding, names};
 
@@ -30,14 +31,21 @@ struct Status {
 
 pub(super) async fn check(test: &TestContext) -> Finding {
     let deadline = Instant::now() + SETTLING_TIMEOUT;
+    let voters = if let Reach::Subset(voters) = test.reach { voters } else { test.nodes };
     loop {
         let mut answers = ask(test).await;
-        match judge(&answers, test.nodes) {
+        match judge(&answers, voters) {
+            Ok(_) if voters > test.nodes => {
+                return Err(CheckError::NotMade(format!(
+                    "--endpoints names {} of {voters} members; name all, or add --skip members",
+                    test.nodes
+                )));
+            }
             Ok(detail) => return Ok(detail),
             // Waits only for elections, not for members that are down.
             Err(_) if Instant::now() > deadline => {
                 add_reasons(test, &mut answers).await;
-                return judge(&answers, test.nodes).map_err(CheckError::Failed);
+                return judge(&answers, voters).map_err(CheckError::Failed);
             }
             Err(_) => tokio::time::sleep(SETTLING_POLL).await,
         }

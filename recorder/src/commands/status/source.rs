@@ -7,9 +7,10 @@ use run_folder::spec::Backend;
 use crate::cli::up::KeptKind;
 use crate::cluster::address::Address;
 use crate::cluster::addresses::{self, Endpoint};
-use crate::cluster::client;
+use crate::cluster::client::{self, Answer};
 use crate::cluster::member_status::{ClusterStatus, MemberStatusRow, hexadecimal, printable};
 use crate::cluster::sockets::Sockets;
+use crate::cluster::survey::Survey;
 use crate::commands::up;
 use crate::system::error::{Error, Result};
 
@@ -29,12 +30,20 @@ pub(super) struct EndpointMembers {
     ids: HashMap<Address, String>,
     /// Names of all members by id.
     names: BTreeMap<String, String>,
+    /// Notes of the survey, which the first request makes.
+    notes: Option<Vec<String>>,
 }
 
 impl Source {
     pub(super) fn at(endpoints: Vec<Endpoint>) -> Result<Self> {
         let sockets = Sockets::own(addresses::access(&endpoints)?);
-        Ok(Self::Endpoints(EndpointMembers { endpoints, sockets, ids: HashMap::new(), names: BTreeMap::new() }))
+        Ok(Self::Endpoints(EndpointMembers {
+            endpoints,
+            sockets,
+            ids: HashMap::new(),
+            names: BTreeMap::new(),
+            notes: None,
+        }))
     }
 
     /// Returns the current status; `None` when no cluster is running. Members that do not answer are no error.
@@ -54,12 +63,13 @@ impl Source {
 impl EndpointMembers {
     async fn status(&mut self) -> ClusterStatus {
         let time = chrono::Utc::now();
-        let answers = client::ask_all(&self.sockets, self.endpoints.iter().map(|endpoint| endpoint.address)).await;
+        let answers = self.request().await;
         let list = answers.iter().flatten().find_map(|answer| answer.list.clone());
         let mut rows = Vec::new();
         for (answer, endpoint) in answers.into_iter().zip(&self.endpoints) {
             let mut row = MemberStatusRow::of(&endpoint.name, endpoint.address, answer);
             match &row.member_id {
+                _ if endpoint.is_shared() => {}
                 Some(id) => drop(self.ids.insert(endpoint.address, id.clone())),
                 None => row.member_id = self.ids.get(&endpoint.address).cloned(),
             }
@@ -80,10 +90,24 @@ impl EndpointMembers {
         let others: Vec<_> = self.names.iter().filter(|(id, _)| !is_asked(id)).map(|(_, name)| name.as_str()).collect();
         let count = self.endpoints.len();
         let mut about = format!("members at {count} endpoint{}", if count == 1 { "" } else { "s" });
-        if !others.is_empty() {
+        if !others.is_empty() && !self.endpoints.iter().any(Endpoint::is_shared) {
             let others = others.join(", ");
             about += &format!("; not asked, because no endpoint leads to them or it does not answer: {others}");
         }
+        for note in self.notes.iter().flatten() {
+            about += &format!("; {note}");
+        }
         ClusterStatus::new(time, Backend::Endpoints, about, rows, &self.names)
+    }
+
+    async fn request(&mut self) -> Vec<std::result::Result<Answer, String>> {
+        if self.notes.is_some() {
+            return client::ask_all(&self.sockets, self.endpoints.iter().map(|endpoint| endpoint.address)).await;
+        }
+        let survey = Survey::new(self.endpoints.clone(), self.sockets.access()).await;
+        self.notes = Some(survey.notes);
+        let answers;
+        (self.endpoints, answers) = survey.responses.into_iter().unzip();
+        answers
     }
 }

@@ -9,6 +9,7 @@ use run_folder::sample::etcd::{PEER_RTT, WAL_FSYNC};
 use crate::cli::TuneCommand;
 use crate::cluster::address::Address;
 use crate::cluster::addresses::{self, Endpoint};
+use crate::cluster::metrics::{self, MetricsSource};
 use crate::cluster::sockets::Sockets;
 use crate::commands::{block_on, doctor};
 use crate::plan::tune::Surroundings;
@@ -38,7 +39,8 @@ pub(super) fn find(typed: &TuneCommand) -> Result<Found> {
         |option: &str, text: &Option<String>| text.as_ref().map(|text| units::time_us(option, text)).transpose();
     let (rtt_us, jitter_us) = (time_us("--rtt", &typed.rtt)?, time_us("--jitter", &typed.jitter)?.unwrap_or(0));
     let asked_fsync_us = time_us("--fsync", &typed.fsync)?;
-    let seen = typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?)).transpose()?;
+    let named = typed.places.external.metrics_endpoints.as_deref();
+    let seen = typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?, named)).transpose()?;
     let (rtt_us, of_network) = match (rtt_us, &seen) {
         (Some(rtt_us), _) => (rtt_us, "as given"),
         (None, Some(seen)) => (seen.rtt_us, seen.rtt_source),
@@ -90,11 +92,11 @@ struct Seen {
 }
 
 /// Asks each member for its metrics. Where they do not tell the round-trip time, some connections do.
-fn look(endpoints: &[Endpoint]) -> Result<Seen> {
+fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
     let sockets = &Sockets::own(addresses::access(endpoints)?);
     block_on(async {
-        let pages = join_all(endpoints.iter().map(|endpoint| page(sockets, endpoint.address))).await;
-        let answered: Vec<&str> = pages.iter().flatten().map(String::as_str).collect();
+        let pages = fetch_pages(sockets, endpoints, named).await?;
+        let answered: Vec<&str> = pages.iter().map(String::as_str).collect();
         let slowest_us = |metric: &str| {
             let means_us = answered.iter().flat_map(|page| means_s(page, metric)).map(|mean_s| (mean_s * 1e6) as u64);
             means_us.max()
@@ -112,8 +114,26 @@ fn look(endpoints: &[Endpoint]) -> Result<Seen> {
     })
 }
 
-async fn page(sockets: &Sockets, address: Address) -> Option<String> {
-    tokio::time::timeout(ANSWER_MAX, metrics_page::fetch(sockets, address)).await.ok()?.ok()
+/// Returns the recorded lines of the members' metrics, and warns of pages that cannot be read.
+async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Vec<String>> {
+    let scrapes = match named {
+        Some(named) => metrics::fetch_named(named).await?,
+        None => join_all(endpoints.iter().map(|endpoint| MetricsSource::new(sockets, endpoint.address).locate())).await,
+    };
+    let problems = metrics::problems(&scrapes);
+    if !problems.is_empty() {
+        let consequence = if problems.len() < scrapes.len() {
+            "the slowest disk or link may be missed"
+        } else {
+            "this machine's disk and connections stand in for theirs"
+        };
+        terminal::line(format_args!(
+            "warning: metrics of members cannot be read ({}), so {consequence}; {}",
+            problems.join("; "),
+            metrics::NEXT_STEP
+        ));
+    }
+    Ok(scrapes.iter().flat_map(|(_, page)| page).map(|page| metrics_page::wanted_lines(&page.text)).collect())
 }
 
 /// Returns the mean of each histogram of a metric, in seconds. Those without a value are left out.

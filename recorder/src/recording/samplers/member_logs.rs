@@ -21,6 +21,7 @@ use crate::docker::Engine;
 use crate::recording::RowSink;
 use crate::system::clock::{self, RunClock};
 
+const READER_FAILED: &str = "a reader of the members' logs failed, so signs of trouble may be missing";
 /// Interval between two reads of the logs; lines of one sign within it share a row.
 const PASS: Duration = Duration::from_millis(100);
 const PASS_NS: i64 = 100_000_000;
@@ -90,11 +91,11 @@ impl MemberLogs {
         self.end_streams.send_replace(true);
         let mut problems = std::mem::take(&mut self.problems);
         for stream in std::mem::take(&mut self.streams) {
-            problems.extend(stream.await.ok().flatten());
+            problems.extend(stream.await.unwrap_or_else(|_| Some(READER_FAILED.to_owned())));
         }
         if let Some(files) = self.files.take() {
             let joined = tokio::task::spawn_blocking(move || files.join()).await;
-            problems.extend(joined.ok().and_then(Result::ok).into_iter().flatten());
+            problems.extend(joined.ok().and_then(Result::ok).unwrap_or_else(|| vec![READER_FAILED.to_owned()]));
         }
         problems
     }

@@ -1,10 +1,6 @@
-//! Fetches a member's `/metrics` page and selects the metrics that are recorded.
+//! Selects the metrics that are recorded from a member's `/metrics` page.
 
 use run_folder::sample::etcd;
-
-use crate::cluster::address::Address;
-use crate::cluster::http;
-use crate::cluster::sockets::Sockets;
 
 /// A line of the page.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -17,18 +13,14 @@ pub struct Entry<'a> {
     pub value: f64,
 }
 
-/// Fetches the lines of the metrics that are recorded, without their quotes.
-pub async fn fetch(sockets: &Sockets, address: Address) -> Result<String, Box<dyn std::error::Error + Send + Sync>> {
-    Ok(wanted_lines(&String::from_utf8_lossy(&http::get(sockets, address, "/metrics").await?)))
-}
-
-fn wanted_lines(page: &str) -> String {
+/// Returns the lines of the metrics that are recorded, without their quotes.
+pub fn wanted_lines(page: &str) -> String {
     let lines = page.split_inclusive('\n').filter(|line| etcd::ALL.iter().any(|name| line.starts_with(name)));
     // Quotes around label values are the only ones on etcd's page; without them a label is a slice of the line.
     lines.flat_map(|line| line.split('"')).collect()
 }
 
-/// Returns the metrics of a page from [`fetch`].
+/// Returns the metrics of a page from [`wanted_lines`].
 pub fn entries(page: &str) -> impl Iterator<Item = Entry<'_>> {
     page.lines().filter_map(parse)
 }

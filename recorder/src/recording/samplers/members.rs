@@ -1,0 +1,162 @@
+//! Samples the members' status and metrics. Each sample is recorded for the member whose id the response has.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use etcd_client::{ResponseHeader, StatusResponse};
+use run_folder::Sample;
+use run_folder::leaders::outside_name;
+use run_folder::sample::metric;
+
+use super::{METRICS_INTERVAL, metrics_page, ticks};
+use crate::cluster::member_index::MemberIndex;
+use crate::cluster::metrics::{self, MetricsSource};
+use crate::cluster::{self, Cluster, Member, client};
+use crate::recording::RowSink;
+use crate::system::clock::RunClock;
+use crate::system::lock;
+
+const STATUS_INTERVAL: Duration = Duration::from_millis(100);
+const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
+const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// What the sampling tasks of a run share.
+#[derive(Debug, Clone)]
+pub(super) struct MemberSampler {
+    clock: RunClock,
+    sink: RowSink,
+    index: MemberIndex,
+    coverage: Arc<Mutex<Coverage>>,
+}
+
+/// Which members were sampled, by index.
+#[derive(Debug, Default)]
+struct Coverage {
+    with_status: BTreeSet<usize>,
+    with_metrics: BTreeSet<usize>,
+    /// Why scrapes failed.
+    scrape_problems: BTreeSet<String>,
+    /// Endpoints that led to another member than at the start, with that member.
+    redirected: BTreeMap<usize, usize>,
+    /// Why sampling could not start.
+    failures: Vec<String>,
+}
+
+impl MemberSampler {
+    pub(super) fn new(cluster: &Cluster, clock: RunClock, sink: &RowSink) -> Self {
+        Self { clock, sink: sink.clone(), index: cluster.member_index.clone(), coverage: Arc::default() }
+    }
+
+    pub(super) async fn sample_status(self, endpoint: usize, member: Member) {
+        let mut client = match cluster::client(member.location.sockets(), member.own_address).await {
+            Ok(client) => client,
+            Err(error) => {
+                return lock(&self.coverage).failures.push(format!("{} was not sampled: {error}", member.name));
+            }
+        };
+        let mut ticks = ticks(STATUS_INTERVAL);
+        let mut highest_term = 0;
+        loop {
+            ticks.tick().await;
+            let start_ns = self.clock.now_ns();
+            let response = client::status(&mut client, STATUS_TIMEOUT).await;
+            let time_ns = self.clock.now_ns();
+            let Ok(status) = response else {
+                self.record(time_ns, endpoint, &[(metric::STATUS_FAILED, 1.0)]);
+                continue;
+            };
+            let responder = self.index.responder(endpoint, client::member_id(&status));
+            let leader = self.index.resolve(status.leader()).map_or(-1.0, |index| index as f64);
+            let view = [(metric::LEADER, leader), (metric::RAFT_TERM, status.raft_term() as f64)];
+            if let Some(responder) = responder {
+                lock(&self.coverage).with_status.insert(responder);
+                self.record(time_ns, responder, &[&view[..], &member_values(&status, time_ns - start_ns)].concat());
+            }
+            if self.index.is_shared(endpoint) {
+                // A member that lags must not look like a change back to the former leader.
+                if status.raft_term() >= highest_term {
+                    highest_term = status.raft_term();
+                    self.record(time_ns, endpoint, &view);
+                }
+            } else if responder != Some(endpoint) {
+                lock(&self.coverage).redirected.extend(responder.map(|responder| (endpoint, responder)));
+                self.record(time_ns, endpoint, &[(metric::STATUS_FAILED, 1.0)]);
+            }
+        }
+    }
+
+    pub(super) async fn sample_metrics(self, source: MetricsSource) {
+        let mut ticks = ticks(METRICS_INTERVAL);
+        loop {
+            ticks.tick().await;
+            let page = match source.fetch(METRICS_TIMEOUT).await {
+                Ok(page) => page,
+                Err(problem) => {
+                    lock(&self.coverage).scrape_problems.insert(problem);
+                    continue;
+                }
+            };
+            let time_ns = self.clock.now_ns();
+            let member = match source.endpoint {
+                Some(endpoint) => self.index.responder(endpoint, page.member_id),
+                None => self.index.resolve(page.member_id),
+            };
+            let Some(member) = member else { continue };
+            lock(&self.coverage).with_metrics.insert(member);
+            let lines = metrics_page::wanted_lines(&page.text);
+            let samples = metrics_page::entries(&lines).map(|entry| Sample {
+                label: entry.label.map(str::to_owned),
+                ..sample(time_ns, member, entry.metric, entry.value)
+            });
+            self.sink.samples(samples.collect());
+        }
+    }
+
+    fn record(&self, time_ns: i64, member: usize, values: &[(&str, f64)]) {
+        self.sink.samples(values.iter().map(|(metric, value)| sample(time_ns, member, metric, *value)).collect());
+    }
+
+    /// Returns what the samples lack, in sentences. `names` are those of the endpoints.
+    pub(super) fn warnings(&self, names: &[String]) -> Vec<String> {
+        let coverage = lock(&self.coverage);
+        let mut warnings = coverage.failures.clone();
+        warnings.extend(coverage.redirected.iter().map(|(endpoint, responder)| {
+            format!(
+                "the endpoint of {0} led to {1} during the run: those responses are attributed to {1}, and {0} counts \
+                 as not responding meanwhile",
+                names[*endpoint],
+                member_name(names, *responder)
+            )
+        }));
+        let missing = coverage.with_status.difference(&coverage.with_metrics);
+        // Which outside members a load balancer picks for scrapes is a matter of chance.
+        let missing = missing.filter(|member| **member < names.len() || coverage.with_metrics.is_empty());
+        let missing: Vec<_> = missing.map(|member| member_name(names, *member)).collect();
+        let problems: Vec<_> = coverage.scrape_problems.iter().map(String::as_str).collect();
+        // A very short run may end before the first scrape does.
+        let has_scraped = !problems.is_empty() || !coverage.with_metrics.is_empty();
+        if !missing.is_empty() && has_scraped {
+            warnings.push(metrics::missing_warning(&missing, &problems));
+        }
+        warnings
+    }
+}
+
+fn member_name(names: &[String], index: usize) -> String {
+    names.get(index).cloned().unwrap_or_else(|| outside_name(index, names.len()))
+}
+
+fn sample(time_ns: i64, member: usize, metric: &str, value: f64) -> Sample {
+    Sample { time_ns, member: i8::try_from(member).ok(), metric: metric.to_owned(), label: None, value }
+}
+
+fn member_values(status: &StatusResponse, duration_ns: i64) -> [(&'static str, f64); 5] {
+    [
+        (metric::RAFT_INDEX, status.raft_index() as f64),
+        (metric::RAFT_APPLIED_INDEX, status.raft_applied_index() as f64),
+        (metric::REVISION, status.header().map_or(0, ResponseHeader::revision) as f64),
+        (metric::DB_SIZE_BYTES, status.db_size() as f64),
+        (metric::STATUS_TIME_US, duration_ns as f64 / 1000.0),
+    ]
+}
