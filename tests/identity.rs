@@ -68,9 +68,9 @@ fn attributes_by_id_behind(kind: &str) {
     let verdict = &home.place.table("verdict")[0];
     assert_eq!(verdict["leader_changes"], 1, "{verdict}");
     assert!(verdict["leaderless_s"].as_f64().is_some_and(|seconds| seconds < 0.5), "{verdict}");
-    for command in ["check", "report"] {
-        run(&mut home.place.analyze(command)).expect_code(0);
-    }
+    // No guarantee is violated; one cannot be checked on clusters of others.
+    run(&mut home.place.analyze("check")).expect_code(5);
+    run(&mut home.place.analyze("report")).expect_code(0);
 
     let at_proxy = format!("--endpoints {}", proxy.endpoint);
     let refused = home.recorder(&format!("run paused {at_proxy} {SHORT} --fault pause --target leader")).expect_code(3);

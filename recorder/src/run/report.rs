@@ -159,6 +159,7 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
         }
     };
     let attached = match &workload.attachment {
+        Attachment::RoundRobin if spec.cluster.backend == Backend::Endpoints => "round-robin".to_owned(),
         Attachment::RoundRobin => "round-robin over all members".to_owned(),
         Attachment::Leader => "attached to the leader".to_owned(),
         Attachment::Target => "attached to the fault's target".to_owned(),
@@ -167,9 +168,10 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
     };
     let faults: Vec<_> = spec.faults().map(fault_in_words).collect();
     let fault = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" and ") };
+    let noun = if spec.cluster.backend == Backend::Endpoints { "endpoint" } else { "member" };
     let members = match spec.cluster.nodes {
-        1 => "1 member".to_owned(),
-        many => format!("{many} members"),
+        1 => format!("1 {noun}"),
+        many => format!("{many} {noun}s"),
     };
     let members = match spec.cluster.backend {
         Backend::Sandbox | Backend::Hosts => {
@@ -180,7 +182,7 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
             }
         }
         Backend::Docker => format!("{members} in containers"),
-        Backend::Endpoints => format!("{members} by address"),
+        Backend::Endpoints => members,
     };
     let place = match &workload.client_at {
         ClientPlace::Auto | ClientPlace::Own => String::new(),

@@ -115,7 +115,8 @@ fn cluster(part: &Part) -> Markup {
         };
         let image = cluster.image.as_ref().map_or(String::new(), |image| format!("; image {image}"));
         let engine = cluster.engine.as_ref().map_or(String::new(), |engine| format!("; engine {engine}"));
-        format!("{} ({}): {how}{kept}{image}{engine}", counted(members.len(), "member"), members.join(", "))
+        let noun = if cluster.unsampled_voters() > 0 { "endpoint" } else { "member" };
+        format!("{} ({}): {how}{kept}{image}{engine}", counted(members.len(), noun), members.join(", "))
     };
     html! {
         (fact("Cluster", &values(part, |run| known(run, "cluster.members", || words(run)))))

@@ -27,9 +27,10 @@ pub(super) fn format(report: &Report) -> String {
 
 fn cluster(report: &Report) -> String {
     let cluster = &report.cluster;
+    let noun = if cluster.backend == "endpoints" { "endpoint" } else { "member" };
     let members = match cluster.members.len() {
-        1 => "1 member".to_owned(),
-        many => format!("{many} members"),
+        1 => format!("1 {noun}"),
+        many => format!("{many} {noun}s"),
     };
     let version = cluster.etcd_version.as_ref().map_or_else(String::new, |version| format!(" of etcd {version}"));
     let place = match (cluster.backend.as_str(), cluster.adopted) {
@@ -37,7 +38,7 @@ fn cluster(report: &Report) -> String {
         ("sandbox", false) => "in a sandbox of the benchmark's own",
         ("docker", true) => "in containers that are up",
         ("docker", false) => "in containers of the benchmark's own",
-        _ => "by their addresses",
+        _ => return format!("{members}{version}"),
     };
     format!("{members}{version} {place}")
 }
