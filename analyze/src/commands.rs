@@ -14,6 +14,7 @@ mod gate;
 mod grouped;
 mod import;
 mod open_runs;
+mod options;
 mod per_run;
 mod placement;
 mod plot;

@@ -26,6 +26,7 @@ use std::path::Path;
 
 use clap::Args;
 use run_folder::RunFolder;
+use run_folder::units::{self, Unit};
 
 use crate::{Error, Result};
 
@@ -42,11 +43,11 @@ pub(crate) struct Options {
     pub(crate) lasts: Option<StatedEnd>,
 }
 
-/// Parses seconds, and returns milliseconds.
+/// Parses a time, by default in seconds, and returns milliseconds.
 fn parse_seconds(text: &str) -> Result<u64, &'static str> {
-    match text.parse::<f64>() {
+    match units::parse_in(text, Unit::SECOND) {
         Ok(seconds) if (0.0..=1e9).contains(&seconds) => Ok((seconds * 1e3).round() as u64),
-        _ => Err("is no number of seconds, as in 10 or 2.5"),
+        _ => Err("is no number of seconds or time, as in 2.5 or 1m30s"),
     }
 }
 

@@ -5,7 +5,7 @@ use polars::prelude::DataFrame;
 use run_folder::spec::Pacing;
 
 use super::open_runs::{as_if_faulted, map, select};
-use super::{Answer, Query};
+use super::{Answer, Query, options};
 use crate::load::{CapacityRuns, Run, RunInfo, Selection};
 use crate::tables::recovery::{self, Context, LabelRecoveryRow, RecoveryRow, Rule};
 use crate::tables::table_row::TableRow;
@@ -49,10 +49,10 @@ pub enum RecoveryBy {
 #[derive(Debug, Args)]
 pub struct RecoveryOptions {
     /// Time for which the level before must be held; 2 s is longer than etcd's election timeout
-    #[arg(long = "hold", value_name = "SECONDS", default_value_t = Self::default().hold_s)]
+    #[arg(long = "hold", value_name = "SECONDS", default_value_t = Self::default().hold_s, value_parser = options::seconds)]
     pub hold_s: f64,
     /// Share of the throughput before that counts as recovered, in percent
-    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().share)]
+    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().share, value_parser = options::percent)]
     pub share: f64,
 }
 

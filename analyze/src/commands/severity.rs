@@ -1,11 +1,9 @@
 //! `analyze severity`: shows the loss of performance at each value of a fault, and the value from which it is too high.
 
-use std::num::ParseFloatError;
-
 use clap::Args;
 
 use super::open_runs::measured;
-use super::{Answer, Query, find_metrics};
+use super::{Answer, Query, find_metrics, options};
 use crate::load::{Run, Selection};
 use crate::tables::delta;
 use crate::tables::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
@@ -38,10 +36,10 @@ pub struct Severity {
     #[arg(long)]
     pub crossings: bool,
     /// Percent lost at which the danger zone begins
-    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().begins, value_parser = parse_percent)]
+    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().begins, value_parser = options::percent)]
     pub begins: f64,
     /// Percent lost at which it is certain
-    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().certain, value_parser = parse_percent)]
+    #[arg(long, value_name = "PERCENT", default_value_t = Self::default().certain, value_parser = options::percent)]
     pub certain: f64,
     /// Show every column in the table; the other formats always have them all
     #[arg(long)]
@@ -53,11 +51,6 @@ impl Default for Severity {
         let (begins, certain) = USUAL_PERCENT;
         Self { metrics: USUAL.map(String::from).to_vec(), crossings: false, begins, certain, wide: false }
     }
-}
-
-/// Parses a number with an optional percent sign.
-fn parse_percent(text: &str) -> Result<f64, ParseFloatError> {
-    text.trim_end_matches(['%', ' ']).parse()
 }
 
 impl Query for Severity {

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use crate::load::Pattern;
 use crate::tables::table_row::enum_cells;
 use run_folder::phases::Phase;
+use run_folder::units;
 
 pub(super) use parse::near;
 
@@ -51,17 +52,15 @@ impl Unit {
         self.words().2
     }
 
-    /// Returns one `unit`, as typed, in this unit; `None` for a unit of a different quantity.
-    fn factor_of(self, unit: &str) -> Option<f64> {
-        Some(match (self, unit) {
-            (_, "") | (Self::Ms, "ms") | (Self::S, "s") | (Self::PerS, "ops/s" | "/s") => 1.0,
-            (Self::Ms, "s") => 1e3,
-            (Self::Ms, "us" | "µs") | (Self::S, "ms") => 1e-3,
-            (Self::S, "us" | "µs") => 1e-6,
-            (Self::S, "min") => 60.0,
-            (Self::Share, "%") => 0.01,
-            _ => return None,
-        })
+    /// Returns the unit into which limits are converted.
+    fn limit_unit(self) -> units::Unit {
+        match self {
+            Self::Ms => units::Unit::MILLISECOND,
+            Self::S => units::Unit::SECOND,
+            Self::PerS => units::Unit::PER_SECOND,
+            Self::Share => units::Unit::FRACTION,
+            Self::Count | Self::Events => units::Unit::NONE,
+        }
     }
 }
 

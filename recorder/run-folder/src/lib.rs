@@ -9,7 +9,7 @@
 //! [`final_state`]), writing ([`writer`], [`journal`], [`older_files`]) and reading ([`reader`], [`mod@recover`]).
 //! [`phases`] divides a run by its faults, [`disturbances`] judges what they did to the leader, [`other_clients`] sums up
 //! leases, locks and watches. [`lock`] and [`reserve`] handle killed recorders and full disks. [`output`]
-//! writes the other files of both programs.
+//! writes the other files of both programs, and [`units`] parses the quantities that users give them.
 //!
 //! The crate must work on all systems, not only on Linux, because recordings are copied and read elsewhere.
 
@@ -45,6 +45,7 @@ mod table;
 mod table_row;
 #[cfg(test)]
 mod tests;
+pub mod units;
 pub mod writer;
 
 pub use error::{Error, Result};

@@ -7,6 +7,7 @@ use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::up::KeptKind;
 use super::{ClusterParser, EtcdOptions};
+use crate::system::units;
 
 pub(super) const BENCH_HELP: &str = "\
 Three workloads follow each other on one cluster: puts; linearizable gets of the same keys; and transactions that \
@@ -78,11 +79,11 @@ pub struct BenchCommand {
     /// Connections to each member, shared by the clients
     #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = 1, help_heading = "Workload")]
     pub connections: u32,
-    /// Length of a key in bytes, its prefix laggard/bench/ included
-    #[arg(long, allow_negative_numbers = true, value_name = "BYTES", default_value_t = 32, help_heading = "Workload")]
+    /// Size of a key, in bytes or with a unit, its prefix laggard/bench/ included
+    #[arg(long, allow_negative_numbers = true, value_name = "SIZE", default_value_t = 32, value_parser = units::byte_count, help_heading = "Workload")]
     pub key_size: u32,
-    /// Length of a value in bytes
-    #[arg(long, allow_negative_numbers = true, value_name = "BYTES", default_value_t = 256, help_heading = "Workload")]
+    /// Size of a value, in bytes or with a unit; up to etcd's max-request-bytes, and at most 64MiB
+    #[arg(long, allow_negative_numbers = true, value_name = "SIZE", default_value_t = 256, value_parser = units::byte_count, help_heading = "Workload")]
     pub value_size: u32,
     /// Time after which an operation without an answer is given up, counted from when it was due
     #[arg(long, value_name = "TIME", default_value = "5s", help_heading = "Workload")]

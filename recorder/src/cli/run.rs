@@ -8,6 +8,7 @@ use run_folder::spec::{Direction, Distribution, KeyDistribution, LeaseKind, Mech
 
 use super::Places;
 use super::profiles::{Profile, with_profiles};
+use crate::system::units;
 
 /// Default of `--target`.
 pub const DEFAULT_TARGET: &str = "follower";
@@ -246,11 +247,11 @@ pub struct SharedOptions {
     /// How keys are chosen
     #[arg(long, value_enum, default_value = "uniform", help_heading = "Workload")]
     pub key_distribution: KeyDistribution,
-    /// Length of a key in bytes
-    #[arg(long, value_name = "BYTES", default_value_t = 16, help_heading = "Workload")]
+    /// Size of a key, in bytes or with a unit
+    #[arg(long, value_name = "SIZE", default_value_t = 16, value_parser = units::byte_count, help_heading = "Workload")]
     pub key_size: u32,
-    /// Length of a value in bytes
-    #[arg(long, value_name = "BYTES", default_value_t = 256, help_heading = "Workload")]
+    /// Size of a value, in bytes or with a unit; up to etcd's max-request-bytes, and at most 64MiB
+    #[arg(long, value_name = "SIZE", default_value_t = 256, value_parser = units::byte_count, help_heading = "Workload")]
     pub value_size: u32,
     /// Time after which an operation without an answer is given up, counted from when it was due
     #[arg(long, value_name = "TIME", default_value = "5s", help_heading = "Workload")]

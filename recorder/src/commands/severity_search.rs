@@ -12,6 +12,7 @@ mod report;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::manifest::Role;
+use run_folder::units::Quantity;
 use run_folder::{RunFolder, SweepManifest};
 
 use crate::cli::RunCommand;
@@ -26,7 +27,6 @@ use crate::run::progress::{Estimate, SweepProgress};
 use crate::run::requirements;
 use crate::system::access_options;
 use crate::system::error::{Error, Result, exit_code};
-use crate::system::units::quantity::Quantity;
 use crate::system::{terminal, units};
 use bisect::{Bracket, Next, Search, Verdict};
 use measured::Measured;

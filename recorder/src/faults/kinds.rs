@@ -9,6 +9,7 @@ use rand::seq::IndexedRandom;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::FaultEvent;
 use run_folder::spec::{Distribution, Effect, FaultKind, Maintenance};
+use run_folder::units::Quantity;
 
 use super::Mechanism;
 use super::delay_distribution::hold_ns;
@@ -16,7 +17,6 @@ use super::evidence::{Measurements, processes, verdict};
 use super::protocol::Way;
 use crate::system::error::{Error, Result};
 use crate::system::units;
-use crate::system::units::quantity::Quantity;
 
 /// Returns the mechanisms that support an effect, the best one first.
 pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {
@@ -67,7 +67,8 @@ pub fn parse(
     jitter_us: u64,
     distribution: Distribution,
 ) -> Result<Option<Effect>> {
-    let is_zero = value.is_some_and(|value| value == "none" || Quantity::parse(value).is_some_and(Quantity::is_zero));
+    let is_zero = value
+        .is_some_and(|value| value == "none" || Quantity::parse_non_negative(value).is_some_and(Quantity::is_zero));
     let given = |example: &str| {
         value.ok_or_else(|| Error::usage(format!("{name} is missing; give the strength, as in {example}")))
     };

@@ -6,13 +6,13 @@ use std::path::Path;
 
 use clap::CommandFactory;
 use run_folder::manifest::Role;
+use run_folder::units::Scale;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::range;
 use crate::cli::{Cli, ClusterKind, Places};
 use crate::system::error::{Error, Result};
-use crate::system::units::quantity::Scale;
 
 /// Options of `recorder run` that a plan cannot vary: they concern this machine, each run's own seed, or a search.
 const NOT_FACTORS: [&str; 16] = [

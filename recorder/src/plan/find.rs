@@ -7,6 +7,7 @@ mod tests;
 use run_folder::label::LABEL_CHARS_MAX;
 use run_folder::manifest::Role;
 use run_folder::spec::{Distribution, SeverityScale};
+use run_folder::units::{Quantity, Scale};
 use run_folder::{Label, RunSpec};
 
 use super::{PlannedRun, RUN_DEFAULT_MS, drawn_seed};
@@ -14,7 +15,6 @@ use crate::cli::{FaultKind, RunCommand, name_of};
 use crate::plan::aim::SearchTarget;
 use crate::system::error::{Error, Result};
 use crate::system::units;
-use crate::system::units::quantity::{Quantity, Scale};
 
 /// Separates the bounds, as in `1ms..100ms`.
 const TO: &str = "..";
@@ -150,8 +150,9 @@ fn bounds(typed: &RunCommand) -> Result<(Quantity, Quantity)> {
         Error::usage(format!("--value {text}: {problem}; give the bounds of the search, as in 1ms..100ms"))
     };
     let (one, other) = text.split_once(TO).ok_or_else(|| wrong("is a single value"))?;
-    let quantity =
-        |text: &str| Quantity::parse(text).ok_or_else(|| wrong(&format!("{text:?} is not a number with a unit")));
+    let quantity = |text: &str| {
+        Quantity::parse_non_negative(text).ok_or_else(|| wrong(&format!("{text:?} is not a number with a unit")))
+    };
     let (one, other) = (quantity(one)?, quantity(other)?);
     let one = if one.is_zero() { one.in_unit_of(other).unwrap_or(one) } else { one };
     let other = other.in_unit_of(one).ok_or_else(|| wrong("the bounds are not of one kind"))?;

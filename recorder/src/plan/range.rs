@@ -1,6 +1,6 @@
 //! Expands ranges in plans to lists of rounded values.
 
-use crate::system::units::quantity::{Quantity, Scale};
+use run_folder::units::{Quantity, Scale};
 
 /// Maximum number of values of one option; more are probably a mistake.
 pub(super) const COUNT_MAX: u64 = 1_000;
@@ -9,7 +9,7 @@ pub(super) const COUNT_MAX: u64 = 1_000;
 /// lacks the name of the option.
 pub(super) fn values(from: &str, to: &str, count: u64, scale: Scale) -> Result<Vec<String>, String> {
     let quantity = |text: &str| {
-        Quantity::parse(text)
+        Quantity::parse_non_negative(text)
             .ok_or_else(|| format!("{text:?} is not a number with a unit, such as 20ms, 5%, 1mbit or 16"))
     };
     let (first, last) = (quantity(from)?, quantity(to)?);

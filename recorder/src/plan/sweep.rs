@@ -17,6 +17,7 @@ use run_folder::Label;
 use run_folder::manifest::Role;
 use run_folder::spec::{ClusterSpec, KeyDistribution, Pacing, RunSpec, WorkloadSpec};
 use run_folder::sweep::Asked;
+use run_folder::units::Quantity;
 
 use super::PlannedRun;
 use super::file::{Block, Combine, ETCD_WORDS, Factor, Located, PlanFile, WINDOW};
@@ -386,11 +387,23 @@ fn label(file: &PlanFile, template: &Located, options: &Options) -> Result<Strin
         let (factor, number_only) = name.strip_suffix(".number").map_or((name, false), |factor| (factor, true));
         let value = value_of(options, factor)
             .ok_or_else(|| at_line(file, template.line, &format!("label: {{{name}}} names no option of this block")))?;
-        let kept = |c: &char| if number_only { c.is_ascii_digit() || *c == '.' } else { Label::may_hold(*c) };
-        label.extend(value.text.chars().filter(kept));
+        if number_only {
+            label += &number_for_label(&value.text);
+        } else {
+            label.extend(value.text.chars().filter(|c| Label::may_hold(*c)));
+        }
         rest = after;
     }
     Ok(label + rest)
+}
+
+/// Returns the number in a value as it was typed, or 90 for `1m30s`, whose digits alone would mislead.
+fn number_for_label(text: &str) -> String {
+    let digits: String = text.chars().filter(|c| c.is_ascii_digit() || *c == '.').collect();
+    match Quantity::parse_non_negative(text).map(Quantity::number) {
+        Some(number) if digits.parse() != Ok(number) => number.to_string(),
+        _ => digits,
+    }
 }
 
 /// Refuses different runs with the same label, which would be taken for repeats.

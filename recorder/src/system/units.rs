@@ -1,36 +1,47 @@
-//! Parses quantities with units: `100ms`, `1.5s`, `20%`.
+//! Checks the times, sizes, rates and percentages of options, which [`run_folder::units`] parses, and formats them.
 
-pub mod quantity;
+use run_folder::units::{self, Quantity, Unit};
 
-use self::quantity::{Dimension, Unit};
 use crate::system::error::{Error, Result};
 
-/// Returns the size of a quantity in the smallest unit of its dimension; `0` needs no unit.
-fn size(what: &str, text: &str, dimension: Dimension) -> Result<f64> {
-    let (example, units): (_, &[&str]) = match dimension {
-        Dimension::Plain => ("a number", &[]),
-        Dimension::Time => ("a time such as 100ms or 1.5s", &["ms", "s"]),
-        Dimension::Share => ("a percentage such as 20%", &["%"]),
-        Dimension::BitRate => ("a rate such as 500kbit or 1mbit", &["kbit", "mbit"]),
-        Dimension::Size => ("a size such as 100MB or 2GB", &["MB", "GB"]),
-    };
-    let refused = || Error::usage(format!("{what}: {text:?} is not {example}"));
-    let (number, name) = split_number(text);
-    let number: f64 = number.parse().map_err(|_| refused())?;
-    match Unit::find(name).filter(|unit| unit.dimension == dimension) {
-        Some(unit) => Ok(number * unit.factor),
-        None if !name.is_empty() => Err(refused()),
-        None if number == 0.0 => Ok(0.0),
-        None => {
-            let with_unit: Vec<_> = units.iter().map(|unit| format!("{text}{unit}")).collect();
-            Err(Error::usage(format!("{what}: {text:?} has no unit; write {}", with_unit.join(" or "))))
-        }
-    }
+/// What an option takes.
+struct Expected {
+    /// The unit of the result.
+    unit: Unit,
+    description: &'static str,
+    /// The units that are suggested for a bare number.
+    suggestions: &'static [&'static str],
 }
 
-/// Parses a time with a unit (`us`, `ms`, `s`, `m`, `h`) into microseconds. `what` is named in errors.
+const TIME: Expected =
+    Expected { unit: Unit::MICROSECOND, description: "a time such as 100ms, 1.5s or 1m30s", suggestions: &["ms", "s"] };
+const PERCENTAGE: Expected =
+    Expected { unit: Unit::PERCENT, description: "a percentage such as 20%", suggestions: &["%"] };
+const BIT_RATE: Expected = Expected {
+    unit: Unit::BIT_PER_SECOND,
+    description: "a rate such as 500kbit or 1mbit",
+    suggestions: &["kbit", "mbit"],
+};
+const SIZE: Expected =
+    Expected { unit: Unit::BYTE, description: "a size such as 100MB or 2GiB", suggestions: &["MB", "GB"] };
+
+/// Parses a quantity that needs a unit, unless it is 0.
+fn parse_with_unit(what: &str, text: &str, expected: &Expected) -> Result<f64> {
+    let number = match text.parse::<Quantity>() {
+        Ok(quantity) if quantity.is_bare() && quantity.is_zero() => Some(0.0),
+        Ok(quantity) if quantity.is_bare() => {
+            let with_unit: Vec<_> = expected.suggestions.iter().map(|unit| format!("{text}{unit}")).collect();
+            return Err(Error::usage(format!("{what}: {text:?} has no unit; write {}", with_unit.join(" or "))));
+        }
+        Ok(quantity) => quantity.number_in(expected.unit),
+        Err(_) => None,
+    };
+    number.ok_or_else(|| Error::usage(format!("{what}: {text:?} is not {}", expected.description)))
+}
+
+/// Parses a time with a unit into microseconds. `what` is named in errors.
 pub fn time_us(what: &str, text: &str) -> Result<u64> {
-    let time_us = size(what, text, Dimension::Time)?;
+    let time_us = parse_with_unit(what, text, &TIME)?;
     // A day is longer than any useful time, and keeps sums in nanoseconds far from overflow.
     if !(0.0..=86_400e6).contains(&time_us) {
         return Err(Error::usage(format!("{what}: {text:?} is not between 0 and 24 hours")));
@@ -43,14 +54,14 @@ pub fn time_us(what: &str, text: &str) -> Result<u64> {
 
 /// Parses a time into milliseconds; a number without a unit means seconds.
 pub fn seconds_ms(what: &str, text: &str) -> Result<u64> {
-    let bare = !text.is_empty() && text.chars().all(|c| c.is_ascii_digit() || c == '.');
+    let bare = Quantity::parse_non_negative(text).is_some_and(Quantity::is_bare);
     let time_us = if bare { time_us(what, &format!("{text}s"))? } else { time_us(what, text)? };
     Ok(time_us.div_ceil(1000))
 }
 
 /// Parses a rate with a unit (`bit`, `kbit`, `mbit`, `gbit`, powers of ten) into bits per second.
 pub fn bit_per_s(what: &str, text: &str) -> Result<u64> {
-    let rate = size(what, text, Dimension::BitRate)?.round();
+    let rate = parse_with_unit(what, text, &BIT_RATE)?.round();
     // From the speed of a slow modem to more than any link here.
     if !(1e3..=1e12).contains(&rate) {
         return Err(Error::usage(format!("{what}: {text} is not between 1kbit and 1000gbit")));
@@ -58,14 +69,24 @@ pub fn bit_per_s(what: &str, text: &str) -> Result<u64> {
     Ok(rate as u64)
 }
 
-/// Parses a size with a unit (`kB`, `MB`, `GB`, powers of ten) into bytes.
+/// Parses a size with a unit into bytes.
 pub fn bytes(what: &str, text: &str) -> Result<u64> {
-    Ok(size(what, text, Dimension::Size)?.round() as u64)
+    Ok(parse_with_unit(what, text, &SIZE)?.round() as u64)
+}
+
+/// Parses the size of a key or a value for clap; a bare number is bytes.
+pub fn byte_count(text: &str) -> std::result::Result<u32, &'static str> {
+    let is_fraction = units::parse_in(text, Unit::NONE).is_ok_and(|bytes| bytes.fract() != 0.0);
+    match units::parse_in(text, Unit::BYTE) {
+        Ok(bytes) if bytes > f64::from(u32::MAX) => Err("too large for a request"),
+        Ok(bytes) if bytes >= 0.0 && !is_fraction => Ok(bytes.round() as u32),
+        _ => Err("expected a number of bytes, or a size such as 1kB or 2MiB"),
+    }
 }
 
 /// Parses a percentage such as `20%`.
 pub fn percent(what: &str, text: &str) -> Result<f64> {
-    let percent = size(what, text, Dimension::Share)?;
+    let percent = parse_with_unit(what, text, &PERCENTAGE)?;
     if !(0.0..=100.0).contains(&percent) {
         return Err(Error::usage(format!("{what}: {text} is not between 0% and 100%")));
     }
@@ -81,11 +102,6 @@ pub fn in_words(seconds: u64) -> String {
         3600..86_400 => format!("{hours} h {} min", minutes % 60),
         _ => format!("{days} d {} h", hours % 24),
     }
-}
-
-fn split_number(text: &str) -> (&str, &str) {
-    let end = text.find(|c: char| !(c.is_ascii_digit() || c == '.' || c == '-' || c == '+')).unwrap_or(text.len());
-    (&text[..end], text[end..].trim())
 }
 
 /// Returns a number of bytes as people say it, as in `33.6 MB`.
@@ -122,11 +138,22 @@ mod tests {
 
     #[test]
     fn bare_seconds() {
-        for (text, ms) in [("0", 0), ("60", 60_000), ("2.5", 2_500), ("500ms", 500), ("1m", 60_000)] {
+        for (text, ms) in [("0", 0), ("60", 60_000), ("2.5", 2_500), ("500ms", 500), ("1m", 60_000), ("1m30s", 90_000)]
+        {
             assert_eq!(seconds_ms("duration", text).unwrap(), ms, "{text}");
         }
         assert!(seconds_ms("duration", "sixty").is_err());
         assert!(seconds_ms("duration", "").is_err());
+    }
+
+    #[test]
+    fn byte_counts() {
+        for (text, bytes) in [("0", 0), ("+256", 256), ("1KB", 1000), ("1.5MiB", 1_572_864), ("2.51KiB", 2570)] {
+            assert_eq!(byte_count(text), Ok(bytes), "{text}");
+        }
+        for text in ["", "1.5", "-1", "5GB", "1m", "large"] {
+            assert!(byte_count(text).is_err(), "{text}");
+        }
     }
 
     #[test]

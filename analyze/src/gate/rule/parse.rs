@@ -18,6 +18,7 @@ use std::str::FromStr;
 use super::{Condition, HealthMetric, Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
+use run_folder::units::{self, ParseError};
 
 impl FromStr for Rule {
     type Err = String;
@@ -225,23 +226,22 @@ fn parse_limit(text: &str, quantity: &Quantity) -> Result<Limit, String> {
 }
 
 fn parse_number(text: &str, quantity: &Quantity) -> Result<f64, String> {
-    let end = text.find(|c: char| !(c.is_ascii_digit() || "+-.".contains(c))).unwrap_or(text.len());
-    let (number, unit) = (&text[..end], text[end..].trim());
     let unit_of = quantity.unit;
     let expected = || {
         let (examples, name) = (unit_of.examples(), unit_of.as_str());
         format!("expected {examples} (without a unit: {name}), or a factor as in 3 * before")
     };
-    if number.is_empty() {
-        let near = near(text, PHASES.into_iter().map(Phase::as_str).chain(["baseline"]));
-        return Err(format!("has {text:?} as its limit; {}{near}", expected()));
-    }
-    let Ok(value) = number.parse::<f64>() else { return Err(format!("has {number:?} as a number; {}", expected())) };
-    let Some(factor) = unit_of.factor_of(unit) else {
-        return Err(format!("has a limit in {unit:?}, which does not fit {}; {}", quantity.column, expected()));
-    };
-    let value = value * factor;
-    if value < 0.0 || !value.is_finite() {
+    let value = units::parse_in(text, unit_of.limit_unit()).map_err(|error| match error {
+        ParseError::MissingNumber => {
+            let near = near(text, PHASES.into_iter().map(Phase::as_str).chain(["baseline"]));
+            format!("has {text:?} as its limit; {}{near}", expected())
+        }
+        ParseError::InvalidNumber(number) => format!("has {number:?} as a number; {}", expected()),
+        ParseError::InvalidUnit(unit) => {
+            format!("has a limit in {unit:?}, which does not fit {}; {}", quantity.column, expected())
+        }
+    })?;
+    if value < 0.0 {
         return Err(format!("has a limit below 0; {}", expected()));
     }
     if unit_of == Unit::Share && value > 1.0 {
@@ -372,6 +372,8 @@ mod tests {
         for (text, op, limit) in [
             ("p99 <= 50", Op::AtMost, Limit::Number(50.0)),
             ("p99 < 0.5 s", Op::Below, Limit::Number(500.0)),
+            ("recovery <= 1m30s", Op::AtMost, Limit::Number(90.0)),
+            ("max < 1min", Op::Below, Limit::Number(60_000.0)),
             ("p99>=200us", Op::AtLeast, Limit::Number(0.2)),
             ("error_rate <= 0.5 %", Op::AtMost, Limit::Number(0.005)),
             ("not_ok_share <= 0.01", Op::AtMost, Limit::Number(0.01)),

@@ -10,7 +10,7 @@ mod tests;
 
 use stats::intervals::student;
 
-use crate::system::units::quantity::{Quantity, Scale};
+use run_folder::units::{Quantity, Scale};
 
 /// Tolerance for rounding when the ratio of the bounds is compared.
 const ROUNDING: f64 = 1e-9;

@@ -1,12 +1,13 @@
 //! Formats a search as text: a line for each value, then a table and the result.
 
+use run_folder::units::Quantity;
+
 use super::bisect::{Bracket, Estimate, Search, Stop, Surprise, Verdict};
 use super::measured::Measured;
 use crate::plan::aim::SearchTarget;
 use crate::plan::find::SearchPlan;
 use crate::system::columns::aligned;
 use crate::system::error::exit_code;
-use crate::system::units::quantity::Quantity;
 
 /// A value with the results of its runs.
 #[derive(Debug)]

@@ -42,7 +42,7 @@ fn a_search_has_a_third_before_its_fault_and_labels_that_make_one_curve() {
     let plan = plan("--fault delay --value 2ms..1s --find 50% --duration 12 --attach target --seed 7");
     assert_eq!((plan.repeat, plan.scale, plan.seed), (3, Scale::Log, 7));
     assert!((plan.tolerance - 0.1).abs() < 1e-12);
-    let (role, run) = plan.run_at(Quantity::parse("1.5s").unwrap(), 9).unwrap();
+    let (role, run) = plan.run_at(Quantity::parse_non_negative("1.5s").unwrap(), 9).unwrap();
     let fault = run.spec.fault.as_ref().unwrap();
     assert_eq!((role, run.spec.label.as_str(), run.spec.seed), (Role::Experiment, "slow_1500ms", 9));
     assert_eq!((fault.effect, fault.at_ms, fault.for_ms), (Effect::delay(1_500_000), 4_000, None));

@@ -7,7 +7,7 @@ use rand_xoshiro::Xoshiro256PlusPlus;
 use super::*;
 
 fn quantity(text: &str) -> Quantity {
-    Quantity::parse(text).unwrap()
+    Quantity::parse_non_negative(text).unwrap()
 }
 
 fn searched(mild: &str, severe: &str, aim: f64, tolerance: f64) -> Search {

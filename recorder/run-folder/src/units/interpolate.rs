@@ -1,61 +1,11 @@
-//! Quantities with units, and interpolation between two of them with rounded results.
+//! Converts quantities and interpolates between them, with results rounded as a person would type them.
+
+use super::{Dimension, Quantity, Unit};
 
 /// Significant digits of an interpolated value.
 const DIGITS: usize = 3;
 /// Significant digits that survive arithmetic in `f64`; differences after them are rounding errors.
 const EXACT_DIGITS: usize = 12;
-
-/// The dimension of a quantity. Only quantities of one dimension can be interpolated.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Dimension {
-    /// A number without a unit.
-    Plain,
-    Time,
-    Share,
-    BitRate,
-    Size,
-}
-
-#[derive(Debug, PartialEq)]
-pub(super) struct Unit {
-    name: &'static str,
-    pub(super) dimension: Dimension,
-    /// Its size in the dimension's smallest unit.
-    pub(super) factor: f64,
-    /// The smallest difference that has an effect on a run, in that unit.
-    grain: f64,
-}
-
-const fn unit(name: &'static str, dimension: Dimension, factor: f64, grain: f64) -> Unit {
-    Unit { name, dimension, factor, grain }
-}
-
-static UNITS: [Unit; 16] = [
-    unit("", Dimension::Plain, 1.0, 1e-9),
-    unit("us", Dimension::Time, 1.0, 1.0),
-    unit("µs", Dimension::Time, 1.0, 1.0),
-    unit("ms", Dimension::Time, 1e3, 1.0),
-    unit("s", Dimension::Time, 1e6, 1.0),
-    unit("m", Dimension::Time, 60e6, 1.0),
-    unit("min", Dimension::Time, 60e6, 1.0),
-    unit("h", Dimension::Time, 3600e6, 1.0),
-    unit("%", Dimension::Share, 1.0, 1e-3),
-    unit("bit", Dimension::BitRate, 1.0, 1.0),
-    unit("kbit", Dimension::BitRate, 1e3, 1.0),
-    unit("mbit", Dimension::BitRate, 1e6, 1.0),
-    unit("gbit", Dimension::BitRate, 1e9, 1.0),
-    unit("kB", Dimension::Size, 1e3, 1.0),
-    unit("MB", Dimension::Size, 1e6, 1.0),
-    unit("GB", Dimension::Size, 1e9, 1.0),
-];
-
-impl Unit {
-    /// Returns the unit with a name. Rates may be typed in capitals.
-    pub(super) fn find(name: &str) -> Option<&'static Self> {
-        let is_rate = |unit: &Self| unit.dimension == Dimension::BitRate && unit.name.eq_ignore_ascii_case(name);
-        UNITS.iter().find(|unit| unit.name == name || is_rate(unit))
-    }
-}
 
 /// How values between two others are spaced.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -66,60 +16,40 @@ pub enum Scale {
     Log,
 }
 
-/// A number with its unit, as in `4.2ms`.
-#[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Quantity {
-    number: f64,
-    unit: &'static Unit,
-    is_whole: bool,
+impl Unit {
+    /// Returns the smallest difference that has an effect on a run, in the dimension's base unit.
+    fn grain(self) -> f64 {
+        match self.dimension {
+            Dimension::Plain | Dimension::Frequency => 1e-9,
+            Dimension::Share => 1e-3,
+            // Rounding to whole bytes would turn 2.51KiB into 2.509765625KiB.
+            Dimension::Size if self != Self::BYTE => 1e-3,
+            Dimension::Time | Dimension::BitRate | Dimension::Size => 1.0,
+        }
+    }
 }
 
 impl Quantity {
-    /// Parses a number that is not negative, with a unit of time, a unit of a rate, `%` or no unit; `None` for anything
-    /// else.
-    pub fn parse(text: &str) -> Option<Self> {
-        let (number, name) = super::split_number(text.trim());
-        let unit = Unit::find(name)?;
-        let is_whole = unit.dimension == Dimension::Plain && !number.contains('.');
-        let number = number.parse().ok().filter(|number: &f64| number.is_finite() && *number >= 0.0)?;
-        Some(Self { number, unit, is_whole })
-    }
-
-    /// Whether it is zero.
-    pub fn is_zero(self) -> bool {
-        self.number == 0.0
-    }
-
-    /// Returns its size, comparable among quantities of one dimension.
-    pub fn size(self) -> f64 {
-        self.number * self.unit.factor
-    }
-
-    /// Returns the number in its own unit.
-    pub fn number(self) -> f64 {
-        self.number
-    }
-
     /// Converts it to the unit of the tables: milliseconds, percent, megabits per second.
     #[must_use]
     pub fn in_tables_unit(self) -> Self {
-        let name = match self.unit.dimension {
-            Dimension::Plain => "",
-            Dimension::Time => "ms",
-            Dimension::Share => "%",
-            Dimension::BitRate => "mbit",
-            Dimension::Size => "MB",
-        };
-        self.in_unit(Unit::find(name).expect("one of the units"))
+        self.in_unit(match self.unit.dimension {
+            Dimension::Plain => Unit::NONE,
+            Dimension::Time => Unit::MILLISECOND,
+            Dimension::Share => Unit::PERCENT,
+            Dimension::BitRate => Unit::MEGABIT_PER_SECOND,
+            Dimension::Size => Unit::MEGABYTE,
+            Dimension::Frequency => Unit::PER_SECOND,
+        })
     }
 
     /// Converts it to the unit of another quantity; `None` if their dimensions differ. 0 needs no unit.
     pub fn in_unit_of(self, other: Self) -> Option<Self> {
-        let is_bare_zero = self.is_zero() && self.unit.dimension == Dimension::Plain;
+        let is_bare_zero = self.is_zero() && self.is_bare();
         (is_bare_zero || self.unit.dimension == other.unit.dimension).then(|| self.in_unit(other.unit))
     }
 
-    fn in_unit(self, unit: &'static Unit) -> Self {
+    fn in_unit(self, unit: Unit) -> Self {
         if unit.factor == self.unit.factor {
             return Self { unit, ..self };
         }
@@ -138,17 +68,10 @@ impl Quantity {
     }
 
     fn rounded(self) -> Self {
-        let grain = if self.is_whole { 1.0 } else { self.unit.grain };
+        let grain = if self.is_whole { 1.0 } else { self.unit.grain() };
         let size = significant(self.number, DIGITS) * self.unit.factor;
         let number = significant((size / grain).round() * grain / self.unit.factor, EXACT_DIGITS);
         Self { number, ..self }
-    }
-}
-
-impl std::fmt::Display for Quantity {
-    /// Formats it as it is typed on the command line.
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}{}", self.number, self.unit.name)
     }
 }
 
@@ -161,7 +84,7 @@ mod tests {
     use super::*;
 
     fn quantity(text: &str) -> Quantity {
-        Quantity::parse(text).unwrap_or_else(|| panic!("{text} is a quantity"))
+        Quantity::parse_non_negative(text).unwrap_or_else(|| panic!("{text} is a quantity"))
     }
 
     #[test]
@@ -170,7 +93,7 @@ mod tests {
             assert_eq!(quantity(text).to_string(), text);
         }
         for text in ["", "ms", "-1ms", "1..5s", "infs", "10parsec", "etcd1", "20 %x"] {
-            assert_eq!(Quantity::parse(text), None, "{text}");
+            assert_eq!(Quantity::parse_non_negative(text), None, "{text}");
         }
     }
 
@@ -201,6 +124,8 @@ mod tests {
         check("1ms", "100ms", 0.2, Scale::Log, "2.51ms");
         check("1ms", "1s", 0.5, Scale::Log, "31.6ms");
         check("2ms", "80ms", 0.5, Scale::Linear, "41ms");
+        check("1KiB", "100KiB", 0.2, Scale::Log, "2.51KiB");
+        check("1m30s", "2m", 0.5, Scale::Linear, "105s");
         check("0%", "5%", 0.5, Scale::Linear, "2.5%");
         // No fractions of quantities that must be whole, or below the clock's resolution.
         check("1", "64", 0.5, Scale::Log, "8");
