@@ -14,8 +14,15 @@ pub struct EtcdOptions {
     /// Exactly this version of etcd, or an error [default: $ETCD_VERSION, else any]
     #[arg(id = "etcd_version", long = "etcd-version", value_name = "VERSION", help_heading = "Cluster")]
     pub version: Option<String>,
-    /// A flag of etcd, as in election-timeout=5000; etcd1:NAME=VALUE for one member; repeat it for several
-    #[arg(id = "etcd_flag", long = "etcd-flag", value_name = "NAME=VALUE", help_heading = "Cluster")]
+    /// A flag of etcd, as in election-timeout=5s, --election-timeout=5000 or ETCD_ELECTION_TIMEOUT=5000; etcd1:NAME=VALUE
+    /// for one member; repeat it for several
+    #[arg(
+        id = "etcd_flag",
+        long = "etcd-flag",
+        value_name = "NAME=VALUE",
+        allow_hyphen_values = true,
+        help_heading = "Cluster"
+    )]
     pub flags: Vec<String>,
     /// Encrypt all connections, with certificates that etcd makes; short for --etcd-flag auto-tls=true --etcd-flag peer-auto-tls=true
     #[arg(long = "tls", help_heading = "Cluster")]

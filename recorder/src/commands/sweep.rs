@@ -12,6 +12,7 @@ mod resume;
 mod running;
 mod until;
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use run_folder::sweep::{Asked, SweepLock, SweepRun};
@@ -96,7 +97,12 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     Choice::make(&typed.places, plan.runs.iter().any(|run| run.spec.has_fault()))?
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));
-    let etcd_version = if typed.dry_run { None } else { Some(check_programs(typed, &plan)?) };
+    let etcd_version = if typed.dry_run {
+        check_etcd_flags(typed, &plan)?;
+        None
+    } else {
+        Some(check_programs(typed, &plan)?)
+    };
     let mut manifest = match earlier {
         Some(earlier) => resume::merge(earlier, &plan, typed, etcd_version.as_deref())?,
         None => SweepManifest { runs: numbered(&plan), ..SweepManifest::new(results, name, chrono::Utc::now()) },
@@ -182,6 +188,28 @@ fn check_programs(typed: &SweepCommand, plan: &SweepPlan) -> Result<String> {
         }
     }
     Ok(versions.join(", "))
+}
+
+/// Checks the flags of etcd for a dry run, which also works on a machine that lacks the plan's versions.
+fn check_etcd_flags(args: &SweepCommand, plan: &SweepPlan) -> Result<()> {
+    let mut checked = Vec::new();
+    let mut missing = BTreeSet::new();
+    for run in &plan.runs {
+        if checked.contains(&&run.spec.cluster) {
+            continue;
+        }
+        checked.push(&run.spec.cluster);
+        match requirements::etcd_flags(&PlannedRun::new("sweep", run.spec.clone(), &args.places)) {
+            Err(Error::Environment(problem)) => {
+                missing.insert(problem);
+            }
+            result => result?,
+        }
+    }
+    for problem in missing {
+        terminal::line(format_args!("warning: the flags of etcd were not checked: {problem}"));
+    }
+    Ok(())
 }
 
 /// Returns the plan's name, the plan, and its text.

@@ -6,15 +6,14 @@ use tonic::codegen::tokio_stream::{Stream, StreamExt};
 
 use super::Engine;
 use super::calls::{CALL_TIMEOUT, Failure};
+use crate::system::etcd_flags;
 
 /// Number of bytes that are read from a log, however long its lines are.
 const BYTES_MAX: usize = 256 * 1024;
 /// Number of log lines that an error quotes.
 const LINES_QUOTED: usize = 5;
-/// Number of lines in which a cause is searched: an unknown flag is followed by etcd's help.
-const LINES_READ: usize = 30;
-/// Beginning of the line about an unknown flag.
-const UNKNOWN_FLAG: &str = "flag provided but not defined";
+/// Number of lines in which a cause is searched: a refused flag is followed by some 20 lines of etcd's usage.
+const LINES_READ: usize = 60;
 
 impl Engine {
     /// Returns a stream of what a container logs from this moment, in order. The pieces need not be lines. An error
@@ -47,14 +46,14 @@ impl Engine {
     }
 }
 
-/// Formats the last lines of a log, or the one about an unknown flag, for the end of a message.
+/// Formats the last lines of a log, or etcd's reason for refusing its flags, for the end of a message.
 pub fn quoted(text: &str) -> String {
     let lines: Vec<_> = text.lines().filter(|line| !line.trim().is_empty()).collect();
     if lines.is_empty() {
         return String::new();
     }
-    if let Some(line) = lines.iter().rfind(|line| line.starts_with(UNKNOWN_FLAG)) {
-        return format!("; its log says: {line}");
+    if let Some(reason) = etcd_flags::refusal(text) {
+        return format!("; its log says: {reason}");
     }
     format!("; its log ends with:\n  {}", lines[lines.len().saturating_sub(LINES_QUOTED)..].join("\n  "))
 }

@@ -44,14 +44,12 @@ pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec> {
     }
     for text in &options.flags {
         let (member, flag) = of_member(text).unwrap_or((None, text));
-        let (name, value) = flag.trim_start_matches('-').split_once('=').ok_or_else(|| {
-            Error::usage(format!("--etcd-flag {text}: give a flag's name and value, as in election-timeout=5000"))
-        })?;
-        etcd_flags::check(name)?;
-        if member.is_some() && [etcd_flags::TLS, etcd_flags::PEER_TLS, etcd_flags::USERS].contains(&name) {
+        let (name, value) =
+            etcd_flags::parse(flag).map_err(|problem| Error::usage(format!("--etcd-flag {text}: {problem}")))?;
+        if member.is_some() && [etcd_flags::TLS, etcd_flags::PEER_TLS, etcd_flags::USERS].contains(&name.as_str()) {
             return Err(Error::usage(format!("--etcd-flag {text}: all members need this alike; leave the member out")));
         }
-        if !etcd.set_flag(member, name, value) {
+        if !etcd.set_flag(member, &name, &value) {
             return Err(Error::usage(format!("--etcd-flag {name} is given twice; leave one out")));
         }
     }

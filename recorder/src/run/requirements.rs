@@ -73,6 +73,16 @@ pub fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<
     Ok(programs)
 }
 
+/// Has etcd check a planned run's flags. Containers check theirs only when they start.
+pub fn etcd_flags(planned: &PlannedRun) -> Result<()> {
+    let cluster = &planned.spec.cluster;
+    let has_flags = (0..cluster.nodes).any(|index| !cluster.etcd.flags(&member_name(index)).is_empty());
+    if has_flags && matches!(cluster.backend, Backend::Sandbox | Backend::Hosts) {
+        etcd_programs(cluster, &planned.places.etcd)?;
+    }
+    Ok(())
+}
+
 /// Finds the etcd of each member.
 fn etcd_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etcd::Program>> {
     let mut found: Vec<(_, etcd::Program)> = Vec::new();

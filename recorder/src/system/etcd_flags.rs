@@ -1,6 +1,10 @@
 //! Flags of etcd: those that the recorder sets, and those that the user may add.
 
-use super::error::{Error, Result};
+mod parse;
+mod refusal;
+
+pub use parse::parse;
+pub use refusal::{UNKNOWN_FLAG, refusal};
 
 /// Beginnings of flags that the recorder sets, or whose effect would keep it from starting and watching the members.
 const OWN: [&str; 16] = [
@@ -31,6 +35,8 @@ const COMMON: [&str; 4] = [
     "--log-level=info",
 ];
 
+/// Prefix that flags lose when they become stable.
+pub const EXPERIMENTAL: &str = "experimental-";
 /// Makes clients speak TLS, with certificates that etcd makes.
 pub const TLS: &str = "auto-tls";
 /// The same for other members.
@@ -49,17 +55,10 @@ pub fn scheme(flags: &[String], name: &str) -> &'static str {
     if is_set(flags, name) { "https" } else { "http" }
 }
 
-/// Refuses what is no flag, and a flag that the recorder sets itself.
-pub fn check(name: &str) -> Result<()> {
-    if name.is_empty() || !name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-') {
-        return Err(Error::usage(format!(
-            "--etcd-flag {name:?} is no flag of etcd; give one as in election-timeout=5000"
-        )));
-    }
-    match OWN.iter().any(|own| name.starts_with(own)) {
-        true => Err(Error::usage(format!("--etcd-flag {name}: the recorder sets this flag itself; leave it out"))),
-        false => Ok(()),
-    }
+/// Whether the recorder sets this flag itself, under this name or the one that it would be translated to.
+fn is_reserved(name: &str) -> bool {
+    let name = name.strip_prefix(EXPERIMENTAL).unwrap_or(name);
+    OWN.iter().any(|own| name.starts_with(own))
 }
 
 /// Joins the flags that the recorder sets, for one member and for all, with those of the user, which replace them.
@@ -81,8 +80,8 @@ mod tests {
         assert!(flags.contains(&"--max-wals=2".into()) && flags.contains(&"--log-level=info".into()));
         let refused =
             ["name", "listen-peer-urls", "initial-cluster-state", "log-format", "data-dir", "proxy-read-timeout"];
-        assert!(refused.into_iter().all(|name| check(name).is_err()));
+        assert!(refused.into_iter().all(is_reserved));
         let free = ["heartbeat-interval", "initial-election-tick-advance", "snapshot-count", "max-wals", "pre-vote"];
-        assert!(free.into_iter().all(|name| check(name).is_ok()));
+        assert!(!free.into_iter().any(is_reserved));
     }
 }

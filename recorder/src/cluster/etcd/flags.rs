@@ -1,53 +1,131 @@
-//! Translates flags of etcd whose names changed between versions.
+//! Has etcd check the user's flags before a cluster starts, and translates names that changed between versions.
 
 use std::collections::BTreeMap;
 use std::process::Stdio;
 
+use run_folder::units::{Quantity, Unit};
+
 use super::Program;
 use crate::system::error::{Error, Result};
+use crate::system::etcd_flags::{self, EXPERIMENTAL, UNKNOWN_FLAG};
 
-const EXPERIMENTAL: &str = "experimental-";
+const FEATURE_GATES: &str = "feature-gates";
+
+/// What etcd's flag parser says about one flag.
+#[derive(PartialEq, Eq)]
+enum Parsed {
+    Accepted,
+    UnknownName,
+    InvalidValue(String),
+}
 
 impl Program {
-    /// Returns the same program with these flags, under the names that they have in its version.
+    /// Returns the same program with these flags, under the names that they have in its version. Fails with etcd's
+    /// reason if it would not start with them.
     pub fn with_flags(self, asked: &BTreeMap<&str, &str>) -> Result<Self> {
         if asked.is_empty() {
             return Ok(self);
         }
-        let output = self.command().arg("--help").stdin(Stdio::null()).output();
-        let output = output.map_err(|error| Error::environment(format!("{self} --help cannot be run: {error}")))?;
-        // Old versions print it as an error.
-        let help = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         let mut flags: BTreeMap<String, String> = BTreeMap::new();
         for (name, value) in asked {
-            let (name, value) = translated(&help, name, value).ok_or_else(|| {
-                Error::usage(format!(
-                    "--etcd-flag {name}: etcd {} has no such flag; `{self} --help` lists those that it has",
-                    self.version
-                ))
-            })?;
-            // Only feature gates share a flag.
-            flags.entry(name).and_modify(|gates| *gates += &format!(",{value}")).or_insert(value);
+            let (name, value) = self.translate(name, value)?;
+            match flags.get_mut(&name) {
+                Some(gates) if name == FEATURE_GATES => *gates += &format!(",{value}"),
+                Some(_) => {
+                    return Err(Error::usage(format!("--etcd-flag {name} is given under two names; leave one out")));
+                }
+                None => {
+                    flags.insert(name, value);
+                }
+            }
         }
-        Ok(Self { flags: flags.iter().map(|(name, value)| format!("--{name}={value}")).collect(), ..self })
+        let flags: Vec<_> = flags.iter().map(|(name, value)| format!("--{name}={value}")).collect();
+        self.validate(&flags)?;
+        Ok(Self { flags, ..self })
+    }
+
+    /// Returns a flag as this version takes it. Between minor releases, flags lose `experimental-` or become feature
+    /// gates.
+    fn translate(&self, name: &str, value: &str) -> Result<(String, String)> {
+        let plain = name.strip_prefix(EXPERIMENTAL).unwrap_or(name);
+        let other_name = if plain == name { format!("{EXPERIMENTAL}{name}") } else { plain.to_owned() };
+        for candidate in [name, &other_name] {
+            match self.parse_flag(candidate, value)? {
+                Parsed::Accepted => return Ok((candidate.to_owned(), value.to_owned())),
+                Parsed::UnknownName => {}
+                Parsed::InvalidValue(reason) => {
+                    let advice = self.advise(candidate, value)?;
+                    let version = &self.version;
+                    return Err(Error::usage(format!("--etcd-flag {name}: etcd {version} says: {reason}; {advice}")));
+                }
+            }
+        }
+        match find_gate(&self.output(&["--help"])?, plain) {
+            Some(gate) => Ok((FEATURE_GATES.to_owned(), format!("{gate}={value}"))),
+            None => Err(Error::usage(format!(
+                "--etcd-flag {name}: etcd {} has no such flag; `{self} --help` lists those that it has",
+                self.version
+            ))),
+        }
+    }
+
+    /// Tries a flag on etcd, which parses its flags before it prints its version. `--help` omits some flags.
+    fn parse_flag(&self, name: &str, value: &str) -> Result<Parsed> {
+        let output = self.output(&[&format!("--{name}={value}"), "--version"])?;
+        Ok(match etcd_flags::refusal(&output) {
+            Some(reason) if !reason.starts_with(UNKNOWN_FLAG) => Parsed::InvalidValue(reason),
+            // etcd accepts some flags of version 2 and ignores them.
+            None if output.contains("etcd Version: ") && !output.contains("no longer supported") => Parsed::Accepted,
+            _ => Parsed::UnknownName,
+        })
+    }
+
+    /// Returns the next step after etcd refused a value. It suggests another value only if etcd accepts that.
+    fn advise(&self, name: &str, value: &str) -> Result<String> {
+        if name != FEATURE_GATES && value.contains('=') {
+            return Ok("give each flag its own --etcd-flag".to_owned());
+        }
+        let time = Quantity::parse_non_negative(value).and_then(|quantity| match quantity.number_in(Unit::SECOND) {
+            None if quantity.is_bare() => Some(format!("{quantity}s")),
+            seconds => Some(format!("{}s", seconds?)),
+        });
+        if let Some(time) = time
+            && self.parse_flag(name, &time)? == Parsed::Accepted
+        {
+            return Ok(format!("write the time as in {name}={time}"));
+        }
+        Ok(format!("`{self} --help` describes the values"))
+    }
+
+    /// Has etcd check the flags together, such as the ratio of its timeouts.
+    fn validate(&self, flags: &[String]) -> Result<()> {
+        // etcd validates its flags, then exits because it cannot list this folder, before it opens any port.
+        let mut args: Vec<_> = flags.iter().map(String::as_str).collect();
+        args.extend(["--logger=zap", "--data-dir=/dev/null"]);
+        match etcd_flags::refusal(&self.output(&args)?) {
+            Some(reason) => Err(Error::usage(format!(
+                "--etcd-flag: etcd {} refuses {}: {reason}; change these flags, or add the one that it names",
+                self.version,
+                flags.join(" ")
+            ))),
+            None => Ok(()),
+        }
+    }
+
+    /// Runs etcd and returns all that it prints; versions differ in which stream they use.
+    fn output(&self, args: &[&str]) -> Result<String> {
+        let output = self.command().args(args).stdin(Stdio::null()).output();
+        let output = output.map_err(|error| Error::environment(format!("{self} cannot be run: {error}")))?;
+        Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 }
 
-/// Returns a flag as the version with this help text takes it. Between minor releases, flags lose `experimental-` or
-/// become feature gates.
-fn translated(help: &str, name: &str, value: &str) -> Option<(String, String)> {
-    let plain = name.strip_prefix(EXPERIMENTAL).unwrap_or(name);
-    let names = [name.to_owned(), plain.to_owned(), format!("{EXPERIMENTAL}{plain}")];
-    let has = |name: &String| help.split_whitespace().any(|word| word.strip_prefix("--") == Some(name));
-    let gate = || {
-        let words = plain.strip_prefix("enable-").unwrap_or(plain).split('-');
-        let gate: String = words
-            .filter(|word| !word.is_empty() && word.is_ascii())
-            .map(|word| word[..1].to_uppercase() + &word[1..])
-            .collect();
-        help.contains(&format!(" {gate}=true|false")).then(|| ("feature-gates".to_owned(), format!("{gate}={value}")))
-    };
-    names.into_iter().find(has).map(|name| (name, value.to_owned())).or_else(gate)
+/// Returns the feature gate in etcd's help that replaced a flag. Gates have the flag's words in their own
+/// capitalisation, without `enable`.
+fn find_gate<'a>(help: &'a str, flag: &str) -> Option<&'a str> {
+    let words = flag.trim_start_matches("enable-").trim_end_matches("-enabled").replace('-', "");
+    let mut gates = help.split_whitespace().filter_map(|word| word.strip_suffix("=true|false"));
+    gates.find(|gate| gate.eq_ignore_ascii_case(&words))
 }
 
 #[cfg(test)]
@@ -55,21 +133,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn flags_are_found_under_the_name_of_the_version() {
-        let of_3_5 = "  --election-timeout '1000'\n  --experimental-corrupt-check-time '0s'\n";
-        let of_3_7 = "  --corrupt-check-time '0s'\n  --feature-gates ''\n    InitialCorruptCheck=true|false (ALPHA)\n    LeaseCheckpoint=true|false (ALPHA)\n";
-        let flag = |help: &str, name: &str| translated(help, name, "1").map(|(name, value)| format!("{name}={value}"));
-        for (help, name, expected) in [
-            (of_3_5, "election-timeout", Some("election-timeout=1")),
-            (of_3_5, "corrupt-check-time", Some("experimental-corrupt-check-time=1")),
-            (of_3_7, "experimental-corrupt-check-time", Some("corrupt-check-time=1")),
-            (of_3_7, "experimental-initial-corrupt-check", Some("feature-gates=InitialCorruptCheck=1")),
-            (of_3_7, "experimental-enable-lease-checkpoint", Some("feature-gates=LeaseCheckpoint=1")),
-            (of_3_7, "enable-v2", None),
-            (of_3_7, "", None),
-            (of_3_7, "a--b", None),
-        ] {
-            assert_eq!(flag(help, name).as_deref(), expected, "{name}");
+    fn every_flag_that_became_a_gate_is_found() {
+        let replaced = [
+            ("stop-grpc-service-on-defrag", "StopGRPCServiceOnDefrag"),
+            ("initial-corrupt-check", "InitialCorruptCheck"),
+            ("compact-hash-check-enabled", "CompactHashCheck"),
+            ("txn-mode-write-with-shared-buffer", "TxnModeWriteWithSharedBuffer"),
+            ("enable-lease-checkpoint-persist", "LeaseCheckpointPersist"),
+            ("enable-lease-checkpoint", "LeaseCheckpoint"),
+        ];
+        let help = replaced.map(|(_, gate)| format!("    {gate}=true|false (ALPHA - default=false)\n")).concat();
+        for (flag, gate) in replaced {
+            assert_eq!(find_gate(&help, flag), Some(gate));
         }
+        assert_eq!(find_gate(&help, "enable-v2"), None);
     }
 }
