@@ -15,6 +15,7 @@ pub mod sweep;
 #[cfg(test)]
 mod tests;
 pub mod tune;
+pub mod value_size;
 
 use std::path::PathBuf;
 

@@ -27,6 +27,7 @@ use crate::plan::file::CLIENT_AT;
 use crate::plan::file::PlanFile;
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
+use crate::plan::value_size;
 use crate::run::cluster_choice::Choice;
 use crate::run::requirements;
 use crate::system::error::{Error, Result};
@@ -97,6 +98,7 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     Choice::make(&typed.places, plan.runs.iter().any(|run| run.spec.has_fault()))?
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));
+    plan.runs.iter().try_for_each(|run| value_size::check_request_limit(&run.spec))?;
     let etcd_version = if typed.dry_run {
         check_etcd_flags(typed, &plan)?;
         None

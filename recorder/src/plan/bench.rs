@@ -5,8 +5,8 @@ use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, RunSpec, WorkloadSpec,
 };
 
-use super::parts::{self, CONNECTIONS_MAX, VALUE_BYTES_MAX, in_range};
-use super::{OPERATIONS_MAX, RATE_PER_S_MAX, RATE_PER_S_MIN, drawn_seed};
+use super::parts::{self, CONNECTIONS_MAX, in_range};
+use super::{OPERATIONS_MAX, RATE_PER_S_MAX, RATE_PER_S_MIN, drawn_seed, value_size};
 use crate::cli::bench::BenchCommand;
 use crate::cluster::quota;
 use crate::system::error::{Error, Result};
@@ -57,7 +57,8 @@ impl BenchKind {
 /// Plans the run of each kind, in the order of [`BenchKind::ALL`]. The cluster is chosen later.
 pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
     let length = Length::new(typed)?;
-    let concurrency = parts::concurrency(typed.concurrency, length.pacing)?;
+    value_size::check_range(typed.value_size, 1)?;
+    let concurrency = parts::concurrency(typed.concurrency, length.pacing, typed.value_size)?;
     in_range("--connections", typed.connections, 1, CONNECTIONS_MAX)?;
     let keys = length.keys();
     let digits = (keys - 1).max(1).ilog10() + 1;
@@ -70,12 +71,6 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
         )));
     }
     in_range("--key-size", typed.key_size, key_bytes_min, KEY_BYTES_MAX)?;
-    if !(1..=VALUE_BYTES_MAX).contains(&typed.value_size) {
-        return Err(Error::usage(format!(
-            "--value-size is {}; it must be between 1 and {VALUE_BYTES_MAX}, because etcd takes requests of 1.5 MiB",
-            typed.value_size
-        )));
-    }
     length.check_room(u64::from(typed.key_size) + u64::from(typed.value_size))?;
     let deadline_ms = parts::deadline_ms(&typed.deadline)?;
     let warm_up_ms = units::seconds_ms("--warm-up", &typed.warm_up)?;
@@ -305,8 +300,8 @@ mod tests {
             ("--key-size 0", ["--key-size is 0", "at least 17 bytes"]),
             ("--key-size 16", ["--key-size is 16", "laggard/bench/"]),
             ("--key-size 5000", ["--key-size is 5000", "4096"]),
-            ("--value-size 0", ["--value-size is 0", "between 1 and 1500000"]),
-            ("--value-size 1500001", ["--value-size is 1500001", "1.5 MiB"]),
+            ("--value-size 0", ["--value-size is 0", "between 1 and 64MiB"]),
+            ("--value-size 65MiB", ["--value-size is 68157440", "64MiB"]),
             ("--value-size 1500000", ["--value-size", "626 operations of this size fit"]),
             ("--deadline 0", ["--deadline", "longer than 0"]),
             ("--warm-up never", ["--warm-up", "never"]),

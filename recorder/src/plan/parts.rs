@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, Mix, Pacing, Peer, Target, WorkloadSpec};
 
-use super::other_clients;
+use super::{other_clients, value_size};
 use crate::cli::{ClusterKind, SharedOptions};
 use crate::system::error::{Error, Result};
 use crate::system::units;
@@ -22,8 +22,6 @@ const DB_BYTES_MAX: u64 = 7_000_000_000;
 const DB_VALUE_BYTES: RangeInclusive<u64> = 100..=1_000_000;
 /// Every member keeps an index of all revisions in memory.
 const DB_REVISIONS_MAX: u64 = 10_000_000;
-/// etcd refuses requests of more than 1.5 MiB; the difference is room for the key and the message's overhead.
-pub(super) const VALUE_BYTES_MAX: u32 = 1_500_000;
 
 pub(super) fn parse_peer(option: &str, text: &str, nodes: u8) -> Result<Peer> {
     match text {
@@ -87,19 +85,23 @@ fn member(option: &str, name: &str, nodes: u8) -> Result<String> {
 }
 
 pub(super) fn workload(pacing: Pacing, attachment: Attachment, shared: &SharedOptions) -> Result<WorkloadSpec> {
-    let concurrency = concurrency(shared.concurrency, pacing)?;
+    value_size::check_range(shared.value_size, 0)?;
+    let concurrency = concurrency(shared.concurrency, pacing, shared.value_size)?;
     in_range("--connections", shared.connections, 1, CONNECTIONS_MAX)?;
     in_range("--keys", shared.keys, 1, KEYS_MAX)?;
     // A key contains its number, padded with zeros.
     let digits = (shared.keys - 1).max(1).ilog10() + 1;
     in_range("--key-size", shared.key_size, digits, KEY_BYTES_MAX)?;
-    in_range("--value-size", shared.value_size, 0, VALUE_BYTES_MAX)?;
+    let mix = mix(&shared.mix)?;
+    if mix.list > 0 {
+        value_size::check_lists(shared.value_size, shared.keys)?;
+    }
     Ok(WorkloadSpec {
         pacing,
         duration_ms: None,
         operations: None,
         concurrency,
-        mix: mix(&shared.mix)?,
+        mix,
         rate_per_s: None,
         load: None,
         connections: shared.connections,
@@ -152,10 +154,11 @@ fn db_value_bytes(text: &str) -> Result<u64> {
 }
 
 /// Returns the limit on concurrent operations, or the default for a pacing.
-pub(super) fn concurrency(typed: Option<u32>, pacing: Pacing) -> Result<u32> {
+pub(super) fn concurrency(typed: Option<u32>, pacing: Pacing, value_bytes: u32) -> Result<u32> {
     let default = if pacing == Pacing::Closed { CLOSED_CONCURRENCY } else { OPEN_CONCURRENCY };
-    let concurrency = typed.unwrap_or(default);
+    let concurrency = typed.unwrap_or(value_size::cap_default_concurrency(value_bytes, default));
     in_range("--concurrency", concurrency, 1, CONCURRENCY_MAX)?;
+    value_size::check_concurrency(value_bytes, concurrency)?;
     Ok(concurrency)
 }
 

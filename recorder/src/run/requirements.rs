@@ -46,6 +46,7 @@ pub fn check(planned: &PlannedRun) -> Result<ClusterSource> {
 
 /// Checks that the programs for a planned run are installed.
 pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
+    plan::value_size::check_request_limit(&planned.spec)?;
     match planned.spec.cluster.backend {
         Backend::Docker => return Ok(ClusterSource::Containers),
         Backend::Endpoints => {

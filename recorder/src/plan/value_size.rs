@@ -1,0 +1,89 @@
+//! Limits on the size of values: etcd's, where it is known in advance, and those that protect memory.
+
+use run_folder::RunSpec;
+use run_folder::spec::{Backend, LIST_KEYS};
+
+use crate::cluster::member_name;
+use crate::system::error::{Error, Result};
+use crate::system::units::bytes_in_words;
+
+const VALUE_BYTES_MAX: u32 = 64 << 20;
+/// Limit on the values of all requests in flight, which pile up while a cluster stalls.
+const IN_FLIGHT_BYTES_MAX: u64 = 16_000_000_000;
+/// The same without `--concurrency`.
+const IN_FLIGHT_BYTES_DEFAULT: u32 = 1_000_000_000;
+/// Both etcd and the recorder hold the response to a list in memory.
+const LIST_BYTES_MAX: u64 = 1_000_000_000;
+/// Default of etcd's `--max-request-bytes`.
+const DEFAULT_REQUEST_BYTES: u64 = 1536 * 1024;
+/// More than a request needs in addition to its keys and its value.
+const ENVELOPE_BYTES: u64 = 1024;
+
+/// Checks `--value-size` against the limit for any cluster.
+pub(super) fn check_range(value_bytes: u32, min: u32) -> Result<()> {
+    if (min..=VALUE_BYTES_MAX).contains(&value_bytes) {
+        return Ok(());
+    }
+    Err(Error::usage(format!(
+        "--value-size is {value_bytes}; it must be between {min} and {}MiB",
+        VALUE_BYTES_MAX >> 20
+    )))
+}
+
+/// Lowers a default concurrency so that large values do not exhaust memory.
+pub(super) fn cap_default_concurrency(value_bytes: u32, concurrency: u32) -> u32 {
+    concurrency.min(IN_FLIGHT_BYTES_DEFAULT / value_bytes.max(1))
+}
+
+/// Refuses a concurrency at which the requests in flight could exhaust memory.
+pub(super) fn check_concurrency(value_bytes: u32, concurrency: u32) -> Result<()> {
+    let fitting = IN_FLIGHT_BYTES_MAX / u64::from(value_bytes.max(1));
+    if u64::from(concurrency) <= fitting {
+        return Ok(());
+    }
+    Err(Error::usage(format!(
+        "--concurrency × --value-size is more than {} of memory; use --concurrency {fitting} or less",
+        bytes_in_words(IN_FLIGHT_BYTES_MAX)
+    )))
+}
+
+/// Refuses lists whose responses could exhaust memory.
+pub(super) fn check_lists(value_bytes: u32, keys: u32) -> Result<()> {
+    let fitting = LIST_BYTES_MAX / u64::from(value_bytes.max(1));
+    if u64::from(keys).min(LIST_KEYS.unsigned_abs()) <= fitting {
+        return Ok(());
+    }
+    Err(Error::usage(format!(
+        "--value-size: a list would return more than {}; use --keys {fitting} or less, or remove list from --mix",
+        bytes_in_words(LIST_BYTES_MAX)
+    )))
+}
+
+/// Refuses values that need a higher `max-request-bytes` than any member of a new cluster gets. Clusters that already run
+/// do not report their limit, and a lowered one may be the subject of the run; there, etcd's refusals are recorded.
+pub fn check_request_limit(spec: &RunSpec) -> Result<()> {
+    let RunSpec { cluster, workload, .. } = spec;
+    let value_bytes = u64::from(workload.value_bytes);
+    if !matches!(cluster.backend, Backend::Sandbox | Backend::Hosts) || value_bytes < DEFAULT_REQUEST_BYTES {
+        return Ok(());
+    }
+    let mut limit = 0;
+    for member in (0..cluster.nodes).map(member_name) {
+        limit = limit.max(match cluster.etcd.flags(&member).get("max-request-bytes").map(|bytes| bytes.parse()) {
+            None => DEFAULT_REQUEST_BYTES,
+            Some(Ok(bytes)) => bytes,
+            // etcd judges other spellings, such as hexadecimal.
+            Some(Err(_)) => return Ok(()),
+        });
+    }
+    if value_bytes < limit {
+        return Ok(());
+    }
+    // A transaction has its key three times.
+    let needed = value_bytes + 3 * u64::from(workload.key_bytes) + ENVELOPE_BYTES;
+    Err(Error::usage(format!(
+        "--value-size is {value_bytes}, too large for etcd's max-request-bytes of {limit}; lower it, or use --etcd-flag \
+         max-request-bytes={}MiB",
+        needed.div_ceil(1 << 20)
+    )))
+}
