@@ -13,15 +13,16 @@ use run_folder::spec::{LIST_KEYS, WorkloadSpec};
 use tonic::Status;
 
 use super::operation_generator::OperationContent;
-use super::outcome::classify;
+use super::outcome::{classify, is_too_large};
 use super::{RunningWorkload, Workload};
 use crate::cluster::client::reason;
 use crate::cluster::unary::UnaryClient;
 use crate::cluster::{Cluster, MemberId};
 use crate::system::error::Result;
 
-/// Limit on an answer, which is gRPC's default.
-const ANSWER_BYTES: usize = 4 << 20;
+/// Limit on a response. A key may hold a value of the largest `--value-size` from an earlier run.
+const ANSWER_BYTES: usize = 65 << 20;
+const TOO_LARGE_ADVICE: &str = "; lower --value-size, or raise etcd's --max-request-bytes";
 
 /// Clients for each member on each of its connections, and the members' ids by index.
 pub(super) struct Clients {
@@ -140,11 +141,12 @@ impl RunningWorkload {
             }
             Ok(Err(status)) => {
                 let (outcome, kind) = classify(&status);
+                let advice = if is_too_large(&status) { TOO_LARGE_ADVICE } else { "" };
                 let error = etcd_client::Error::from(status);
                 match kind {
                     ErrorKind::Other => self.workload.sink.note_error(&format!("an unclassified error: {error}")),
                     ErrorKind::Refused => {
-                        self.workload.sink.note_error(&format!("an operation was refused: {}", reason(&error)));
+                        self.workload.sink.note_error(&format!("an operation was refused: {}{advice}", reason(&error)));
                     }
                     _ => {}
                 }

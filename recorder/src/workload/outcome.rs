@@ -19,10 +19,15 @@ const ETCD_MESSAGES: &[(&str, Outcome, ErrorKind)] = &[
     ("etcdserver: rpc not supported for learner", Outcome::Failed, ErrorKind::Learner),
     ("etcdserver: not capable", Outcome::Failed, ErrorKind::Refused),
     ("etcdserver: invalid auth token", Outcome::Failed, ErrorKind::Refused),
-    ("etcdserver: request is too large", Outcome::Failed, ErrorKind::Refused),
     ("etcdserver: server stopped", Outcome::Unknown, ErrorKind::Disconnected),
     ("raft: stopped", Outcome::Unknown, ErrorKind::Disconnected),
 ];
+
+/// Whether a request exceeded `--max-request-bytes`. etcd's gRPC server refuses those that exceed it by over 512 KiB.
+pub(super) fn is_too_large(status: &tonic::Status) -> bool {
+    let messages = ["etcdserver: request is too large", "grpc: received message larger than max"];
+    messages.iter().any(|message| status.message().starts_with(message))
+}
 
 /// Classifies the error of an operation that was sent. If the request may have reached a member, the outcome is
 /// `unknown`: a write may be applied although its answer was lost.
@@ -30,6 +35,9 @@ pub(super) fn classify(status: &tonic::Status) -> (Outcome, ErrorKind) {
     let known = ETCD_MESSAGES.iter().find(|(message, ..)| status.message().starts_with(message));
     if let Some((_, outcome, kind)) = known {
         return (*outcome, *kind);
+    }
+    if is_too_large(status) {
+        return (Outcome::Failed, ErrorKind::Refused);
     }
     if connecting_failed(status) {
         return (Outcome::Failed, ErrorKind::Connect);

@@ -171,7 +171,7 @@ impl Report {
         if problems.is_empty() {
             return Ok(());
         }
-        let too_large = self.warnings.iter().any(|warning| warning.contains("request is too large"));
+        let too_large = self.warnings.iter().any(|warning| warning.contains("--max-request-bytes"));
         let hint = if too_large {
             "; the members take smaller requests only (--max-request-bytes): lower --value-size"
         } else {
