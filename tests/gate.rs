@@ -20,6 +20,9 @@ fn gate_fails_on_an_election() {
     assert!(junit.contains(r#"tests="2" failures="1" errors="1""#), "{junit}");
     run(&mut place.analyze("gate --rule before.leader_changes==0 --rule lease.lost==0")).expect_code(0);
 
+    run(&mut place.analyze("gate --rule leaderless<1m30s")).expect_code(0);
+    assert_eq!(place.table("recovery --hold 1s500ms --share 80%"), place.table("recovery --hold 1.5 --share 80"));
+
     let verdict = &place.table("verdict")[0];
     for column in
         ["leader_changes", "leaderless_s", "leases_lost", "lock_lost", "lock_free_s", "watch_late_s", "watch_missed"]
