@@ -72,7 +72,7 @@ fn refused_flags_are_explained_before_anything_starts() {
         ("grpc-keepalive-interval=2min", ["invalid value \"2min\"", "grpc-keepalive-interval=120s"]),
         ("election-timeout=2G", ["election-timeout=2G", "milliseconds"]),
         ("ETCD_ELECTION_TIMEOT=2000", ["election-timeot", "no such flag"]),
-        // etcd would accept this flag of version 2, and ignore it.
+        // etcd would accept this obsolete flag, and ignore it.
         ("peer-election-timeout=2000", ["peer-election-timeout", "no such flag"]),
     ] {
         let place = Workplace::new();

@@ -10,6 +10,22 @@ use crate::system::error::{Error, Result};
 use crate::system::etcd_flags::{self, EXPERIMENTAL, UNKNOWN_FLAG};
 
 const FEATURE_GATES: &str = "feature-gates";
+/// Obsolete flags that etcd accepts and ignores, in newer versions without a warning.
+const IGNORED: [&str; 13] = [
+    "cluster-active-size",
+    "cluster-remove-delay",
+    "cluster-sync-interval",
+    "config",
+    "force",
+    "max-result-buffer",
+    "max-retry-attempts",
+    "peer-election-timeout",
+    "peer-heartbeat-interval",
+    "retry-interval",
+    "snapshot",
+    "v",
+    "vv",
+];
 
 /// What etcd's flag parser says about one flag.
 #[derive(PartialEq, Eq)]
@@ -74,8 +90,7 @@ impl Program {
         let output = self.output(&[&format!("--{name}={value}"), "--version"])?;
         Ok(match etcd_flags::refusal(&output) {
             Some(reason) if !reason.starts_with(UNKNOWN_FLAG) => Parsed::InvalidValue(reason),
-            // etcd accepts some flags of version 2 and ignores them.
-            None if output.contains("etcd Version: ") && !output.contains("no longer supported") => Parsed::Accepted,
+            None if output.contains("etcd Version: ") && !IGNORED.contains(&name) => Parsed::Accepted,
             _ => Parsed::UnknownName,
         })
     }

@@ -8,9 +8,8 @@
 #[cfg(test)]
 mod tests;
 
-use stats::intervals::student;
-
 use run_folder::units::{Quantity, Scale};
+use stats::intervals::student;
 
 /// Tolerance for rounding when the ratio of the bounds is compared.
 const ROUNDING: f64 = 1e-9;
