@@ -27,7 +27,11 @@ fn values_below_a_raised_limit_are_written_read_listed_and_watched() {
         assert_eq!(largest, Some(if kind == Kind::List { 2 * LARGE_BYTES } else { LARGE_BYTES }), "{kind:?}");
     }
     assert_eq!(recorded.manifest.store.expect("the final state").keys, 2);
-    run(&mut place.analyze("check")).expect_code(0);
+    // Exit code 5: one check needs a cluster without other clients.
+    let checks = run(&mut place.analyze("check")).expect_code(5).stdout;
+    for name in ["reads", "final_state", "watches"] {
+        assert!(checks.lines().any(|line| line.split_whitespace().take(2).eq([name, "held"])), "{name}: {checks}");
+    }
 }
 
 #[test]
@@ -50,8 +54,8 @@ fn requests_above_the_limit_fail_with_etcds_reason() {
     // More than 512 KiB above the limit, gRPC refuses a request before etcd sees it.
     for (size, reason) in [("100kB", "request is too large"), ("8MiB", "larger than max")] {
         let place = Workplace::new();
-        let options = format!("--endpoints {} --operations 3 --value-size {size} {PATIENT}", foreign.typed());
-        for command in ["run over", "bench"] {
+        let options = format!("--endpoints {} --value-size {size} {PATIENT}", foreign.typed());
+        for command in ["run over --rate 1 --duration 3", "bench --operations 2"] {
             let stderr = run(&mut place.recorder(&format!("{command} {options}"))).expect_code(1).stderr;
             assert!(stderr.contains(reason) && stderr.contains("--max-request-bytes"), "{command}: {stderr}");
         }
