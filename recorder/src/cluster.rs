@@ -52,7 +52,7 @@ use crate::faults::protocol::{MemberProcess, ProcessKind};
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use crate::system::{CLIENT_PORT, PEER_PORT};
-use action::{Condition, MemberAction};
+use action::{Condition, ForcedKill, MemberAction};
 use client::Answer;
 pub use client::{client, client_with_keepalive};
 use containers::Containers;
@@ -450,7 +450,7 @@ impl Cluster {
     }
 
     /// Kills, restarts, pauses or resumes a member that the recorder started as a process. Does not wait until a started member is ready.
-    pub async fn act(&self, member: usize, action: MemberAction) -> Result<()> {
+    pub async fn act(&self, member: usize, action: MemberAction) -> Result<Option<ForcedKill>> {
         match &self.platform {
             Platform::Local(local) => local.processes.act(member, action).await,
             Platform::Hosts(hosts) => hosts.act(member, action).await,

@@ -26,7 +26,7 @@ pub use self::route::is_client_host;
 use self::ssh::Program;
 pub use self::ssh::{clean, scratch};
 use super::access::Access;
-use super::action::MemberAction;
+use super::action::{ForcedKill, MemberAction};
 use super::data::DataDir;
 use super::network_location::{NetworkLocation, client_threads};
 use super::sockets::Sockets;
@@ -215,10 +215,11 @@ impl Hosts {
         self.hosts[member].member.load(Ordering::Relaxed)
     }
 
-    pub(super) async fn act(&self, member: usize, action: MemberAction) -> Result<()> {
+    pub(super) async fn act(&self, member: usize, action: MemberAction) -> Result<Option<ForcedKill>> {
         let host = &self.hosts[member];
-        host.member.store(host.ask(&Request::Act(action)).await?, Ordering::Relaxed);
-        Ok(())
+        let (process_id, killed) = host.ask(&Request::Act(action)).await?;
+        host.member.store(process_id, Ordering::Relaxed);
+        Ok(killed)
     }
 
     /// Starts a fault process at `site`.

@@ -6,8 +6,9 @@ use etcd_client::{Client, CompactionOptions, GetOptions, MemberAddOptions};
 use futures_util::future::join_all;
 use run_folder::spec::Maintenance;
 
-use super::action::MemberAction;
+use super::action::{ForcedKill, MemberAction, shutdown_timeout};
 use super::client::{self, reason, within};
+use super::member_processes::election_timeout_flag;
 use super::{Cluster, Member, STATUS_TIMEOUT};
 use crate::system::error::Result;
 use crate::system::units::bytes_in_words;
@@ -27,18 +28,33 @@ const CHANGE_POLL: Duration = Duration::from_millis(100);
 /// What was seen, in a sentence: `Ok` if it shows that the maintenance happened.
 pub type Seen = std::result::Result<String, String>;
 
+/// The result of a maintenance task.
+#[derive(Debug)]
+pub struct MaintenanceResult {
+    /// The evidence.
+    pub seen: Seen,
+    /// Why the member was killed, if it did not shut down cleanly.
+    pub killed: Option<ForcedKill>,
+}
+
+impl From<Seen> for MaintenanceResult {
+    fn from(seen: Seen) -> Self {
+        Self { seen, killed: None }
+    }
+}
+
 impl Cluster {
     /// Maintains a member, and returns when that is done.
-    pub async fn maintain(&self, task: Maintenance, member: usize) -> Result<Seen> {
+    pub async fn maintain(&self, task: Maintenance, member: usize) -> Result<MaintenanceResult> {
         let target = &self.members[member];
         match task {
-            Maintenance::Defrag => ask(target, defrag).await,
-            Maintenance::Compact => ask(target, compact).await,
-            Maintenance::Snapshot => ask(target, snapshot).await,
-            Maintenance::MoveLeader => self.move_leader(member).await,
+            Maintenance::Defrag => ask(target, defrag).await.map(Into::into),
+            Maintenance::Compact => ask(target, compact).await.map(Into::into),
+            Maintenance::Snapshot => ask(target, snapshot).await.map(Into::into),
+            Maintenance::MoveLeader => self.move_leader(member).await.map(Into::into),
             Maintenance::Restart => self.restart(member).await,
             Maintenance::Upgrade { to } => self.upgrade(member, &to.to_string()).await,
-            Maintenance::Replace => self.replace(member).await,
+            Maintenance::Replace => self.replace(member).await.map(Into::into),
         }
     }
 
@@ -70,44 +86,50 @@ impl Cluster {
         Ok(if leads { Ok(format!("{name} leads in place of {from}")) } else { Err(format!("{name} does not lead")) })
     }
 
-    async fn restart(&self, member: usize) -> Result<Seen> {
+    async fn restart(&self, member: usize) -> Result<MaintenanceResult> {
         let process_before = self.member_process(member)?;
         self.expect_ended(member, true);
         let restarted = self.act(member, MemberAction::Restart).await;
         self.expect_ended(member, false);
-        restarted?;
+        let killed = restarted?;
         let back = self.wait_until_back(member).await;
-        Ok(match self.member_process(member)? == process_before {
-            true => Err("it is still the same process".into()),
-            false => back.map(|back_s| format!("a new process answered {back_s:.1} s after its start")),
-        })
+        let seen = if self.member_process(member)? == process_before {
+            Err("it is still the same process".into())
+        } else {
+            back.map(|back_s| format!("a new process answered {back_s:.1} s after its start"))
+        };
+        Ok(MaintenanceResult { seen, killed })
     }
 
     /// Waits until a started member answers and knows a leader. Returns how many seconds that took.
     async fn wait_until_back(&self, member: usize) -> std::result::Result<f64, String> {
         let began = Instant::now();
+        // An election may come first, which takes up to two election timeouts; the shutdown timeout covers that.
+        let timeout = BACK_TIMEOUT.max(shutdown_timeout(election_timeout_flag(&self.flags)));
         while !self.answers(member).await {
-            if began.elapsed() > BACK_TIMEOUT {
-                return Err(format!("it did not answer within {} s of its start", BACK_TIMEOUT.as_secs()));
+            if began.elapsed() > timeout {
+                return Err(format!("it did not answer within {} s of its start", timeout.as_secs()));
             }
             tokio::time::sleep(BACK_POLL).await;
         }
         Ok(began.elapsed().as_secs_f64())
     }
 
-    async fn upgrade(&self, member: usize, to: &str) -> Result<Seen> {
+    async fn upgrade(&self, member: usize, to: &str) -> Result<MaintenanceResult> {
         let version = async || {
             let status = self.members[member].status(STATUS_TIMEOUT).await;
             status.map_or_else(|problem| problem, |status| status.version().to_owned())
         };
         let before = version().await;
         self.local()?.processes.set_version(member, to)?;
-        let restarted = self.restart(member).await?;
+        let MaintenanceResult { seen, killed } = self.restart(member).await?;
         let after = version().await;
-        Ok(restarted.and_then(|restarted| match after == to {
-            true => Ok(format!("etcd {after} in place of {before}; {restarted}")),
-            false => Err(format!("it runs etcd {after}")),
-        }))
+        let seen = match seen {
+            Ok(restarted) if after == to => Ok(format!("etcd {after} in place of {before}; {restarted}")),
+            Ok(_) => Err(format!("it runs etcd {after}")),
+            Err(problem) => Err(problem),
+        };
+        Ok(MaintenanceResult { seen, killed })
     }
 
     /// Removes a member, and adds a new one with the same addresses: first without a vote, until it has the data.
@@ -145,8 +167,26 @@ impl Cluster {
         };
         local.processes.end_for_good(member)?;
         self.act(member, MemberAction::Restart).await?;
-        let promoted = ask(other, async move |client: Client| promote(client, new_id).await).await?;
-        Ok(promoted.map(|()| (new_id, old_id)))
+        Ok(self.promote(new_id).await?.map(|()| (new_id, old_id)))
+    }
+
+    /// Gives a learner a vote, which is refused until it has the data.
+    ///
+    /// Each attempt goes to the current leader: before etcd 3.5.28 and 3.6.6, a follower forwards the request without
+    /// the user's token, so it never succeeds in a cluster with users.
+    async fn promote(&self, id: u64) -> Result<std::result::Result<(), String>> {
+        let began = Instant::now();
+        loop {
+            let attempt = match self.leader().await.map(|leader| self.members.get(leader?)) {
+                Ok(Some(leader)) => ask(leader, move |client| try_to_promote(client, id)).await?,
+                Ok(None) => Err("no member leads".into()),
+                Err(error) => Err(error.to_string()),
+            };
+            if attempt.is_ok() || began.elapsed() > COPY_TIMEOUT {
+                return Ok(attempt);
+            }
+            tokio::time::sleep(CHANGE_POLL).await;
+        }
     }
 }
 
@@ -171,35 +211,21 @@ async fn add_in_place_of(client: Client, old_id: u64) -> std::result::Result<u64
                 }
             }
         };
-        pause_or_give_up(began, BACK_TIMEOUT, changed).await?;
-    }
-}
-
-/// Gives a learner a vote, which is refused until it has the data.
-async fn promote(client: Client, id: u64) -> std::result::Result<(), String> {
-    let began = Instant::now();
-    loop {
-        let mut asked = client.clone();
-        let promoted = within(CHANGE_TIMEOUT, asked.member_promote(id)).await.map(drop);
-        let listed = within(CHANGE_TIMEOUT, asked.member_list()).await;
-        if listed.iter().flat_map(|list| list.members()).any(|member| member.id() == id && !member.is_learner()) {
-            return Ok(());
+        if began.elapsed() > BACK_TIMEOUT {
+            return changed.and(Err("the members did not change".into()));
         }
-        pause_or_give_up(began, COPY_TIMEOUT, promoted.and(listed.map(drop))).await?;
+        tokio::time::sleep(CHANGE_POLL).await;
     }
 }
 
-/// Waits before the next request, unless it has taken too long: then it fails with the last problem.
-async fn pause_or_give_up(
-    began: Instant,
-    timeout: Duration,
-    last: std::result::Result<(), String>,
-) -> std::result::Result<(), String> {
-    if began.elapsed() > timeout {
-        return Err(last.err().unwrap_or_else(|| "the members did not change".into()));
+/// Requests a vote for a learner once. The member list decides, because a lost response may hide a success.
+async fn try_to_promote(mut client: Client, id: u64) -> std::result::Result<(), String> {
+    let promoted = within(CHANGE_TIMEOUT, client.member_promote(id)).await;
+    let list = within(CHANGE_TIMEOUT, client.member_list()).await?;
+    if list.members().iter().any(|member| member.id() == id && !member.is_learner()) {
+        return Ok(());
     }
-    tokio::time::sleep(CHANGE_POLL).await;
-    Ok(())
+    promoted.and(Err("the new member is still a learner".into()))
 }
 
 /// Calls `task` with a client of a member, from the member's own network namespace.

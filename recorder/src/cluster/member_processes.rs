@@ -7,11 +7,11 @@ use std::time::Instant;
 
 use nix::sys::signal::Signal;
 
-use super::action::{Condition, END_TIMEOUT, MemberAction};
+use super::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
 use super::process::Process;
 use crate::faults::fault_process::FaultProcess;
 use crate::system::error::{Error, Result};
-use crate::system::lock;
+use crate::system::{lock, terminal};
 
 const END_POLL: std::time::Duration = std::time::Duration::from_millis(10);
 
@@ -73,8 +73,9 @@ impl MemberProcesses {
         self.all().iter_mut().map(Process::state).collect()
     }
 
-    /// Performs an action on a member. Does not wait until a started member is ready.
-    pub(super) async fn act(&self, member: usize, action: MemberAction) -> Result<()> {
+    /// Performs an action on a member. Does not wait until a started member is ready. Returns why a restart had to
+    /// kill the member, if it had to.
+    pub(super) async fn act(&self, member: usize, action: MemberAction) -> Result<Option<ForcedKill>> {
         // One at a time: the second of two restarts must not take the new process of the first for the old one.
         let _turn = self.acting.lock().await;
         let begin = |action: MemberAction| {
@@ -94,23 +95,28 @@ impl MemberProcesses {
         };
         begin(action)?;
         if action != MemberAction::Restart {
-            return Ok(());
+            return Ok(None);
         }
-        self.wait_for_end(member).await?;
-        self.all()[member].start_again()
+        let killed = self.wait_for_end(member).await?;
+        self.all()[member].start_again()?;
+        Ok(killed)
     }
 
-    /// Waits until a member that was told to end has done so, and kills it if that takes too long.
-    async fn wait_for_end(&self, member: usize) -> Result<()> {
-        let deadline = Instant::now() + END_TIMEOUT;
+    /// Waits until a member that got `SIGTERM` has exited. Kills it if it is paused or takes too long, and returns why.
+    async fn wait_for_end(&self, member: usize) -> Result<Option<ForcedKill>> {
+        let timeout = shutdown_timeout(election_timeout_flag(&self.all()[member].flags));
+        let deadline = Instant::now() + timeout;
         while self.all()[member].condition() == Condition::Running && Instant::now() < deadline {
             tokio::time::sleep(END_POLL).await;
         }
         let process = &mut self.all()[member];
-        if process.condition() != Condition::Ended {
-            process.kill().map_err(|error| Error::run(format!("{} does not end: {error}", process.name)))?;
-        }
-        Ok(())
+        let reason = match process.condition() {
+            Condition::Ended => return Ok(None),
+            Condition::Paused => ForcedKill::Paused,
+            Condition::Running => ForcedKill::TimedOut(timeout),
+        };
+        process.kill().map_err(|error| Error::run(format!("{} cannot be killed: {error}", process.name)))?;
+        Ok(Some(reason))
     }
 
     /// Ends all members cleanly, calls `meanwhile`, and starts them again.
@@ -121,7 +127,9 @@ impl MemberProcesses {
             told.map_err(|error| Error::run(format!("{}: cannot be ended: {error}", process.name)))?;
         }
         for member in 0..members {
-            self.wait_for_end(member).await?;
+            if let Some(killed) = self.wait_for_end(member).await? {
+                terminal::line(format_args!("warning: {} {killed}", self.all()[member].name));
+            }
         }
         let done = meanwhile();
         self.all().iter_mut().try_for_each(Process::start_again)?;
@@ -152,4 +160,9 @@ impl MemberProcesses {
     pub(super) fn last_log_lines(&self) -> String {
         self.all().iter().map(|process| format!("\n{}{}", process.name, process.last_log_lines())).collect()
     }
+}
+
+/// Returns the election timeout in the flags that the recorder gave a member.
+pub(super) fn election_timeout_flag(flags: &[String]) -> Option<&str> {
+    flags.iter().rev().find_map(|flag| flag.strip_prefix("--")?.strip_prefix(ELECTION_TIMEOUT_FLAG)?.strip_prefix('='))
 }

@@ -70,16 +70,24 @@ fn whole_reason(error: &dyn std::error::Error) -> String {
     text
 }
 
+/// Makes a call with the given time limit.
+pub(super) async fn call_within<T>(
+    timeout: Duration,
+    call: impl Future<Output = std::result::Result<T, bollard::errors::Error>>,
+) -> std::result::Result<T, Failure> {
+    match tokio::time::timeout(timeout, call).await {
+        Ok(answer) => answer.map_err(Failure::from),
+        Err(_) => Err(Failure::Silent(format!("no answer within {} s", timeout.as_secs()))),
+    }
+}
+
 impl Engine {
     /// Makes a call with the time limit [`CALL_TIMEOUT`].
     pub(super) async fn call<T>(
         &self,
         call: impl Future<Output = std::result::Result<T, bollard::errors::Error>>,
     ) -> std::result::Result<T, Failure> {
-        match tokio::time::timeout(CALL_TIMEOUT, call).await {
-            Ok(answer) => answer.map_err(Failure::from),
-            Err(_) => Err(Failure::Silent(format!("no answer within {} s", CALL_TIMEOUT.as_secs()))),
-        }
+        call_within(CALL_TIMEOUT, call).await
     }
 
     /// Makes a call whose error message needs only the attempted action, as in `to make network x`.

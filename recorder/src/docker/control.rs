@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use bollard::query_parameters::{KillContainerOptionsBuilder, RestartContainerOptionsBuilder};
+use chrono::{DateTime, Utc};
 
 use super::Engine;
+use super::calls::{CALL_TIMEOUT, call_within};
 use super::state::ContainerState;
 use crate::system::error::Result;
 
@@ -28,13 +30,19 @@ impl Engine {
         self.call_to(&format!("to start container {container}"), call).await
     }
 
-    /// Stops a container cleanly, kills it after `timeout`, and starts it again.
-    pub async fn restart(&self, container: &str, timeout: Duration) -> Result<()> {
-        // The engine takes whole seconds, and must finish before the call times out.
-        let timeout_s = timeout.as_millis().div_ceil(1000).min(50) as i32;
-        let options = RestartContainerOptionsBuilder::new().t(timeout_s).build();
-        let call = self.docker.restart_container(container, Some(options));
-        self.call_to(&format!("to restart container {container}"), call).await
+    /// Stops a container cleanly, kills it after `timeout`, and starts it again. Returns how long it took to exit.
+    pub async fn restart(&self, container: &str, timeout: Duration) -> Result<Duration> {
+        // The engine takes whole seconds.
+        let options = RestartContainerOptionsBuilder::new().t(timeout.as_secs_f64().ceil() as i32).build();
+        let call_timeout = timeout + CALL_TIMEOUT;
+        let docker = self.docker.clone().with_timeout(call_timeout);
+        let began = Utc::now();
+        let restarted = call_within(call_timeout, docker.restart_container(container, Some(options))).await;
+        restarted.map_err(|failure| self.explain(&format!("to restart container {container}"), &failure))?;
+        // The start resets the exit code, but not the time of the exit.
+        let exited = self.inspect(container).await?.and_then(|inspected| inspected.state?.finished_at);
+        let exited = exited.and_then(|time| time.parse::<DateTime<Utc>>().ok()).unwrap_or_else(Utc::now);
+        Ok((exited - began).to_std().unwrap_or_default())
     }
 
     /// Pauses all processes of a container.

@@ -158,6 +158,11 @@ impl Engine {
         self.remove_labelled(&[labels::is(labels::MADE_IN, made_in)], true).await.map(drop)
     }
 
+    /// Returns the value of an etcd flag in a container, or of the corresponding environment variable.
+    pub(crate) async fn etcd_setting(&self, container: &str, flag: &str) -> Result<Option<String>> {
+        Ok(self.inspect(container).await?.and_then(|inspected| setting(&inspected, flag)))
+    }
+
     /// Returns all properties of a container; `None` when it does not exist.
     pub(super) async fn inspect(&self, container: &str) -> Result<Option<ContainerInspectResponse>> {
         match self.call(self.docker.inspect_container(container, None)).await {

@@ -3,7 +3,7 @@
 use futures_util::future::join_all;
 
 use crate::cluster::access::Access;
-use crate::cluster::action::{Condition, END_TIMEOUT, MemberAction};
+use crate::cluster::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
 use crate::cluster::addresses::Endpoint;
 use crate::cluster::client;
 use crate::cluster::member_status::MemberStatusRow;
@@ -50,8 +50,9 @@ pub async fn rows(cluster: &FoundCluster) -> Result<Vec<MemberStatusRow>> {
     Ok(join_all(cluster.members.iter().map(row)).await)
 }
 
-/// Performs an action on a member's container. Does not wait until a started member is ready.
-pub async fn act(engine: &Engine, action: MemberAction, member: &str) -> Result<()> {
+/// Performs an action on a member's container. Does not wait until a started member is ready. Returns why a restart
+/// had to kill the member, if it had to.
+pub async fn act(engine: &Engine, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
     let status = engine.state(member).await?.status;
     if status == Status::Gone {
         return Err(Error::run(format!("there is no container {member} any more")));
@@ -59,17 +60,22 @@ pub async fn act(engine: &Engine, action: MemberAction, member: &str) -> Result<
     let condition = condition_of(status);
     action.check(member, condition)?;
     match (action, condition) {
-        (MemberAction::Kill, _) => engine.kill(member, "SIGKILL").await,
-        (MemberAction::Pause, _) => engine.pause(member).await,
-        (MemberAction::Resume, _) => engine.unpause(member).await,
-        (MemberAction::Restart, Condition::Ended) => engine.start(member).await,
-        (MemberAction::Restart, Condition::Running) => engine.restart(member, END_TIMEOUT).await,
-        // A paused process cannot shut down cleanly.
+        (MemberAction::Kill, _) => engine.kill(member, "SIGKILL").await?,
+        (MemberAction::Pause, _) => engine.pause(member).await?,
+        (MemberAction::Resume, _) => engine.unpause(member).await?,
+        (MemberAction::Restart, Condition::Ended) => engine.start(member).await?,
+        (MemberAction::Restart, Condition::Running) => {
+            let timeout = shutdown_timeout(engine.etcd_setting(member, ELECTION_TIMEOUT_FLAG).await?.as_deref());
+            let shutdown_time = engine.restart(member, timeout).await?;
+            return Ok((shutdown_time >= timeout).then_some(ForcedKill::TimedOut(timeout)));
+        }
         (MemberAction::Restart, Condition::Paused) => {
             engine.kill(member, "SIGKILL").await?;
-            engine.start(member).await
+            engine.start(member).await?;
+            return Ok(Some(ForcedKill::Paused));
         }
     }
+    Ok(None)
 }
 
 /// Returns the condition of the process in a container.

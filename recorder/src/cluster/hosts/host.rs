@@ -18,6 +18,7 @@ use super::clock::HostClock;
 use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request};
 use super::route::{self, Route};
 use super::ssh::{Program, RemoteProcess, Ssh};
+use crate::cluster::action::ACTION_TIMEOUT;
 use crate::cluster::data::DataDir;
 use crate::docker::logs;
 use crate::faults::connections::Connection as TcpConnection;
@@ -32,7 +33,7 @@ use crate::system::messages::Connection;
 const STATE_INTERVAL: Duration = Duration::from_millis(200);
 /// A host that says nothing for longer counts as lost. Its process ends the member after the same time.
 pub(super) const SILENCE_MAX: Duration = Duration::from_secs(10);
-/// Time limit for an answer; a clean shutdown of a member takes longest.
+/// Time limit for an answer, except that to an action on the member.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time limit for the process to end its member and to remove its data.
 const END_TIMEOUT: Duration = Duration::from_secs(20);
@@ -192,10 +193,11 @@ impl Host {
     pub(super) async fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T> {
         let (sender, answer) = oneshot::channel();
         self.link.begin(Waiting::Answer(sender), request);
-        let answer = match tokio::time::timeout(ANSWER_TIMEOUT, answer).await {
+        let timeout = if matches!(request, Request::Act(_)) { ACTION_TIMEOUT } else { ANSWER_TIMEOUT };
+        let answer = match tokio::time::timeout(timeout, answer).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) => return Err(self.failed(LOST)),
-            Err(_) => return Err(self.failed(&format!("no answer within {} s", ANSWER_TIMEOUT.as_secs()))),
+            Err(_) => return Err(self.failed(&format!("no answer within {} s", timeout.as_secs()))),
         };
         let answer: Answer<T> = serde_json::from_value(answer).map_err(|error| self.failed(&error.to_string()))?;
         if matches!(request, Request::Act(_)) {

@@ -54,7 +54,7 @@ pub(super) enum Request {
     State,
     /// Start the member. The answer is its process id.
     Start(Start),
-    /// Act on the member. The answer is its process id then.
+    /// Act on the member. The answer is its process id afterwards, and why a restart had to kill it, if it had to.
     Act(MemberAction),
     /// Connect to an address, and say how long that took: [`Connected`].
     Connect {

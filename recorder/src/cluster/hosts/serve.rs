@@ -20,7 +20,7 @@ use serde_json::Value;
 
 use super::host::SILENCE_MAX;
 use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request, Start};
-use crate::cluster::action::MemberAction;
+use crate::cluster::action::{ForcedKill, MemberAction};
 use crate::cluster::data::{self, DataDir};
 use crate::cluster::etcd;
 use crate::cluster::member_processes::MemberProcesses;
@@ -201,15 +201,14 @@ fn end_faults(ended: Option<(u32, FaultProcess)>) {
 /// Starts the member and acts on it, one request after the other.
 fn act(member: &OnceLock<MemberProcesses>, tasks: &Receiver<(u32, Request)>, log: &Path) {
     while let Ok((number, request)) = tasks.recv() {
-        let done = match request {
-            Request::Start(start) => start_member(start, log.to_owned()).map(|started| {
-                let member = member.get_or_init(|| started);
-                member.id(0)
-            }),
-            Request::Act(action) => act_on(member.get(), action),
+        match request {
+            Request::Start(start) => {
+                let started = start_member(start, log.to_owned()).map(|started| member.get_or_init(|| started).id(0));
+                send(number, &started.map_err(|error| error.to_string()));
+            }
+            Request::Act(action) => send(number, &act_on(member.get(), action).map_err(|error| error.to_string())),
             _ => return,
-        };
-        send(number, &done.map_err(|error| error.to_string()));
+        }
     }
 }
 
@@ -219,10 +218,10 @@ fn start_member(start: Start, log: PathBuf) -> Result<MemberProcesses> {
     Ok(MemberProcesses::new(vec![Process::start(&program, None, &start.name, start.flags, log)?]))
 }
 
-fn act_on(member: Option<&MemberProcesses>, action: MemberAction) -> Result<i32> {
+fn act_on(member: Option<&MemberProcesses>, action: MemberAction) -> Result<(i32, Option<ForcedKill>)> {
     let member = member.ok_or_else(|| Error::run("the member was not started"))?;
-    runtime()?.block_on(member.act(0, action))?;
-    Ok(member.id(0))
+    let killed = runtime()?.block_on(member.act(0, action))?;
+    Ok((member.id(0), killed))
 }
 
 fn connect(address: SocketAddr, timeout_ms: u64) -> Connected {

@@ -52,15 +52,19 @@ pub fn execute(action: MemberAction, typed: &MemberCommand) -> Result<u8> {
 pub(in crate::commands) fn act(typed: KeptKind, action: MemberAction, member: &str) -> Result<(String, KeptKind)> {
     let status = super::status(typed)?.ok_or_else(nothing_up)?;
     let member = resolve(member, &status)?.member.clone();
-    if status.backend != Backend::Docker {
-        sandbox::act(action, &member)?;
-        return Ok((member, KeptKind::Sandbox));
+    let (kind, killed) = if status.backend == Backend::Docker {
+        if typed == KeptKind::Auto && action != MemberAction::Resume {
+            containers::refuse_if_in_use()?;
+        }
+        let act = async { cluster::containers::members::act(&Engine::connect().await?, action, &member).await };
+        (KeptKind::Docker, block_on(act)?)
+    } else {
+        (KeptKind::Sandbox, sandbox::act(action, &member)?)
+    };
+    if let Some(killed) = killed {
+        terminal::line(format_args!("warning: {member} {killed}"));
     }
-    if typed == KeptKind::Auto && action != MemberAction::Resume {
-        containers::refuse_if_in_use()?;
-    }
-    block_on(async { cluster::containers::members::act(&Engine::connect().await?, action, &member).await })?;
-    Ok((member, KeptKind::Docker))
+    Ok((member, kind))
 }
 
 /// Returns the member that the argument refers to.

@@ -20,7 +20,7 @@ use nix::unistd::Pid;
 
 use crate::cli::up::FaultsAction;
 use crate::cluster::access::Access;
-use crate::cluster::action::MemberAction;
+use crate::cluster::action::{ForcedKill, MemberAction};
 use crate::cluster::member_status::ClusterStatus;
 use crate::faults::leftovers;
 use crate::system::error::{Error, Result, all_done};
@@ -102,7 +102,7 @@ pub(super) fn down() -> Result<Option<()>> {
 }
 
 /// Performs an action on a member. Does not wait until a started member is ready.
-pub(super) fn act(action: MemberAction, member: &str) -> Result<()> {
+pub(super) fn act(action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
     let daemon = connect()?.ok_or_else(super::nothing_up)?;
     protocol::ask(&daemon, &Request::Act { action, member: member.to_owned() }).map(|(done, _)| done)
 }

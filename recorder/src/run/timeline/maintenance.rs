@@ -5,6 +5,7 @@ use run_folder::spec::{FaultSpec, Maintenance};
 use super::fault_task::{choose_targets, conclude, wait_for_time};
 use super::window::{Stretch, asked_events};
 use super::{EndSignals, Injected, Run};
+use crate::cluster::maintenance::MaintenanceResult;
 use crate::faults::Mechanism;
 use crate::system::clock::ms_to_ns;
 use crate::system::error::{Error, Result};
@@ -39,17 +40,22 @@ pub(super) async fn execute(
         }
         event.applied_ns = Some(context.clock.now_ns());
         run.record(std::slice::from_ref(event));
-        let seen = tokio::select! {
-            seen = context.cluster.maintain(task, event.target as usize) => seen,
+        let result = tokio::select! {
+            result = context.cluster.maintain(task, event.target as usize) => result,
             () = over.wait(true) => Err(Error::run("the run was ended before this was done")),
         };
         due_ns = context.clock.now_ns();
         // There was no planned end, so that it is never late.
         (event.cleared_ns, event.asked_clear_ns, event.clear_confirmed_ns) = (Some(due_ns), Some(due_ns), Some(due_ns));
-        let seen = seen.unwrap_or_else(|error| Err(error.to_string()));
+        let MaintenanceResult { seen, killed } = result.unwrap_or_else(|error| Err(error.to_string()).into());
         event.confirmed = Some(seen.is_ok());
         event.confirmed_ns = seen.is_ok().then_some(due_ns);
         event.evidence = seen.unwrap_or_else(|problem| problem);
+        if let Some(killed) = killed {
+            let name = &context.cluster.members[event.target as usize].name;
+            event.evidence = format!("it {killed}; {}", event.evidence);
+            injected.warnings.push(format!("{name} {killed}; the run shows a crash, not a clean restart"));
+        }
         injected.cleared_ns = Some(due_ns);
         if event.confirmed == Some(false) {
             break;

@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use super::protocol::{self, Request, respond};
 use super::state::{State, StateFolder};
 use super::{listeners, start};
-use crate::cluster::action::{Condition, MemberAction};
+use crate::cluster::action::{Condition, ForcedKill, MemberAction};
 use crate::cluster::member_status::{self, ClusterStatus, MemberStatusRow};
 use crate::cluster::{Cluster, Member, etcd};
 use crate::commands::block_on;
@@ -117,7 +117,7 @@ impl Served {
         self.cluster.members.iter().map(|member| member.name.as_str()).collect()
     }
 
-    async fn act(&self, action: MemberAction, member: &str) -> Result<()> {
+    async fn act(&self, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
         let known = self.cluster.members.iter().position(|known| known.name == member);
         self.cluster.act(known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?, action).await
     }

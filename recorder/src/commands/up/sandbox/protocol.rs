@@ -7,11 +7,11 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::action::MemberAction;
+use crate::cluster::action::{ACTION_TIMEOUT, MemberAction};
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::messages::{self, Connection};
 
-/// Time limit for a request, and for its answer.
+/// Time limit for a request, and for its answer unless it is an action on a member.
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A command's request.
@@ -23,7 +23,8 @@ pub(super) enum Request {
     /// Returns the members' addresses for clients, with the user namespace and the network namespace of a location as
     /// open files. `at` is `client` or a member's name.
     Place { at: String },
-    /// Performs an action on a member, and returns nothing. A started member is not ready yet.
+    /// Performs an action on a member, and returns why a restart had to kill it, if it had to. A started member is not
+    /// ready yet.
     Act { action: MemberAction, member: String },
     /// Ends the sandbox, and returns the members' names and the folder of their data.
     Stop,
@@ -38,7 +39,8 @@ struct Refusal {
 
 /// Sends a request to the daemon, and returns the answer with the attached files. See [`Request`] for its type.
 pub(super) fn ask<T: DeserializeOwned>(daemon: &Connection, request: &Request) -> Result<(T, Vec<OwnedFd>)> {
-    let why = match daemon.send(request).and_then(|()| daemon.receive_within(MESSAGE_TIMEOUT)) {
+    let timeout = if matches!(request, Request::Act { .. }) { ACTION_TIMEOUT } else { MESSAGE_TIMEOUT };
+    let why = match daemon.send(request).and_then(|()| daemon.receive_within(timeout)) {
         Ok(Some((Ok(answer), files))) => return Ok((answer, files)),
         Ok(Some((Err(Refusal { message, code }), _))) => {
             return Err(match code {
@@ -48,7 +50,7 @@ pub(super) fn ask<T: DeserializeOwned>(daemon: &Connection, request: &Request) -
             });
         }
         Ok(None) => "it has closed the connection".to_owned(),
-        Err(error) if error.kind() == io::ErrorKind::TimedOut => format!("not within {} s", MESSAGE_TIMEOUT.as_secs()),
+        Err(error) if error.kind() == io::ErrorKind::TimedOut => format!("not within {} s", timeout.as_secs()),
         Err(error) => error.to_string(),
     };
     Err(Error::run(format!("the cluster's daemon does not answer ({why}), which `recorder down` ends all the same")))
