@@ -52,12 +52,11 @@ impl Query for Check {
             (false, false) => None,
         };
         let mut text = text::check::table(&rows, self.wide);
-        let known = |run: &Run| -> Vec<String> {
-            let (version, spec) = (&run.listed.manifest.cluster.etcd_version, &run.listed.manifest.spec);
-            known_faults::in_run(version, spec).map(|fault| format!("known of etcd {version}: {fault}")).collect()
-        };
-        let known: BTreeSet<_> = runs.iter().flat_map(known).collect();
-        known.iter().for_each(|known| text.note(known));
+        let manifests = runs.iter().map(|run| &run.listed.manifest);
+        let known: BTreeSet<_> = manifests
+            .flat_map(|manifest| known_faults::describe_for_run(&manifest.cluster.etcd_version, &manifest.spec))
+            .collect();
+        known.iter().for_each(|known| text.note(&format!("known of {known}")));
         Ok(Answer::new(CheckRow::frame(&rows)?, text))
     }
 }

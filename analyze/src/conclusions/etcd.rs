@@ -46,6 +46,8 @@ pub struct Experiment {
     pub rows: Vec<EtcdRow>,
     /// Each variant against each other one.
     pub pairs: Vec<Variants>,
+    /// The bugs of etcd that can affect its runs, once for each run.
+    pub known_faults: Vec<String>,
 }
 
 /// The runs of a variant, and their recovery.
@@ -91,7 +93,8 @@ impl Experiment {
         let pairs = variants::compare(&variants, 1, MARGIN);
         let headline = variants_headline(&pairs);
         let rows = groups.iter().zip(&variants).map(|(&group, variant)| row(group, variant, &headline));
-        Ok(Self { rows: rows.collect(), pairs })
+        let known_faults = groups.iter().flat_map(|group| group.runs).flat_map(|run| run.known_faults.clone());
+        Ok(Self { rows: rows.collect(), pairs, known_faults: known_faults.collect() })
     }
 
     /// Returns which variant is worse.

@@ -49,6 +49,8 @@ pub struct RunContext {
     pub wrong_answers: Option<u64>,
     /// What became of leases, the lock and watches.
     pub other_clients: OtherClients,
+    /// The bugs of etcd that can affect it.
+    pub known_faults: Vec<String>,
 }
 
 /// The tables that findings are derived from, all of the same runs.

@@ -1,7 +1,6 @@
 //! Prints the comparison of etcd's versions and flags.
 
 use polars::prelude::PlIndexSet;
-use run_folder::known_faults;
 
 use super::delta::percent;
 use super::recovery::time_or_bound as in_words;
@@ -53,10 +52,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     );
     text.note("> : not seen within the recording, and so certainly longer");
     text.hint("every finding of every pair: --findings");
-    // As in `3.7.4 max-wals=2`, or `3.7.4, 3.6.17, 3.7.4`.
-    let versions = rows.iter().flat_map(|(_, row)| row.etcd.split(", ")).filter_map(|part| part.split(' ').next());
-    for version in versions.collect::<PlIndexSet<_>>() {
-        known_faults::of(version).for_each(|fault| text.note(&format!("known of etcd {version}: {fault}")));
-    }
+    let known_faults: PlIndexSet<_> = experiments.iter().flat_map(|experiment| &experiment.known_faults).collect();
+    known_faults.iter().for_each(|fault| text.note(&format!("known of {fault}")));
     text
 }

@@ -90,7 +90,6 @@ fn etcd(options: &EtcdOptions) -> Finding {
     others.retain(|version| *version != chosen);
     others.dedup();
     let mut text = chosen.clone();
-    known_faults::of(&chosen).for_each(|fault| text += &format!("; known: {fault}"));
     if let Some(newest) = others.first() {
         text += &format!("; also installed, as in --etcd {newest}: {}", others.join(", "));
     }
@@ -98,6 +97,10 @@ fn etcd(options: &EtcdOptions) -> Finding {
     if !others.iter().chain([&chosen]).any(is_current) {
         let [major, minor] = CURRENT;
         text += &format!("; for a current etcd, {}, and add --etcd {major}.{minor}", installed::how_to());
+    }
+    for fault in known_faults::in_version(&chosen) {
+        // Indented to the column of the text.
+        text += &format!("\n{:17}known: {fault}", "");
     }
     Finding::Yes(text)
 }

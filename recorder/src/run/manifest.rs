@@ -61,9 +61,7 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         outside_leaders: Vec::new(),
     };
     manifest.warnings.extend(cluster.notes.iter().cloned());
-    let known = known_faults::in_run(&cluster.version, &manifest.spec);
-    let known: Vec<_> = known.map(|fault| format!("etcd {}: {fault}", cluster.version)).collect();
-    manifest.warnings.extend(known);
+    manifest.warnings.extend(known_faults::describe_for_run(&cluster.version, &manifest.spec));
     if cluster.data_file_system == "tmpfs" {
         manifest.warnings.push("the members' data lie on a tmpfs, where fsync costs nothing".into());
     }
