@@ -26,7 +26,7 @@ Exit codes:
 #[derive(Debug, Args)]
 #[command(
     mut_arg("endpoints", |endpoints| endpoints.help(
-        "Take the round-trip time and the disk from these members, as in node1:2379,node2:2379; they are only asked for their metrics",
+        "Take the round-trip time and the disk from these members, as in node1:2379,node2:2379; nothing is written to them",
     )),
     mut_arg("allow_remote", |allow| allow.hide(true)),
 )]

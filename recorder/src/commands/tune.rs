@@ -5,6 +5,7 @@
 //! it.
 
 mod report;
+mod round_trip;
 mod search;
 mod surroundings;
 

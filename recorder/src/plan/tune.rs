@@ -1,12 +1,15 @@
 //! Plans `recorder tune`: the network and the disk of its trials, what disturbs them, and the run that tries a pair of
 //! timeouts.
 
+use std::time::Duration;
+
 use clap::Parser;
 use run_folder::spec::{Direction, Distribution, Effect, FaultSpec, Scope, Shape, Target};
 
 use super::PlannedRun;
 use super::fault;
 use crate::cli::{Cli, Command, Places};
+use crate::cluster::action::request_timeout;
 use crate::faults::netem::FAULTS_MAX;
 use crate::faults::placement;
 use crate::system::error::{Error, Result};
@@ -32,6 +35,23 @@ pub struct Timeouts {
     pub election_ms: u64,
     /// `--heartbeat-interval`.
     pub heartbeat_ms: u64,
+}
+
+impl Timeouts {
+    /// Returns the shortest lease that etcd grants with these timeouts: 1.5 election timeouts, in whole seconds.
+    pub fn shortest_lease_s(self) -> u64 {
+        (3 * self.election_ticks() / 2 * self.heartbeat_ms).div_ceil(1000)
+    }
+
+    /// Returns the time after which etcd fails a request that it cannot commit.
+    pub fn request_timeout(self) -> Duration {
+        request_timeout(Duration::from_millis(self.election_ticks() * self.heartbeat_ms))
+    }
+
+    /// etcd counts the election timeout in whole heartbeat intervals.
+    fn election_ticks(self) -> u64 {
+        self.election_ms / self.heartbeat_ms
+    }
 }
 
 /// etcd's defaults.

@@ -170,6 +170,7 @@ impl Report {
         if row.failover_s.is_some() {
             lines.push(format!("When the leader dies, new writes wait {} until another one leads.", row.failover()));
         }
+        lines.push(dependent_limits(row.timeouts));
         if !self.is_shortest {
             lines.push("Shorter timeouts may hold too; there was no time to try them.".to_owned());
         }
@@ -181,11 +182,40 @@ impl Report {
     }
 }
 
+/// Describes the limits that etcd derives from the election timeout.
+fn dependent_limits(timeouts: Timeouts) -> String {
+    format!(
+        "The shortest lease and the request timeout grow with the election timeout: {} s and {:.1} s (by default {} s and {:.1} s).",
+        timeouts.shortest_lease_s(),
+        timeouts.request_timeout().as_secs_f64(),
+        ETCD_DEFAULTS.shortest_lease_s(),
+        ETCD_DEFAULTS.request_timeout().as_secs_f64()
+    )
+}
+
 #[cfg(test)]
 mod tests {
     use run_folder::disturbances::Resilience;
 
     use super::*;
+
+    #[test]
+    fn recommendation_names_the_shortest_lease_and_the_request_timeout() {
+        let timeouts = Timeouts { election_ms: 5000, heartbeat_ms: 500 };
+        let row = Row::of(&Tried { timeouts, resilience: Resilience { disturbed: 30, ..Resilience::default() } });
+        let report = Report {
+            sweep: String::new(),
+            network: String::new(),
+            disk: String::new(),
+            etcd: String::new(),
+            survive: String::new(),
+            recommended: Some(row),
+            is_shortest: true,
+            rule_of_thumb: timeouts,
+            tried: Vec::new(),
+        };
+        assert!(report.text().contains(": 8 s and 15.0 s (by default 2 s and 7.0 s)."), "{}", report.text());
+    }
 
     #[test]
     fn counts_have_their_probability() {

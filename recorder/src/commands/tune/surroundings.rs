@@ -5,10 +5,12 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
-use run_folder::sample::etcd::{PEER_RTT, WAL_FSYNC};
+use run_folder::sample::etcd::WAL_FSYNC;
 
+use super::round_trip::Probers;
 use crate::cli::TuneCommand;
 use crate::cluster::addresses::{self, Endpoint};
+use crate::cluster::client;
 use crate::cluster::sockets::Sockets;
 use crate::commands::{block_on, doctor};
 use crate::plan::tune::Surroundings;
@@ -95,13 +97,9 @@ fn look(endpoints: &[Endpoint]) -> Result<Seen> {
     block_on(async {
         let pages = join_all(endpoints.iter().map(|endpoint| page(sockets, endpoint.address))).await;
         let answered: Vec<&str> = pages.iter().flatten().map(String::as_str).collect();
-        let slowest_us = |metric: &str| {
-            let means_us = answered.iter().flat_map(|page| means_s(page, metric)).map(|mean_s| (mean_s * 1e6) as u64);
-            means_us.max()
-        };
-        let fsync_us = slowest_us(WAL_FSYNC);
-        if let Some(rtt_us) = slowest_us(PEER_RTT) {
-            return Ok(Seen { rtt_us, rtt_source: "the members' own measurement, the slowest link's mean", fsync_us });
+        let fsync_us = longest_us(answered.iter().flat_map(|page| means_s(page, WAL_FSYNC)));
+        if let Some(rtt_us) = peer_round_trip_us(sockets, endpoints, &answered).await {
+            return Ok(Seen { rtt_us, rtt_source: "the slowest link, from the members' own probes", fsync_us });
         }
         let connected = join_all(endpoints.iter().map(|endpoint| connect_us(endpoint.address))).await;
         let rtt_us = connected.into_iter().flatten().max().ok_or_else(|| {
@@ -110,6 +108,26 @@ fn look(endpoints: &[Endpoint]) -> Result<Seen> {
         })?;
         Ok(Seen { rtt_us, rtt_source: "from this machine to the farthest member", fsync_us })
     })
+}
+
+/// Returns the round-trip time of the slowest link that the metrics pages have measured.
+async fn peer_round_trip_us(sockets: &Sockets, endpoints: &[Endpoint], pages: &[&str]) -> Option<u64> {
+    let answers = client::ask_all(sockets, endpoints.iter().map(|endpoint| endpoint.address)).await;
+    let probers = Probers::from_answers(&answers.iter().flatten().collect::<Vec<_>>());
+    let rtt_us = longest_us(pages.iter().flat_map(|page| probers.unwrap_or_default().round_trips_s(page)))?;
+    if probers.is_none() {
+        let problem = answers.iter().find_map(|answer| answer.as_ref().err());
+        terminal::line(format_args!(
+            "warning: --endpoints: the members' version and peer URLs are unknown ({}), so the round-trip time may be too \
+             long; if you know it, use --rtt instead",
+            problem.map_or("no member lists its peers", String::as_str)
+        ));
+    }
+    Some(rtt_us)
+}
+
+fn longest_us(times_s: impl Iterator<Item = f64>) -> Option<u64> {
+    times_s.map(|time_s| (time_s * 1e6) as u64).max()
 }
 
 async fn page(sockets: &Sockets, address: SocketAddr) -> Option<String> {
@@ -140,6 +158,8 @@ async fn connect_us(address: SocketAddr) -> Option<u64> {
 
 #[cfg(test)]
 mod tests {
+    use run_folder::sample::etcd::PEER_RTT;
+
     use super::*;
 
     #[test]

@@ -1,0 +1,120 @@
+//! Derives the round-trip time between members from etcd's histogram, whose mean is not that time.
+//!
+//! A member probes each peer every 4 s with two probers: one keeps its connection, the other opens a new one every time.
+//! Each smooths its samples, and adds the result to the same histogram after 5 s and then every 30 s
+//! (`rafthttp/probing_status.go` in etcd).
+
+use run_folder::known_faults::version_numbers;
+use run_folder::sample::etcd::PEER_RTT;
+
+use crate::cluster::client::Answer;
+use crate::recording::samplers::metrics_page;
+
+const PROBE_INTERVAL_S: u32 = 4;
+const FIRST_OBSERVATION_S: u32 = 5;
+const OBSERVATION_INTERVAL_S: u32 = 30;
+/// Weight of a new probe in a prober's smoothed value.
+const PROBE_WEIGHT: f64 = 0.125;
+/// After this many observations, the first probe has no weight any more.
+const SETTLED_OBSERVATIONS: u32 = 40;
+/// The histogram's lowest bucket. It counts the zeros that are observed until a peer first responds.
+const LOWEST_BUCKET: &str = "le=0.0001";
+
+/// How a cluster's members probe each other. The default gives the longest round-trip time.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(super) struct Probers {
+    /// Whether a new connection needs a TLS handshake.
+    has_tls: bool,
+    /// Whether smoothing starts at the first probe, as from etcd 3.7 on, instead of at zero.
+    starts_at_first_probe: bool,
+}
+
+impl Probers {
+    /// Reads the versions and peer URLs that members report; `None` if none lists the members.
+    pub(super) fn from_answers(answers: &[&Answer]) -> Option<Self> {
+        let list = answers.iter().find_map(|answer| answer.list.as_ref())?;
+        let mut peer_urls = list.members().iter().flat_map(|member| member.peer_urls());
+        let mut versions = answers.iter().map(|answer| version_numbers(answer.status.version()));
+        Some(Self {
+            has_tls: peer_urls.all(|url| url.starts_with("https://")),
+            starts_at_first_probe: versions.all(|version| version >= Some([3, 7, 0])),
+        })
+    }
+
+    /// Returns the round-trip time of each link that a member's metrics page has measured, in seconds.
+    pub(super) fn round_trips_s(self, page: &str) -> Vec<f64> {
+        let sums = metrics_page::entries(page).filter(|entry| entry.metric.strip_prefix(PEER_RTT) == Some("_sum"));
+        sums.filter(|sum| sum.value > 0.0)
+            .filter_map(|sum| {
+                let peer = sum.label?;
+                let count = histogram_value(page, "_count", peer)?;
+                let zeros = histogram_value(page, "_bucket", &format!("{peer},{LOWEST_BUCKET}")).unwrap_or(0.0);
+                Some(sum.value / self.expected_sum(((count - zeros) as u32).max(1)))
+            })
+            .collect()
+    }
+
+    /// Returns the histogram's sum after this many observations, in round trips.
+    fn expected_sum(self, observations: u32) -> f64 {
+        let early = observations.min(SETTLED_OBSERVATIONS);
+        let early_sum: f64 = (0..early).map(|index| self.expected_observation(index / 2)).sum();
+        early_sum + f64::from(observations - early) * self.expected_observation(SETTLED_OBSERVATIONS)
+    }
+
+    /// Returns the mean of what the two probers observe in a round, in round trips.
+    fn expected_observation(self, round: u32) -> f64 {
+        // One round trip each for TCP's handshake, the handshake of TLS 1.3, and the request.
+        let new_connection = if self.has_tls { 3.0 } else { 2.0 };
+        let later_probe = (new_connection + 1.0) / 2.0;
+        // The first probe of both has to connect.
+        let first = if self.starts_at_first_probe { new_connection } else { PROBE_WEIGHT * new_connection };
+        let later_probes = (FIRST_OBSERVATION_S + round * OBSERVATION_INTERVAL_S) / PROBE_INTERVAL_S - 1;
+        later_probe + (first - later_probe) * (1.0 - PROBE_WEIGHT).powi(later_probes as i32)
+    }
+}
+
+fn histogram_value(page: &str, suffix: &str, label: &str) -> Option<f64> {
+    metrics_page::entries(page)
+        .find(|entry| entry.metric.strip_prefix(PEER_RTT) == Some(suffix) && entry.label == Some(label))
+        .map(|entry| entry.value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn page(zeros: u32, count: u32, sum_s: f64) -> String {
+        format!(
+            "{PEER_RTT}_bucket{{To=a,le=0.0001}} {zeros}\n{PEER_RTT}_sum{{To=a}} {sum_s}\n{PEER_RTT}_count{{To=a}} {count}\n"
+        )
+    }
+
+    #[test]
+    fn recovers_the_round_trip_of_real_clusters() {
+        // Counts and sums of members whose packets were delayed by 116 ms per round trip, after 12, 42 and 102 s.
+        for (version, has_tls, histograms) in [("3.4.23", false, [(2, 0.059), (4, 0.299), (8, 0.952)])] {
+            let probers = Probers { has_tls, starts_at_first_probe: version == "3.7.4" };
+            for (count, sum_s) in histograms {
+                let round_trip_s = probers.round_trips_s(&page(0, count, sum_s))[0];
+                assert!((0.11..0.13).contains(&round_trip_s), "{version} {probers:?} {count}: {round_trip_s}");
+            }
+        }
+    }
+
+    #[test]
+    fn old_clusters_report_the_mean_of_both_probers() {
+        for (has_tls, mean_s) in [(false, 0.15), (true, 0.2)] {
+            let probers = Probers { has_tls, starts_at_first_probe: true };
+            let round_trip_s = probers.round_trips_s(&page(0, 2_000_000, 2e6 * mean_s))[0];
+            assert!((round_trip_s - 0.1).abs() < 1e-4, "{round_trip_s}");
+        }
+    }
+
+    #[test]
+    fn ignores_observations_before_a_peer_responded() {
+        let probers = Probers::default();
+        assert_eq!(probers.round_trips_s(&page(6, 10, 0.3)), probers.round_trips_s(&page(0, 4, 0.3)));
+        assert!(probers.round_trips_s(&page(6, 6, 0.0)).is_empty());
+        assert!(probers.round_trips_s(&page(2, 2, 0.0001))[0] < 0.001, "a fast link is measured too");
+    }
+}
