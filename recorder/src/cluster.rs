@@ -6,6 +6,7 @@ pub mod addresses;
 pub mod agent;
 mod channel;
 pub mod client;
+pub mod consent;
 pub mod containers;
 pub mod data;
 pub mod endpoints;

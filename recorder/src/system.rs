@@ -9,6 +9,7 @@ pub mod host_info;
 pub mod messages;
 pub mod process_stat;
 pub mod programs;
+pub mod prompt;
 pub mod runtime_folder;
 pub mod scheduling;
 pub(crate) mod shell;

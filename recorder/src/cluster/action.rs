@@ -84,6 +84,16 @@ pub enum Condition {
 }
 
 impl MemberAction {
+    /// Returns the name of its command.
+    pub fn verb(self) -> &'static str {
+        match self {
+            Self::Kill => "kill",
+            Self::Restart => "restart",
+            Self::Pause => "pause",
+            Self::Resume => "resume",
+        }
+    }
+
     /// Refuses an action that is impossible for a member in this condition.
     pub fn check(self, member: &str, condition: Condition) -> Result<()> {
         let refused = |problem: &str| Err(Error::usage(format!("{member} {problem}")));

@@ -2,10 +2,11 @@
 
 use std::path::Path;
 
-use run_folder::spec::{Backend, ClientPlace, ClusterSpec, EtcdSpec};
+use run_folder::spec::{Backend, ClientPlace, ClusterSpec, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
 
 use crate::cli::{ClusterKind, Places};
+use crate::cluster::consent::{self, Intent};
 use crate::plan::PlannedRun;
 use crate::run::invocation;
 use crate::system::error::{Error, Result};
@@ -58,7 +59,11 @@ pub fn record(run: &Path, places: &Places) -> Result<u8> {
             ));
         }
         (ClusterKind::Auto, Backend::Sandbox) => ClusterKind::Sandbox,
-        (ClusterKind::Auto, Backend::Docker) => ClusterKind::Docker,
+        (ClusterKind::Auto, Backend::Docker) if consent::may_use_containers(Intent::Load)? => ClusterKind::Docker,
+        (ClusterKind::Auto | ClusterKind::Sandbox, Backend::Docker) => {
+            move_from_containers_to_sandbox(&mut spec);
+            ClusterKind::Sandbox
+        }
         (ClusterKind::Auto, Backend::Endpoints) => return Err(not_ours(&manifest)),
         (asked, Backend::Endpoints) => {
             move_to_own_cluster(&mut spec, asked);
@@ -110,6 +115,18 @@ fn move_to_own_cluster(spec: &mut RunSpec, cluster: ClusterKind) {
     ));
     spec.cluster = ClusterSpec { backend, nodes, etcd: EtcdSpec::default(), ..spec.cluster };
     spec.workload.client_at = ClientPlace::Auto;
+}
+
+/// Removes what only containers have from the spec.
+fn move_from_containers_to_sandbox(spec: &mut RunSpec) {
+    terminal::line("warning: the original ran in containers; this run is in a sandbox");
+    spec.cluster.backend = Backend::Sandbox;
+    if spec.workload.client_at == ClientPlace::Host {
+        spec.workload.client_at = ClientPlace::Auto;
+    }
+    for fault in spec.fault.iter_mut().chain(&mut spec.also) {
+        fault.mechanism.take_if(|mechanism| *mechanism == Mechanism::Engine);
+    }
 }
 
 /// Replaces the mechanism `auto` by the one that was used.

@@ -93,7 +93,8 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     };
     let shared = common.as_ref().and_then(|common| SweepManifest::read(results, &common.id(&name)).ok());
     let mut plan = resume::plan(&file, &Asked { seed, repeat, ..asked.clone() }, earlier.as_ref().or(shared.as_ref()))?;
-    Choice::make(&typed.places, plan.runs.iter().any(|run| run.spec.has_fault()))?
+    let choose = if typed.dry_run { Choice::make_without_asking } else { Choice::make };
+    choose(&typed.places, plan.runs.iter().any(|run| run.spec.has_fault()))?
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));
     let etcd_version = if typed.dry_run { None } else { Some(check_programs(typed, &plan)?) };

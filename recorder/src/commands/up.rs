@@ -15,12 +15,13 @@ use run_folder::spec::Backend;
 use super::block_on;
 use crate::cli::up::{DownCommand, ExecCommand, KeptKind, UpCommand, UpKind};
 use crate::cluster::access::{self, Access, OWN_PASSWORD, OWN_USER};
+use crate::cluster::consent::{self, Intent};
 use crate::cluster::member_status::ClusterStatus;
 use crate::docker::Engine;
 use crate::faults::leftovers;
 use crate::system::error::{Error, Result};
 use crate::system::etcd_flags::{TLS, USERS, is_set};
-use crate::system::{programs, terminal};
+use crate::system::{programs, subprocess, terminal};
 
 /// Exit codes with the same meaning as in shells.
 const CANNOT_BE_RUN: u8 = 126;
@@ -52,6 +53,16 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
 /// Starts a runtime, so async tasks must call it by `spawn_blocking`.
 pub(super) fn status(cluster: KeptKind) -> Result<Option<ClusterStatus>> {
     find(cluster, sandbox::status, containers::status)
+}
+
+/// As [`status`], for a command that will load the cluster: `None` also if the user declines containers that were found
+/// automatically. Must be called while the process has a single thread.
+pub(super) fn status_for_load(cluster: KeptKind) -> Result<Option<ClusterStatus>> {
+    let Some(status) = subprocess::find_out(|| status(cluster))? else { return Ok(None) };
+    if cluster == KeptKind::Auto && status.backend == Backend::Docker && !consent::may_use_containers(Intent::Load)? {
+        return Ok(None);
+    }
+    Ok(Some(status))
 }
 
 /// Returns how the members of the running cluster with this status are spoken to.

@@ -146,7 +146,8 @@ fn clusters_of(members: Vec<Member>) -> Vec<Vec<Member>> {
 }
 
 /// Chooses the cluster: the requested one, else the recorder's own, else the only running one. A single container
-/// probably belongs to another program, and is used only if containers were requested.
+/// probably belongs to another program, and is chosen only if containers were requested. Without a choice, the result
+/// is the recorder's own names, under which callers also find a single `etcd0`.
 fn choose(clusters: Vec<Vec<Member>>, asked: Option<&Asked>) -> Result<Naming> {
     let names = |cluster: &[Member]| cluster.iter().map(|member| member.name.clone()).collect::<Vec<_>>();
     let list = |clusters: &[Vec<Member>]| {

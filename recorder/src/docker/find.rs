@@ -14,6 +14,8 @@ use crate::system::{CLIENT_PORT, PEER_PORT};
 /// Labels with which docker-compose marks its containers.
 pub(super) const COMPOSE_PROJECT: &str = "com.docker.compose.project";
 const COMPOSE_FOLDER: &str = "com.docker.compose.project.working_dir";
+/// The `--initial-cluster-token` of the files in `compose/`.
+const COMPOSE_FILE_TOKEN: &str = "laggard";
 
 /// The engine's own networks, in which containers have no names or no addresses.
 const NETWORKS_WITHOUT_ADDRESSES: [&str; 2] = ["host", "none"];
@@ -30,6 +32,8 @@ pub struct FoundCluster {
     pub network_id: String,
     /// Whether the recorder created it. Other clusters are left running.
     pub made_by_us: bool,
+    /// Whether one of the files in `compose/` started it.
+    pub(crate) is_from_our_compose_file: bool,
     /// The first member's image, as it was requested.
     pub image: String,
     pub(crate) image_id: String,
@@ -99,6 +103,11 @@ impl Listed {
     /// Returns the name of the session that created it, if a recorder did.
     pub(crate) fn session(&self) -> Option<&str> {
         self.label(labels::SESSION).filter(|_| self.made_by_us)
+    }
+
+    fn is_from_our_compose_file(&self) -> bool {
+        self.label(COMPOSE_PROJECT).is_some()
+            && setting(&self.inspected, "initial-cluster-token").is_some_and(|token| token == COMPOSE_FILE_TOKEN)
     }
 
     /// Returns the command that removes it.
@@ -184,6 +193,7 @@ fn cluster_of(names: &Naming, listed: &[Listed]) -> Result<FoundCluster> {
         network,
         network_id,
         made_by_us: listed.iter().all(|member| member.made_by_us),
+        is_from_our_compose_file: listed.iter().all(Listed::is_from_our_compose_file),
         image: first.image.clone(),
         image_id: first.inspected.image.clone().unwrap_or_default(),
         made_in: first.label(labels::MADE_IN).map(str::to_owned),

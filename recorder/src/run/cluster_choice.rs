@@ -9,6 +9,7 @@ use run_folder::spec::{
 };
 
 use crate::cli::{ClusterKind, Places};
+use crate::cluster::consent::{self, Intent};
 use crate::cluster::etcd::installed;
 use crate::cluster::{addresses, containers, in_use};
 use crate::docker::{Engine, clusters};
@@ -48,7 +49,18 @@ impl Choice {
     /// Finds out what is available, and logs the choice if it was automatic. Must be called while the process has a
     /// single thread; it has one again afterwards. `has_faults` tells whether any run has one: containers behind
     /// `--endpoints` are prepared only for that.
+    ///
+    /// On a terminal, asks before it chooses containers that Laggard did not start.
     pub fn make(places: &Places, has_faults: bool) -> Result<Self> {
+        let is_automatic = places.cluster == ClusterKind::Auto && places.endpoints.is_none() && places.hosts.is_empty();
+        if is_automatic && !consent::may_use_containers(Intent::Load)? {
+            return Self::make_without_asking(&Places { cluster: ClusterKind::Sandbox, ..places.clone() }, has_faults);
+        }
+        Self::make_without_asking(places, has_faults)
+    }
+
+    /// As [`Choice::make`], for a dry run.
+    pub fn make_without_asking(places: &Places, has_faults: bool) -> Result<Self> {
         if places.endpoints.is_some() {
             refuse_options_for_own(places)?;
             let containers = if has_faults { containers_behind(places)? } else { None };

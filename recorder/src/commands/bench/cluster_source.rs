@@ -36,7 +36,7 @@ pub(super) fn choose(
         let (endpoints, mut notes) = block_on(async { Ok(without_learners(endpoints, &access).await) })?;
         notes.extend(note_on_listeners(&endpoints));
         (Backend::Endpoints, RunningMembers::at(endpoints, access), notes)
-    } else if let Some(status) = subprocess::find_out(|| up::status(typed.cluster))? {
+    } else if let Some(status) = up::status_for_load(typed.cluster)? {
         check_options(typed, &status)?;
         if typed.cluster == KeptKind::Auto && status.backend == Backend::Docker {
             up::containers::refuse_if_in_use()?;

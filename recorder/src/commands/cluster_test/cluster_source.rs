@@ -15,7 +15,6 @@ use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
 use crate::commands::{block_on, up};
 use crate::docker::clusters;
 use crate::system::error::{Error, Result};
-use crate::system::subprocess;
 use crate::system::terminal;
 
 /// Label of the containers that a test starts, so that they and their data can be removed together.
@@ -75,7 +74,7 @@ impl TestedCluster {
             }
             kind = KeptKind::Docker;
         }
-        let Some(status) = subprocess::find_out(|| up::status(kind))? else {
+        let Some(status) = up::status_for_load(kind)? else {
             return Self::bring_up(typed, asked.map_or(NODES_DEFAULT, |(count, _)| count));
         };
         if typed.once {

@@ -8,6 +8,7 @@ use super::{containers, nothing_up, sandbox};
 use crate::cli::up::{KeptKind, MemberCommand};
 use crate::cluster;
 use crate::cluster::action::{Condition, MemberAction};
+use crate::cluster::consent::{self, Intent};
 use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
 use crate::commands::block_on;
 use crate::docker::Engine;
@@ -54,6 +55,9 @@ pub(in crate::commands) fn act(typed: KeptKind, action: MemberAction, member: &s
     let member = resolve(member, &status)?.member.clone();
     let (kind, killed) = if status.backend == Backend::Docker {
         if typed == KeptKind::Auto && action != MemberAction::Resume {
+            if !consent::may_use_containers(Intent::Act(&format!("{} {member}", action.verb())))? {
+                return Err(Error::environment("the containers were left alone; `recorder up` starts a sandbox"));
+            }
             containers::refuse_if_in_use()?;
         }
         let act = async { cluster::containers::members::act(&Engine::connect().await?, action, &member).await };
