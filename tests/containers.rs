@@ -3,5 +3,6 @@
 
 mod clusters;
 mod compose;
+mod consent;
 mod docker;
 mod docker_kinds;

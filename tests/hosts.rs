@@ -126,3 +126,18 @@ fn what_hosts_lack_is_named_with_the_next_step() {
     assert!(shown.contains("node2: removed"), "{shown}");
     assert!(RunFolder::list(&place.results()).unwrap_or_default().is_empty(), "nothing was recorded");
 }
+
+#[test]
+#[ignore = "make test-all"]
+fn restart_waits_for_a_long_shutdown() {
+    let _turn = alone();
+    let place = Workplace::new();
+    // With watchers, the shutdown takes 35 s, longer than any other request to a host may.
+    let script = "recorder run patient $OPTIONS --duration 45 --watchers 3 --do 'restart target=etcd1 at=1s' \
+        --etcd-flag election-timeout=15000 --etcd-flag heartbeat-interval=200";
+    let Some(finished) = beside_hosts(&place, script) else { return };
+    finished.expect_code(0);
+    let (_, faults) = recorded(&place, "patient");
+    assert!(faults[0].evidence.starts_with("a new process answered"), "{}", faults[0].evidence);
+    assert!(faults[0].cleared_ns > Some(30_000_000_000), "{faults:?}");
+}

@@ -22,7 +22,7 @@ fn command(kind: &str) -> Command {
 }
 
 /// Containers of a compose file, started by one kind of docker-compose and removed when the value is dropped.
-struct Project {
+pub(super) struct Project {
     kind: &'static str,
     file: PathBuf,
     name: String,
@@ -30,7 +30,7 @@ struct Project {
 }
 
 impl Project {
-    fn new(kind: &'static str, file: &str, members: usize) -> Self {
+    pub(super) fn new(kind: &'static str, file: &str, members: usize) -> Self {
         let name = format!("laggard-test-{}", std::process::id());
         Self { kind, file: workspace().join("compose").join(file), name, ports: free_ports(members) }
     }
@@ -39,7 +39,7 @@ impl Project {
         self.ports.len()
     }
 
-    fn compose(&self, arguments: &str) -> Finished {
+    pub(super) fn compose(&self, arguments: &str) -> Finished {
         let mut command = command(self.kind);
         command.arg("-f").arg(&self.file).args(["-p", &self.name]).args(arguments.split(' '));
         command.env("ETCD_IMAGE", "laggard/etcd:latest");

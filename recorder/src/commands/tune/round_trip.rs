@@ -92,11 +92,18 @@ mod tests {
     #[test]
     fn recovers_the_round_trip_of_real_clusters() {
         // Counts and sums of members whose packets were delayed by 116 ms per round trip, after 12, 42 and 102 s.
-        for (version, has_tls, histograms) in [("3.4.23", false, [(2, 0.059), (4, 0.299), (8, 0.952)])] {
+        // The machine was busy, which made probes slower, and TLS handshakes most of all.
+        for (version, has_tls, histograms) in [
+            ("3.4.23", false, [(2, 0.059), (4, 0.299), (8, 0.952)]),
+            ("3.4.23", true, [(2, 0.115), (4, 0.472), (8, 1.408)]),
+            ("3.7.4", false, [(2, 0.511), (4, 0.941), (8, 1.726)]),
+            ("3.7.4", true, [(2, 0.912), (4, 1.638), (8, 2.887)]),
+        ] {
+            let limit_s = if has_tls { 0.155 } else { 0.13 };
             let probers = Probers { has_tls, starts_at_first_probe: version == "3.7.4" };
             for (count, sum_s) in histograms {
                 let round_trip_s = probers.round_trips_s(&page(0, count, sum_s))[0];
-                assert!((0.11..0.13).contains(&round_trip_s), "{version} {probers:?} {count}: {round_trip_s}");
+                assert!((0.116..limit_s).contains(&round_trip_s), "{version} {probers:?} {count}: {round_trip_s}");
             }
         }
     }

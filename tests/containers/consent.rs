@@ -1,0 +1,225 @@
+//! On a terminal, commands ask before they use containers that Laggard did not start.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use end_to_end::engine::{Kept, docker, lines_of, ready};
+use end_to_end::processes::wait_until;
+use end_to_end::recorded::Recorded;
+use end_to_end::user_home::Home;
+use end_to_end::{Finished, binaries, run, with_containers};
+use run_folder::RunFolder;
+use run_folder::spec::Backend;
+
+use super::compose::Project;
+
+const QUESTION: &str = "Use the containers? [y/n]";
+const CTRL_C: &str = "\x03";
+const SHORT_RUN: &str = "--rate 20 --duration 1 --warm-up 0";
+
+/// Another project's only member, called `etcd0`. It is removed when the value is dropped.
+struct LoneMember;
+
+impl LoneMember {
+    fn start(docker_options: &str) -> Self {
+        lines_of(&format!(
+            "run --detach --name etcd0 {docker_options} laggard/etcd:latest etcd --name=shop --data-dir=/data \
+             --listen-client-urls=http://0.0.0.0:2379 --advertise-client-urls=http://etcd0:2379 \
+             --initial-cluster=shop=http://localhost:2380"
+        ));
+        let member = Self;
+        wait_until("the member responds", Duration::from_secs(30), || {
+            run(&mut docker("exec etcd0 etcdctl endpoint health")).code == Some(0)
+        });
+        member
+    }
+
+    /// Returns its revision, which every write increases.
+    fn revision(&self) -> u64 {
+        let response = lines_of("exec etcd0 etcdctl get key --write-out json").concat();
+        serde_json::from_str::<serde_json::Value>(&response).unwrap()["header"]["revision"].as_u64().unwrap()
+    }
+}
+
+impl Drop for LoneMember {
+    fn drop(&mut self) {
+        run(&mut docker("rm --force --volumes etcd0"));
+    }
+}
+
+/// A shell command on a pseudo-terminal, in which `$RECORDER` is the recorder.
+struct Terminal {
+    script: Child,
+    screen: PathBuf,
+}
+
+impl Terminal {
+    fn shell(home: &Home, command: &str) -> Self {
+        let screen = home.place.path().join("screen");
+        // Tests may run as a background job, which ignores SIGINT.
+        let mut script = Command::new("env");
+        script.args([
+            "--default-signal",
+            "script",
+            "--quiet",
+            "--flush",
+            "--return",
+            "--command",
+            command,
+            "/dev/null",
+        ]);
+        script.current_dir(home.place.path()).env("XDG_RUNTIME_DIR", home.runtime_folder());
+        script.env("RECORDER", &binaries().recorder).env("SHELL", "/bin/sh");
+        script.stdin(Stdio::piped()).stdout(File::create(&screen).unwrap());
+        Self { script: script.spawn().expect("script starts"), screen }
+    }
+
+    fn recorder(home: &Home, arguments: &str) -> Self {
+        Self::shell(home, &format!("exec \"$RECORDER\" {arguments}"))
+    }
+
+    fn screen(&self) -> String {
+        std::fs::read_to_string(&self.screen).unwrap()
+    }
+
+    fn answer(mut self, prompt: &str, keys: &str) -> Self {
+        wait_until(prompt, Duration::from_secs(30), || {
+            let has_exited = self.script.try_wait().unwrap().is_some();
+            assert!(!has_exited, "it did not ask {prompt:?}: {}", self.screen());
+            self.screen().contains(prompt)
+        });
+        self.script.stdin.as_mut().unwrap().write_all(keys.as_bytes()).unwrap();
+        self
+    }
+
+    /// Waits for the exit with the input still open, and returns the screen.
+    fn expect_code(mut self, code: i32) -> String {
+        let _input = self.script.stdin.take();
+        assert_eq!(self.script.wait().unwrap().code(), Some(code), "{}", self.screen());
+        self.screen()
+    }
+
+    fn expect_no_question(self) {
+        let screen = self.expect_code(0);
+        assert!(!screen.contains(QUESTION), "{screen}");
+    }
+}
+
+fn without_terminal(home: &Home, arguments: &str) -> Finished {
+    let mut command = home.place.recorder_beside_engine(arguments);
+    run(command.env("XDG_RUNTIME_DIR", home.runtime_folder()).stdin(Stdio::null()))
+}
+
+fn backend(home: &Home, label: &str) -> Backend {
+    Recorded::labelled(&home.place.results(), label).manifest.spec.cluster.backend
+}
+
+#[test]
+fn declined_containers_are_left_alone() {
+    let _turn = with_containers();
+    let Some(_) = ready() else { return };
+    let home = Home::new();
+    let member = LoneMember::start("");
+    let process = lines_of("inspect --format {{.State.Pid}},{{.State.Status}} etcd0");
+
+    for command in [
+        "run interrupted",
+        "slow-leader",
+        "sweep --preset quick",
+        "bench",
+        "test",
+        "kill etcd0",
+        "pause leader",
+        "restart etcd0",
+    ] {
+        let screen = Terminal::recorder(&home, command).answer(QUESTION, CTRL_C).expect_code(130);
+        assert!(screen.contains("etcd0 (laggard/etcd:latest)") && screen.contains("nothing was begun"), "{screen}");
+    }
+    assert!(RunFolder::list(&home.place.results()).unwrap_or_default().is_empty());
+
+    Terminal::recorder(&home, "kill etcd0").answer(QUESTION, "n\n").expect_code(3);
+    // The question reaches the terminal although the output does not.
+    Terminal::recorder(&home, &format!("run declined {SHORT_RUN} >log 2>&1")).answer(QUESTION, "n\n").expect_code(0);
+    assert_eq!(backend(&home, "declined"), Backend::Sandbox);
+    Terminal::recorder(&home, "bench --operations 20").answer(QUESTION, "No\n").expect_code(0);
+    let skipped = "--skip replication --skip lease --skip transaction --skip watch --skip member-failure";
+    Terminal::recorder(&home, &format!("test --once {skipped}")).answer(QUESTION, "n\n").expect_code(0);
+
+    assert_eq!(member.revision(), 1, "nothing was written");
+    assert_eq!(lines_of("inspect --format {{.State.Pid}},{{.State.Status}} etcd0"), process);
+}
+
+#[test]
+fn containers_are_used_after_yes_without_an_answer_and_without_a_terminal() {
+    let _turn = with_containers();
+    let Some(_) = ready() else { return };
+    let home = Home::new();
+    let member = LoneMember::start("");
+
+    let asked = Terminal::recorder(&home, &format!("run accepted {SHORT_RUN}")).answer(QUESTION, "what?\n");
+    asked.answer("Please answer y or n", "y\n").expect_code(0);
+    assert_eq!(backend(&home, "accepted"), Backend::Docker);
+
+    let revision = member.revision();
+    let began = Instant::now();
+    let screen = Terminal::recorder(&home, "bench --operations 20").expect_code(0);
+    assert!(screen.contains("no answer") && began.elapsed() >= Duration::from_secs(15), "{screen}");
+    assert!(member.revision() > revision);
+
+    let revision = member.revision();
+    without_terminal(&home, "bench --operations 20").expect_code(0);
+    assert!(member.revision() > revision);
+
+    Terminal::recorder(&home, "bench --operations 20 --cluster docker").expect_no_question();
+    Terminal::recorder(&home, "bench --operations 20 </dev/null").expect_no_question();
+    Terminal::shell(&home, "set -m; \"$RECORDER\" bench --operations 20 & wait $!").expect_no_question();
+
+    // A run from containers is reproduced in containers, so that asks too.
+    let revision = member.revision();
+    let original = Recorded::labelled(&home.place.results(), "accepted").folder;
+    let reproduce = format!("reproduce {} --dir again", original.dir().display());
+    Terminal::recorder(&home, &reproduce).answer(QUESTION, "n\n").expect_code(0);
+    assert_eq!(Recorded::only_one_in(&home.place.path().join("again")).manifest.spec.cluster.backend, Backend::Sandbox);
+    assert_eq!(member.revision(), revision);
+}
+
+#[test]
+fn containers_of_laggard_and_its_compose_file_need_no_consent() {
+    let _turn = with_containers();
+    let Some(place) = ready() else { return };
+    let home = Home::new();
+    let kept = Kept::up(&place);
+    Terminal::recorder(&home, "pause etcd1").expect_no_question();
+    without_terminal(&home, "resume etcd1").expect_code(0);
+    drop(kept);
+
+    let project = Project::new("docker-compose", "docker-compose-etcd.yml", 3);
+    project.compose("up --detach").expect_code(0);
+    Terminal::recorder(&home, "kill etcd1").expect_no_question();
+}
+
+#[test]
+#[ignore = "make test-all"]
+fn container_restart_waits_for_the_shutdown_and_reports_a_kill() {
+    let _turn = with_containers();
+    let Some(_) = ready() else { return };
+    let home = Home::new();
+    // With an open watch, the shutdown takes 13 s.
+    let member = LoneMember::start("--env ETCD_ELECTION_TIMEOUT=4000");
+    let mut watcher = docker("exec etcd0 etcdctl watch key --rev 1").stdout(Stdio::piped()).spawn().unwrap();
+    lines_of("exec etcd0 etcdctl put key value");
+    std::io::Read::read_exact(watcher.stdout.as_mut().unwrap(), &mut [0]).expect("the watch is open");
+    let clean = without_terminal(&home, "restart etcd0 --cluster docker").expect_code(0);
+    watcher.wait().expect("the watcher exits with its container");
+    assert!(!clean.stderr.contains("warning"), "{}", clean.stderr);
+    assert!(run(&mut docker("logs etcd0")).stderr.contains("skipped leadership transfer"), "it shut down cleanly");
+    drop(member);
+
+    // Go ignores this signal.
+    let _member = LoneMember::start("--stop-signal SIGUSR1");
+    let forced = without_terminal(&home, "restart etcd0 --cluster docker").expect_code(0);
+    assert!(forced.stderr.contains("did not shut down within 21 s"), "{}", forced.stderr);
+}
