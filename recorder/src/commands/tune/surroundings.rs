@@ -1,7 +1,6 @@
 //! Finds out what network and disk the trials need: as typed, as the members of `--endpoints` measure them, or as this
 //! machine has them.
 
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
@@ -9,8 +8,10 @@ use run_folder::sample::etcd::WAL_FSYNC;
 
 use super::round_trip::Probers;
 use crate::cli::TuneCommand;
+use crate::cluster::address::Address;
 use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::client;
+use crate::cluster::metrics::{self, MetricsSource};
 use crate::cluster::sockets::Sockets;
 use crate::commands::{block_on, doctor};
 use crate::plan::tune::Surroundings;
@@ -40,7 +41,8 @@ pub(super) fn find(typed: &TuneCommand) -> Result<Found> {
         |option: &str, text: &Option<String>| text.as_ref().map(|text| units::time_us(option, text)).transpose();
     let (rtt_us, jitter_us) = (time_us("--rtt", &typed.rtt)?, time_us("--jitter", &typed.jitter)?.unwrap_or(0));
     let asked_fsync_us = time_us("--fsync", &typed.fsync)?;
-    let seen = typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?)).transpose()?;
+    let named = typed.places.external.metrics_endpoints.as_deref();
+    let seen = typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?, named)).transpose()?;
     let (rtt_us, of_network) = match (rtt_us, &seen) {
         (Some(rtt_us), _) => (rtt_us, "as given"),
         (None, Some(seen)) => (seen.rtt_us, seen.rtt_source),
@@ -92,11 +94,11 @@ struct Seen {
 }
 
 /// Asks each member for its metrics. Where they do not tell the round-trip time, some connections do.
-fn look(endpoints: &[Endpoint]) -> Result<Seen> {
+fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
     let sockets = &Sockets::own(addresses::access(endpoints)?);
     block_on(async {
-        let pages = join_all(endpoints.iter().map(|endpoint| page(sockets, endpoint.address))).await;
-        let answered: Vec<&str> = pages.iter().flatten().map(String::as_str).collect();
+        let pages = fetch_pages(sockets, endpoints, named).await?;
+        let answered: Vec<&str> = pages.iter().map(String::as_str).collect();
         let fsync_us = longest_us(answered.iter().flat_map(|page| means_s(page, WAL_FSYNC)));
         if let Some(rtt_us) = peer_round_trip_us(sockets, endpoints, &answered).await {
             return Ok(Seen { rtt_us, rtt_source: "the slowest link, from the members' own probes", fsync_us });
@@ -130,8 +132,26 @@ fn longest_us(times_s: impl Iterator<Item = f64>) -> Option<u64> {
     times_s.map(|time_s| (time_s * 1e6) as u64).max()
 }
 
-async fn page(sockets: &Sockets, address: SocketAddr) -> Option<String> {
-    tokio::time::timeout(ANSWER_MAX, metrics_page::fetch(sockets, address)).await.ok()?.ok()
+/// Returns the recorded lines of the members' metrics, and warns of pages that cannot be read.
+async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Vec<String>> {
+    let scrapes = match named {
+        Some(named) => metrics::fetch_named(named).await?,
+        None => join_all(endpoints.iter().map(|endpoint| MetricsSource::new(sockets, endpoint.address).locate())).await,
+    };
+    let problems = metrics::problems(&scrapes);
+    if !problems.is_empty() {
+        let consequence = if problems.len() < scrapes.len() {
+            "the slowest disk or link may be missed"
+        } else {
+            "this machine's disk and connections stand in for theirs"
+        };
+        terminal::line(format_args!(
+            "warning: metrics of members cannot be read ({}), so {consequence}; {}",
+            problems.join("; "),
+            metrics::NEXT_STEP
+        ));
+    }
+    Ok(scrapes.iter().flat_map(|(_, page)| page).map(|page| metrics_page::wanted_lines(&page.text)).collect())
 }
 
 /// Returns the mean of each histogram of a metric, in seconds. Those without a value are left out.
@@ -145,11 +165,11 @@ fn means_s(page: &str, metric: &str) -> Vec<f64> {
 }
 
 /// Returns the median time of some connections to a member.
-async fn connect_us(address: SocketAddr) -> Option<u64> {
+async fn connect_us(address: Address) -> Option<u64> {
     let mut times_us = Vec::new();
     for _ in 0..CONNECTIONS {
         let began = Instant::now();
-        tokio::time::timeout(ANSWER_MAX, Sockets::default().connect(address)).await.ok()?.ok()?;
+        tokio::time::timeout(ANSWER_MAX, Sockets::default().connect(address.tcp()?)).await.ok()?.ok()?;
         times_us.push(began.elapsed().as_micros() as u64);
     }
     times_us.sort_unstable();
