@@ -38,7 +38,7 @@ pub(super) fn choose(
         let endpoints = survey.endpoints();
         let notes = note_on_listeners(&endpoints).into_iter().collect();
         (Backend::Endpoints, RunningMembers { notes: survey.notes, ..RunningMembers::at(endpoints, access) }, notes)
-    } else if let Some(status) = subprocess::find_out(|| up::status(typed.cluster))? {
+    } else if let Some(status) = up::status_for_load(typed.cluster)? {
         check_options(typed, &status)?;
         if typed.cluster == KeptKind::Auto && status.backend == Backend::Docker {
             up::containers::refuse_if_in_use()?;
