@@ -68,11 +68,15 @@ fn attributes_by_id_behind(kind: &str) {
     let verdict = &home.place.table("verdict")[0];
     assert_eq!(verdict["leader_changes"], 1, "{verdict}");
     assert!(verdict["leaderless_s"].as_f64().is_some_and(|seconds| seconds < 0.5), "{verdict}");
-    // No guarantee is violated; one cannot be checked on clusters of others.
-    run(&mut home.place.analyze("check")).expect_code(5);
     run(&mut home.place.analyze("report")).expect_code(0);
 
     let at_proxy = format!("--endpoints {}", proxy.endpoint);
+    // A cached response has an old revision, which is no fault of the member that once sent it.
+    let reads = "--rate 100 --duration 1 --warm-up 0 --keys 20 --mix put=1,get_serializable=3";
+    home.recorder(&format!("run cached {at_proxy} {reads}")).expect_code(0);
+    // No guarantee is violated; one cannot be checked on clusters of others.
+    run(&mut home.place.analyze("check")).expect_code(5);
+
     let refused = home.recorder(&format!("run paused {at_proxy} {SHORT} --fault pause --target leader")).expect_code(3);
     assert!(refused.stderr.contains("a fault has no target"), "{}", refused.stderr);
     let skipped = "--skip consistency --skip lease --skip transaction --skip watch";

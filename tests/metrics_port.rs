@@ -29,7 +29,7 @@ fn assert_own_metrics(recorded: &Recorded, members: &[i8]) {
 }
 
 #[test]
-fn metrics_at_another_port_are_found_or_named_or_missed_aloud() {
+fn metrics_at_another_port_are_found_or_reported_missing() {
     let _turn = beside_others();
     let home = Home::new();
     let port = free_port();
@@ -74,7 +74,7 @@ fn protects_a_small_quota(program: &str, is_in_status: bool) {
     let refused = home.recorder(&format!("bench {endpoints} {load}")).expect_code(2);
     let reason = if is_in_status { "its quota of 16.8 MB" } else { "while its quota is unknown" };
     assert!(refused.stderr.contains(reason), "{}", refused.stderr);
-    for next_step in [&format!("--metrics-endpoints {metrics}"), "--quota 16.777216MB"] {
+    for next_step in [&format!("--metrics-endpoints {metrics}"), "--quota 16MiB"] {
         let refused = home.recorder(&format!("bench {endpoints} {load} {next_step}")).expect_code(2);
         assert!(refused.stderr.contains("its quota of 16.8 MB"), "{}", refused.stderr);
     }

@@ -52,8 +52,8 @@ pub struct ExternalOptions {
     // The full path keeps clap from taking the list for a repeated option.
     #[arg(long, value_name = "HOST:PORT,...", value_parser = addresses::parse_metrics, requires = "endpoints", help_heading = "Cluster")]
     pub metrics_endpoints: Option<std::vec::Vec<Endpoint>>,
-    /// Storage quota of the members, as in 8GiB, where they do not report it
-    #[arg(long, value_name = "SIZE", value_parser = parse_quota, help_heading = "Cluster")]
+    /// Storage quota of the members at --endpoints, as in 8GiB, where they do not report it
+    #[arg(long, value_name = "SIZE", value_parser = parse_quota, requires = "endpoints", help_heading = "Cluster")]
     pub quota: Option<u64>,
 }
 

@@ -24,12 +24,14 @@ pub struct Endpoint {
     pub is_tls: Option<bool>,
     /// Ids of the members that responded there; empty before a survey.
     pub member_ids: Vec<u64>,
+    /// Whether a survey has found etcd's grpc-proxy there.
+    pub is_grpc_proxy: bool,
 }
 
 impl Endpoint {
     /// Returns an endpoint without a scheme.
     pub fn new(name: String, address: impl Into<Address>) -> Self {
-        Self { name, address: address.into(), is_tls: None, member_ids: Vec::new() }
+        Self { name, address: address.into(), is_tls: None, member_ids: Vec::new(), is_grpc_proxy: false }
     }
 
     /// Whether it is known to lead to several members, as a load balancer does.

@@ -12,23 +12,20 @@ use crate::system::lock;
 pub struct MemberIndex {
     members: Vec<MemberId>,
     outside: Arc<Mutex<Vec<u64>>>,
-    /// Indices of the endpoints that lead to several members. They have no id.
-    shared: Vec<usize>,
-    /// Whether an address may lead to another member than expected, because others set it up.
-    is_external: bool,
+    /// The endpoints of an external cluster, which may lead to other members than expected; empty for other clusters.
+    endpoints: Arc<[Endpoint]>,
 }
 
 impl MemberIndex {
     /// Returns the index of members whose addresses lead to no others.
     pub(super) fn new(members: &[Member]) -> Self {
         let members = members.iter().map(|member| member.id.clone()).collect();
-        Self { members, outside: Arc::default(), shared: Vec::new(), is_external: false }
+        Self { members, outside: Arc::default(), endpoints: Arc::default() }
     }
 
     /// Returns the index of the members at these endpoints, which are in the same order.
     pub(super) fn for_endpoints(members: &[Member], endpoints: &[Endpoint]) -> Self {
-        let shared = (0..endpoints.len()).filter(|index| endpoints[*index].is_shared()).collect();
-        Self { shared, is_external: true, ..Self::new(members) }
+        Self { endpoints: endpoints.into(), ..Self::new(members) }
     }
 
     /// Returns the index of a member, and numbers it if it is new; `None` for id 0, which means no member.
@@ -55,7 +52,7 @@ impl MemberIndex {
         if let Some(index) = self.find_endpoint(id) {
             return Some(index);
         }
-        if !self.is_external {
+        if self.endpoints.is_empty() {
             // A member that is being replaced responds before its new id is stored.
             return Some(endpoint);
         }
@@ -75,14 +72,14 @@ impl MemberIndex {
         self.members.iter().position(|member| member.get() == id)
     }
 
-    /// Whether an endpoint leads to several members.
+    /// Whether an endpoint leads to several members, and so has no id.
     pub fn is_shared(&self, endpoint: usize) -> bool {
-        self.shared.contains(&endpoint)
+        self.endpoints.get(endpoint).is_some_and(Endpoint::is_shared)
     }
 
-    /// Returns the indices of the endpoints that lead to several members.
-    pub fn shared_endpoints(&self) -> &[usize] {
-        &self.shared
+    /// Whether an endpoint may answer serializable reads from a cache, with the header of an earlier response.
+    pub fn has_cache(&self, endpoint: usize) -> bool {
+        self.endpoints.get(endpoint).is_some_and(|endpoint| endpoint.is_grpc_proxy)
     }
 
     /// Returns the ids of the outside members, in the order of their indices.
@@ -100,7 +97,9 @@ mod tests {
         // A known member, one that was down at the start, and a load balancer.
         let members = vec![MemberId::default(), MemberId::default(), MemberId::default()];
         members[0].set(10);
-        let index = MemberIndex { members, outside: Arc::default(), shared: vec![2], is_external: true };
+        let mut endpoints = crate::cluster::addresses::parse("127.0.0.1:1,127.0.0.1:2,127.0.0.1:3").unwrap();
+        endpoints[2].member_ids = vec![10, 30];
+        let index = MemberIndex { members, outside: Arc::default(), endpoints: endpoints.into() };
         assert_eq!(index.responder(0, 10), Some(0));
         assert_eq!(index.responder(2, 10), Some(0));
         assert_eq!(index.responder(2, 30), Some(3));

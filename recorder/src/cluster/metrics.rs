@@ -5,6 +5,8 @@ mod configured;
 use std::error::Error as StdError;
 use std::time::Duration;
 
+use futures_util::future::join_all;
+
 use super::address::Address;
 use super::addresses::{self, Endpoint};
 use super::sockets::Sockets;
@@ -89,7 +91,7 @@ impl MetricsSource {
 /// Fetches the pages of `--metrics-endpoints`. Fails if none can be read.
 pub async fn fetch_named(endpoints: &[Endpoint]) -> Result<Vec<Scrape>> {
     let sources = endpoints.iter().map(MetricsSource::at_endpoint).collect::<Result<Vec<_>>>()?;
-    let pages = futures_util::future::join_all(sources.iter().map(|source| source.fetch(LOCATE_TIMEOUT))).await;
+    let pages = join_all(sources.iter().map(|source| source.fetch(LOCATE_TIMEOUT))).await;
     let scrapes: Vec<_> = sources.into_iter().zip(pages).collect();
     if scrapes.iter().all(|(_, page)| page.is_err()) {
         return Err(Error::environment(format!(

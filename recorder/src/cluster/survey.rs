@@ -2,10 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use futures_util::future::join_all;
+
 use super::access::Access;
 use super::addresses::Endpoint;
 use super::client::{self, Answer};
-use super::member_status::printable;
+use super::member_status::{hexadecimal, printable};
 use super::metrics::MetricsSource;
 use super::sockets::Sockets;
 
@@ -28,7 +30,7 @@ impl Survey {
         let sockets = Sockets::own(access.clone());
         let requests = endpoints.into_iter().map(|endpoint| identify(&sockets, endpoint));
         let mut survey = Self { responses: Vec::new(), notes: Vec::new() };
-        for (endpoint, response) in futures_util::future::join_all(requests).await {
+        for (endpoint, response) in join_all(requests).await {
             if let Ok(answer) = &response {
                 if endpoint.is_shared() {
                     survey.notes.push(shared_note(&endpoint, answer));
@@ -92,6 +94,7 @@ async fn identify(sockets: &Sockets, mut endpoint: Endpoint) -> (Endpoint, Resul
         let others = client::ask_all(sockets, std::iter::repeat_n(endpoint.address, connections)).await;
         let ids: BTreeSet<_> = others.iter().flatten().chain([answer]).map(|answer| answer.identity().member).collect();
         endpoint.member_ids = ids.into_iter().collect();
+        endpoint.is_grpc_proxy = answer.is_proxied;
     }
     (endpoint, response)
 }
@@ -107,11 +110,13 @@ async fn start_time(sockets: &Sockets, endpoint: &Endpoint) -> Option<f64> {
 }
 
 fn shared_note(endpoint: &Endpoint, answer: &Answer) -> String {
-    let names = endpoint.member_ids.iter().map(|id| answer.name_of(*id).map_or_else(|| format!("{id:x}"), printable));
+    let names = endpoint.member_ids.iter().map(|id| answer.name_of(*id).map_or_else(|| hexadecimal(*id), printable));
+    let mut names: Vec<_> = names.collect();
+    names.sort();
     format!(
         "{} leads to several members ({}), so a failure there is attributed to none of them; the members' own \
          addresses show more",
         endpoint.name,
-        names.collect::<Vec<_>>().join(", ")
+        names.join(", ")
     )
 }

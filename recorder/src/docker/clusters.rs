@@ -114,12 +114,15 @@ impl Member {
     }
 }
 
-/// Whether a container runs etcd itself, not a client of it or a program with etcd in its path.
+/// Whether a container runs a member of etcd, not a proxy, a client, or a program with etcd in its path.
 fn runs_etcd(container: &ContainerInspectResponse) -> bool {
     let arguments = container.args.as_deref().unwrap_or_default();
     let words = container.path.iter().chain(arguments).flat_map(|argument| argument.split_whitespace());
     let is_etcd = |word: &str| matches!(word, "etcd" | "/etcd") || word.ends_with("bin/etcd");
     let is_tool = |word: &str| word.ends_with("etcdctl") || word.ends_with("etcdutl");
+    if words.clone().any(|word| matches!(word, "gateway" | "grpc-proxy")) && words.clone().any(|word| word == "start") {
+        return false;
+    }
     if words.clone().any(is_etcd) {
         return true;
     }
@@ -325,6 +328,8 @@ mod tests {
         };
         assert!(runs("etcd", &["--name=a"], &[]) && runs("/bin/sh", &["-c", "exec /usr/local/bin/etcd"], &[]));
         assert!(runs("/entrypoint.sh", &["/run.sh"], &["ETCD_ADVERTISE_CLIENT_URLS=http://a:2379"]));
+        assert!(!runs("etcd", &["gateway", "start"], &[]) && !runs("/bin/sh", &["-c", "etcd grpc-proxy start"], &[]));
+        assert!(runs("etcd", &["--name", "gateway"], &[]));
         assert!(!runs("tar", &["-c", "/var/lib/etcd"], &[]));
         assert!(!runs("etcdctl", &["endpoint", "health"], &["ETCD_ADVERTISE_CLIENT_URLS=http://a:2379"]));
     }

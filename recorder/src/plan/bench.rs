@@ -71,7 +71,10 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
         )));
     }
     in_range("--key-size", typed.key_size, key_bytes_min, KEY_BYTES_MAX)?;
-    length.check_room(u64::from(typed.key_size) + u64::from(typed.value_size))?;
+    // Members at endpoints are checked against their own quota, which may be larger.
+    if typed.endpoints.is_none() {
+        length.check_room(u64::from(typed.key_size) + u64::from(typed.value_size))?;
+    }
     let deadline_ms = parts::deadline_ms(&typed.deadline)?;
     let warm_up_ms = units::seconds_ms("--warm-up", &typed.warm_up)?;
     let seed = typed.seed.unwrap_or_else(drawn_seed);

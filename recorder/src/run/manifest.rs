@@ -60,7 +60,7 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         hosts: Vec::new(),
         voters: cluster.voters,
         outside_leaders: Vec::new(),
-        shared_endpoints: cluster.member_index.shared_endpoints().to_vec(),
+        shared_endpoints: (0..cluster.members.len()).filter(|index| cluster.member_index.is_shared(*index)).collect(),
     };
     member_ids(manifest, cluster);
     manifest.warnings.extend(cluster.setup_notes.iter().chain(&cluster.notes).cloned());

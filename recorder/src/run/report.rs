@@ -1,5 +1,6 @@
 //! Prints a description of a run before it starts, and its results afterwards.
 
+use findings::text::numbers::counted;
 use findings::text::{self, Subject};
 use run_folder::in_words::{Condition, beside_the_mix};
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
@@ -169,10 +170,7 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
     let faults: Vec<_> = spec.faults().map(fault_in_words).collect();
     let fault = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" and ") };
     let noun = if spec.cluster.backend == Backend::Endpoints { "endpoint" } else { "member" };
-    let members = match spec.cluster.nodes {
-        1 => format!("1 {noun}"),
-        many => format!("{many} {noun}s"),
-    };
+    let members = counted(spec.cluster.nodes.into(), noun);
     let members = match spec.cluster.backend {
         Backend::Sandbox | Backend::Hosts => {
             let place = if spec.cluster.backend == Backend::Hosts { "on hosts of their own" } else { "in a sandbox" };

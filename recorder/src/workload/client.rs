@@ -235,7 +235,10 @@ impl RunningWorkload {
                 let get =
                     PbRangeRequest { key, serializable: draw.kind == Kind::GetSerializable, ..Default::default() };
                 let answer = client.call(get, bytes_max).await?;
-                read(answer.header, &answer.kvs)
+                let row = read(answer.header, &answer.kvs);
+                let may_be_cached =
+                    draw.kind == Kind::GetSerializable && clients.member_index.has_cache(row.endpoint.into());
+                Operation { member: row.member.filter(|_| !may_be_cached), ..row }
             }
             Kind::Txn => {
                 let expected = seen.mod_revision(draw.key);

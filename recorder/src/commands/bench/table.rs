@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use findings::text::numbers::counted;
+
 use super::ranges::Range;
 use super::report::{KindReport, Report};
 use super::results::Latency;
@@ -28,10 +30,7 @@ pub(super) fn format(report: &Report) -> String {
 fn cluster(report: &Report) -> String {
     let cluster = &report.cluster;
     let noun = if cluster.backend == "endpoints" { "endpoint" } else { "member" };
-    let members = match cluster.members.len() {
-        1 => format!("1 {noun}"),
-        many => format!("{many} {noun}s"),
-    };
+    let members = counted(cluster.members.len() as u64, noun);
     let version = cluster.etcd_version.as_ref().map_or_else(String::new, |version| format!(" of etcd {version}"));
     let place = match (cluster.backend.as_str(), cluster.adopted) {
         ("sandbox", true) => "in the sandbox that is up, from inside its network",

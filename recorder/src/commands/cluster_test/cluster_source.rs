@@ -51,9 +51,7 @@ pub(super) enum Reach {
 impl Reach {
     fn from_survey(survey: &Survey) -> Self {
         let voters = count_voters(survey.answers());
-        let hiding = survey.responses.iter().find(|(endpoint, response)| {
-            endpoint.is_shared() || response.as_ref().is_ok_and(|answer| answer.is_proxied)
-        });
+        let hiding = survey.responses.iter().find(|(endpoint, _)| endpoint.is_shared() || endpoint.is_grpc_proxy);
         match (hiding, voters) {
             (Some((endpoint, _)), _) => Self::Hidden(endpoint.name.clone()),
             (None, Some(voters)) if voters > survey.responses.len() => Self::Subset(voters),

@@ -52,9 +52,9 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         }
     }
     Ok(format!(
-        "{writes} writes through {} members: linearizable reads through each saw every one at once, serializable ones \
+        "{writes} writes through {}: linearizable reads through each saw every one at once, serializable ones \
          within {}",
-        context.members.len(),
+        context.members_in_words(),
         in_words(slowest)
     ))
 }

@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use etcd_client::StatusResponse;
+use findings::text::numbers::counted;
 use futures_util::future::join_all;
 
 use super::client::{Answered, Member};
@@ -194,6 +195,12 @@ impl TestContext {
 }
 
 impl CheckContext<'_> {
+    /// Returns how many members the check uses, as in `3 members`.
+    pub(super) fn members_in_words(&self) -> String {
+        let noun = if matches!(self.test.reach, Reach::Hidden(_)) { "endpoint" } else { "member" };
+        counted(self.members.len() as u64, noun)
+    }
+
     /// Returns a key of this check.
     pub(super) fn key(&self, name: impl std::fmt::Display) -> String {
         format!("{}{name}", self.prefix)

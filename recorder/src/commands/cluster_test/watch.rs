@@ -82,11 +82,12 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         })?;
     }
     Ok(format!(
-        "{} watchers on {} members saw {} events of {} writers in order, none twice, also going on at another member",
+        "{} watchers on {} saw {} events of {} writers in order, none twice, also {}",
         all.len(),
-        members.len(),
+        context.members_in_words(),
         written.len(),
-        members.len() * WRITERS
+        members.len() * WRITERS,
+        if members.len() > 1 { "going on at another member" } else { "after watching again" }
     ))
 }
 

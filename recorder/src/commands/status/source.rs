@@ -81,9 +81,11 @@ impl EndpointMembers {
             let named = list.members().iter().filter(|member| !member.name().is_empty());
             self.names = named.map(|member| (hexadecimal(member.id()), printable(member.name()))).collect();
         }
-        for row in &mut rows {
+        for (row, endpoint) in rows.iter_mut().zip(&self.endpoints) {
             if let Some(name) = row.member_id.as_ref().and_then(|id| self.names.get(id)) {
                 row.member.clone_from(name);
+            } else if let Some(id) = row.member_id.as_ref().filter(|_| endpoint.is_shared()) {
+                row.member = format!("member {id}");
             }
         }
         let is_asked = |id: &String| rows.iter().any(|row| row.member_id.as_ref() == Some(id));
