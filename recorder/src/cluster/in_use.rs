@@ -2,12 +2,15 @@
 
 use std::time::Duration;
 
+use etcd_client::ResponseHeader;
+
 use super::client;
 use super::containers::members::access_to;
 use super::proc_net::sockets_of;
 use super::sockets::Sockets;
 use crate::docker::{FoundCluster, MemberContainer};
 use crate::system::error::{Error, Result};
+use crate::system::terminal;
 
 /// How long the revision is watched for writes.
 const WATCHED: Duration = Duration::from_secs(1);
@@ -34,21 +37,38 @@ async fn by_others(cluster: &FoundCluster) -> Option<String> {
             return Some(format!("{} has connections from {}", member.name, clients.join(", ")));
         }
     }
-    let before = revision(cluster).await?;
-    tokio::time::sleep(WATCHED).await;
-    let written = revision(cluster).await?.saturating_sub(before);
-    (written > 0).then(|| format!("{written} changes were written to it within {} s", WATCHED.as_secs()))
-}
-
-/// Returns the revision of the first member that answers.
-async fn revision(cluster: &FoundCluster) -> Option<i64> {
-    let sockets = Sockets::own(access_to(cluster).ok()?);
-    for member in &cluster.members {
-        if let Ok(answer) = client::ask_by_any(&sockets, member.client_addresses()).await {
-            return Some(answer.status.header()?.revision());
+    match count_writes(cluster).await {
+        Ok(0) => None,
+        Ok(written) => Some(format!("{written} changes were written to it within {} s", WATCHED.as_secs())),
+        // No error, because a member that does not respond must still be restartable.
+        Err(problem) => {
+            terminal::line(format_args!("warning: whether others write to the containers is unknown: {problem}"));
+            None
         }
     }
-    None
+}
+
+/// Returns the number of revisions that are written within [`WATCHED`].
+async fn count_writes(cluster: &FoundCluster) -> std::result::Result<i64, String> {
+    let before = revision(cluster).await?;
+    tokio::time::sleep(WATCHED).await;
+    // The second response may come from a member that is behind.
+    Ok((revision(cluster).await? - before).max(0))
+}
+
+/// Returns the revision of the first member that responds, or the last member's problem.
+async fn revision(cluster: &FoundCluster) -> std::result::Result<i64, String> {
+    let sockets = Sockets::own(access_to(cluster).map_err(|error| error.to_string())?);
+    let mut last_problem = String::new();
+    for member in &cluster.members {
+        let answer = client::ask_by_any(&sockets, member.client_addresses()).await;
+        match answer.map(|answer| answer.status.header().map(ResponseHeader::revision)) {
+            Ok(Some(revision)) => return Ok(revision),
+            Ok(None) => last_problem = format!("{}: its status has no revision", member.name),
+            Err(problem) => last_problem = format!("{}: {problem}", member.name),
+        }
+    }
+    Err(last_problem)
 }
 
 /// Returns the remote addresses connected to a member's client port.

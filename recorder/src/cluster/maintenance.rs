@@ -266,7 +266,10 @@ async fn compact(mut client: Client) -> Seen {
     client.compact(revision, Some(physical)).await.map_err(|error| reason(&error))?;
     match client.get(KEY, Some(options.with_revision(revision - 1))).await {
         Err(error) if reason(&error).contains("compacted") => Ok(format!("no revision before {revision} can be read")),
-        _ => Err(format!("revision {} can still be read", revision - 1)),
+        Err(error) => {
+            Err(format!("whether revision {} can still be read is unknown: {}", revision - 1, reason(&error)))
+        }
+        Ok(_) => Err(format!("revision {} can still be read", revision - 1)),
     }
 }
 

@@ -51,7 +51,11 @@ pub(super) fn find(typed: &TuneCommand) -> Result<Found> {
     if jitter_us > rtt_us {
         return Err(Error::usage("--jitter is larger than the round-trip time"));
     }
-    let own_us = doctor::fsync_ms(&typed.places.dir).map_or(0, |ms| (1000.0 * ms) as u64);
+    let own_ms = doctor::fsync_ms(&typed.places.dir).map_err(|error| {
+        let dir = typed.places.dir.display();
+        Error::run(format!("--dir {dir}: the time of an fsync cannot be measured: {error}; name a writable folder"))
+    })?;
+    let own_us = (1000.0 * own_ms) as u64;
     let (fsync_us, of_disk) = match (asked_fsync_us, seen.and_then(|seen| seen.fsync_us)) {
         (Some(fsync_us), _) => (fsync_us, "as given"),
         (None, Some(fsync_us)) => (fsync_us, "the slowest member's mean"),
