@@ -87,7 +87,8 @@ fn member_of_an_old_version_with_users_is_replaced() {
     }
     let _turn = beside_others();
     let home = Home::new();
-    let options = "--cluster sandbox --users --rate 10 --duration 5 --warm-up 0.5";
+    // Cheap password hashes, so that logins do not time out on a busy machine.
+    let options = "--cluster sandbox --users --etcd-flag bcrypt-cost=4 --rate 10 --duration 5 --warm-up 0.5";
     let mut command = home.command(&format!("run users {options} --etcd {program}"));
     // The first of the remaining members is a follower then.
     command.args(["--do", "move-leader target=etcd2 at=1s; replace target=etcd1 at=4s"]);

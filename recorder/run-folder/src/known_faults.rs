@@ -97,12 +97,8 @@ static ALL: [KnownFault; 10] = [
         fixed: &[[3, 5, 28], [3, 6, 6]],
         what: "a follower cannot promote a learner in a cluster with users",
         source: "https://github.com/etcd-io/etcd/pull/21494",
-        // `replace` asks the leader, so it meets this bug only if something else changes the leader meanwhile.
-        shows_in: |spec| {
-            has_task(spec, Maintenance::Replace)
-                && has_flag(spec, "auth-token")
-                && spec.faults().filter(|fault| has_effect(fault)).count() > 1
-        },
+        // `replace` avoids it by asking the leader.
+        shows_in: |_| false,
     },
 ];
 
@@ -131,19 +127,14 @@ fn has_etcd_leases(spec: &RunSpec) -> bool {
 
 /// Whether the history may be compacted during a run. The owner of an external cluster may do that at any time.
 fn may_compact(spec: &RunSpec) -> bool {
+    let etcd = &spec.cluster.etcd;
     has_task(spec, Maintenance::Compact)
-        || has_flag(spec, "auto-compaction-retention")
+        || etcd.members().chain(["all"]).any(|member| etcd.flags(member).contains_key("auto-compaction-retention"))
         || spec.cluster.backend == Backend::Endpoints
 }
 
 fn has_task(spec: &RunSpec, task: Maintenance) -> bool {
     spec.faults().any(|fault| fault.effect == Effect::Maintain { task })
-}
-
-/// Whether the run sets a flag for any member.
-fn has_flag(spec: &RunSpec, flag: &str) -> bool {
-    let etcd = &spec.cluster.etcd;
-    etcd.members().chain(["all"]).any(|member| etcd.flags(member).contains_key(flag))
 }
 
 impl KnownFault {
@@ -291,15 +282,9 @@ mod tests {
     }
 
     #[test]
-    fn maintenance_bugs_need_a_second_disturbance() {
+    fn defragmentation_bug_needs_a_lagging_member() {
         assert!(bugs("3.5.19", &run_with(&[task(Maintenance::Defrag)])).is_empty());
         assert_eq!(bugs("3.5.19", &run_with(&[task(Maintenance::Defrag), Effect::Partition])), ["20653"]);
-        let mut spec = run_with(&[task(Maintenance::Replace), Effect::Partition]);
-        assert!(bugs("3.5.19", &spec).is_empty());
-        spec.cluster.etcd.set_flag(None, "auth-token", "simple");
-        assert_eq!(bugs("3.5.19", &spec), ["21494"]);
-        spec.also.clear();
-        assert!(bugs("3.5.19", &spec).is_empty());
     }
 
     #[test]
