@@ -22,6 +22,7 @@ mod identity;
 mod import;
 mod interface;
 mod killed_processes;
+mod known_bugs;
 mod leases;
 mod locks;
 mod maintenance;

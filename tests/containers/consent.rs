@@ -127,7 +127,7 @@ fn declined_containers_are_left_alone() {
 
     for command in [
         "run interrupted",
-        "slow-leader 20 10 interrupted delay 5",
+        "slow-leader 20ms 10 interrupted delay 5",
         "sweep --preset quick",
         "bench",
         "test",
