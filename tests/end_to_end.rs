@@ -24,6 +24,7 @@ mod import;
 mod interface;
 mod killed_processes;
 mod large_values;
+mod known_bugs;
 mod leases;
 mod locks;
 mod maintenance;
