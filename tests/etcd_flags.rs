@@ -104,6 +104,18 @@ fn renamed_flags_and_feature_gates_are_found() {
     assert_mentions(&twice, &["corrupt-check-time", "two names"]);
 }
 
+#[test]
+fn an_installed_etcd_that_does_not_work_is_named() {
+    let place = Workplace::new();
+    let release = place.path().join("laggard/etcd/broken");
+    std::fs::create_dir_all(&release).unwrap();
+    std::os::unix::fs::symlink("/bin/true", release.join("etcd")).unwrap();
+    assert_mentions(
+        &run(&mut place.recorder(&format!("{SHORT_RUN} --etcd 9.9"))).expect_code(3),
+        &["skipped", "is not etcd"],
+    );
+}
+
 /// In containers and on other hosts, the reason can only come from the log of a member that has exited.
 #[test]
 fn the_reason_is_found_in_a_members_log() {

@@ -54,7 +54,7 @@ impl EtcdOptions {
         let of = |name: &str| std::env::var_os(name).filter(|value| !value.is_empty());
         Self {
             program: self.program.or_else(|| of("ETCD").map(PathBuf::from)),
-            version: self.version.or_else(|| of("ETCD_VERSION")?.into_string().ok()),
+            version: self.version.or_else(|| Some(of("ETCD_VERSION")?.to_string_lossy().into_owned())),
             ..self
         }
     }

@@ -7,7 +7,7 @@ use run_folder::known_faults::version_numbers;
 
 use super::Program;
 use crate::system::error::{Error, Result};
-use crate::system::programs;
+use crate::system::{programs, terminal};
 
 /// Folder below the user's data folder in which releases of etcd can be unpacked.
 const RELEASES: &str = "laggard/etcd";
@@ -23,7 +23,14 @@ pub fn all() -> &'static [Program] {
         let mut paths: Vec<PathBuf> = paths.filter_map(|path| path.canonicalize().ok()).collect();
         paths.sort();
         paths.dedup();
-        let mut found: Vec<_> = paths.iter().filter_map(|path| Program::at(path).ok()).collect();
+        let mut found = Vec::new();
+        for path in &paths {
+            match Program::at(path) {
+                Ok(program) => found.push(program),
+                // Another version may be chosen in its place.
+                Err(error) => terminal::line(format_args!("warning: skipped {error}")),
+            }
+        }
         found.sort_by_key(|program| std::cmp::Reverse(version_numbers(&program.version)));
         found
     })
