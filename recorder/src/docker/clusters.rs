@@ -114,12 +114,15 @@ impl Member {
     }
 }
 
-/// Whether a container runs etcd itself, not a client of it or a program with etcd in its path.
+/// Whether a container runs a member of etcd, not a proxy, a client, or a program with etcd in its path.
 fn runs_etcd(container: &ContainerInspectResponse) -> bool {
     let arguments = container.args.as_deref().unwrap_or_default();
     let words = container.path.iter().chain(arguments).flat_map(|argument| argument.split_whitespace());
     let is_etcd = |word: &str| matches!(word, "etcd" | "/etcd") || word.ends_with("bin/etcd");
     let is_tool = |word: &str| word.ends_with("etcdctl") || word.ends_with("etcdutl");
+    if words.clone().any(|word| matches!(word, "gateway" | "grpc-proxy")) && words.clone().any(|word| word == "start") {
+        return false;
+    }
     if words.clone().any(is_etcd) {
         return true;
     }
@@ -146,7 +149,8 @@ fn clusters_of(members: Vec<Member>) -> Vec<Vec<Member>> {
 }
 
 /// Chooses the cluster: the requested one, else the recorder's own, else the only running one. A single container
-/// probably belongs to another program, and is used only if containers were requested.
+/// probably belongs to another program, and is chosen only if containers were requested. Without a choice, the result
+/// is the recorder's own names, under which callers also find a single `etcd0`.
 fn choose(clusters: Vec<Vec<Member>>, asked: Option<&Asked>) -> Result<Naming> {
     let names = |cluster: &[Member]| cluster.iter().map(|member| member.name.clone()).collect::<Vec<_>>();
     let list = |clusters: &[Vec<Member>]| {
@@ -324,6 +328,8 @@ mod tests {
         };
         assert!(runs("etcd", &["--name=a"], &[]) && runs("/bin/sh", &["-c", "exec /usr/local/bin/etcd"], &[]));
         assert!(runs("/entrypoint.sh", &["/run.sh"], &["ETCD_ADVERTISE_CLIENT_URLS=http://a:2379"]));
+        assert!(!runs("etcd", &["gateway", "start"], &[]) && !runs("/bin/sh", &["-c", "etcd grpc-proxy start"], &[]));
+        assert!(runs("etcd", &["--name", "gateway"], &[]));
         assert!(!runs("tar", &["-c", "/var/lib/etcd"], &[]));
         assert!(!runs("etcdctl", &["endpoint", "health"], &["ETCD_ADVERTISE_CLIENT_URLS=http://a:2379"]));
     }

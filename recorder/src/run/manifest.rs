@@ -60,13 +60,11 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         hosts: Vec::new(),
         voters: cluster.voters,
         outside_leaders: Vec::new(),
-        shared_endpoints: cluster.member_index.shared_endpoints().to_vec(),
+        shared_endpoints: (0..cluster.members.len()).filter(|index| cluster.member_index.is_shared(*index)).collect(),
     };
     member_ids(manifest, cluster);
     manifest.warnings.extend(cluster.setup_notes.iter().chain(&cluster.notes).cloned());
-    let known = known_faults::in_run(&cluster.version, &manifest.spec);
-    let known: Vec<_> = known.map(|fault| format!("etcd {}: {fault}", cluster.version)).collect();
-    manifest.warnings.extend(known);
+    manifest.warnings.extend(known_faults::describe_for_run(&cluster.version, &manifest.spec));
     if cluster.data_file_system == "tmpfs" {
         manifest.warnings.push("the members' data lie on a tmpfs, where fsync costs nothing".into());
     }

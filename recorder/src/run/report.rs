@@ -1,5 +1,6 @@
 //! Prints a description of a run before it starts, and its results afterwards.
 
+use findings::text::numbers::counted;
 use findings::text::{self, Subject};
 use run_folder::in_words::{Condition, beside_the_mix};
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
@@ -159,6 +160,7 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
         }
     };
     let attached = match &workload.attachment {
+        Attachment::RoundRobin if spec.cluster.backend == Backend::Endpoints => "round-robin".to_owned(),
         Attachment::RoundRobin => "round-robin over all members".to_owned(),
         Attachment::Leader => "attached to the leader".to_owned(),
         Attachment::Target => "attached to the fault's target".to_owned(),
@@ -167,10 +169,8 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
     };
     let faults: Vec<_> = spec.faults().map(fault_in_words).collect();
     let fault = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" and ") };
-    let members = match spec.cluster.nodes {
-        1 => "1 member".to_owned(),
-        many => format!("{many} members"),
-    };
+    let noun = if spec.cluster.backend == Backend::Endpoints { "endpoint" } else { "member" };
+    let members = counted(spec.cluster.nodes.into(), noun);
     let members = match spec.cluster.backend {
         Backend::Sandbox | Backend::Hosts => {
             let place = if spec.cluster.backend == Backend::Hosts { "on hosts of their own" } else { "in a sandbox" };
@@ -180,7 +180,7 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
             }
         }
         Backend::Docker => format!("{members} in containers"),
-        Backend::Endpoints => format!("{members} by address"),
+        Backend::Endpoints => members,
     };
     let place = match &workload.client_at {
         ClientPlace::Auto | ClientPlace::Own => String::new(),

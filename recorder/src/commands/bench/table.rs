@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use findings::text::numbers::counted;
+
 use super::ranges::Range;
 use super::report::{KindReport, Report};
 use super::results::Latency;
@@ -27,17 +29,15 @@ pub(super) fn format(report: &Report) -> String {
 
 fn cluster(report: &Report) -> String {
     let cluster = &report.cluster;
-    let members = match cluster.members.len() {
-        1 => "1 member".to_owned(),
-        many => format!("{many} members"),
-    };
+    let noun = if cluster.backend == "endpoints" { "endpoint" } else { "member" };
+    let members = counted(cluster.members.len() as u64, noun);
     let version = cluster.etcd_version.as_ref().map_or_else(String::new, |version| format!(" of etcd {version}"));
     let place = match (cluster.backend.as_str(), cluster.adopted) {
         ("sandbox", true) => "in the sandbox that is up, from inside its network",
         ("sandbox", false) => "in a sandbox of the benchmark's own",
         ("docker", true) => "in containers that are up",
         ("docker", false) => "in containers of the benchmark's own",
-        _ => "by their addresses",
+        _ => return format!("{members}{version}"),
     };
     format!("{members}{version} {place}")
 }
