@@ -7,14 +7,14 @@
 use std::future::poll_fn;
 use std::io;
 use std::net::SocketAddr;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use futures_util::FutureExt;
 use futures_util::future::{BoxFuture, OptionFuture, Shared};
+use futures_util::{FutureExt, TryFutureExt};
 use h2::client::{Builder, ResponseFuture, SendRequest};
 use h2::{Ping, PingPong, Reason, RecvStream, SendStream};
 use http_body_util::BodyExt;
@@ -39,8 +39,15 @@ use crate::system::lock;
 /// Bytes that a member may send before they are read, for each request and in total.
 const REQUEST_WINDOW_BYTES: u32 = 2 << 20;
 const WINDOW_BYTES: u32 = 5 << 20;
-/// Time limit for the answer to a keepalive ping; the same as etcdctl's.
+/// Time limit for the response to a keepalive ping, and for TCP to acknowledge data; the same as etcdctl's.
 const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(6);
+/// Time limit for connecting, including the TLS handshake; the same as grpc-go's.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
+
+/// The source of a status whose request was never sent, because there was no connection.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot connect")]
+pub struct ConnectError(#[source] io::Error);
 
 /// A channel to a member. Its clones share the connection.
 #[derive(Clone)]
@@ -57,7 +64,7 @@ struct Member {
 }
 
 /// A connection that is being made or was made, or the reason why there is none.
-type Connecting = Shared<BoxFuture<'static, Result<Connection, Arc<io::Error>>>>;
+type Connecting = Shared<BoxFuture<'static, Result<Connection, Arc<ConnectError>>>>;
 
 #[derive(Clone)]
 struct Connection {
@@ -72,7 +79,9 @@ impl Channel {
     /// has been silent for so long during a request.
     pub(super) fn new(sockets: &Sockets, address: SocketAddr, keepalive: Option<Duration>) -> Self {
         let authority = address.to_string().parse().expect("an address and a port are an authority");
-        let (sockets, runtime) = (sockets.clone(), Handle::current());
+        // As in grpc-go: a client that is cut off notices it soon after it sends, without waiting for a ping.
+        let sockets = sockets.clone().with_user_timeout(keepalive.and(Some(KEEPALIVE_TIMEOUT)));
+        let runtime = Handle::current();
         Self(Arc::new(Member { sockets, address, authority, keepalive, runtime, connecting: Mutex::default() }))
     }
 
@@ -133,7 +142,7 @@ impl Channel {
     async fn connection(&self) -> Result<Connection, Status> {
         loop {
             let connecting = self.connecting();
-            let connection = connecting.clone().await.map_err(unavailable)?;
+            let connection = connecting.clone().await.map_err(not_connected)?;
             // A member that is ending takes no more requests, but still answers earlier ones.
             if let Ok(requests) = connection.requests.ready().await {
                 return Ok(Connection { requests, ..connection });
@@ -156,7 +165,8 @@ impl Channel {
         let begin = || {
             let Member { sockets, address, keepalive, runtime, .. } = &*self.0;
             let connected = AbortOnDropHandle::new(runtime.spawn(connect(sockets.clone(), *address, *keepalive)));
-            connected.map(|joined| joined.map_err(io::Error::other).flatten().map_err(Arc::new)).boxed().shared()
+            let connected = connected.map(|joined| joined.map_err(io::Error::other).flatten());
+            connected.map_err(|error| Arc::new(ConnectError(error))).boxed().shared()
         };
         current.get_or_insert_with(begin).clone()
     }
@@ -178,12 +188,16 @@ impl Service<Request<Body>> for Channel {
 }
 
 async fn connect(sockets: Sockets, address: SocketAddr, keepalive: Option<Duration>) -> io::Result<Connection> {
+    let stream = tokio::time::timeout(CONNECT_TIMEOUT, sockets.open(address, Protocol::Grpc)).await??;
     let heard_ns = Arc::new(AtomicI64::new(monotonic_ns()));
-    let stream = Http2Stream::new(sockets.open(address, Protocol::Grpc).await?, heard_ns.clone());
+    let stream = Http2Stream::new(stream, heard_ns.clone());
     let mut settings = Builder::new();
     settings.initial_window_size(REQUEST_WINDOW_BYTES).initial_connection_window_size(WINDOW_BYTES).enable_push(false);
     // Until the member tells its own limit.
     settings.initial_max_send_streams(100);
+    // h2 takes late responses to cancelled requests for an attack, and closes the connection after too many. They count
+    // against the first limit once it has forgotten the stream, and against the second one until then.
+    settings.max_local_error_reset_streams(None).data_frame_budget(usize::MAX);
     let (requests, mut connection) = settings.handshake(stream).await.map_err(io::Error::other)?;
     let own = Arc::new(());
     let under_way = Arc::downgrade(&own);
@@ -203,16 +217,33 @@ async fn connect(sockets: Sockets, address: SocketAddr, keepalive: Option<Durati
 /// etcd refuses pings without a request.
 async fn until_silenced(mut pings: PingPong, silence: Duration, heard_ns: Arc<AtomicI64>, own: Arc<()>) {
     loop {
-        let silent_ns = monotonic_ns() - heard_ns.load(Ordering::Relaxed);
-        let left = silence.saturating_sub(Duration::from_nanos(silent_ns.unsigned_abs()));
+        let left = silence.saturating_sub(elapsed_since(&heard_ns));
         if !left.is_zero() {
             tokio::time::sleep(left).await;
         } else if Arc::strong_count(&own) < 2 {
             tokio::time::sleep(silence / 10).await;
-        } else if !matches!(tokio::time::timeout(KEEPALIVE_TIMEOUT, pings.ping(Ping::opaque())).await, Ok(Ok(_))) {
+        } else if !responds_to_ping(&mut pings, silence, &heard_ns).await {
             return;
         }
     }
+}
+
+/// Sends a ping. As in grpc-go, any data from the member restart the wait: on a slow link, the pong queues behind them.
+async fn responds_to_ping(pings: &mut PingPong, silence: Duration, heard_ns: &AtomicI64) -> bool {
+    let mut pong = pin!(pings.ping(Ping::opaque()));
+    let mut left = KEEPALIVE_TIMEOUT;
+    while !left.is_zero() {
+        if let Ok(result) = tokio::time::timeout(left, &mut pong).await {
+            return result.is_ok();
+        }
+        left = (silence + KEEPALIVE_TIMEOUT).saturating_sub(elapsed_since(heard_ns));
+    }
+    false
+}
+
+fn elapsed_since(time_ns: &AtomicI64) -> Duration {
+    let time_ns = time_ns.load(Ordering::Relaxed);
+    Duration::from_nanos(monotonic_ns().abs_diff(time_ns))
 }
 
 async fn send_payload(mut body: Body, mut payload: SendStream<Bytes>) -> Result<(), BoxError> {
@@ -269,20 +300,25 @@ fn lost(error: h2::Error) -> Status {
     let text = error.to_string();
     match error.into_io() {
         Some(error) if error.kind() == io::ErrorKind::BrokenPipe => Status::unavailable("the connection was closed"),
-        Some(error) => unavailable(Arc::new(error)),
+        Some(error) => unavailable(error.to_string(), Arc::new(error)),
         None => Status::unavailable(text),
     }
 }
 
-fn unavailable(error: Arc<io::Error>) -> Status {
-    let mut status = Status::unavailable(error.to_string());
-    status.set_source(error);
+fn not_connected(error: Arc<ConnectError>) -> Status {
+    unavailable(error.0.to_string(), error)
+}
+
+fn unavailable(message: String, source: Arc<dyn std::error::Error + Send + Sync>) -> Status {
+    let mut status = Status::unavailable(message);
+    status.set_source(source);
     status
 }
 
 #[cfg(test)]
 mod tests {
-    use tokio::net::TcpListener;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::{TcpListener, TcpStream};
 
     use super::*;
     use crate::system::runtime;
@@ -342,6 +378,93 @@ mod tests {
         });
     }
 
+    // Frames are written by hand below, because h2's server sends nothing on a stream that was reset.
+    const DATA: u8 = 0;
+    const HEADERS: u8 = 1;
+    const SETTINGS: u8 = 4;
+    const PING: u8 = 6;
+    const END_HEADERS: u8 = 4;
+    /// `:status: 200` in HPACK.
+    const STATUS_OK: &[u8] = &[0x88];
+
+    fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
+        [&(payload.len() as u32).to_be_bytes()[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
+    }
+
+    async fn accept_http2(listener: &TcpListener) -> TcpStream {
+        let (mut socket, _) = listener.accept().await.unwrap();
+        socket.read_exact(&mut [0; 24]).await.unwrap();
+        socket.write_all(&frame(SETTINGS, 0, 0, &[])).await.unwrap();
+        socket
+    }
+
+    async fn skip_to_frame(socket: &mut TcpStream, kind: u8, stream: u32) {
+        loop {
+            let length_and_kind = socket.read_u32().await.unwrap();
+            let _flags = socket.read_u8().await.unwrap();
+            let frame_stream = socket.read_u32().await.unwrap();
+            socket.read_exact(&mut vec![0; length_and_kind as usize >> 8]).await.unwrap();
+            if length_and_kind as u8 == kind && frame_stream == stream {
+                return;
+            }
+        }
+    }
+
+    /// Cancels requests, and sends one more, whose response follows the late responses to all of them.
+    async fn request_after_cancelling(requests: u32, frames_per_response: usize) -> Result<(), Status> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap(), None);
+        let (received, mut next_received) = tokio::sync::mpsc::unbounded_channel();
+        tokio::spawn(async move {
+            let mut socket = accept_http2(&listener).await;
+            let mut responses = Vec::new();
+            for stream in (0..=requests).map(|request| 2 * request + 1) {
+                skip_to_frame(&mut socket, HEADERS, stream).await;
+                received.send(()).unwrap();
+                responses.extend(frame(HEADERS, END_HEADERS, stream, STATUS_OK));
+                responses.extend(frame(DATA, 0, stream, &[0]).repeat(frames_per_response));
+            }
+            let (mut reader, mut writer) = socket.split();
+            let mut sink = tokio::io::sink();
+            tokio::join!(writer.write_all(&responses), tokio::io::copy(&mut reader, &mut sink))
+        });
+        for _ in 0..requests {
+            tokio::select! {
+                _ = channel.clone().send(Request::new(Body::empty())) => panic!("nothing was sent yet"),
+                _ = next_received.recv() => {}
+            }
+        }
+        channel.send(Request::new(Body::empty())).await.map(drop)
+    }
+
+    #[test]
+    fn late_responses_do_not_close_the_connection() {
+        runtime().unwrap().block_on(async {
+            request_after_cancelling(1200, 1).await.expect("h2 has forgotten these streams");
+            request_after_cancelling(1, 12_000).await.expect("h2 remembers this stream");
+        });
+    }
+
+    #[test]
+    fn data_keep_a_connection_alive_while_a_pong_is_late() {
+        runtime().unwrap().block_on(async {
+            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+            let keepalive = Some(Duration::from_millis(100));
+            let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap(), keepalive);
+            let serving = async {
+                let mut socket = accept_http2(&listener).await;
+                skip_to_frame(&mut socket, PING, 0).await;
+                for data in [frame(SETTINGS, 0, 0, &[]), frame(HEADERS, END_HEADERS, 1, STATUS_OK)] {
+                    tokio::time::sleep(KEEPALIVE_TIMEOUT.mul_f64(0.55)).await;
+                    socket.write_all(&data).await.unwrap();
+                }
+                socket
+            };
+            let (_socket, response) = tokio::join!(serving, channel.send(Request::new(Body::empty())));
+            response.unwrap();
+        });
+    }
+
     #[test]
     fn requests_after_the_end_of_a_connection_go_to_a_new_one() {
         runtime().unwrap().block_on(async {
@@ -367,6 +490,7 @@ mod tests {
             tokio::join!(serving, asking);
             let refused = request().await.unwrap_err();
             assert_eq!(refused.code(), tonic::Code::Unavailable, "{refused}");
+            assert!(std::error::Error::source(&refused).is_some_and(|source| source.is::<ConnectError>()));
         });
     }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{io, net};
 
+use nix::sys::socket::{setsockopt, sockopt};
 use tokio::net::{TcpSocket, TcpStream};
 
 use crate::cluster::access::{Access, Protocol, Stream};
@@ -24,6 +25,8 @@ pub struct Sockets {
     /// The host of a member elsewhere. Requests to that member go through SSH.
     host: Option<Arc<Host>>,
     access: Access,
+    /// `TCP_USER_TIMEOUT` of connections.
+    user_timeout: Option<Duration>,
 }
 
 impl Sockets {
@@ -40,6 +43,11 @@ impl Sockets {
     /// Sockets for requests to the member on this host, with what is measured there.
     pub fn at_host(host: Arc<Host>, access: Access) -> Self {
         Self { host: Some(host), access, ..Self::default() }
+    }
+
+    /// Makes the kernel close a connection when sent data, or the SYN, stay unacknowledged for `user_timeout`.
+    pub(super) fn with_user_timeout(self, user_timeout: Option<Duration>) -> Self {
+        Self { user_timeout, ..self }
     }
 
     /// Returns how the members are spoken to.
@@ -89,7 +97,11 @@ impl Sockets {
 
     /// Connects to `address` by TCP alone.
     pub async fn connect(&self, address: SocketAddr) -> io::Result<TcpStream> {
-        self.tcp(address)?.connect(address).await
+        let socket = self.tcp(address)?;
+        if let Some(timeout) = self.user_timeout {
+            setsockopt(&socket, sockopt::TcpUserTimeout, &(timeout.as_millis() as u32))?;
+        }
+        socket.connect(address).await
     }
 
     /// Connects to the member at `address` as it expects it.

@@ -21,6 +21,7 @@ use tonic::Status;
 
 use super::access::UserChannel;
 use super::channel::Channel;
+pub use super::channel::ConnectError;
 use super::sockets::Sockets;
 use crate::system::error::{self, Error};
 

@@ -5,6 +5,8 @@ use std::error::Error as _;
 use run_folder::operation::{ErrorKind, Outcome};
 use tonic::Code;
 
+use crate::cluster::unary::ConnectError;
+
 /// Parts of etcd's error messages (its `rpctypes`), with their classification.
 const ETCD_MESSAGES: &[(&str, Outcome, ErrorKind)] = &[
     ("etcdserver: no leader", Outcome::Failed, ErrorKind::NoLeader),
@@ -50,10 +52,7 @@ pub(super) fn classify(status: &tonic::Status) -> (Outcome, ErrorKind) {
 
 /// Whether the cause is that no connection could be made, so that nothing was sent.
 fn connecting_failed(status: &tonic::Status) -> bool {
-    // The only I/O error that can come from nothing but connecting.
-    let is_refusal = |error: &std::io::Error| error.kind() == std::io::ErrorKind::ConnectionRefused;
-    std::iter::successors(status.source(), |&error| error.source())
-        .any(|error| error.downcast_ref().is_some_and(is_refusal))
+    std::iter::successors(status.source(), |&error| error.source()).any(|error| error.is::<ConnectError>())
 }
 
 #[cfg(test)]
