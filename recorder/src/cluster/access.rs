@@ -14,6 +14,7 @@ use tokio_util::either::Either;
 use self::tls::Tls;
 use self::user::User;
 pub(super) use self::user::UserChannel;
+pub use self::user::{is_denial, is_stale_token};
 use super::channel::Channel;
 use super::client::{client, reason};
 use super::sockets::Sockets;

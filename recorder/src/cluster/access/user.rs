@@ -5,6 +5,7 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll};
+use std::time::{Duration, Instant};
 
 use etcd_client::Client;
 use http_body_util::{BodyExt, Full};
@@ -26,21 +27,51 @@ use crate::system::lock;
 const NOT_ENABLED: &str = "authentication is not enabled";
 /// The same where users or their rights have changed since the token was given.
 const OLD_TOKEN: &str = "revision of auth store is old";
+/// The same where a request has no token, because authentication was enabled after the last login.
+const NO_TOKEN: &str = "user name is empty";
+/// The same where a login has the wrong name or password.
+const LOGIN_FAILED: &str = "authentication failed";
+/// A new stream logs in, as in etcd's client, because a token can only be sent at its start. Streams that start within this
+/// time share a login, which costs the member a password hash.
+const STREAM_TOKEN_AGE_MAX: Duration = Duration::from_millis(500);
 /// Requests whose answers go on, and so cannot be awaited as a whole.
 const STREAMS: [&str; 3] =
     ["/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive", "/etcdserverpb.Maintenance/Snapshot"];
 
-/// A user, with its token at each address: a member that is started again has forgotten all tokens.
+/// A user, with its tokens at each address: a member that is started again has forgotten all tokens.
 #[derive(Debug)]
 pub(super) struct User {
     name: String,
     password: Secret,
-    tokens: Mutex<HashMap<SocketAddr, Token>>,
+    tokens: Mutex<HashMap<SocketAddr, Arc<Tokens>>>,
 }
 
-/// The token for a member: unknown until the first request, and `None` where none is needed. Locked while it is asked
-/// for, so that requests under way ask once.
-type Token = Arc<tokio::sync::Mutex<Option<Option<HeaderValue>>>>;
+/// The tokens for a member. Streams have a separate one, so that measured requests never wait for their logins.
+#[derive(Debug, Default)]
+struct Tokens {
+    unary: LastLogin,
+    streams: LastLogin,
+}
+
+/// Locked during a login, so that concurrent requests share it.
+type LastLogin = tokio::sync::Mutex<Option<Login>>;
+
+#[derive(Debug)]
+struct Login {
+    finished: Instant,
+    /// `None` where authentication is off.
+    token: std::result::Result<Option<HeaderValue>, Status>,
+}
+
+/// Whether a member rejected a request's token, so that a new login may help.
+pub fn is_stale_token(status: &Status) -> bool {
+    status.code() == Code::Unauthenticated || [OLD_TOKEN, NO_TOKEN].iter().any(|text| status.message().contains(text))
+}
+
+/// Whether an error is about the client's token, password or permissions, and says nothing about the member's health.
+pub fn is_denial(status: &Status) -> bool {
+    is_stale_token(status) || status.code() == Code::PermissionDenied || status.message().contains(LOGIN_FAILED)
+}
 
 impl User {
     /// Returns the user of these options, if they name one.
@@ -65,8 +96,9 @@ impl User {
     /// Makes the next request to each member log in again.
     pub(super) async fn forget_tokens(&self) {
         let tokens: Vec<_> = lock(&self.tokens).values().cloned().collect();
-        for token in tokens {
-            *token.lock().await = None;
+        for tokens in tokens {
+            *tokens.unary.lock().await = None;
+            *tokens.streams.lock().await = None;
         }
     }
 }
@@ -76,26 +108,33 @@ impl User {
 pub(in crate::cluster) struct UserChannel {
     channel: Channel,
     user: Arc<User>,
-    token: Token,
+    tokens: Arc<Tokens>,
 }
 
 impl UserChannel {
     pub(super) fn new(channel: Channel, user: Arc<User>, address: SocketAddr) -> Self {
-        let token = lock(&user.tokens).entry(address).or_default().clone();
-        Self { channel, user, token }
+        let tokens = lock(&user.tokens).entry(address).or_default().clone();
+        Self { channel, user, tokens }
     }
 
     pub(in crate::cluster) fn boxed(self) -> etcd_client::Channel {
         etcd_client::Channel::Custom(BoxCloneSyncService::new(self))
     }
 
-    /// Returns the token, for which the first request logs in.
-    async fn token(&self) -> std::result::Result<Option<HeaderValue>, Status> {
-        let mut known = self.token.lock().await;
-        if let Some(token) = &*known {
-            return Ok(token.clone());
+    /// Returns the token of the last login, or logs in if that failed or is older than `age_max`.
+    async fn token(&self, last: &LastLogin, age_max: Duration) -> std::result::Result<Option<HeaderValue>, Status> {
+        let requested = Instant::now();
+        let mut last = last.lock().await;
+        // Requests that waited for a login share its failure too; otherwise they would time out one after the other.
+        let usable = last.as_ref().filter(|login| {
+            login.finished >= requested || (login.token.is_ok() && requested - login.finished < age_max)
+        });
+        if let Some(login) = usable {
+            return login.token.clone();
         }
-        Ok(known.insert(self.log_in().await.map_err(Status::from_error)?).clone())
+        let token = self.log_in().await.map_err(Status::from_error);
+        *last = Some(Login { finished: Instant::now(), token: token.clone() });
+        token
     }
 
     async fn log_in(&self) -> std::result::Result<Option<HeaderValue>, BoxError> {
@@ -117,11 +156,13 @@ impl UserChannel {
         request: Bytes,
         bytes_max: usize,
     ) -> std::result::Result<Bytes, Status> {
-        let token = self.token().await?;
+        let last = &self.tokens.unary;
+        let token = self.token(last, Duration::MAX).await?;
         match self.channel.call(with_token(head.clone(), token.clone()), request.clone(), bytes_max).await {
-            Err(status) if status.code() == Code::Unauthenticated || status.message().contains(OLD_TOKEN) => {
-                self.token.lock().await.take_if(|known| *known == token);
-                self.channel.call(with_token(head, self.token().await?), request, bytes_max).await
+            Err(status) if is_stale_token(&status) => {
+                last.lock().await.take_if(|login| login.token.as_ref().is_ok_and(|known| *known == token));
+                let token = self.token(last, Duration::MAX).await?;
+                self.channel.call(with_token(head, token), request, bytes_max).await
             }
             answer => answer,
         }
@@ -131,7 +172,8 @@ impl UserChannel {
     async fn send(self, request: Request<Body>) -> std::result::Result<Response<Body>, BoxError> {
         let (head, body) = request.into_parts();
         if STREAMS.contains(&head.uri.path()) {
-            let request = Request::from_parts(with_token(head, self.token().await?), body);
+            let token = self.token(&self.tokens.streams, STREAM_TOKEN_AGE_MAX).await?;
+            let request = Request::from_parts(with_token(head, token), body);
             return Ok(self.channel.send(request).await?);
         }
         // etcd-client has its own limit on the answer.
