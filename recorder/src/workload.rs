@@ -3,13 +3,15 @@
 //! ([`client`], [`outcome`]).
 //! [`saturation`] detects whether the generator itself was the limit. Before the load, keys are read and filled
 //! ([`initial_keys`]), and the database may be filled ([`database`]). Beside it, other clients keep [`leases`] alive
-//! ([`renewed`]), compete for a lock ([`locks`]) and watch the keys ([`watches`]). After it, the keys' final values are
-//! read ([`final_state`]), and they are removed from external clusters ([`cleanup`]).
+//! ([`renewed`]), compete for a lock ([`locks`]) and watch the keys ([`watches`]), each with dedicated [`connections`].
+//! After it, the keys' final values are read ([`final_state`]), and they are removed from external clusters
+//! ([`cleanup`]).
 
 mod attempts;
 pub mod cleanup;
 pub mod client;
 mod closed;
+mod connections;
 pub mod database;
 mod failover;
 pub mod final_state;
@@ -42,6 +44,7 @@ use crate::system::clock::{RunClock, ms_to_ns};
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use client::{Clients, Due};
+use connections::ConnectionPool;
 use known_revisions::KnownRevisions;
 use leases::Leases;
 use locks::Candidates;
@@ -86,10 +89,11 @@ struct RunningWorkload {
 impl Workload {
     /// Prepares the workload of `spec` against `cluster`.
     pub async fn prepare(spec: &RunSpec, cluster: &Cluster, route: Arc<Route>, sink: RowSink) -> Result<Self> {
+        let mut pool = ConnectionPool::new(cluster, &spec.workload).await?;
         let others = OtherClients {
-            leases: Leases::of(cluster, &spec.workload).await?,
-            candidates: Candidates::of(cluster, &spec.workload).await?,
-            watchers: Watchers::of(cluster, spec).await?,
+            leases: Leases::prepare(cluster, &spec.workload, &mut pool).await?,
+            candidates: Candidates::prepare(cluster, &spec.workload, &mut pool).await?,
+            watchers: Watchers::prepare(cluster, spec, &mut pool).await?,
         };
         let (seed, spec) = (spec.seed, spec.workload.clone());
         let looks_at_keys = spec.filled || spec.mix.txn > 0;
@@ -105,12 +109,14 @@ impl Workload {
             seed,
             spec,
         });
-        let notes = match looks_at_keys {
+        let mut notes = match looks_at_keys {
             true => {
                 cluster.client.run(initial_keys::take(workload.clone(), workload.clients.kv_clients().await?)).await?
             }
             false => Vec::new(),
         };
+        notes.extend(pool.warning);
+        notes.extend(connections::keepalive_warning(&workload.spec));
         for note in &notes {
             terminal::line(format_args!("warning: {note}"));
         }

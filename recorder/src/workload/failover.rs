@@ -3,10 +3,13 @@
 
 use std::time::Duration;
 
-use etcd_client::KvClient;
+use etcd_client::{Error as EtcdError, KvClient};
+use futures_util::FutureExt;
 
 use super::initial_keys::ANSWER_BYTES_MAX;
-use crate::cluster::client::within;
+use crate::cluster::access::is_denial;
+use crate::cluster::client::{reason, within};
+use crate::system::error::{self, Error};
 
 /// Time limit for one member's answer to one request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -18,20 +21,22 @@ pub(super) struct Failover<C = KvClient> {
     asked: usize,
     /// Whether it keeps to its member.
     stays: bool,
+    /// The error of the last request, if that was denied to the client's user.
+    denial: Option<String>,
 }
 
 impl Failover<KvClient> {
     /// For requests with large answers.
     pub(super) fn new(members: Vec<KvClient>) -> Self {
         let members = members.into_iter().map(|member| member.max_decoding_message_size(ANSWER_BYTES_MAX)).collect();
-        Self { members, asked: 0, stays: false }
+        Self::of_client(members, 0)
     }
 }
 
 impl<C: Clone> Failover<C> {
     /// For client `number` of several, which begin with different members.
-    pub(super) fn of_client(members: &[C], number: u32) -> Self {
-        Self { members: members.to_vec(), asked: number as usize % members.len().max(1), stays: false }
+    pub(super) fn of_client(members: Vec<C>, number: u32) -> Self {
+        Self { asked: number as usize % members.len().max(1), members, stays: false, denial: None }
     }
 
     /// Returns the same without the other members.
@@ -60,14 +65,38 @@ impl<C: Clone> Failover<C> {
         }
     }
 
+    /// Remembers whether a request was denied, given its error if it failed.
+    pub(super) fn observe(&mut self, error: Option<&EtcdError>) {
+        self.denial =
+            error.filter(|error| matches!(error, EtcdError::GRpcStatus(status) if is_denial(status))).map(reason);
+    }
+
+    /// Fails if the last request was denied: what the client of `option` then loses must not count against the cluster.
+    pub(super) fn check_access(&self, option: &str) -> error::Result<()> {
+        let Some(denial) = &self.denial else { return Ok(()) };
+        Err(Error::run(format!(
+            "{option}: etcd denied a client's requests ({denial}), so the results do not show the cluster's health; check \
+             that the password and the permissions of --user stay valid during the run"
+        )))
+    }
+
+    /// Waits up to `timeout` for the response to a request to the current member.
+    pub(super) async fn request<T>(
+        &mut self,
+        timeout: Duration,
+        request: impl Future<Output = Result<T, EtcdError>>,
+    ) -> Result<T, String> {
+        within(timeout, request.inspect(|result| self.observe(result.as_ref().err()))).await
+    }
+
     /// Returns the first answer of any member.
     pub(super) async fn ask<T, Asked>(&mut self, question: impl Fn(C) -> Asked) -> Result<T, String>
     where
-        Asked: Future<Output = Result<T, etcd_client::Error>>,
+        Asked: Future<Output = Result<T, EtcdError>>,
     {
         let mut problem = "there is no member".to_owned();
         for _ in 0..self.members.len() {
-            match within(ANSWER_TIMEOUT, question(self.client())).await {
+            match self.request(ANSWER_TIMEOUT, question(self.client())).await {
                 Ok(answer) => return Ok(answer),
                 Err(error) => problem = error,
             }

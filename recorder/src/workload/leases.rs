@@ -13,6 +13,7 @@ use run_folder::spec::{LeaseKind, LeaseSpec, WorkloadSpec};
 
 use super::RunningWorkload;
 use super::client::members_of;
+use super::connections::ConnectionPool;
 use super::failover::Failover;
 use super::renewed::{self, Renewed};
 use crate::cluster::Cluster;
@@ -22,25 +23,27 @@ use crate::system::error::{Error, Result};
 /// Leases that a workload will keep alive.
 pub(super) struct Leases {
     spec: LeaseSpec,
-    members: Vec<Client>,
+    clients: Vec<Failover<Client>>,
     key_prefix: String,
 }
 
 impl Leases {
     /// Prepares the leases of a workload; `None` if it has none.
-    pub(super) async fn of(cluster: &Cluster, workload: &WorkloadSpec) -> Result<Option<Self>> {
+    pub(super) async fn prepare(
+        cluster: &Cluster,
+        workload: &WorkloadSpec,
+        pool: &mut ConnectionPool,
+    ) -> Result<Option<Self>> {
         let Some(spec) = workload.leases else { return Ok(None) };
-        let members = members_of(cluster, workload.keepalive_ms.map(Duration::from_millis)).await?;
         if spec.kind == LeaseKind::Etcd {
-            check_ttl(cluster, &members, "--ttl", spec.ttl_s).await?;
+            check_ttl(cluster, "--ttl", spec.ttl_s).await?;
         }
-        Ok(Some(Self { spec, members, key_prefix: workload.key_prefix.clone() }))
+        Ok(Some(Self { spec, clients: pool.take(spec.count), key_prefix: workload.key_prefix.clone() }))
     }
 
     /// Keeps the leases alive until the workload is over.
     pub(super) async fn keep(self, cluster: &Cluster, workload: &Arc<RunningWorkload>) -> Result<()> {
-        let tasks = (0..self.spec.count).map(|number| {
-            let members = Failover::of_client(&self.members, number);
+        let tasks = (0..).zip(self.clients).map(|(number, members)| {
             let renewed = match self.spec.kind {
                 LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
                 LeaseKind::Kubernetes => {
@@ -53,15 +56,15 @@ impl Leases {
             cluster.client.spawn(lease.keep(workload.clone()))
         });
         for ended in join_all(tasks).await {
-            ended.map_err(|error| Error::run(format!("a task that renews a lease failed: {error}")))?;
+            ended.map_err(|error| Error::run(format!("a task that renews a lease failed: {error}")))??;
         }
         Ok(())
     }
 }
 
 /// Fails if the cluster grants only longer leases.
-pub(super) async fn check_ttl(cluster: &Cluster, members: &[Client], option: &str, ttl_s: u32) -> Result<()> {
-    let mut asked = Failover::of_client(members, 0);
+pub(super) async fn check_ttl(cluster: &Cluster, option: &str, ttl_s: u32) -> Result<()> {
+    let mut asked = Failover::of_client(members_of(cluster, None).await?, 0);
     let granted_s = cluster.client.run(async move {
         let granted = asked.ask(|client| async move { client.lease_client().grant(ttl_s.into(), None).await }).await?;
         let id = granted.id();
@@ -89,7 +92,7 @@ struct KeptLease {
 }
 
 impl KeptLease {
-    async fn keep(mut self, workload: Arc<RunningWorkload>) {
+    async fn keep(mut self, workload: Arc<RunningWorkload>) -> Result<()> {
         let (clock, renew_ns) = (workload.clock, ms_to_ns(self.spec.renew_ms));
         let end_ns = workload.end_ns();
         // All leases are there before time 0, and their renewals are spread evenly.
@@ -98,8 +101,8 @@ impl KeptLease {
             if !self.is_there {
                 tokio::select! {
                     () = self.renewed.get() => {}
-                    () = clock.sleep_until(end_ns) => return,
-                    () = workload.stopping() => return,
+                    () = clock.sleep_until(end_ns) => return self.renewed.members().check_access("--leases"),
+                    () = workload.stopping() => return Ok(()),
                 }
                 self.is_there = true;
                 self.lost_ns = clock.now_ns() + self.ttl_ns();
@@ -113,9 +116,17 @@ impl KeptLease {
                 () = workload.stopping() => break,
             }
             let row = self.renewal(due_ns, end_ns + workload.deadline_ns(), &workload).await;
+            if row.outcome != Outcome::Ok
+                && let Err(denied) = self.renewed.members().check_access("--leases")
+            {
+                let row = Operation { outcome: Outcome::Failed, error: Some(ErrorKind::Refused), ..row };
+                workload.workload.sink.operation(row);
+                return Err(denied);
+            }
             workload.workload.sink.operation(row);
         }
         self.renewed.end().await;
+        Ok(())
     }
 
     fn ttl_ns(&self) -> i64 {

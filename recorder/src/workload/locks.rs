@@ -4,6 +4,7 @@
 //! A candidate that gets the lock has a row whose time is that for which no candidate had it. One that loses it has a row
 //! that failed.
 
+use std::convert::Infallible;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -12,12 +13,14 @@ use etcd_client::{
     SortTarget, Txn, TxnOp, TxnOpResponse, WatchOptions,
 };
 use futures_util::future::join_all;
+use rand::SeedableRng;
+use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::{LeaseKind, LockSpec, WorkloadSpec};
 
 use super::RunningWorkload;
-use super::client::members_of;
+use super::connections::ConnectionPool;
 use super::failover::Failover;
 use super::leases::check_ttl;
 use super::renewed::{self, Renewed};
@@ -29,27 +32,29 @@ use crate::system::lock;
 /// Candidates that will compete for a lock.
 pub(super) struct Candidates {
     spec: LockSpec,
-    members: Vec<Client>,
+    clients: Vec<Failover<Client>>,
     /// All keys of the lock begin with it.
     prefix: String,
 }
 
 impl Candidates {
     /// Prepares the candidates of a workload; `None` if it has none.
-    pub(super) async fn of(cluster: &Cluster, workload: &WorkloadSpec) -> Result<Option<Self>> {
+    pub(super) async fn prepare(
+        cluster: &Cluster,
+        workload: &WorkloadSpec,
+        pool: &mut ConnectionPool,
+    ) -> Result<Option<Self>> {
         let Some(spec) = workload.lock else { return Ok(None) };
-        let members = members_of(cluster, workload.keepalive_ms.map(Duration::from_millis)).await?;
         if spec.kind == LeaseKind::Etcd {
-            check_ttl(cluster, &members, "--lock: ttl", spec.ttl_s).await?;
+            check_ttl(cluster, "--lock: ttl", spec.ttl_s).await?;
         }
-        Ok(Some(Self { spec, members, prefix: format!("{}lock/", workload.key_prefix) }))
+        Ok(Some(Self { spec, clients: pool.take(spec.candidates), prefix: format!("{}lock/", workload.key_prefix) }))
     }
 
     /// Lets them compete until the workload is over.
     pub(super) async fn compete(self, cluster: &Cluster, workload: &Arc<RunningWorkload>) -> Result<()> {
         let holders = Arc::new(Holders { state: Mutex::new((0, workload.clock.now_ns())) });
-        let tasks = (0..self.spec.candidates).map(|number| {
-            let members = Failover::of_client(&self.members, number);
+        let tasks = (0..).zip(self.clients).map(|(number, members)| {
             let renewed = match self.spec.kind {
                 LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
                 LeaseKind::Kubernetes => {
@@ -61,11 +66,12 @@ impl Candidates {
                     Renewed::Key(renewed::Key::new(members, format!("{}holder", self.prefix), number, times))
                 }
             };
-            let candidate = Candidate { number, spec: self.spec, prefix: self.prefix.clone(), renewed };
+            let random = Xoshiro256PlusPlus::seed_from_u64(workload.workload.seed.wrapping_add(number.into()));
+            let candidate = Candidate { number, spec: self.spec, prefix: self.prefix.clone(), renewed, random };
             cluster.client.spawn(candidate.compete_until_end(workload.clone(), holders.clone()))
         });
         for ended in join_all(tasks).await {
-            ended.map_err(|error| Error::run(format!("a candidate failed: {error}")))?;
+            ended.map_err(|error| Error::run(format!("a candidate failed: {error}")))??;
         }
         let (end_ns, (count, free_since_ns)) = (workload.clock.now_ns().min(workload.end_ns()), *lock(&holders.state));
         if count == 0 && free_since_ns < end_ns {
@@ -106,21 +112,24 @@ struct Candidate {
     spec: LockSpec,
     prefix: String,
     renewed: Renewed,
+    random: Xoshiro256PlusPlus,
 }
 
 impl Candidate {
-    async fn compete_until_end(mut self, workload: Arc<RunningWorkload>, holders: Arc<Holders>) {
+    async fn compete_until_end(mut self, workload: Arc<RunningWorkload>, holders: Arc<Holders>) -> Result<()> {
         tokio::select! {
             biased;
             () = workload.clock.sleep_until(workload.end_ns()) => {}
             () = workload.stopping() => {}
-            () = self.compete(&workload, &holders) => {}
+            Err(denied) = self.compete(&workload, &holders) => return Err(denied),
         }
+        self.renewed.members().check_access("--candidates")?;
         self.renewed.end().await;
+        Ok(())
     }
 
-    /// Gets the lock, holds it until it is lost, and begins again.
-    async fn compete(&mut self, workload: &RunningWorkload, holders: &Holders) {
+    /// Gets the lock, holds it until it is lost, and begins again, unless it was lost because etcd denies access.
+    async fn compete(&mut self, workload: &RunningWorkload, holders: &Holders) -> Result<Infallible> {
         let (clock, LockSpec { renew_ms, give_up_ms, .. }) = (workload.clock, self.spec);
         loop {
             let revision = self.get(clock).await;
@@ -135,6 +144,7 @@ impl Candidate {
                 ..row
             });
             let due_ns = self.renewed.keep(clock, renew_ms, give_up_ms).await;
+            self.renewed.members().check_access("--candidates")?;
             let lost_ns = clock.now_ns();
             holders.remove(lost_ns);
             workload.workload.sink.operation(Operation {
@@ -153,7 +163,7 @@ impl Candidate {
         loop {
             self.renewed.members().turn_to_next();
             let lease = match &mut self.renewed {
-                Renewed::Key(key) => return key.take_over(clock, u64::from(ttl_s) * 1000).await,
+                Renewed::Key(key) => return key.take_over(clock, u64::from(ttl_s) * 1000, &mut self.random).await,
                 Renewed::Lease(lease) => {
                     lease.get().await;
                     lease.id()

@@ -6,15 +6,18 @@ use etcd_client::{
     Client, Compare, CompareOp, Error as EtcdError, LeaseKeepAliveStream, LeaseKeeper, ResponseHeader, Txn, TxnOp,
     TxnOpResponse,
 };
+use rand::{Rng, RngExt};
 
 use super::failover::Failover;
-use crate::cluster::client::within;
+use crate::cluster::access::is_stale_token;
 use crate::system::clock::{RunClock, ms_to_ns};
 
 /// Time after which a request is sent to the next member.
 pub(super) const RETRY: Duration = Duration::from_millis(500);
 /// Time limit for a member to end a lease, for which the run waits.
 const END_TIMEOUT: Duration = Duration::from_secs(1);
+/// client-go's candidates wait up to this many times their retry period longer than that period.
+const JITTER_FACTOR: f64 = 1.2;
 
 /// What a client renews.
 pub(super) enum Renewed {
@@ -137,7 +140,15 @@ impl Lease {
 
     async fn renew(&mut self) -> bool {
         loop {
-            if let Ok(is_there) = self.ask().await {
+            let was_open = self.stream.is_some();
+            let result = self.ask().await;
+            // The token expired while the stream was open. The member is healthy, and a new stream logs in again.
+            if was_open && matches!(&result, Err(EtcdError::GRpcStatus(status)) if is_stale_token(status)) {
+                self.stream = None;
+                continue;
+            }
+            self.members.observe(result.as_ref().err());
+            if let Ok(is_there) = result {
                 return is_there;
             }
             self.stream = None;
@@ -194,7 +205,7 @@ impl Key {
 
     /// Takes the key when it is absent or has not changed for `ttl_ms`, as client-go does: no clock is compared with
     /// another one. Returns the revision of that.
-    pub(super) async fn take_over(&mut self, clock: RunClock, ttl_ms: u64) -> i64 {
+    pub(super) async fn take_over(&mut self, clock: RunClock, ttl_ms: u64, random: &mut impl Rng) -> i64 {
         self.owner = format!("{}/{}", self.number, clock.now_ns());
         let (mut seen, mut since_ns) = (None, 0);
         loop {
@@ -212,14 +223,14 @@ impl Key {
                 }
                 Err(_) => self.members.turn_to_next(),
             }
-            tokio::time::sleep(self.retry).await;
+            tokio::time::sleep(self.retry.mul_f64(1.0 + random.random_range(0.0..JITTER_FACTOR))).await;
         }
     }
 
     /// Returns the revision of the key's last change, 0 where it is absent, and whether this client has it.
     async fn look(&mut self) -> Result<(i64, bool), String> {
         let mut client = self.members.client().kv_client();
-        let answer = within(self.timeout, client.get(self.key.as_str(), None)).await?;
+        let answer = self.members.request(self.timeout, client.get(self.key.as_str(), None)).await?;
         let found = answer.kvs().first();
         Ok(found.map_or((0, false), |found| (found.mod_revision(), found.value() == self.owner.as_bytes())))
     }
@@ -233,7 +244,7 @@ impl Key {
                 .when([Compare::mod_revision(key, CompareOp::Equal, self.revision)])
                 .and_then([TxnOp::put(key, self.owner.as_str(), None)])
                 .or_else([TxnOp::get(key, None)]);
-            let answer = within(self.timeout, client.txn(txn)).await?;
+            let answer = self.members.request(self.timeout, client.txn(txn)).await?;
             if answer.succeeded() {
                 self.revision = answer.header().map_or(0, ResponseHeader::revision);
                 return Ok(true);

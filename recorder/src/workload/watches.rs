@@ -13,16 +13,18 @@ use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::RunSpec;
 use tokio::sync::watch;
+use tonic::Status;
 
-use super::client::members_of;
+use super::connections::ConnectionPool;
 use super::failover::Failover;
 use super::final_state::revision;
-use super::renewed::RETRY;
 use super::{RunningWorkload, Workload};
 use crate::cluster::Cluster;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 
+/// Pause before a watch resumes at the next member; the longest backoff of etcd's client.
+const RETRY: Duration = Duration::from_millis(100);
 /// Interval at which it is checked whether all events have arrived after the end.
 const END_POLL: Duration = Duration::from_millis(20);
 /// Writes that all watchers have are removed from memory at each revision that is a multiple of this.
@@ -30,21 +32,20 @@ const FORGET_EVERY: i64 = 256;
 
 /// Clients that will watch the keys of a workload.
 pub(super) struct Watchers {
-    members: Vec<Client>,
+    clients: Vec<Failover<Client>>,
     /// The store's revision before the first operation.
     revision: i64,
 }
 
 impl Watchers {
     /// Prepares the watchers of a run; `None` if it has none.
-    pub(super) async fn of(cluster: &Cluster, spec: &RunSpec) -> Result<Option<Self>> {
+    pub(super) async fn prepare(cluster: &Cluster, spec: &RunSpec, pool: &mut ConnectionPool) -> Result<Option<Self>> {
         if spec.workload.watchers == 0 {
             return Ok(None);
         }
-        let members = members_of(cluster, spec.workload.keepalive_ms.map(Duration::from_millis)).await?;
         let revision = revision(spec, cluster).await?;
         let revision = revision.ok_or_else(|| Error::run("--watchers: no member says which revision is the newest"))?;
-        Ok(Some(Self { members, revision }))
+        Ok(Some(Self { clients: pool.take(spec.workload.watchers), revision }))
     }
 
     /// Watches until all events have arrived after the last operation, or for as long as an operation may take.
@@ -54,9 +55,8 @@ impl Watchers {
         workload: &Arc<RunningWorkload>,
         operations_ended: &watch::Receiver<bool>,
     ) -> Result<()> {
-        let tasks = (0..workload.spec().watchers).map(|number| {
-            let watcher =
-                Watcher { number, members: Failover::of_client(&self.members, number), revision: self.revision };
+        let tasks = (0..).zip(self.clients).map(|(number, members)| {
+            let watcher = Watcher { number, members, revision: self.revision };
             cluster.client.spawn(watcher.watch_until_end(workload.clone(), operations_ended.clone()))
         });
         let error = |error| Error::run(format!("a watcher failed: {error}"));
@@ -65,7 +65,7 @@ impl Watchers {
         // Once all have ended, so that each is asked for the same writes.
         let error = if workload.stopped() { ErrorKind::Interrupted } else { ErrorKind::Deadline };
         watchers.iter().for_each(|watcher| watcher.give_up(workload, i64::MAX, Outcome::Unknown, error));
-        Ok(())
+        watchers.iter().try_for_each(|watcher| watcher.members.check_access("--watchers"))
     }
 }
 
@@ -176,8 +176,8 @@ impl Watcher {
     /// Watches through one member after the other.
     async fn watch(&mut self, workload: &RunningWorkload) {
         loop {
-            // Its end is always an error, or that the member has closed the stream.
-            let _ = self.watch_one(workload).await;
+            let result = self.watch_one(workload).await;
+            self.members.observe(result.as_ref().err());
             self.members.turn_to_next();
             tokio::time::sleep(RETRY).await;
         }
@@ -190,6 +190,11 @@ impl Watcher {
         let mut client = self.members.client().watch_client().max_decoding_message_size(usize::MAX);
         let mut watched = client.watch(draws.key(0), Some(options)).await?;
         while let Some(message) = watched.message().await? {
+            // This is how etcd denies a watch.
+            if message.created() && message.canceled() {
+                return Err(Status::permission_denied(message.cancel_reason()).into());
+            }
+            self.members.observe(None);
             if message.canceled() {
                 if message.compact_revision() > 0 {
                     self.give_up(workload, message.compact_revision(), Outcome::Failed, ErrorKind::Compacted);
