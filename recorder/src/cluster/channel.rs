@@ -413,7 +413,7 @@ mod tests {
     /// Cancels requests, and sends one more, whose response follows the late responses to all of them.
     async fn request_after_cancelling(requests: u32, frames_per_response: usize) -> Result<(), Status> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap(), None);
+        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), None);
         let (received, mut next_received) = tokio::sync::mpsc::unbounded_channel();
         tokio::spawn(async move {
             let mut socket = accept_http2(&listener).await;
@@ -450,7 +450,7 @@ mod tests {
         runtime().unwrap().block_on(async {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let keepalive = Some(Duration::from_millis(100));
-            let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap(), keepalive);
+            let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), keepalive);
             let serving = async {
                 let mut socket = accept_http2(&listener).await;
                 skip_to_frame(&mut socket, PING, 0).await;

@@ -13,7 +13,7 @@ use run_folder::spec::{LIST_KEYS, WorkloadSpec};
 use tonic::Status;
 
 use super::operation_generator::OperationContent;
-use super::outcome::classify;
+use super::outcome::{classify, ran_out_of_files};
 use super::{RunningWorkload, Workload};
 use crate::cluster::Cluster;
 use crate::cluster::client::reason;
@@ -149,6 +149,12 @@ impl RunningWorkload {
             }
             Ok(Err(status)) => {
                 let (outcome, kind) = classify(&status);
+                if ran_out_of_files(&status) {
+                    self.workload.sink.note_error(
+                        "operations failed with `connect` because the recorder ran out of open files; lower \
+                         --connections, or raise the hard limit (`ulimit -Hn`)",
+                    );
+                }
                 let error = etcd_client::Error::from(status);
                 match kind {
                     ErrorKind::Other => self.workload.sink.note_error(&format!("an unclassified error: {error}")),

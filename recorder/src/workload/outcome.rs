@@ -55,6 +55,13 @@ fn connecting_failed(status: &tonic::Status) -> bool {
     std::iter::successors(status.source(), |&error| error.source()).any(|error| error.is::<ConnectError>())
 }
 
+/// Whether the cause is the recorder's limit of open files.
+pub(super) fn ran_out_of_files(status: &tonic::Status) -> bool {
+    std::iter::successors(status.source(), |&error| error.source())
+        .filter_map(|error| error.downcast_ref::<std::io::Error>())
+        .any(|error| error.raw_os_error() == Some(libc::EMFILE))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
