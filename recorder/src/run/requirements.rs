@@ -46,6 +46,7 @@ pub fn check(planned: &PlannedRun) -> Result<ClusterSource> {
 
 /// Checks that the programs for a planned run are installed.
 pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
+    plan::value_size::check_request_limit(&planned.spec)?;
     match planned.spec.cluster.backend {
         Backend::Docker => return Ok(ClusterSource::Containers),
         Backend::Endpoints => {
@@ -71,6 +72,16 @@ pub fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<
         return Err(Error::environment("no `ip` on PATH, which the sandbox needs; install it (apt install iproute2)"));
     }
     Ok(programs)
+}
+
+/// Has etcd check a planned run's flags. Containers check theirs only when they start.
+pub fn etcd_flags(planned: &PlannedRun) -> Result<()> {
+    let cluster = &planned.spec.cluster;
+    let has_flags = (0..cluster.nodes).any(|index| !cluster.etcd.flags(&member_name(index)).is_empty());
+    if has_flags && matches!(cluster.backend, Backend::Sandbox | Backend::Hosts) {
+        etcd_programs(cluster, &planned.places.etcd)?;
+    }
+    Ok(())
 }
 
 /// Finds the etcd of each member.

@@ -13,7 +13,7 @@ use run_folder::spec::{LIST_KEYS, WorkloadSpec};
 use tonic::Status;
 
 use super::operation_generator::OperationContent;
-use super::outcome::{classify, ran_out_of_files};
+use super::outcome::{classify, is_too_large, ran_out_of_files};
 use super::{RunningWorkload, Workload};
 use crate::cluster::Cluster;
 use crate::cluster::client::reason;
@@ -21,8 +21,9 @@ use crate::cluster::member_index::MemberIndex;
 use crate::cluster::unary::UnaryClient;
 use crate::system::error::Result;
 
-/// Limit on an answer, which is gRPC's default.
-const ANSWER_BYTES: usize = 4 << 20;
+/// Limit on a response. A key may hold a value of the largest `--value-size` from an earlier run.
+const ANSWER_BYTES: usize = 65 << 20;
+const TOO_LARGE_ADVICE: &str = "; lower --value-size, or raise etcd's --max-request-bytes";
 
 /// Clients for each member on each of its connections, and the members' ids by index.
 pub(super) struct Clients {
@@ -155,11 +156,12 @@ impl RunningWorkload {
                          --connections, or raise the hard limit (`ulimit -Hn`)",
                     );
                 }
+                let advice = if is_too_large(&status) { TOO_LARGE_ADVICE } else { "" };
                 let error = etcd_client::Error::from(status);
                 match kind {
                     ErrorKind::Other => self.workload.sink.note_error(&format!("an unclassified error: {error}")),
                     ErrorKind::Refused => {
-                        self.workload.sink.note_error(&format!("an operation was refused: {}", reason(&error)));
+                        self.workload.sink.note_error(&format!("an operation was refused: {}{advice}", reason(&error)));
                     }
                     _ => {}
                 }
@@ -239,7 +241,10 @@ impl RunningWorkload {
                 let get =
                     PbRangeRequest { key, serializable: draw.kind == Kind::GetSerializable, ..Default::default() };
                 let answer = client.call(get, bytes_max).await?;
-                read(answer.header, &answer.kvs)
+                let row = read(answer.header, &answer.kvs);
+                let may_be_cached =
+                    draw.kind == Kind::GetSerializable && clients.member_index.has_cache(row.endpoint.into());
+                Operation { member: row.member.filter(|_| !may_be_cached), ..row }
             }
             Kind::Txn => {
                 let expected = seen.mod_revision(draw.key);

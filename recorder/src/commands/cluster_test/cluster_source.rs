@@ -17,7 +17,6 @@ use crate::cluster::survey::Survey;
 use crate::commands::{block_on, up};
 use crate::docker::clusters;
 use crate::system::error::{Error, Result};
-use crate::system::subprocess;
 use crate::system::terminal;
 
 /// Label of the containers that a test starts, so that they and their data can be removed together.
@@ -52,9 +51,7 @@ pub(super) enum Reach {
 impl Reach {
     fn from_survey(survey: &Survey) -> Self {
         let voters = count_voters(survey.answers());
-        let hiding = survey.responses.iter().find(|(endpoint, response)| {
-            endpoint.is_shared() || response.as_ref().is_ok_and(|answer| answer.is_proxied)
-        });
+        let hiding = survey.responses.iter().find(|(endpoint, _)| endpoint.is_shared() || endpoint.is_grpc_proxy);
         match (hiding, voters) {
             (Some((endpoint, _)), _) => Self::Hidden(endpoint.name.clone()),
             (None, Some(voters)) if voters > survey.responses.len() => Self::Subset(voters),
@@ -104,7 +101,7 @@ impl TestedCluster {
             }
             kind = KeptKind::Docker;
         }
-        let Some(status) = subprocess::find_out(|| up::status(kind))? else {
+        let Some(status) = up::status_for_load(kind)? else {
             return Self::bring_up(typed, asked.map_or(NODES_DEFAULT, |(count, _)| count));
         };
         if typed.once {
