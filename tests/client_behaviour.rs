@@ -10,6 +10,7 @@ use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
 use end_to_end::{Finished, beside_one, beside_others, run, wrapped};
 use run_folder::operation::{ErrorKind, Kind, Outcome};
+use run_folder::sample::metric;
 
 /// Returns the recorder's options for a cluster whose tokens expire after two to three seconds.
 fn short_lived_tokens(home: &Home) -> String {
@@ -91,6 +92,23 @@ fn streams_log_in_at_the_next_member() {
     let events = rows.iter().filter(|row| row.kind == Kind::Watch && row.worker == killed);
     let last_event = events.max_by_key(|row| row.end_ns).unwrap();
     assert_eq!(i32::from(last_event.endpoint), (killed + 1) % 3);
+}
+
+/// A login takes two round trips between members, which is longer than the time limit for a status.
+#[test]
+fn status_is_sampled_although_logins_are_slow() {
+    let _turn = beside_one();
+    let home = Home::new();
+    let patient = "--etcd-flag heartbeat-interval=200 --etcd-flag election-timeout=2000";
+    let fault = "--fault delay --value 350ms --scope peers --target all --at 1 --for 9";
+    let load = "--rate 5 --warm-up 0 --duration 10";
+    home.recorder(&format!("run slow {} {patient} {fault} {load}", short_lived_tokens(&home))).expect_code(0);
+    let recorded = Recorded::only_one_in(&home.place.results());
+    for member in 0..3 {
+        let samples = recorded.samples(metric::LEADER, member);
+        let after_expiry = 4_500_000_000..10_000_000_000;
+        assert!(samples.iter().any(|sample| after_expiry.contains(&sample.time_ns)), "member {member}: {samples:?}");
+    }
 }
 
 #[test]

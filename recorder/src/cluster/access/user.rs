@@ -7,11 +7,13 @@ use std::task::{Context, Poll};
 use std::time::{Duration, Instant};
 
 use etcd_client::Client;
+use futures_util::FutureExt;
 use http_body_util::{BodyExt, Full};
 use hyper::body::Bytes;
 use hyper::header::{HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Request, Response};
+use tokio::sync::oneshot;
 use tonic::body::Body;
 use tonic::{Code, Status};
 use tower::util::BoxCloneSyncService;
@@ -34,6 +36,9 @@ const LOGIN_FAILED: &str = "authentication failed";
 /// A new stream logs in, as in etcd's client, because a token can only be sent at its start. Streams that start within this
 /// time share a login, which costs the member a password hash.
 const STREAM_TOKEN_AGE_MAX: Duration = Duration::from_millis(500);
+/// How long a login continues after its request was cancelled. Otherwise requests with a short time limit, such as those for
+/// the status, would never get a token from a slow cluster.
+const ABANDONED_LOGIN_TIMEOUT: Duration = Duration::from_secs(5);
 /// Requests whose answers go on, and so cannot be awaited as a whole.
 const STREAMS: [&str; 3] =
     ["/etcdserverpb.Watch/Watch", "/etcdserverpb.Lease/LeaseKeepAlive", "/etcdserverpb.Maintenance/Snapshot"];
@@ -54,7 +59,7 @@ struct Tokens {
 }
 
 /// Locked during a login, so that concurrent requests share it.
-type LastLogin = tokio::sync::Mutex<Option<Login>>;
+type LastLogin = Arc<tokio::sync::Mutex<Option<Login>>>;
 
 #[derive(Debug)]
 struct Login {
@@ -124,7 +129,7 @@ impl UserChannel {
     /// Returns the token of the last login, or logs in if that failed or is older than `age_max`.
     async fn token(&self, last: &LastLogin, age_max: Duration) -> std::result::Result<Option<HeaderValue>, Status> {
         let requested = Instant::now();
-        let mut last = last.lock().await;
+        let mut last = last.clone().lock_owned().await;
         // Requests that waited for a login share its failure too; otherwise they would time out one after the other.
         let usable = last.as_ref().filter(|login| {
             login.finished >= requested || (login.token.is_ok() && requested - login.finished < age_max)
@@ -132,9 +137,19 @@ impl UserChannel {
         if let Some(login) = usable {
             return login.token.clone();
         }
-        let token = self.log_in().await.map_err(Status::from_error);
-        *last = Some(Login { finished: Instant::now(), token: token.clone() });
-        token
+        let (mut sender, receiver) = oneshot::channel();
+        let channel = self.clone();
+        tokio::spawn(async move {
+            let abandoned = sender.closed().then(|()| tokio::time::sleep(ABANDONED_LOGIN_TIMEOUT));
+            let token = tokio::select! {
+                token = channel.log_in() => token.map_err(Status::from_error),
+                () = abandoned => return,
+            };
+            *last = Some(Login { finished: Instant::now(), token: token.clone() });
+            // An error means that the request was cancelled.
+            let _ = sender.send(token);
+        });
+        receiver.await.map_err(|_| Status::cancelled("the login was cancelled"))?
     }
 
     async fn log_in(&self) -> std::result::Result<Option<HeaderValue>, BoxError> {
