@@ -59,13 +59,12 @@ impl ClientNetwork {
         command
     }
 
-    /// Returns how many streams of a gRPC method were opened at the target, according to its metrics.
-    fn streams_at_target(&self, method: &str) -> u32 {
+    /// Returns how many streams of a gRPC method are open at the target, according to its metrics.
+    fn streams_at_target(&self, method: &str) -> i32 {
         let script = "exec 3<>/dev/tcp/${0/://}; printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
         let metrics = run(self.command("bash").args(["-c", script, &self.endpoints[TARGET]])).expect_code(0).stdout;
-        let name = format!("grpc_server_started_total{{grpc_method=\"{method}\"");
-        let counter = metrics.lines().find(|line| line.starts_with(&name));
-        counter.map_or(0, |line| line.rsplit(' ').next().unwrap().parse().unwrap())
+        sum_counter(&metrics, "grpc_server_started_total", method)
+            - sum_counter(&metrics, "grpc_server_handled_total", method)
     }
 
     /// Starts etcdctl until it happens to open its stream at the target. `arguments` gets the number of the attempt.
@@ -79,6 +78,13 @@ impl ClientNetwork {
         }
         panic!("etcdctl never sent {method} to the target");
     }
+}
+
+/// Adds up the series of a counter that belong to a gRPC method.
+fn sum_counter(metrics: &str, name: &str, method: &str) -> i32 {
+    let label = format!("grpc_method=\"{method}\"");
+    let series = metrics.lines().filter(|line| line.starts_with(name) && line.contains(&label));
+    series.map(|line| line.rsplit(' ').next().unwrap().parse::<i32>().unwrap()).sum()
 }
 
 /// A running etcdctl, which is killed when the value is dropped.
