@@ -5,6 +5,8 @@ use std::error::Error as _;
 use run_folder::operation::{ErrorKind, Outcome};
 use tonic::Code;
 
+use crate::cluster::unary::ConnectError;
+
 /// Parts of etcd's error messages (its `rpctypes`), with their classification.
 const ETCD_MESSAGES: &[(&str, Outcome, ErrorKind)] = &[
     ("etcdserver: no leader", Outcome::Failed, ErrorKind::NoLeader),
@@ -58,10 +60,14 @@ pub(super) fn classify(status: &tonic::Status) -> (Outcome, ErrorKind) {
 
 /// Whether the cause is that no connection could be made, so that nothing was sent.
 fn connecting_failed(status: &tonic::Status) -> bool {
-    // The only I/O error that can come from nothing but connecting.
-    let is_refusal = |error: &std::io::Error| error.kind() == std::io::ErrorKind::ConnectionRefused;
+    std::iter::successors(status.source(), |&error| error.source()).any(|error| error.is::<ConnectError>())
+}
+
+/// Whether the cause is the recorder's limit of open files.
+pub(super) fn ran_out_of_files(status: &tonic::Status) -> bool {
     std::iter::successors(status.source(), |&error| error.source())
-        .any(|error| error.downcast_ref().is_some_and(is_refusal))
+        .filter_map(|error| error.downcast_ref::<std::io::Error>())
+        .any(|error| error.raw_os_error() == Some(libc::EMFILE))
 }
 
 #[cfg(test)]
