@@ -1,5 +1,8 @@
 //! TLS connections to members, with the checks that etcdctl makes.
 
+mod certificate;
+mod verifier;
+
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddr;
@@ -8,16 +11,14 @@ use std::sync::Arc;
 
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::client::WantsClientCert;
-use tokio_rustls::rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use tokio_rustls::rustls::crypto::{CryptoProvider, aws_lc_rs};
-use tokio_rustls::rustls::pki_types::pem::PemObject;
-use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime};
-use tokio_rustls::rustls::{
-    AlertDescription, CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, Error as TlsError,
-    InvalidMessage, RootCertStore, SignatureScheme,
-};
+use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
+use tokio_rustls::rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError, InvalidMessage};
 
+use self::certificate::Certificate;
+use self::verifier::{Rejection, Trusted, Verifier};
 use super::Protocol;
 use crate::system::access_options::AccessOptions;
 use crate::system::error::{Error, Result};
@@ -28,8 +29,8 @@ pub(super) type Stream = tokio_rustls::client::TlsStream<TcpStream>;
 /// Problem of a member that closes the connection before TLS begins.
 pub(super) const CLOSED: &str =
     "it closes the connection: it is down, or speaks no TLS (then write http:// before its address)";
-/// How the TLS library calls a certificate that is its own authority.
-const SELF_SIGNED: &str = "CaUsedAsEndEntity";
+/// Problem of a PEM file whose certificate cannot be parsed.
+const MALFORMED: &str = "a certificate in it is malformed";
 
 /// Settings for the members of a cluster.
 pub(super) struct Tls {
@@ -82,49 +83,64 @@ impl Tls {
 
 fn config(options: &AccessOptions) -> Result<ClientConfig> {
     let provider = Arc::new(aws_lc_rs::default_provider());
+    let trusted = if options.insecure_skip_tls_verify { None } else { Some(trusted(options.cacert.as_deref())?) };
+    let verifier = Verifier { trusted, algorithms: provider.signature_verification_algorithms };
     let builder = ClientConfig::builder_with_provider(provider.clone());
     let builder = builder.with_safe_default_protocol_versions().expect("the provider has these versions");
-    let builder = match options.insecure_skip_tls_verify {
-        true => builder.dangerous().with_custom_certificate_verifier(Arc::new(AnyCertificate(provider))),
-        false => builder.with_root_certificates(authorities(options.cacert.as_deref())?),
-    };
-    with_own_certificate(builder, options.cert.as_deref(), options.key.as_deref())
-}
-
-/// Returns the authorities of a file, else those that this machine trusts.
-fn authorities(file: Option<&Path>) -> Result<RootCertStore> {
-    let mut store = RootCertStore::empty();
-    match file {
-        Some(file) => {
-            for certificate in certificates("--cacert", file)? {
-                store.add(certificate).map_err(|error| unreadable("--cacert", file, &error))?;
-            }
+    let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+    match (&options.cert, &options.key) {
+        (None, None) => Ok(builder.with_no_client_auth()),
+        (Some(certificate), Some(key)) => {
+            let pair = SingleCertAndKey::from(client_pair(certificate, key, &provider)?);
+            Ok(builder.with_client_cert_resolver(Arc::new(pair)))
         }
-        // Without any, the message at the first connection names the option.
-        None => drop(store.add_parsable_certificates(rustls_native_certs::load_native_certs().certs)),
+        (Some(_), None) => Err(Error::usage("--cert needs the file of its private key: --key FILE")),
+        (None, Some(_)) => Err(Error::usage("--key needs the file of its certificate: --cert FILE")),
     }
-    Ok(store)
 }
 
-fn with_own_certificate(
-    builder: ConfigBuilder<ClientConfig, WantsClientCert>,
-    certificate: Option<&Path>,
-    key: Option<&Path>,
-) -> Result<ClientConfig> {
-    let (certificate, key) = match (certificate, key) {
-        (None, None) => return Ok(builder.with_no_client_auth()),
-        (Some(certificate), Some(key)) => (certificate, key),
-        (Some(_), None) => return Err(Error::usage("--cert needs the file of its private key: --key FILE")),
-        (None, Some(_)) => return Err(Error::usage("--key needs the file of its certificate: --cert FILE")),
+/// Returns the certificates of a file, else those that this machine trusts.
+fn trusted(file: Option<&Path>) -> Result<Vec<Trusted>> {
+    let Some(file) = file else {
+        // If the one that is needed cannot be read, the message at the first connection names the option.
+        let native = rustls_native_certs::load_native_certs().certs;
+        return Ok(native.into_iter().filter_map(|der| Trusted::new(der).ok()).collect());
     };
-    let private = PrivateKeyDer::from_pem_file(key).map_err(|error| unreadable("--key", key, &error))?;
-    builder.with_client_auth_cert(certificates("--cert", certificate)?, private).map_err(|error| match error {
-        TlsError::InconsistentKeys(_) => Error::usage(format!(
-            "--key {}: does not belong to the certificate in --cert {}; name the files of one pair",
-            key.display(),
-            certificate.display()
-        )),
-        error => unreadable("--key", key, &error),
+    let certificates = certificates("--cacert", file)?.into_iter();
+    certificates.map(|der| Trusted::new(der).map_err(|_| unreadable("--cacert", file, &MALFORMED))).collect()
+}
+
+/// Reads the client's certificate and key. They are compared here, because rustls does that for X.509 version 3 only.
+fn client_pair(certificate_file: &Path, key_file: &Path, provider: &CryptoProvider) -> Result<CertifiedKey> {
+    let chain = certificates("--cert", certificate_file)?;
+    let certificate = Certificate::parse(&chain[0]).map_err(|_| unreadable("--cert", certificate_file, &MALFORMED))?;
+    let key = private_key(key_file, provider)?;
+    if key.public_key().is_some_and(|public| !certificate.has_public_key(&public)) {
+        return Err(Error::usage(format!(
+            "--key {}: does not belong to the first certificate in --cert {}; name the files of one pair",
+            key_file.display(),
+            certificate_file.display()
+        )));
+    }
+    Ok(CertifiedKey::new(chain, key))
+}
+
+fn private_key(file: &Path, provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>> {
+    let refused = |problem: &str| Error::usage(format!("--key {}: {problem}", file.display()));
+    let text = std::fs::read(file).map_err(|error| unreadable("--key", file, &error))?;
+    let key = match PrivateKeyDer::from_pem_slice(&text) {
+        Ok(key) => key,
+        // The word is in the label of PKCS#8, and in a header of the older formats.
+        Err(_) if String::from_utf8_lossy(&text).contains("ENCRYPTED") => {
+            return Err(refused("the key is encrypted; decrypt it (openssl pkey -in FILE -out NEW)"));
+        }
+        Err(pem::Error::NoItemsFound) => return Err(unreadable("--key", file, &"it has no private key")),
+        Err(error) => return Err(unreadable("--key", file, &error)),
+    };
+    // As in etcdctl, the content tells the format, whatever the label says.
+    let key = PrivateKeyDer::try_from(key.secret_der().to_vec()).unwrap_or(key);
+    provider.key_provider.load_private_key(key).map_err(|_| {
+        refused("the key is damaged or of another kind; use RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
     })
 }
 
@@ -160,9 +176,7 @@ pub(super) fn problem(error: &TlsError) -> String {
                 "its certificate is signed by an unknown authority; name the authority's certificate by --cacert FILE"
                     .into()
             }
-            other if format!("{other:?}").contains(SELF_SIGNED) => {
-                "it signed its certificate itself, so that there is nothing to check it by; --insecure-skip-tls-verify accepts it".into()
-            }
+            CertificateError::Other(other) if other.0.is::<Rejection>() => other.0.to_string(),
             other => format!("its certificate is not accepted ({other}); --insecure-skip-tls-verify accepts any"),
         },
         TlsError::General(closed) if closed == CLOSED => CLOSED.into(),
@@ -176,44 +190,5 @@ pub(super) fn problem(error: &TlsError) -> String {
             format!("it refuses TLS with this client ({alert:?}); --cert and --key must be signed by its authority")
         }
         other => format!("TLS fails: {other}"),
-    }
-}
-
-/// Accepts every certificate, and so every signature made with one.
-#[derive(Debug)]
-struct AnyCertificate(Arc<CryptoProvider>);
-
-impl ServerCertVerifier for AnyCertificate {
-    fn verify_server_cert(
-        &self,
-        _certificate: &CertificateDer<'_>,
-        _chain: &[CertificateDer<'_>],
-        _host: &ServerName<'_>,
-        _ocsp: &[u8],
-        _now: UnixTime,
-    ) -> std::result::Result<ServerCertVerified, TlsError> {
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _message: &[u8],
-        _certificate: &CertificateDer<'_>,
-        _signature: &DigitallySignedStruct,
-    ) -> std::result::Result<HandshakeSignatureValid, TlsError> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        _message: &[u8],
-        _certificate: &CertificateDer<'_>,
-        _signature: &DigitallySignedStruct,
-    ) -> std::result::Result<HandshakeSignatureValid, TlsError> {
-        Ok(HandshakeSignatureValid::assertion())
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.0.signature_verification_algorithms.supported_schemes()
     }
 }
