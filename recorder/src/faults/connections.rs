@@ -23,6 +23,8 @@ const INFO: u16 = 2;
 /// All states except those without a remote end (closed, listening) or without a process (`TIME_WAIT`, half open).
 const STATES: u32 = 1 << 1 | 1 << 2 | 1 << 4 | 1 << 5 | 1 << 8 | 1 << 9 | 1 << 11;
 const ENTRY_BYTES: usize = 72;
+const OPTIONS: usize = 5;
+const OPTION_TIMESTAMPS: u8 = 1;
 const RTT: usize = 68;
 const BYTES_ACKED: usize = 120;
 const BYTES_RECEIVED: usize = 128;
@@ -45,6 +47,8 @@ pub struct Connection {
     pub received: u64,
     /// Smoothed round-trip time in microseconds.
     pub rtt_us: u32,
+    /// Whether its segments have TCP's timestamp option.
+    pub has_timestamps: bool,
 }
 
 /// Opens a socket on which the kernel lists the connections of the calling thread's network namespace.
@@ -119,6 +123,7 @@ fn connection_of(entry: &[u8]) -> Option<Connection> {
         acked,
         received: number(BYTES_RECEIVED)?,
         rtt_us: info.get(RTT..RTT + 4)?.try_into().ok().map(u32::from_ne_bytes)?,
+        has_timestamps: info.get(OPTIONS)? & OPTION_TIMESTAMPS != 0,
     })
 }
 
@@ -168,6 +173,8 @@ pub struct Traffic {
     pub rtt_us: Option<u32>,
     /// Remote end of the connection that carried most: its address and, if it is a member's, its port.
     pub busiest: Option<(SocketAddr, SocketAddr)>,
+    /// Whether that connection has TCP's timestamp option.
+    pub has_timestamps: bool,
 }
 
 impl Traffic {
@@ -201,6 +208,7 @@ impl Traffic {
             if sent + received > most {
                 most = sent + received;
                 traffic.busiest = Some((last.local, last.remote));
+                traffic.has_timestamps = last.has_timestamps;
             }
         }
         rtts.sort_unstable();
@@ -241,7 +249,16 @@ mod tests {
 
     fn connection(cookie: u64, remote: &str, sent: u64) -> Connection {
         let (local, remote) = ("10.0.0.1:2380".parse().unwrap(), remote.parse().unwrap());
-        Connection { cookie, local, remote, sent, acked: sent / 2, received: 10 * sent, rtt_us: 100 * cookie as u32 }
+        Connection {
+            cookie,
+            local,
+            remote,
+            sent,
+            acked: sent / 2,
+            received: 10 * sent,
+            rtt_us: 100 * cookie as u32,
+            has_timestamps: true,
+        }
     }
 
     #[test]

@@ -11,11 +11,14 @@ mod tests;
 mod traffic;
 pub(super) mod verdict;
 
+use std::time::Duration;
+
 use run_folder::FaultEvent;
 use run_folder::spec::{Effect, FaultSpec, Shape};
 
 use self::links::{Links, end_ns, median};
 pub use self::links::{Other, Window};
+pub use self::processes::{StatusAnswer, check_silence};
 pub use self::traffic::Own;
 use super::kinds;
 use super::protocol::Counters;
@@ -31,6 +34,11 @@ pub struct Probe {
     pub start_ns: i64,
     /// Duration in microseconds; `None` when there was no answer in time.
     pub connect_us: Option<f64>,
+}
+
+impl Probe {
+    /// Time limit of an attempt: longer than two retransmissions of a lost SYN (after 1 and 3 seconds).
+    pub const TIMEOUT: Duration = Duration::from_secs(4);
 }
 
 /// What was measured of a fault in its window.
@@ -91,7 +99,7 @@ pub fn judge(
         kinds::judge(event, &seen)
     };
     let verdict = match own {
-        Some(own) => verdict.and_then(|evidence| Ok(evidence + &traffic::judge(event, asked, window, own, counters)?)),
+        Some(own) => verdict.and_then(|evidence| Ok(evidence + &traffic::judge(event, &seen, probes, own)?)),
         None => verdict,
     };
     // Decides whether the fault is confirmed. `fault_task` clears this for parts that are too short to judge.

@@ -19,7 +19,7 @@ use run_folder::spec::Effect;
 pub use self::links::{FAULTS_MAX, Tree, check_programs, clear, show, try_here};
 use self::links::{INGRESS, Qdisc, ROOT, link_of, qdiscs, tool};
 use super::kinds;
-use super::protocol::{Counters, Injection, Selector, Way};
+use super::protocol::{Counters, IPV4_HEADER_BYTES, Injection, Selector, Way};
 use super::tools::{StartedTool, Tool};
 use crate::system::clock::monotonic_ns;
 use crate::system::error::{Error, Result};
@@ -205,6 +205,7 @@ impl NetemFault {
             matched: all,
             // Assumes that dropped packets are as long on average as those that passed.
             bytes: (qdisc.packets > 0).then(|| (qdisc.bytes as f64 * all as f64 / qdisc.packets as f64) as u64),
+            ip_header_bytes: all * (IPV4_HEADER_BYTES + u64::from(kinds::LINK_HEADER_BYTES)),
             // The packets of a null fault are counted without entering netem.
             received: if self.effect == Effect::Null { 0 } else { all },
             dropped,

@@ -9,6 +9,10 @@ use serde::{Deserialize, Serialize};
 
 use super::Mechanism;
 
+/// Lengths of IP headers without options.
+pub(super) const IPV4_HEADER_BYTES: u64 = 20;
+pub(super) const IPV6_HEADER_BYTES: u64 = 40;
+
 /// A request from the recorder.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -173,7 +177,8 @@ pub enum Hook {
     Prerouting,
     /// Where they arrive, after all other hooks.
     Input,
-    /// On the loopback of a machine whose members share its addresses, so that `ports` are the member's own.
+    /// On the loopback of a machine whose members share its addresses, so that `ports` are the member's own. Packets
+    /// of IPv4 and IPv6 are selected by them alone.
     Loopback,
     /// On the target's own link.
     Link,
@@ -262,6 +267,8 @@ pub struct Counters {
     pub matched: u64,
     /// Bytes of those, including headers; absent if netem let none of them pass.
     pub bytes: Option<u64>,
+    /// The part of `bytes` that is IP headers and, with netem, link headers.
+    pub ip_header_bytes: u64,
     /// Packets that reached the shaper.
     pub received: u64,
     /// Packets that it dropped.
@@ -318,6 +325,7 @@ impl Counters {
         Self {
             matched: self.matched + other.matched,
             bytes: either(self.bytes, other.bytes, |a, b| a + b),
+            ip_header_bytes: self.ip_header_bytes + other.ip_header_bytes,
             received: self.received + other.received,
             dropped: self.dropped + other.dropped,
             held: self.held + other.held,

@@ -24,9 +24,26 @@ const TRIAL: u32 = 4000;
 
 /// Tries the shaper in the calling thread's network namespace, without affecting any packet.
 pub fn try_here() -> Result<()> {
-    let (address, way, hook) = (std::net::Ipv4Addr::LOCALHOST, Way::Egress, Hook::Forward);
-    let selector = Selector { member: 0, address, peer: None, ports: vec![1], way, hook, queued: true };
-    let trial = Injection {
+    QueueFault::prepare(&trial(Hook::Forward))
+        .and_then(|mut fault| fault.drain().and_then(|_| fault.remove()))
+        .map_err(|error| Error::environment(format!("the queue shaper does not work here: {error}")))
+}
+
+/// Tries the rules for IPv6 on the loopback, without affecting any packet.
+pub fn try_ipv6_here() -> Result<()> {
+    let chains = Chains::new(TRIAL, trial(Hook::Loopback).subjects.packets()).for_ipv6();
+    chains.map_or(Ok(()), |chains| Rules::create(chains)?.remove()).map_err(|error| {
+        Error::environment(format!(
+            "the members have IPv6 addresses, and this machine cannot hold IPv6 packets ({error}); load its modules \
+             (modprobe ip6table_mangle), or use --fault pause"
+        ))
+    })
+}
+
+fn trial(hook: Hook) -> Injection {
+    let address = std::net::Ipv4Addr::LOCALHOST;
+    let selector = Selector { member: 0, address, peer: None, ports: vec![1], way: Way::Egress, hook, queued: true };
+    Injection {
         id: TRIAL,
         number: 0,
         mechanism: super::Mechanism::Queue,
@@ -36,28 +53,96 @@ pub fn try_here() -> Result<()> {
         at_ns: 0,
         until_ns: None,
         seed: 0,
-    };
-    QueueFault::prepare(&trial)
-        .and_then(|mut fault| fault.drain().and_then(|_| fault.remove()))
-        .map_err(|error| Error::environment(format!("the queue shaper does not work here: {error}")))
+    }
+}
+
+/// The rules of a fault for one version of IP. Dropping the value removes them.
+#[derive(Debug)]
+struct Rules {
+    filter: Filter,
+    chains: Chains,
+    /// A program for the next change of the rules.
+    started: Option<StartedTool>,
+    /// Whether the chains exist.
+    has_chains: bool,
+    /// Whether packets may be entering the chains.
+    is_hooked: bool,
+}
+
+impl Rules {
+    /// Creates the chains, which no packet enters yet.
+    fn create(chains: Chains) -> Result<Self> {
+        Ok(Self { filter: Filter::prepare(&chains)?, chains, started: None, has_chains: true, is_hooked: false })
+    }
+
+    /// Starts the program for the next change ahead of time, which saves a millisecond then.
+    fn start_program(&mut self) -> Result<()> {
+        self.started = Some(self.take_program()?);
+        Ok(())
+    }
+
+    fn take_program(&mut self) -> Result<StartedTool> {
+        self.started.take().map_or_else(|| self.filter.start(), Ok)
+    }
+
+    /// Makes packets enter the chains. Returns the exact rules in force.
+    fn hook(&mut self) -> Result<String> {
+        let started = self.take_program()?;
+        // Set before the attempt, because rules may be in force after an error and must then be removed.
+        self.is_hooked = true;
+        self.filter.hook(started, &self.chains)
+    }
+
+    /// Makes packets no longer enter the chains.
+    fn unhook(&mut self) -> Result<()> {
+        if self.is_hooked {
+            let started = self.take_program()?;
+            self.filter.unhook(started, &self.chains)?;
+            self.is_hooked = false;
+        }
+        Ok(())
+    }
+
+    /// Adds what each chain has matched to the counters of its selector.
+    fn add_matched(&self, counters: &mut [Counters]) -> Result<()> {
+        for (counters, (matched, bytes)) in counters.iter_mut().zip(self.filter.matched(&self.chains)?) {
+            counters.matched += matched;
+            *counters.bytes.get_or_insert(0) += bytes;
+            counters.ip_header_bytes += matched * self.chains.ip_header_bytes();
+        }
+        Ok(())
+    }
+
+    /// Removes the unhooked chains.
+    fn remove(&mut self) -> Result<()> {
+        // The waiting program ends before the chains are removed.
+        self.started = None;
+        if self.has_chains {
+            self.filter.remove(&self.chains)?;
+            self.has_chains = false;
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Rules {
+    fn drop(&mut self) {
+        // Nothing more can be done about errors: a rule without a listener lets packets pass, and the next recorder
+        // removes it.
+        let _ = self.unhook();
+        let _ = self.remove();
+    }
 }
 
 /// A fault on packets. Its queues are bound from the preparation on; rules lead packets into them while it is in force.
 /// Dropping it removes everything.
 #[derive(Debug)]
 pub(super) struct QueueFault {
-    filter: Filter,
-    chains: Chains,
-    /// A program for the next change of the rules.
-    started: Option<StartedTool>,
+    rules: Vec<Rules>,
     shapers: Vec<Shaper>,
     /// The bits of the current strength, a floating-point number, shared by all shapers.
     strength: Arc<AtomicU64>,
-    commands: String,
-    /// Whether the chains exist.
-    has_chains: bool,
-    /// Whether packets may be entering the chains.
-    is_hooked: bool,
+    commands: Vec<String>,
 }
 
 impl QueueFault {
@@ -68,37 +153,26 @@ impl QueueFault {
     pub(super) fn prepare(injection: &Injection) -> Result<Self> {
         let chains = Chains::new(injection.id, injection.subjects.packets());
         let mut fault = Self {
-            filter: Filter::prepare(&chains)?,
-            chains,
-            started: None,
+            rules: vec![Rules::create(chains.clone())?],
             shapers: Vec::new(),
             strength: Arc::new(injection.shape.strength(0.0).to_bits().into()),
-            commands: String::new(),
-            has_chains: true,
-            is_hooked: false,
+            commands: Vec::new(),
         };
-        for number in 0..fault.chains.len() {
-            let (queue, seed) = (fault.chains.queue(number), injection.seed.wrapping_add(number as u64));
+        match chains.for_ipv6().map(Rules::create) {
+            Some(Ok(rules)) => fault.rules.push(rules),
+            // Machines without IPv6 need no such rules. For members with IPv6 addresses, `try_ipv6_here` has passed.
+            Some(Err(error)) => fault.commands.push(format!("# no rules for IPv6: {error}")),
+            None => {}
+        }
+        for number in 0..chains.len() {
+            let (queue, seed) = (chains.queue(number), injection.seed.wrapping_add(number as u64));
             let shaper = Shaper::start(queue, injection.effect, fault.strength.clone(), seed);
             fault
                 .shapers
                 .push(shaper.map_err(|error| Error::run(format!("the kernel refused packet queue {queue}: {error}")))?);
         }
-        fault.started = Some(fault.filter.start()?);
+        fault.rules.iter_mut().try_for_each(Rules::start_program)?;
         Ok(fault)
-    }
-
-    /// Returns the started program, or starts one, which takes a millisecond more.
-    fn started(&mut self) -> Result<StartedTool> {
-        self.started.take().map_or_else(|| self.filter.start(), Ok)
-    }
-
-    /// Makes packets no longer enter the chains.
-    fn unhook(&mut self) -> Result<()> {
-        let started = self.started()?;
-        self.filter.unhook(started, &self.chains)?;
-        self.is_hooked = false;
-        Ok(())
     }
 
     /// Empties the queues, unbinds them, and returns their counters.
@@ -110,26 +184,22 @@ impl QueueFault {
 
     /// Removes the unhooked chains.
     fn remove(&mut self) -> Result<()> {
-        // The waiting program ends before the chains are removed.
-        self.started = None;
-        self.filter.remove(&self.chains)?;
-        self.has_chains = false;
-        Ok(())
+        self.rules.iter_mut().try_for_each(Rules::remove)
     }
 }
 
 impl super::Fault for QueueFault {
     fn inject(&mut self) -> Result<()> {
-        let started = self.started()?;
-        // Set before the attempt, because rules may be in force after an error and must then be removed.
-        self.is_hooked = true;
-        self.commands = self.filter.hook(started, &self.chains)?;
-        self.started = self.filter.start().ok();
+        for rules in &mut self.rules {
+            self.commands.push(rules.hook()?);
+        }
+        // Healing tries again, and reports the error.
+        let _ = self.rules.iter_mut().try_for_each(Rules::start_program);
         Ok(())
     }
 
     fn commands(&self) -> String {
-        self.commands.clone()
+        self.commands.join("\n")
     }
 
     fn set_strength(&mut self, strength: f64) -> Result<()> {
@@ -142,34 +212,23 @@ impl super::Fault for QueueFault {
     /// queue in the microseconds in which the rules are removed.
     fn heal(&mut self) -> Result<(i64, Vec<Counters>)> {
         // Before the packets are released, because starting a program takes a millisecond.
-        self.started = Some(self.started()?);
+        self.rules.iter_mut().try_for_each(Rules::start_program)?;
         self.shapers.iter().try_for_each(Shaper::pass).map_err(shaper_failed)?;
-        self.unhook()?;
+        self.rules.iter_mut().try_for_each(Rules::unhook)?;
         let done_ns = monotonic_ns();
-        let drained = self.drain()?;
+        let mut counters = self.drain()?;
         // No packet enters the chains any more, so their counters are final.
-        let matched = self.filter.matched(&self.chains)?;
+        self.rules.iter().try_for_each(|rules| rules.add_matched(&mut counters))?;
         self.remove()?;
-        let counters = drained.into_iter().zip(matched).map(|(counters, (matched, bytes))| Counters {
-            matched,
-            bytes: Some(bytes),
-            ..counters
-        });
-        Ok((done_ns, counters.collect()))
+        Ok((done_ns, counters))
     }
 }
 
 impl Drop for QueueFault {
     fn drop(&mut self) {
-        // Nothing more can be done about errors: a rule without a listener lets packets pass, and the next recorder
-        // removes it.
-        if self.is_hooked {
-            let _ = self.unhook();
-        }
+        // The rules go first, so that no packet enters a drained queue.
+        self.rules.clear();
         let _ = self.drain();
-        if self.has_chains {
-            let _ = self.remove();
-        }
     }
 }
 

@@ -4,6 +4,7 @@
 //! Each fault has its own task on the run's common clock ([`fault_task`]); [`window`] handles the time that it spends
 //! at the same members.
 
+mod answer_watch;
 mod connection_watch;
 mod fault_processes;
 mod fault_task;
@@ -23,10 +24,10 @@ use tokio::sync::watch;
 
 use self::fault_processes::FaultProcesses;
 use self::probe::Probes;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, Member};
 use crate::faults::evidence::Other;
 use crate::faults::placement::{Site, collide};
-use crate::faults::{Mechanism, choose_mechanism};
+use crate::faults::{Mechanism, choose_mechanism, queue};
 use crate::recording::RowSink;
 use crate::run::progress::FaultPhase;
 use crate::system::clock::RunClock;
@@ -53,6 +54,9 @@ impl Ready {
         let (mut mechanisms, mut sites) = (Vec::new(), Vec::<Site>::new());
         for fault in spec.faults() {
             let mechanism = choose_mechanism(fault.mechanism, fault.effect, |tried| cluster.try_mechanism(tried))?;
+            if mechanism == Mechanism::Queue && cluster.is_endpoints() && cluster.members.iter().any(has_ipv6_address) {
+                queue::try_ipv6_here()?;
+            }
             sites.extend(sites::possible_sites(fault, mechanism, cluster, &spec.workload.client_at)?);
             mechanisms.push(mechanism);
         }
@@ -61,6 +65,10 @@ impl Ready {
         let fault_processes = FaultProcesses::start(&sites, &mechanisms, cluster).await?;
         Ok(Self { mechanisms, fault_processes })
     }
+}
+
+fn has_ipv6_address(member: &Member) -> bool {
+    member.client_address.is_ipv6() || member.peer_address.is_ipv6()
 }
 
 /// What the windows read and change.

@@ -59,7 +59,7 @@ impl Window<'_> {
         }
     }
 
-    fn is_in_force_at(&self, time_ns: i64) -> bool {
+    pub(super) fn is_in_force_at(&self, time_ns: i64) -> bool {
         (self.applied_ns..self.cleared_ns).contains(&time_ns)
     }
 

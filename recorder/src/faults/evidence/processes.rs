@@ -3,8 +3,8 @@
 
 use run_folder::FaultEvent;
 
-use super::Measurements;
 use super::verdict::PEAK_SHARE_MIN;
+use super::{Measurements, Window};
 use crate::faults::protocol::ProcessCounters;
 
 /// A pause must have been observed for at least this share of the requested time: observations are 20 ms apart, and the
@@ -19,6 +19,38 @@ const LIMIT_SLACK_PERCENT: f64 = 3.0;
 const HELD_SHARE_MIN: f64 = 0.98;
 const HELD_SHARE_MAX: f64 = 1.2;
 const HELD_SLACK_US: f64 = 5_000.0;
+/// Answers this close to an edge of the window do not count: signals take time, and the clocks of hosts differ.
+const EDGE_NS: i64 = 200_000_000;
+
+/// A status request that a paused or killed member answered with its own id. Times are in nanoseconds after time 0.
+#[derive(Debug, Clone, Copy)]
+pub struct StatusAnswer {
+    /// Index of the member.
+    pub member: usize,
+    /// When the request was sent.
+    pub sent_ns: i64,
+    /// When the answer arrived.
+    pub received_ns: i64,
+}
+
+/// Revokes the confirmation of a pause or a kill if the member answered while it was in force.
+pub fn check_silence(event: &mut FaultEvent, window: &Window<'_>, answers: &[StatusAnswer]) {
+    let is_during_fault = |answer: &&StatusAnswer| {
+        answer.member == window.member
+            && answer.sent_ns >= window.applied_ns + EDGE_NS
+            && answer.received_ns <= window.whole_until_ns - EDGE_NS
+    };
+    let count = answers.iter().filter(is_during_fault).count();
+    if count > 0 {
+        event.confirmed = Some(false);
+        event.confirmed_ns = None;
+        event.evidence = format!(
+            "the member went on answering ({count} status requests); is the process that was hit a wrapper or a proxy, \
+             and not etcd itself? That process: {}",
+            event.evidence
+        );
+    }
+}
 
 fn process_counters(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<ProcessCounters, String> {
     let process = seen.counters.process.ok_or_else(|| "nothing is known of the member".to_owned())?;

@@ -299,10 +299,68 @@ fn sending(acked: f64) -> Vec<Reading> {
         acked: (acked * 100_000.0 * second as f64) as u64,
         received: 0,
         rtt_us: if second > 5 { 10_500 } else { 400 },
+        has_timestamps: true,
     };
     (0..15)
         .map(|second| Reading { time_ns: second as i64 * 1_000_000_000, connections: vec![connection(second)] })
         .collect()
+}
+
+/// Adds the bytes of IPv4 packets that carried this much data in all.
+fn with_data(counters: Counters, data: u64) -> Counters {
+    Counters { bytes: Some(52 * counters.matched + data), ip_header_bytes: 20 * counters.matched, ..counters }
+}
+
+/// Probes of member 1 of which none connects in time during the fault.
+fn probes_timed_out() -> Vec<Probe> {
+    let mut all = probes(4_000_000.0);
+    all.iter_mut().for_each(|probe| probe.connect_us = probe.connect_us.filter(|us| *us < 4_000_000.0));
+    all
+}
+
+#[test]
+fn little_traffic_is_distinguished_from_probes() {
+    let meant = ConnectionFilter::default();
+    let long_delay = Effect::delay(4_000_000);
+    // 2.4 kB in the window. The 50 probes send 150 handshake packets in it, with 8 bytes of options each.
+    let confirmed = |bytes_beyond_headers: u64, rtt_us: u32| {
+        let mut readings = sending(1.0);
+        for connection in readings.iter_mut().flat_map(|reading| &mut reading.connections) {
+            connection.sent = connection.sent * 6 / 1000;
+            connection.rtt_us = rtt_us;
+        }
+        let own = Own { readings: Ok(&readings), meant: &meant };
+        let counters = with_data(held(4_000_100), bytes_beyond_headers);
+        let mut event = FaultEvent::default();
+        judge(&mut event, &asked(long_delay), &WINDOW, &probes_timed_out(), Some(own), &counters);
+        event.confirmed == Some(true)
+    };
+    assert!(confirmed(1200 + 2400, 400));
+    assert!(!confirmed(1200, 400), "only probes");
+    assert!(!confirmed(2000, 400), "only probes, with more retransmissions than estimated");
+    assert!(confirmed(2000, 900_000), "the round trip shows that the estimate is too high");
+}
+
+#[test]
+fn netem_delay_beyond_the_probe_timeout_is_shown_by_timeouts() {
+    let confirmed = |delay_us, probes: &[Probe]| judged(Effect::delay(delay_us), probes, through_netem(1000)).confirmed;
+    assert_eq!(confirmed(4_500_000, &probes_timed_out()), Some(true));
+    assert_eq!(confirmed(4_500_000, &probes(300.0)), Some(false), "connecting was fast");
+    assert_eq!(confirmed(10_000, &probes_timed_out()), Some(false), "so short a delay explains no timeouts");
+}
+
+#[test]
+fn only_answers_within_the_window_refute_a_pause() {
+    let confirmed = |member, sent_ms: i64, received_ms: i64| {
+        let answer = StatusAnswer { member, sent_ns: sent_ms * 1_000_000, received_ns: received_ms * 1_000_000 };
+        let mut event = FaultEvent { confirmed: Some(true), ..FaultEvent::default() };
+        check_silence(&mut event, &WINDOW, &[answer]);
+        event.confirmed == Some(true)
+    };
+    assert!(!confirmed(1, 7_000, 7_010));
+    assert!(confirmed(2, 7_000, 7_010), "another member");
+    assert!(confirmed(1, 4_990, 5_010), "sent before the pause");
+    assert!(confirmed(1, 9_800, 10_010), "answered after the pause");
 }
 
 #[test]
@@ -345,11 +403,11 @@ fn what_only_probes_felt_is_not_confirmed_whatever_it_is() {
         (Effect::Null, 310.0, Counters { matched: 1000, ..Counters::default() }),
     ];
     for (effect, during_us, counters) in cases {
-        let met = |bytes: u64| judged(effect, during_us, Counters { bytes: Some(bytes), ..counters });
-        // Five seconds at 100 kB a second, plus the probes' traffic.
-        let (confirmed, evidence) = met(540_000);
+        let met = |data: u64| judged(effect, during_us, with_data(counters, data));
+        // Five seconds at 100 kB a second.
+        let (confirmed, evidence) = met(500_000);
         assert_eq!(confirmed, Some(true), "{effect}: {evidence}");
-        let (confirmed, evidence) = met(24_000);
+        let (confirmed, evidence) = met(0);
         assert_eq!(confirmed, Some(false), "{effect}: {evidence}");
         assert!(evidence.contains("only probes felt it") && evidence.contains("10.9.9.9:40000"), "{evidence}");
     }

@@ -1,24 +1,29 @@
-//! Judges whether a fault on packets hit etcd's traffic: compares the bytes that its rule matched with the bytes that
-//! the member's own connections carried.
+//! Judges whether a fault on packets hit etcd's traffic: compares the data in the packets that its rule matched with the
+//! data that the member's own connections carried.
 //!
 //! Probes show a fault on the link that they take, and etcd may use another one. Round-trip times would show a delay,
-//! but not a loss or a rate; bytes work for every kind of fault.
+//! but not a loss or a rate; bytes work for every kind of fault. Probes send no data, so all their bytes are headers.
 
 use std::io;
 
 use run_folder::FaultEvent;
-use run_folder::spec::{Direction, Effect, FaultSpec, Shape};
+use run_folder::spec::{Direction, Effect, Shape};
 
-use super::Counters;
-use super::links::Window;
+use super::{Measurements, Probe};
 use crate::faults::connections::{ConnectionFilter, Reading, Traffic};
 
 /// Less traffic is no evidence: an idle cluster sends more in two seconds.
 const BYTES_MIN: u64 = 2_000;
 /// The rule must have matched at least this share of what etcd sent or received.
 const SHARE_MIN: f64 = 0.5;
-/// Upper bound of the probes' own traffic: 20 connect attempts a second with up to four packets in each direction.
-const PROBE_BYTES_PER_S: f64 = 5_000.0;
+/// Lengths of TCP's header, of its timestamp option, and of the options that only a handshake has.
+const TCP_HEADER_BYTES: u64 = 20;
+const TIMESTAMP_BYTES: u64 = 12;
+const HANDSHAKE_OPTION_BYTES: u64 = 8;
+/// An unanswered packet of a handshake is sent again after this time.
+const RETRANSMISSION_NS: i64 = 1_000_000_000;
+/// The kernel smooths round-trip times: a single delayed acknowledgement raises them by an eighth of the delay.
+const RTT_SHARE_MIN: f64 = 0.1;
 /// Acknowledgements that were in flight when a member was cut off arrive within this time.
 const UNDER_WAY_NS: i64 = 300_000_000;
 
@@ -35,11 +40,11 @@ pub struct Own<'a> {
 /// the fault hit something else.
 pub(super) fn judge(
     event: &mut FaultEvent,
-    asked: &FaultSpec,
-    window: &Window<'_>,
+    seen: &Measurements<'_>,
+    probes: &[Probe],
     own: Own<'_>,
-    counters: &Counters,
 ) -> Result<String, String> {
+    let Measurements { asked, window, counters, .. } = *seen;
     let readings = match own.readings {
         Ok(readings) => readings,
         Err(error) => return Ok(format!("; the kernel does not list etcd's own connections ({error})")),
@@ -73,13 +78,17 @@ pub(super) fn judge(
         return Ok(idle());
     }
     let Some(caught) = counters.bytes else { return Ok(String::new()) };
-    let window_s = (window.cleared_ns - window.applied_ns) as f64 / 1e9;
-    let of_etcd = (caught as f64 - PROBE_BYTES_PER_S * window_s).max(0.0);
-    if of_etcd < SHARE_MIN * carried as f64 {
+    let tcp_header = TCP_HEADER_BYTES + if during.has_timestamps { TIMESTAMP_BYTES } else { 0 };
+    let handshakes = Handshakes::count(seen, probes, own.meant);
+    let headers = counters.ip_header_bytes + tcp_header * counters.matched + HANDSHAKE_OPTION_BYTES * handshakes.first;
+    let estimated = HANDSHAKE_OPTION_BYTES * handshakes.repeated;
+    // With very little traffic the estimate would decide. It is left out if etcd's connections show the delay themselves.
+    let data = caught.saturating_sub(headers + if shows_delay(&during, asked.effect) { 0 } else { estimated });
+    if (data as f64) < SHARE_MIN * carried as f64 {
         return Err(format!(
             "only probes felt it: etcd's own connections carried {}, of which the fault met {}{}",
             kilobytes(carried),
-            kilobytes(of_etcd as u64),
+            kilobytes(data),
             by(&during)
         ));
     }
@@ -87,6 +96,38 @@ pub(super) fn judge(
         format!(", with a round trip of {:.1} ms, {:.1} ms before", during_us / 1000.0, before_us / 1000.0)
     });
     Ok(format!("; etcd's own connections carried {} through it{}", kilobytes(carried), rtts.unwrap_or_default()))
+}
+
+/// The SYN and SYN-ACK packets of probes that a fault's rules matched.
+#[derive(Debug, Default)]
+struct Handshakes {
+    /// One for each probe and faulted direction.
+    first: u64,
+    /// Retransmissions, roughly estimated from how long each probe waited.
+    repeated: u64,
+}
+
+impl Handshakes {
+    fn count(seen: &Measurements<'_>, probes: &[Probe], meant: &ConnectionFilter) -> Self {
+        let window = seen.window;
+        // Rules that select by the member's own ports miss the connections that it opens.
+        let has_outgoing = !meant.has_own_ports && window.peer.is_none();
+        let mut handshakes = Self::default();
+        for probe in probes.iter().filter(|probe| window.is_in_force_at(probe.start_ns)) {
+            if window.is_crossed_by(probe) || has_outgoing && probe.from == Some(window.member) {
+                let waited_ns = probe.connect_us.map_or(Probe::TIMEOUT.as_nanos() as i64, |us| (us * 1000.0) as i64);
+                handshakes.first += if seen.asked.direction == Direction::Both { 2 } else { 1 };
+                handshakes.repeated += (waited_ns.min(window.cleared_ns - probe.start_ns) / RETRANSMISSION_NS) as u64;
+            }
+        }
+        handshakes
+    }
+}
+
+/// Whether the round-trip time of etcd's connections shows a delay.
+fn shows_delay(traffic: &Traffic, effect: Effect) -> bool {
+    let Effect::Delay { delay_us, .. } = effect else { return false };
+    traffic.rtt_us.is_some_and(|rtt_us| f64::from(rtt_us) >= RTT_SHARE_MIN * delay_us as f64)
 }
 
 /// Names the connection that carried most, for a message.

@@ -6,8 +6,8 @@
 use run_folder::FaultEvent;
 use run_folder::spec::{Effect, Shape};
 
-use super::Measurements;
 use super::links::{Links, PROBES_MIN};
+use super::{Measurements, Probe};
 use crate::faults::protocol::Counters;
 
 /// Half width of the interval in standard deviations: 99.9 % for the reader, and one false alarm in a million runs
@@ -68,6 +68,10 @@ pub(in crate::faults) fn delay(
     let least_us = (SHOWN_SHARE_MIN * asked_us - stray_us).max(NOISE_US / 2.0);
     let Some(during_us) = event.probe_during_us.filter(|_| asked_us >= NOISE_US && links.during.len() >= PROBES_MIN)
     else {
+        let timeouts = links.during_count as usize - links.during.len();
+        if asked_us >= Probe::TIMEOUT.as_micros() as f64 && timeouts >= PROBES_MIN {
+            return Ok(format!("{held}; {timeouts} connect attempts timed out after {} s", Probe::TIMEOUT.as_secs()));
+        }
         let text = format!("{held}; too short or too small for connect times to show it");
         // The kernel does not report hold times.
         return match is_netem(counters) {

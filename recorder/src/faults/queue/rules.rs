@@ -2,14 +2,22 @@
 //!
 //! Each selector has its own chain. Injecting hooks the chains in and healing unhooks them, each in a single
 //! transaction. The chains stay until their counters are read, so that no packet is missed between the last count and
-//! the unhooking. Kernels differ in what they support: [`iptables`] or [`nft`].
+//! the unhooking. Kernels differ in what they support: [`iptables`] or [`nft`]. Both keep the rules of IPv4 and IPv6
+//! apart, so there is a set of [`Chains`] for each [`Family`].
 
 mod iptables;
 mod nft;
 
-use crate::faults::protocol::{Hook, Selector};
+use crate::faults::protocol::{Hook, IPV4_HEADER_BYTES, IPV6_HEADER_BYTES, Selector};
 use crate::faults::tools::{StartedTool, Tool};
 use crate::system::error::{Error, Result, all_done};
+
+/// A version of IP.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Family {
+    Ipv4,
+    Ipv6,
+}
 
 /// Writes and reads rules in the syntax of one family of programs.
 #[derive(Debug)]
@@ -31,16 +39,17 @@ struct Syntax {
     /// Returns the packets and bytes that a chain has matched, from the rules shown.
     matched: fn(&str, &Chains, usize) -> Option<(u64, u64)>,
     /// Returns the recorder's rules among those shown.
-    left_behind: fn(&str) -> Vec<String>,
+    left_behind: fn(&str, Family) -> Vec<String>,
     /// Returns the lines that remove the recorder's rules among those shown, and what is removed.
-    clear: fn(&str) -> (String, Vec<String>),
+    clear: fn(&str, Family) -> (String, Vec<String>),
 }
 
-/// The programs that change and show rules of one syntax. `iptables-legacy` changes a rule in 1 ms, the others take up
-/// to 28 ms.
+/// The programs that change and show rules of one syntax and family. `iptables-legacy` changes a rule in 1 ms, the
+/// others take up to 28 ms.
 #[derive(Debug)]
 pub struct Filter {
     syntax: &'static Syntax,
+    family: Family,
     change: Tool,
     show: Tool,
 }
@@ -52,12 +61,15 @@ impl Filter {
     /// [`Error::Environment`] that says what to install when there are none.
     pub fn find() -> Result<Vec<Self>> {
         let programs = [
-            (&iptables::SYNTAX, "iptables-legacy-restore", "iptables-legacy-save"),
-            (&iptables::SYNTAX, "iptables-restore", "iptables-save"),
-            (&nft::SYNTAX, "nft", "nft"),
+            (&iptables::SYNTAX, Family::Ipv4, "iptables-legacy-restore", "iptables-legacy-save"),
+            (&iptables::SYNTAX, Family::Ipv4, "iptables-restore", "iptables-save"),
+            (&nft::SYNTAX, Family::Ipv4, "nft", "nft"),
+            (&iptables::SYNTAX, Family::Ipv6, "ip6tables-legacy-restore", "ip6tables-legacy-save"),
+            (&iptables::SYNTAX, Family::Ipv6, "ip6tables-restore", "ip6tables-save"),
+            (&nft::SYNTAX, Family::Ipv6, "nft", "nft"),
         ];
-        let found = programs.into_iter().filter_map(|(syntax, change, show)| {
-            Some(Self { syntax, change: Tool::find(change, syntax.change)?, show: Tool::find(show, &[])? })
+        let found = programs.into_iter().filter_map(|(syntax, family, change, show)| {
+            Some(Self { syntax, family, change: Tool::find(change, syntax.change)?, show: Tool::find(show, &[])? })
         });
         match found.collect::<Vec<_>>() {
             none if none.is_empty() => Err(Error::environment(
@@ -73,11 +85,17 @@ impl Filter {
     /// [`Error::Run`] with what each of them says.
     pub(super) fn prepare(chains: &Chains) -> Result<Self> {
         let mut refused = Vec::new();
-        for filter in Self::find()? {
+        for filter in Self::find()?.into_iter().filter(|filter| filter.family == chains.family) {
             match filter.change.run(&(filter.syntax.create)(chains)) {
                 Ok(()) => return Ok(filter),
                 Err(error) => refused.push(error.to_string()),
             }
+        }
+        if refused.is_empty() {
+            let program = iptables::program(chains.family);
+            return Err(Error::environment(format!(
+                "no {program} and no nft on PATH; install one (apt install iptables)"
+            )));
         }
         Err(Error::run(refused.join("; ")))
     }
@@ -115,7 +133,7 @@ impl Filter {
     /// # Errors
     /// [`Error::Run`] when they can be read by no program.
     pub fn left_behind() -> Result<Vec<String>> {
-        Self::each_readable(&Self::find()?, |filter, shown| Ok((filter.syntax.left_behind)(shown)))
+        Self::each_readable(&Self::find()?, |filter, shown| Ok((filter.syntax.left_behind)(shown, filter.family)))
     }
 
     /// Removes the recorder's rules and chains, of every syntax. Returns what was removed, one a line.
@@ -125,7 +143,7 @@ impl Filter {
     /// removed all the same.
     pub fn clear_left_behind() -> Result<Vec<String>> {
         Self::each_readable(&Self::find()?, |filter, shown| {
-            let (lines, cleared) = (filter.syntax.clear)(shown);
+            let (lines, cleared) = (filter.syntax.clear)(shown, filter.family);
             if !lines.is_empty() {
                 filter.change.run(&lines)?;
             }
@@ -161,17 +179,36 @@ const FIRST_ON_HOST: u32 = 20_000;
 /// Maximum number of queues of an injection.
 const QUEUES_PER_INJECTION: u32 = 64;
 
-/// The chains of one injection, one for each selector, with names and queues that no other injection has.
+/// The chains of one injection, one for each selector, with names and queues that no other injection has. The chains of
+/// both families share the queues, so that a rate limits their sum.
 #[derive(Debug, Clone)]
 pub(super) struct Chains {
     injection: u32,
+    family: Family,
     selectors: Vec<Selector>,
 }
 
 impl Chains {
-    /// Chains for these selectors.
+    /// Chains for the IPv4 packets of these selectors.
     pub(super) fn new(injection: u32, selectors: &[Selector]) -> Self {
-        Self { injection, selectors: selectors.to_vec() }
+        Self { injection, family: Family::Ipv4, selectors: selectors.to_vec() }
+    }
+
+    /// Returns the same chains for IPv6; `None` if they select packets by IPv4 addresses and not by ports alone.
+    pub(super) fn for_ipv6(&self) -> Option<Self> {
+        self.is_on_loopback().then(|| Self { family: Family::Ipv6, ..self.clone() })
+    }
+
+    /// Returns the length of the IP header of their packets.
+    pub(super) fn ip_header_bytes(&self) -> u64 {
+        match self.family {
+            Family::Ipv4 => IPV4_HEADER_BYTES,
+            Family::Ipv6 => IPV6_HEADER_BYTES,
+        }
+    }
+
+    fn is_on_loopback(&self) -> bool {
+        self.selectors.first().is_some_and(|selector| selector.hook == Hook::Loopback)
     }
 
     /// Number of chains.
@@ -182,8 +219,7 @@ impl Chains {
     /// Returns the number of a chain's queue.
     pub(super) fn queue(&self, number: usize) -> u16 {
         // Other programs of the machine use the first queues.
-        let is_on_host = self.selectors.first().is_some_and(|selector| selector.hook == Hook::Loopback);
-        let first = if is_on_host { FIRST_ON_HOST } else { 0 };
+        let first = if self.is_on_loopback() { FIRST_ON_HOST } else { 0 };
         ((first + self.injection * QUEUES_PER_INJECTION + number as u32) % u32::from(u16::MAX)) as u16
     }
 
@@ -205,7 +241,7 @@ mod tests {
     fn a_program_that_does_not_work_is_passed_over() {
         let filter = |show: &str| {
             let tool = |name: &str| Tool::find(name, &[]).unwrap();
-            Filter { syntax: &iptables::SYNTAX, change: tool("false"), show: tool(show) }
+            Filter { syntax: &iptables::SYNTAX, family: Family::Ipv4, change: tool("false"), show: tool(show) }
         };
         let read = |filters: &[Filter]| Filter::each_readable(filters, |_, shown| Ok(vec![shown.trim().to_owned()]));
         assert_eq!(read(&[filter("false"), filter("echo")]).unwrap(), ["-c -t mangle"]);

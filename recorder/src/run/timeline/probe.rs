@@ -22,8 +22,6 @@ use crate::system::clock::RunClock;
 use crate::system::lock;
 
 const INTERVAL: Duration = Duration::from_millis(100);
-/// Longer than two retransmissions of a lost SYN (after 1 and 3 seconds).
-const TIMEOUT: Duration = Duration::from_secs(4);
 /// Probes kept in memory for the evidence.
 const KEPT_MAX: usize = 200_000;
 
@@ -137,7 +135,7 @@ impl Link {
     }
 
     async fn probe(self) {
-        let Ok((start_ns, connect_us)) = self.sockets.time_connect(self.address, TIMEOUT).await else { return };
+        let Ok((start_ns, connect_us)) = self.sockets.time_connect(self.address, Probe::TIMEOUT).await else { return };
         let start_ns = self.clock.from_monotonic_ns(start_ns);
         if let Some(sink) = self.sink {
             let (metric, value) = match connect_us {

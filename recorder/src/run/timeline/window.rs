@@ -8,10 +8,10 @@ use run_folder::spec::{Effect, FaultSpec};
 
 use super::connection_watch::ConnectionWatch;
 use super::fault_processes::InjectionChannel;
-use super::{Context, EndSignals, Run};
+use super::{Context, EndSignals, Run, answer_watch};
 use crate::faults::Mechanism;
 use crate::faults::connections::ConnectionFilter;
-use crate::faults::evidence::{self, Other, Own, Window};
+use crate::faults::evidence::{self, Other, Own, StatusAnswer, Window};
 use crate::faults::kinds;
 use crate::faults::placement::Site;
 use crate::faults::protocol::{Counters, HealReason, Report, Request, Subjects};
@@ -60,6 +60,8 @@ pub(super) struct WindowResult {
     pub(super) placed: Vec<(Site, Subjects)>,
     /// Readings of the targets' own connections, for a fault on packets.
     pub(super) connections: Vec<(usize, ConnectionWatch)>,
+    /// Answers of targets that should have been silent.
+    pub(super) answers: Vec<StatusAnswer>,
 }
 
 impl WindowResult {
@@ -136,9 +138,14 @@ pub(super) async fn wait_until_healed(
         counters: Vec::new(),
         placed,
         connections,
+        answers: Vec::new(),
     };
     let mut watch = Watch { stretch, channel, run, sites, applied: Vec::new(), ended: Vec::new(), held };
-    let watched = watch.until_cleared(events, over).await;
+    let mut answers = Vec::new();
+    let watched = tokio::select! {
+        watched = watch.until_cleared(events, over) => watched,
+        never = answer_watch::record(stretch, run.context, &mut answers) => match never {},
+    };
     if watch.is_in_force() {
         run.leave();
     }
@@ -147,7 +154,7 @@ pub(super) async fn wait_until_healed(
         watch.complete_applied(events);
         return Err(error);
     }
-    Ok(watch.held)
+    Ok(WindowResult { answers, ..watch.held })
 }
 
 /// The reports of a stretch's fault processes so far.
@@ -386,6 +393,7 @@ pub(super) fn judge(event: &mut FaultEvent, stretch: &Stretch<'_>, held: &Window
     let readings = watch.map(|(_, watch)| watch.readings());
     let own = readings.as_ref().map(|readings| Own { readings: readings.as_deref(), meant: &meant });
     evidence::judge(event, fault, &window, &context.probes.finished(fault.scope), own, &counters);
+    evidence::check_silence(event, &window, &held.answers);
 }
 
 /// Returns the name under which a choice of a spec is stored.

@@ -1,6 +1,6 @@
-//! Writes rules for `iptables-restore`, in the mangle table.
+//! Writes rules for `iptables-restore` and `ip6tables-restore`, in the mangle table.
 
-use super::{CHAIN_PREFIX, Chains, Syntax};
+use super::{CHAIN_PREFIX, Chains, Family, Syntax};
 use crate::faults::protocol::{Hook, Way};
 
 /// The syntax of `iptables-restore` and `iptables-save`.
@@ -16,6 +16,14 @@ pub(super) const SYNTAX: Syntax = Syntax {
     left_behind,
     clear,
 };
+
+/// Returns the program that users type for rules of this family.
+pub(super) fn program(family: Family) -> &'static str {
+    match family {
+        Family::Ipv4 => "iptables",
+        Family::Ipv6 => "ip6tables",
+    }
+}
 
 fn transaction(lines: &str) -> String {
     format!("*mangle\n{lines}COMMIT\n")
@@ -42,7 +50,7 @@ fn remove(chains: &Chains) -> String {
 fn commands(chains: &Chains) -> String {
     let rules =
         chains.lines(|number| rule(chains, number)) + &chains.lines(|number| format!("-A {}", place(chains, number)));
-    rules.lines().map(|line| format!("iptables -t mangle {line}")).collect::<Vec<_>>().join("\n")
+    rules.lines().map(|line| format!("{} -t mangle {line}", program(chains.family))).collect::<Vec<_>>().join("\n")
 }
 
 fn rule(chains: &Chains, number: usize) -> String {
@@ -90,14 +98,14 @@ fn matched(save: &str, chain: &str) -> Option<(u64, u64)> {
     })
 }
 
-fn left_behind(save: &str) -> Vec<String> {
+fn left_behind(save: &str, family: Family) -> Vec<String> {
     let ours = save.lines().filter(|line| line.contains(CHAIN_PREFIX) && line.contains("-A "));
-    ours.map(|line| format!("iptables -t mangle {line}")).collect()
+    ours.map(|line| format!("{} -t mangle {line}", program(family))).collect()
 }
 
 /// Returns the lines that remove all of the recorder's rules and chains from a table saved by `iptables-save -c`, and
 /// those chains.
-fn clear(save: &str) -> (String, Vec<String>) {
+fn clear(save: &str, family: Family) -> (String, Vec<String>) {
     let rules = save.lines().filter_map(|line| line.split_once("] -A ").map(|(_, rule)| rule));
     let hooks = rules.filter(|rule| rule.contains(&format!("-j {CHAIN_PREFIX}")));
     let chains = save.lines().filter_map(|line| line.strip_prefix(':')?.split(' ').next());
@@ -105,7 +113,7 @@ fn clear(save: &str) -> (String, Vec<String>) {
     let lines = hooks.map(|hook| format!("-D {hook}\n"));
     let lines = lines.chain(chains.iter().map(|chain| format!("-F {chain}\n")));
     let lines: String = lines.chain(chains.iter().map(|chain| format!("-X {chain}\n"))).collect();
-    let cleared = chains.iter().map(|chain| format!("iptables chain {chain}")).collect();
+    let cleared = chains.iter().map(|chain| format!("{} chain {chain}", program(family))).collect();
     (if lines.is_empty() { lines } else { transaction(&lines) }, cleared)
 }
 
@@ -154,9 +162,9 @@ mod tests {
     fn what_is_cleared_is_ours_alone() {
         let save = "*mangle\n:FORWARD ACCEPT [9:9]\n:LAGGARD1-0 - [0:0]\n:OTHERS - [0:0]\n[7:99] -A FORWARD -j LAGGARD1-0\n\
                     [7:99] -A FORWARD -j OTHERS\n[5:70] -A LAGGARD1-0 -s 10.77.1.2/32 -j NFQUEUE\nCOMMIT\n";
-        let (lines, cleared) = clear(save);
+        let (lines, cleared) = clear(save, Family::Ipv4);
         assert_eq!(lines, "*mangle\n-D FORWARD -j LAGGARD1-0\n-F LAGGARD1-0\n-X LAGGARD1-0\nCOMMIT\n");
         assert_eq!(cleared, ["iptables chain LAGGARD1-0"]);
-        assert_eq!(clear("*mangle\n:FORWARD ACCEPT [9:9]\nCOMMIT\n"), (String::new(), Vec::new()));
+        assert_eq!(clear("*mangle\n:FORWARD ACCEPT [9:9]\nCOMMIT\n", Family::Ipv4), (String::new(), Vec::new()));
     }
 }

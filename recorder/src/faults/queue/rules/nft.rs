@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use super::{Chains, Syntax};
+use super::{Chains, Family, Syntax};
 use crate::faults::protocol::{Hook, Way};
 
 /// The syntax of `nft`.
@@ -20,11 +20,16 @@ pub(super) const SYNTAX: Syntax = Syntax {
     clear,
 };
 
-/// Prefix of the tables' names.
-const TABLE_PREFIX: &str = "laggard";
+/// Returns the family of the recorder's tables and the prefix of their names.
+fn table_prefix(family: Family) -> &'static str {
+    match family {
+        Family::Ipv4 => "ip laggard",
+        Family::Ipv6 => "ip6 laggard",
+    }
+}
 
 fn table(chains: &Chains) -> String {
-    format!("ip {TABLE_PREFIX}{}", chains.injection)
+    format!("{}{}", table_prefix(chains.family), chains.injection)
 }
 
 fn create(chains: &Chains) -> String {
@@ -106,7 +111,7 @@ fn commands(chains: &Chains) -> String {
 }
 
 /// Returns the rules of the recorder's tables in the output of `nft list ruleset`: table, chain and rule.
-fn ours(shown: &str) -> impl Iterator<Item = (&str, &str, &str)> {
+fn ours(shown: &str, family: Family) -> impl Iterator<Item = (&str, &str, &str)> {
     let (mut table, mut chain) = ("", "");
     shown.lines().filter_map(move |line| {
         let line = line.trim();
@@ -119,13 +124,13 @@ fn ours(shown: &str) -> impl Iterator<Item = (&str, &str, &str)> {
             return None;
         }
         let is_rule = !line.is_empty() && line != "}" && !line.starts_with("type ");
-        (is_rule && table.starts_with(&format!("ip {TABLE_PREFIX}"))).then_some((table, chain, line))
+        (is_rule && table.starts_with(table_prefix(family))).then_some((table, chain, line))
     })
 }
 
 fn matched(shown: &str, chains: &Chains, number: usize) -> Option<(u64, u64)> {
     let (own_table, own_chain) = (table(chains), format!("c{number}"));
-    let of_chain = ours(shown).filter(|(table, chain, _)| *table == own_table && *chain == own_chain);
+    let of_chain = ours(shown, chains.family).filter(|(table, chain, _)| *table == own_table && *chain == own_chain);
     let counted = of_chain.filter_map(|(_, _, rule)| {
         let mut words = rule.split_once("counter packets ")?.1.split(' ');
         Some((words.next()?.parse::<u64>().ok()?, words.nth(1)?.parse::<u64>().ok()?))
@@ -133,12 +138,12 @@ fn matched(shown: &str, chains: &Chains, number: usize) -> Option<(u64, u64)> {
     counted.reduce(|(packets, bytes), (more, more_bytes)| (packets + more, bytes + more_bytes))
 }
 
-fn left_behind(shown: &str) -> Vec<String> {
-    ours(shown).map(|(table, chain, rule)| format!("nft rule {table} {chain} {rule}")).collect()
+fn left_behind(shown: &str, family: Family) -> Vec<String> {
+    ours(shown, family).map(|(table, chain, rule)| format!("nft rule {table} {chain} {rule}")).collect()
 }
 
-fn clear(shown: &str) -> (String, Vec<String>) {
-    let tables: BTreeSet<_> = ours(shown).map(|(table, ..)| table).collect();
+fn clear(shown: &str, family: Family) -> (String, Vec<String>) {
+    let tables: BTreeSet<_> = ours(shown, family).map(|(table, ..)| table).collect();
     let lines = tables.iter().map(|table| format!("delete table {table}\n")).collect();
     (lines, tables.iter().map(|table| format!("nft table {table}")).collect())
 }
@@ -183,8 +188,39 @@ mod tests {
                      \t\ttype filter hook forward priority mangle; policy accept;\n\t\tjump c0\n\t}\n}\n";
         let chains = Chains::new(2, &[]);
         assert_eq!((matched(shown, &chains, 0), matched(shown, &chains, 1)), (Some((6, 77)), None));
-        assert_eq!(left_behind(shown).last().unwrap(), "nft rule ip laggard2 forward jump c0");
-        assert_eq!(clear(shown), ("delete table ip laggard2\n".to_owned(), vec!["nft table ip laggard2".to_owned()]));
-        assert_eq!(clear("table ip other {\n}\n"), (String::new(), vec![]));
+        assert_eq!(left_behind(shown, Family::Ipv4).last().unwrap(), "nft rule ip laggard2 forward jump c0");
+        assert_eq!(
+            clear(shown, Family::Ipv4),
+            ("delete table ip laggard2\n".to_owned(), vec!["nft table ip laggard2".to_owned()])
+        );
+        assert_eq!(clear("table ip other {\n}\n", Family::Ipv4), (String::new(), vec![]));
+    }
+
+    #[test]
+    fn each_family_has_a_table_and_both_share_the_queue() {
+        let selector = Selector {
+            member: 0,
+            address: Ipv4Addr::LOCALHOST,
+            peer: None,
+            ports: vec![2380],
+            way: Way::Egress,
+            hook: Hook::Loopback,
+            queued: true,
+        };
+        let ipv4 = Chains::new(2, &[selector]);
+        let ipv6 = ipv4.for_ipv6().unwrap();
+        assert_eq!(
+            rules(&ipv4, 0),
+            ["add rule ip laggard2 c0  tcp sport { 2380 } counter queue flags bypass to 20128"]
+        );
+        assert_eq!(
+            rules(&ipv6, 0),
+            ["add rule ip6 laggard2 c0  tcp sport { 2380 } counter queue flags bypass to 20128"]
+        );
+        let shown = "table ip laggard2 {\n\tchain c0 {\n\t\ttcp sport 2380 counter packets 5 bytes 300 return\n\t}\n}\n\
+                     table ip6 laggard2 {\n\tchain c0 {\n\t\ttcp sport 2380 counter packets 1 bytes 80 return\n\t}\n}\n";
+        assert_eq!(matched(shown, &ipv4, 0), Some((5, 300)));
+        assert_eq!(matched(shown, &ipv6, 0), Some((1, 80)));
+        assert_eq!(clear(shown, Family::Ipv6).0, "delete table ip6 laggard2\n");
     }
 }
