@@ -135,12 +135,6 @@ pub(super) fn apply(specs: &mut [&mut RunSpec], found: &Found) -> Result<()> {
 /// Refuses a fault on packets that its rules would miss.
 fn check_packets(fault: &FaultSpec, found: &Found) -> Result<()> {
     let (kind, endpoints) = (fault.effect.kind(), &found.members.endpoints);
-    if let Some(endpoint) = endpoints.iter().find(|endpoint| endpoint.address.is_ipv6()) {
-        return Err(Error::usage(format!(
-            "--fault {kind}: {} has an IPv6 address, and packets are held for IPv4 only; name its IPv4 address",
-            endpoint.name
-        )));
-    }
     match found.voters {
         0 => Err(Error::environment(format!(
             "--fault {kind}: no member has listed the others in time, so their ports are unknown; try again, or name a --user who may list them"
