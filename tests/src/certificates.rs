@@ -52,7 +52,11 @@ impl Certificates {
         self.0.path().join(name)
     }
 
-    fn openssl(&self, arguments: &str) {
-        run(Command::new("openssl").current_dir(self.0.path()).args(arguments.split(' '))).expect_code(0);
+    /// Runs OpenSSL in the folder.
+    ///
+    /// # Panics
+    /// When it fails.
+    pub fn openssl(&self, arguments: &str) {
+        run(Command::new("openssl").current_dir(self.0.path()).args(arguments.split_whitespace())).expect_code(0);
     }
 }

@@ -1,6 +1,6 @@
 //! Starts etcd clusters that the recorder does not manage: plain processes on loopback, as users run them.
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, TcpListener};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -67,10 +67,18 @@ impl Foreign {
     }
 
     fn start_with(scheme: &str, nodes: usize, flags: &str, options: &str) -> Self {
+        Self::start_at([Ipv4Addr::LOCALHOST.into(); 2], scheme, nodes, flags, options)
+    }
+
+    /// Starts members that serve clients at the first of `hosts` and peers at the second. `options` are etcdctl's.
+    ///
+    /// # Panics
+    /// When they do not come up.
+    pub fn start_at(hosts: [IpAddr; 2], scheme: &str, nodes: usize, flags: &str, options: &str) -> Self {
         let data = tempfile::Builder::new().prefix("laggard-").tempdir().expect("a temporary folder can be made");
         // Held until all are known, so that no two are the same.
         let held: Vec<_> =
-            (0..2 * nodes).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port is free")).collect();
+            (0..2 * nodes).map(|index| TcpListener::bind((hosts[index / nodes], 0)).expect("a port is free")).collect();
         let addresses: Vec<_> =
             held.iter().map(|listener| listener.local_addr().expect("it is bound").to_string()).collect();
         drop(held);

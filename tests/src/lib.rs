@@ -10,6 +10,7 @@ pub mod external_cluster;
 pub mod graphviz;
 pub mod grid;
 pub mod mermaid;
+pub mod namespace;
 pub mod processes;
 pub mod recorded;
 pub mod user_home;
