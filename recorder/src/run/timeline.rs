@@ -68,7 +68,7 @@ impl Ready {
 }
 
 fn has_ipv6_address(member: &Member) -> bool {
-    member.client_address.is_ipv6() || member.peer_address.is_ipv6()
+    member.client_address.tcp().is_some_and(|address| address.is_ipv6()) || member.peer_address.is_ipv6()
 }
 
 /// What the windows read and change.
