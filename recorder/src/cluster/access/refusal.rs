@@ -5,6 +5,7 @@ use std::time::Duration;
 use etcd_client::{Compare, CompareOp, Txn, TxnOp};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::rights::Request;
 use crate::cluster::access::{self, Protocol};
 use crate::cluster::address::Address;
 use crate::cluster::client::{client, reason};
@@ -24,8 +25,6 @@ const NEEDS_TLS: &str = "it expects TLS; add --cacert FILE, the certificate of t
 const NEEDS_USER: [&str; 2] = ["user name is empty", "invalid auth token"];
 /// The same for a user that it does not know, or with another password.
 const WRONG_USER: &str = "authentication failed";
-/// The same for a user without the right to a key.
-const NO_RIGHT: &str = "permission denied";
 
 /// Returns why a member that does not answer refuses this client for good: it expects TLS, or other certificates.
 pub async fn tls_problem(sockets: &Sockets, address: Address) -> Option<String> {
@@ -55,25 +54,19 @@ pub async fn refusal(sockets: &Sockets, address: Address, key: &[u8]) -> Option<
 }
 
 fn access_problem(reason: &str, key: &[u8]) -> Option<String> {
-    if !reason.contains(NO_RIGHT) {
-        return user_problem(reason).map(|problem| format!("{problem} ({reason})"));
-    }
     let shared = key.iter().rposition(|byte| *byte == b'/').unwrap_or(0);
-    Some(format!(
-        "the user may not read and write keys that begin with {0}: allow it (etcdctl role grant-permission ROLE --prefix \
-         readwrite {0}), or take another --user",
-        String::from_utf8_lossy(&key[..=shared])
-    ))
+    let missing_right = Request::Keys(&String::from_utf8_lossy(&key[..=shared])).missing_right(reason);
+    missing_right.or_else(|| user_problem(reason).map(|problem| format!("{problem} ({reason})")))
 }
 
-/// Returns what to do about a member's error message if it asks for a user, or for another one.
-pub fn user_problem(reason: &str) -> Option<&'static str> {
+/// Returns what to do if a member's answer to a status request asks for a user, another one, or one with more rights.
+pub fn user_problem(reason: &str) -> Option<String> {
     if NEEDS_USER.iter().any(|part| reason.contains(part)) {
-        Some("etcd asks for a user: add --user NAME")
+        Some("etcd asks for a user: add --user NAME".to_owned())
     } else if reason.contains(WRONG_USER) {
-        Some("etcd refuses the user: check the name and the password of --user")
+        Some("etcd refuses the user: check the name and the password of --user".to_owned())
     } else {
-        None
+        Request::Status.missing_right(reason)
     }
 }
 

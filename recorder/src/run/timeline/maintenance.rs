@@ -5,6 +5,7 @@ use run_folder::spec::{FaultSpec, Maintenance};
 use super::fault_task::{choose_targets, conclude, wait_for_time};
 use super::window::{Stretch, asked_events};
 use super::{EndSignals, Injected, Run};
+use crate::cluster::access::rights::Request;
 use crate::faults::Mechanism;
 use crate::system::clock::ms_to_ns;
 use crate::system::error::{Error, Result};
@@ -49,7 +50,7 @@ pub(super) async fn execute(
         let seen = seen.unwrap_or_else(|error| Err(error.to_string()));
         event.confirmed = Some(seen.is_ok());
         event.confirmed_ns = seen.is_ok().then_some(due_ns);
-        event.evidence = seen.unwrap_or_else(|problem| problem);
+        event.evidence = seen.unwrap_or_else(|problem| Request::Maintenance(task).explain(problem));
         injected.cleared_ns = Some(due_ns);
         if event.confirmed == Some(false) {
             break;

@@ -1,0 +1,74 @@
+//! Names the right that a user lacks when etcd answers "permission denied".
+//!
+//! The versions are those whose `api/v3rpc/maintenance.go`, `key.go` and `member.go` ask for the role root. They are
+//! listed in `docs/clusters.md` too.
+
+use run_folder::spec::Maintenance;
+
+/// etcd's messages for a missing right. Before 3.6, some maintenance requests return the second one.
+const DENIALS: [&str; 2] = ["etcdserver: permission denied", "auth: permission denied"];
+
+/// A request that needs a right.
+#[derive(Debug, Clone, Copy)]
+pub enum Request<'a> {
+    /// Reading and writing the keys with this prefix, and their leases and watches.
+    Keys(&'a str),
+    /// The status. Versions that deny the member list deny the status too, which is requested first.
+    Status,
+    /// The hash of a member's content.
+    Hash,
+    /// A maintenance task.
+    Maintenance(Maintenance),
+}
+
+impl Request<'_> {
+    /// Returns the missing right and how to get it, if `reason` is etcd's denial of this request.
+    pub fn missing_right(self, reason: &str) -> Option<String> {
+        if !DENIALS.iter().any(|denial| reason.contains(denial)) {
+            return None;
+        }
+        let (request, versions) = match self {
+            Self::Keys(prefix) => {
+                return Some(format!(
+                    "the user may not read and write keys that begin with {prefix}: allow it (etcdctl role \
+                     grant-permission ROLE --prefix readwrite {prefix}), or take another --user"
+                ));
+            }
+            Self::Status => ("a member's status", " in etcd 3.4 from 3.4.42 on, 3.5.28 to 3.5.31 and 3.6.0 to 3.6.11"),
+            Self::Hash => ("comparing the members' content (unless you add --skip replication)", ""),
+            Self::Maintenance(Maintenance::Compact) => {
+                ("compact needs the right to read laggard/, and", " from etcd 3.4.42, 3.5.28 and 3.6.9 on")
+            }
+            Self::Maintenance(Maintenance::MoveLeader) => ("move-leader", " from etcd 3.4.42, 3.5.28 and 3.6.0 on"),
+            Self::Maintenance(Maintenance::Defrag) => ("defrag", ""),
+            Self::Maintenance(Maintenance::Snapshot) => ("snapshot", ""),
+            Self::Maintenance(Maintenance::Restart | Maintenance::Upgrade { .. } | Maintenance::Replace) => {
+                ("changing members", "")
+            }
+        };
+        Some(format!(
+            "{request} needs the role root{versions}: grant it (etcdctl user grant-role USER root), or take another --user"
+        ))
+    }
+
+    /// Adds the missing right to `reason` if it is a denial, and returns any other reason as it is.
+    pub fn explain(self, reason: String) -> String {
+        match self.missing_right(&reason) {
+            Some(advice) => format!("{advice} ({reason})"),
+            None => reason,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_denials_by_etcd_are_explained() {
+        assert!(Request::Status.explain("etcdserver: permission denied".into()).contains("role root"));
+        for reason in ["permission denied", "open member/snap/db.tmp: permission denied", "no answer within 2 s"] {
+            assert_eq!(Request::Maintenance(Maintenance::Defrag).explain(reason.into()), reason);
+        }
+    }
+}
