@@ -1,6 +1,7 @@
 //! How members are spoken to: in plain text or by TLS, and as which user of etcd.
 
 pub mod refusal;
+pub mod rights;
 mod tls;
 mod user;
 

@@ -10,6 +10,7 @@ use etcd_client::{
 
 use super::finding::{CheckError, in_words};
 use crate::cluster;
+use crate::cluster::access::rights::Request;
 use crate::cluster::address::Address;
 use crate::cluster::client::{self, reason};
 use crate::cluster::sockets::Sockets;
@@ -136,7 +137,8 @@ impl Member {
 
     /// Returns the hash of its content up to a revision.
     pub(super) async fn hash_kv(&self, revision: i64) -> Answered<HashKvResponse> {
-        self.call("a request for the hash", self.client.maintenance_client().hash_kv(revision)).await
+        let answer = client::within(CALL_TIMEOUT, self.client.maintenance_client().hash_kv(revision)).await;
+        answer.map_err(|reason| self.unanswered("a request for the hash", &Request::Hash.explain(reason)))
     }
 
     /// Grants a lease with this id, and returns its time to live in seconds, which may be longer than requested.
