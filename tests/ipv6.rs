@@ -12,22 +12,24 @@ use end_to_end::{beside_one, beside_others, run};
 
 const IPV4: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const IPV6: IpAddr = IpAddr::V6(Ipv6Addr::LOCALHOST);
-const LOAD: &str = "--rate 20 --warm-up 0 --duration 4 --attach leader --target leader --at 1 --for 2";
+const LOAD: &str = "--rate 20 --warm-up 0 --duration 4 --attach target --target leader --at 1 --for 2";
 const DELAY: &str = "--fault delay --value 200ms";
 
 /// Checks that the workload felt the delay, and that no rule is left.
 fn assert_delayed(home: &Home) {
     let recorded = Recorded::labelled(&home.place.results(), "delay");
-    let applied_ns = recorded.faults[0].applied_ns.unwrap();
+    let fault = &recorded.faults[0];
+    // The end of the fault releases held packets early.
+    let delayed_ns = fault.applied_ns.unwrap()..fault.asked_clear_ns.unwrap() - 300_000_000;
     let fastest_ns = recorded
         .rows()
         .iter()
-        .filter(|operation| (applied_ns..applied_ns + 1_000_000_000).contains(&operation.intended_ns))
+        .filter(|operation| delayed_ns.contains(&operation.intended_ns))
         .map(|operation| operation.end_ns - operation.intended_ns)
         .min();
-    assert!(fastest_ns >= Some(200_000_000), "{fastest_ns:?}");
-    assert!(recorded.faults[0].evidence.contains("through it"), "{}", recorded.faults[0].evidence);
-    assert!(recorded.faults[0].clear_confirmed_ns.is_some());
+    assert!(fastest_ns >= Some(200_000_000), "{fastest_ns:?} {fault:?} {:?}", recorded.manifest.warnings);
+    assert!(fault.evidence.contains("through it"), "{}", fault.evidence);
+    assert!(fault.clear_confirmed_ns.is_some());
     let rules = shell("for save in iptables iptables-legacy ip6tables ip6tables-legacy; do $save-save -t mangle; done");
     assert!(!rules.contains("LAGGARD"), "{rules}");
 }

@@ -72,7 +72,7 @@ impl Member {
 
     /// Requests its status. The error is the reason why it does not answer.
     pub(super) async fn status(&self) -> std::result::Result<StatusResponse, String> {
-        client::status(&mut self.client.clone(), STATUS_TIMEOUT).await
+        client::status(&mut self.client.clone(), STATUS_TIMEOUT).await.map_err(|reason| Request::Status.explain(reason))
     }
 
     /// Returns the names in its member list.
