@@ -1,6 +1,6 @@
 //! Starts etcd clusters that the recorder does not manage: plain processes on loopback, as users run them.
 
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{IpAddr, Ipv4Addr, TcpListener};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -8,6 +8,8 @@ use crate::Finished;
 use crate::certificates::Certificates;
 use crate::processes::wait_until;
 use crate::user_home::etcdctl;
+
+const LOOPBACK: [IpAddr; 2] = [IpAddr::V4(Ipv4Addr::LOCALHOST); 2];
 
 /// Running members; they are killed when the value is dropped.
 #[derive(Debug)]
@@ -35,7 +37,7 @@ impl Foreign {
     /// # Panics
     /// When they do not come up.
     pub fn start_program(program: &str, nodes: usize, flags: &str) -> Self {
-        Self::start_with(program, "http", nodes, flags, "")
+        Self::start_with(program, LOOPBACK, "http", nodes, flags, "")
     }
 
     /// As [`Foreign::start`], with clients that speak TLS by the certificate of this name.
@@ -47,7 +49,7 @@ impl Foreign {
         let flags = format!("--cert-file={} --key-file={} {flags}", certificate.display(), key.display());
         let client =
             format!("--cert {} --key {}", made.file("member.pem").display(), made.file("member.key").display());
-        Self::start_with("etcd", "https", nodes, &flags, &format!("--insecure-skip-tls-verify {client}"))
+        Self::start_at(LOOPBACK, "https", nodes, &flags, &format!("--insecure-skip-tls-verify {client}"))
     }
 
     /// Makes the members ask for users. There is `root`, and `guest` who may do nothing, both with this password.
@@ -75,11 +77,19 @@ impl Foreign {
         etcdctl(&self.endpoints[0], &format!("{} {arguments}", self.options))
     }
 
-    fn start_with(program: &str, scheme: &str, nodes: usize, flags: &str, options: &str) -> Self {
+    /// Starts members that serve clients at the first of `hosts` and peers at the second. `options` are etcdctl's.
+    ///
+    /// # Panics
+    /// When they do not come up.
+    pub fn start_at(hosts: [IpAddr; 2], scheme: &str, nodes: usize, flags: &str, options: &str) -> Self {
+        Self::start_with("etcd", hosts, scheme, nodes, flags, options)
+    }
+
+    fn start_with(program: &str, hosts: [IpAddr; 2], scheme: &str, nodes: usize, flags: &str, options: &str) -> Self {
         let data = tempfile::Builder::new().prefix("laggard-").tempdir().expect("a temporary folder can be made");
         // Held until all are known, so that no two are the same.
         let held: Vec<_> =
-            (0..2 * nodes).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).expect("a port is free")).collect();
+            (0..2 * nodes).map(|index| TcpListener::bind((hosts[index / nodes], 0)).expect("a port is free")).collect();
         let addresses: Vec<_> =
             held.iter().map(|listener| listener.local_addr().expect("it is bound").to_string()).collect();
         drop(held);

@@ -33,12 +33,16 @@ impl Place {
             "- Build: {}",
             if cfg!(debug_assertions) { "debug; numbers are of a release build" } else { "release" }
         );
-        Self { ticks: host_info::cpu_ticks(), clocks_apart_ns: unix_ns() - monotonic_ns(), others_percent }
+        Self {
+            ticks: host_info::cpu_ticks().expect("/proc/stat can be read"),
+            clocks_apart_ns: unix_ns() - monotonic_ns(),
+            others_percent,
+        }
     }
 
     /// Prints what disturbed the measurement, if anything did.
     pub(crate) fn judge(&self) {
-        let (steal, total) = host_info::cpu_ticks();
+        let (steal, total) = host_info::cpu_ticks().expect("/proc/stat can be read");
         let steal_percent = 100.0 * (steal - self.ticks.0) as f64 / (total - self.ticks.1).max(1) as f64;
         let step_ns = (unix_ns() - monotonic_ns() - self.clocks_apart_ns).abs();
         println!("\nSteal while it was measured: {steal_percent:.2} %.");

@@ -11,6 +11,7 @@ use run_folder::DEFAULT_RESULTS_DIR;
 use super::EtcdOptions;
 use crate::cluster::addresses::{self, Endpoint};
 use crate::docker::clusters;
+use crate::system::error::{self, Error};
 use crate::system::units;
 
 /// Places that a run needs on this machine, and what its cluster runs in.
@@ -49,12 +50,19 @@ pub struct Places {
 pub struct ExternalOptions {
     /// Where the members at --endpoints serve /metrics, in any order [default: at their client port, else where the
     /// settings of a member on this machine say]
-    // The full path keeps clap from taking the list for a repeated option.
-    #[arg(long, value_name = "HOST:PORT,...", value_parser = addresses::parse_metrics, requires = "endpoints", help_heading = "Cluster")]
-    pub metrics_endpoints: Option<std::vec::Vec<Endpoint>>,
+    #[arg(long, value_name = "HOST:PORT,...", requires = "endpoints", help_heading = "Cluster")]
+    metrics_endpoints: Option<String>,
     /// Storage quota of the members at --endpoints, as in 8GiB, where they do not report it
     #[arg(long, value_name = "SIZE", value_parser = parse_quota, requires = "endpoints", help_heading = "Cluster")]
     pub quota: Option<u64>,
+}
+
+impl ExternalOptions {
+    /// Parses `--metrics-endpoints`, and resolves its names.
+    pub fn metrics_endpoints(&self) -> error::Result<Option<Vec<Endpoint>>> {
+        let endpoints = self.metrics_endpoints.as_deref().map(addresses::parse_metrics).transpose();
+        endpoints.map_err(|problem| Error::usage(format!("--metrics-endpoints: {problem}")))
+    }
 }
 
 fn parse_quota(text: &str) -> Result<u64, String> {
@@ -84,7 +92,7 @@ impl Places {
 /// Backends in `--cluster`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ClusterKind {
-    /// An etcd cluster in containers on this machine, if one runs, else a temporary sandbox; stops if other clients use the containers
+    /// An etcd cluster in containers on this machine, if one runs, else a temporary sandbox; asks first on a terminal, and stops if other clients use the containers
     Auto,
     /// Containers on this machine, even if other clients use them; new ones if none run
     Docker,

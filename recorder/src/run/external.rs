@@ -70,6 +70,8 @@ pub(super) fn find(places: &Places) -> Result<Found> {
     let typed = places.endpoints.as_deref().ok_or_else(|| Error::usage("--endpoints has to name the members"))?;
     let endpoints = addresses::parse(typed)?;
     check(&endpoints, places.allow_remote)?;
+    // Also in a dry run.
+    places.external.metrics_endpoints()?;
     let access = addresses::access(&endpoints)?;
     let survey = runtime()?.block_on(Survey::new(endpoints, &access)).without_learners();
     let version = common_version(survey.answers().map(|answer| answer.status.version()));
@@ -158,14 +160,6 @@ pub(super) fn apply(specs: &mut [&mut RunSpec], found: &Found) -> Result<()> {
 /// Refuses a fault on packets that its rules would miss.
 fn check_packets(fault: &FaultSpec, found: &Found) -> Result<()> {
     let (kind, endpoints) = (fault.effect.kind(), &found.members.endpoints);
-    if let Some(endpoint) =
-        endpoints.iter().find(|endpoint| endpoint.address.tcp().is_some_and(|address| address.is_ipv6()))
-    {
-        return Err(Error::usage(format!(
-            "--fault {kind}: {} has an IPv6 address, and packets are held for IPv4 only; name its IPv4 address",
-            endpoint.name
-        )));
-    }
     let has_socket_file = endpoints.iter().any(|endpoint| endpoint.address.tcp().is_none());
     let lacks_ports = found.members.processes.iter().any(|process| process.ports.is_empty());
     if has_socket_file && fault.scope == Scope::Clients || lacks_ports {

@@ -86,7 +86,7 @@ async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &Run
 /// Finds the metrics of a new cluster and, where it matters, its quota.
 async fn inspect(planned: &PlannedRun, cluster: &mut Cluster) -> Result<()> {
     let options = &planned.places.external;
-    let pages = cluster.locate_metrics(options.metrics_endpoints.as_deref()).await?;
+    let pages = cluster.locate_metrics(options.metrics_endpoints()?.as_deref()).await?;
     if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() {
         cluster.read_quota(&pages, options.quota).await;
     }

@@ -41,8 +41,9 @@ pub(super) fn find(typed: &TuneCommand) -> Result<Found> {
         |option: &str, text: &Option<String>| text.as_ref().map(|text| units::time_us(option, text)).transpose();
     let (rtt_us, jitter_us) = (time_us("--rtt", &typed.rtt)?, time_us("--jitter", &typed.jitter)?.unwrap_or(0));
     let asked_fsync_us = time_us("--fsync", &typed.fsync)?;
-    let named = typed.places.external.metrics_endpoints.as_deref();
-    let seen = typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?, named)).transpose()?;
+    let named = typed.places.external.metrics_endpoints()?;
+    let seen =
+        typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?, named.as_deref())).transpose()?;
     let (rtt_us, of_network) = match (rtt_us, &seen) {
         (Some(rtt_us), _) => (rtt_us, "as given"),
         (None, Some(seen)) => (seen.rtt_us, seen.rtt_source),

@@ -5,6 +5,7 @@ use run_folder::spec::{FaultSpec, Maintenance};
 use super::fault_task::{choose_targets, conclude, wait_for_time};
 use super::window::{Stretch, asked_events};
 use super::{EndSignals, Injected, Run};
+use crate::cluster::access::rights::Request;
 use crate::cluster::maintenance::MaintenanceResult;
 use crate::faults::Mechanism;
 use crate::system::clock::ms_to_ns;
@@ -50,7 +51,7 @@ pub(super) async fn execute(
         let MaintenanceResult { seen, killed } = result.unwrap_or_else(|error| Err(error.to_string()).into());
         event.confirmed = Some(seen.is_ok());
         event.confirmed_ns = seen.is_ok().then_some(due_ns);
-        event.evidence = seen.unwrap_or_else(|problem| problem);
+        event.evidence = seen.unwrap_or_else(|problem| Request::Maintenance(task).explain(problem));
         if let Some(killed) = killed {
             let name = &context.cluster.members[event.target as usize].name;
             event.evidence = format!("it {killed}; {}", event.evidence);

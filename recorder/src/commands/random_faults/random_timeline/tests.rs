@@ -38,6 +38,7 @@ fn what_is_typed_is_what_was_drawn() {
         endpoints: None,
         hosts: Vec::new(),
         allow_remote: false,
+        external: crate::cli::ExternalOptions::default(),
     };
     for timeline in many() {
         let planned = command_line::plan(&timeline, &places);
