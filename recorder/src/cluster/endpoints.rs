@@ -97,6 +97,7 @@ impl Cluster {
             self.version = etcd::common_version(seen.iter().map(|answer| answer.status.version()));
         }
         self.voters = count_voters(seen.iter().copied());
+        let processes = if let Platform::Endpoints(processes) = &self.platform { &processes[..] } else { &[] };
         let mut identities = Vec::new();
         for (index, (member, answer)) in self.members.iter_mut().zip(&answers).enumerate() {
             let Ok(seen) = answer else { continue };
@@ -107,7 +108,8 @@ impl Cluster {
             member.id.set(seen.identity().member);
             let listed = seen.list.iter().flat_map(|list| list.members()).find(|listed| listed.id() == member.id.get());
             if let Some(url) = listed.and_then(|listed| listed.peer_urls().first()) {
-                member.peer_address = peer_address(url, member.peer_address);
+                let listeners = processes.get(index).map_or(&[][..], |process| &process.listeners);
+                member.peer_address = peer_address(url, listeners, member.peer_address);
             }
             identities.push((member.name.as_str(), seen.identity()));
         }
@@ -118,11 +120,16 @@ impl Cluster {
     }
 }
 
-/// Returns the address of a peer URL. A host name is taken for the host that clients connect to.
-fn peer_address(url: &str, client: SocketAddr) -> SocketAddr {
+/// Returns the address of a peer URL. For a host name, that is where the member listens on that port, else `fallback`'s
+/// host.
+fn peer_address(url: &str, listeners: &[SocketAddr], fallback: SocketAddr) -> SocketAddr {
     let address = url.rsplit("://").next().unwrap_or_default().trim_end_matches('/');
-    let port = || address.rsplit(':').next()?.parse().ok();
-    address.parse().unwrap_or_else(|_| SocketAddr::new(client.ip(), port().unwrap_or(client.port())))
+    if let Ok(address) = address.parse() {
+        return address;
+    }
+    let port = address.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or(fallback.port());
+    let listener = listeners.iter().find(|listener| listener.port() == port && !listener.ip().is_unspecified());
+    listener.copied().unwrap_or(SocketAddr::new(fallback.ip(), port))
 }
 
 /// Returns the number of voting members; `None` if no member lists them.
@@ -152,6 +159,15 @@ pub fn check(endpoints: &[Endpoint], allow_remote: bool) -> Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_peer_host_name_stands_for_the_members_listener() {
+        let listeners = ["[::1]:2380", "0.0.0.0:2390"].map(|address| address.parse().unwrap());
+        let client = "127.0.0.1:2379".parse().unwrap();
+        let addresses = ["http://node1:2380", "https://node1:2390/", "http://10.0.0.1:2380"]
+            .map(|url| peer_address(url, &listeners, client).to_string());
+        assert_eq!(addresses, ["[::1]:2380", "127.0.0.1:2390", "10.0.0.1:2380"]);
+    }
 
     #[test]
     fn only_addresses_of_this_machine_are_loaded_unasked() {

@@ -1,5 +1,6 @@
 //! Finds the processes of members that run on this machine and were started by others, by the ports that they listen on.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
 
@@ -12,14 +13,24 @@ use crate::system::is_own_address;
 
 /// The end of the path of the database that every member keeps open, and no gateway or proxy has.
 const DATABASE: &str = "member/snap/db";
+const NO_PROCESS: &str = "no process of this machine listens there, so the member cannot be slowed";
+const OTHER_USER: &str =
+    "the process that listens there belongs to another user; start the recorder as that user or as root";
 
 /// A member's process.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LocalProcess {
     /// Its id.
     pub id: i32,
-    /// Ports that it listens on, for clients and for other members.
-    pub ports: Vec<u16>,
+    /// TCP addresses that it listens on, for clients and for other members.
+    pub listeners: Vec<SocketAddr>,
+}
+
+impl LocalProcess {
+    /// Returns the ports that it listens on.
+    pub fn ports(&self) -> Vec<u16> {
+        self.listeners.iter().map(SocketAddr::port).collect::<BTreeSet<_>>().into_iter().collect()
+    }
 }
 
 /// Returns the members' processes that listen at these addresses. Fails if one is not proven to be a member.
@@ -41,17 +52,13 @@ fn process_at(address: Address, sockets: &[Socket]) -> std::result::Result<Local
     let name = name.trim_end();
     let has_database = files.iter().any(|file| file.ends_with(DATABASE));
     let problem = match (name.starts_with("etcd"), has_database) {
-        (true, true) => return Ok(LocalProcess { id, ports: listening_ports(&files, sockets) }),
+        (true, true) => return Ok(LocalProcess { id, listeners: listeners(&files, sockets) }),
         (true, false) => "which has no database, so it is a gateway or proxy; name the members' own addresses",
         (false, true) => "which has etcd built in, so a fault would hit all of it; use --cluster sandbox",
         (false, false) => "which is not etcd; if it forwards connections, start the recorder where the member runs",
     };
     Err(format!("{name} (process {id}) listens there, {problem}, or record without a fault"))
 }
-
-const NO_PROCESS: &str = "no process of this machine listens there, so the member cannot be slowed";
-const OTHER_USER: &str =
-    "the process that listens there belongs to another user; start the recorder as that user or as root";
 
 fn tcp_listener(address: SocketAddr, sockets: &[Socket]) -> std::result::Result<i32, &'static str> {
     let listener = sockets.iter().find(|socket| {
@@ -71,12 +78,9 @@ fn unix_listener(socket: UnixAddr) -> std::result::Result<i32, &'static str> {
     Ok(peer.ok_or(NO_PROCESS)?.pid())
 }
 
-fn listening_ports(files: &[String], sockets: &[Socket]) -> Vec<u16> {
+fn listeners(files: &[String], sockets: &[Socket]) -> Vec<SocketAddr> {
     let listeners = sockets.iter().filter(|socket| socket.is_listening && files.contains(&socket_file(socket)));
-    let mut ports: Vec<_> = listeners.map(|socket| socket.local.port()).collect();
-    ports.sort_unstable();
-    ports.dedup();
-    ports
+    listeners.map(|socket| socket.local).collect()
 }
 
 /// Returns the ids of all processes.

@@ -161,7 +161,7 @@ pub(super) fn apply(specs: &mut [&mut RunSpec], found: &Found) -> Result<()> {
 fn check_packets(fault: &FaultSpec, found: &Found) -> Result<()> {
     let (kind, endpoints) = (fault.effect.kind(), &found.members.endpoints);
     let has_socket_file = endpoints.iter().any(|endpoint| endpoint.address.tcp().is_none());
-    let lacks_ports = found.members.processes.iter().any(|process| process.ports.is_empty());
+    let lacks_ports = found.members.processes.iter().any(|process| process.listeners.is_empty());
     if has_socket_file && fault.scope == Scope::Clients || lacks_ports {
         return Err(Error::usage(format!(
             "--fault {kind}: traffic through a Unix socket has no packets; use --fault pause or cpu"
