@@ -68,7 +68,7 @@ pub use writer::{FaultsWriter, OperationsWriter, SamplesWriter};
 /// would take such a run for one with a single fault. Version 3 has maintenance and leases; version 4 has lists, locks,
 /// watches, repeated requests, Kubernetes' leases, upgrades and replaced members. Each run is written in the lowest version
 /// that has all of it, so that older programs go on reading the others.
-pub const FORMAT_VERSION: u32 = 5;
+pub const FORMAT_VERSION: u32 = 6;
 /// The lowest version that is written.
 pub const BASE_FORMAT_VERSION: u32 = 2;
 

@@ -18,7 +18,7 @@ pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
 pub use self::other_clients::{LeaseKind, LeaseSpec, LockSpec, OnTimeout, TimeoutSpec};
 use crate::operation::Kind;
-use crate::{BASE_FORMAT_VERSION, FORMAT_VERSION, Label};
+use crate::{BASE_FORMAT_VERSION, Label};
 
 /// Of more faults than this, equal ones are described once.
 const FAULTS_NAMED_MAX: usize = 4;
@@ -54,7 +54,7 @@ impl RunSpec {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
         if self.cluster.backend == Backend::Hosts {
-            FORMAT_VERSION
+            5
         } else if workload.mix.list > 0 || has_kubernetes_leases || has_others || self.faults().any(changes_member) {
             4
         } else if workload.leases.is_some() || self.faults().any(|fault| fault.effect.is_maintenance()) {

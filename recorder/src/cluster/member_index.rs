@@ -1,5 +1,6 @@
 //! Numbers members by etcd's ids. A leader, or the member behind a load balancer, need not be one of the endpoints.
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
 use super::addresses::Endpoint;
@@ -8,10 +9,12 @@ use crate::system::lock;
 
 /// Maps etcd's ids to indices: first the members at the endpoints, then outside members in the order in which they are
 /// first seen. Clones share these.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct MemberIndex {
     members: Vec<MemberId>,
     outside: Arc<Mutex<Vec<u64>>>,
+    /// Whether an outside member has responded.
+    has_outside_responder: Arc<AtomicBool>,
     /// The endpoints of an external cluster, which may lead to other members than expected; empty for other clusters.
     endpoints: Arc<[Endpoint]>,
 }
@@ -20,7 +23,7 @@ impl MemberIndex {
     /// Returns the index of members whose addresses lead to no others.
     pub(super) fn new(members: &[Member]) -> Self {
         let members = members.iter().map(|member| member.id.clone()).collect();
-        Self { members, outside: Arc::default(), endpoints: Arc::default() }
+        Self { members, ..Self::default() }
     }
 
     /// Returns the index of the members at these endpoints, which are in the same order.
@@ -59,8 +62,15 @@ impl MemberIndex {
         if self.members[endpoint].get() == 0 && !self.is_shared(endpoint) {
             // The member was down at the start.
             self.members[endpoint].set(id);
+        } else {
+            self.has_outside_responder.store(true, Ordering::Relaxed);
         }
         self.resolve(id)
+    }
+
+    /// Whether rows and samples may belong to outside members.
+    pub fn has_outside_responders(&self) -> bool {
+        self.has_outside_responder.load(Ordering::Relaxed) || self.endpoints.iter().any(Endpoint::is_shared)
     }
 
     /// Whether a member is known to belong to the cluster.
@@ -99,7 +109,7 @@ mod tests {
         members[0].set(10);
         let mut endpoints = crate::cluster::addresses::parse("127.0.0.1:1,127.0.0.1:2,127.0.0.1:3").unwrap();
         endpoints[2].member_ids = vec![10, 30];
-        let index = MemberIndex { members, outside: Arc::default(), endpoints: endpoints.into() };
+        let index = MemberIndex { members, endpoints: endpoints.into(), ..MemberIndex::default() };
         assert_eq!(index.responder(0, 10), Some(0));
         assert_eq!(index.responder(2, 10), Some(0));
         assert_eq!(index.responder(2, 30), Some(3));

@@ -15,6 +15,8 @@ use crate::workload::saturation;
 
 /// A workload that ended this long before its fault was healed leaves part of the window without load.
 const IDLE_WINDOW_NS: i64 = 500_000_000;
+/// Older readers take a row of a member outside the endpoints for a damaged one.
+const OUTSIDE_MEMBERS_FORMAT_VERSION: u32 = 6;
 
 pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
     Manifest {
@@ -73,6 +75,9 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
 /// Adds the ids of members that were unknown so far. A member that was replaced keeps the id that it had at the start.
 pub(super) fn member_ids(manifest: &mut Manifest, cluster: &Cluster) {
     manifest.cluster.outside_leaders = cluster.member_index.outside_ids().into_iter().map(hexadecimal).collect();
+    if cluster.member_index.has_outside_responders() {
+        manifest.format_version = manifest.format_version.max(OUTSIDE_MEMBERS_FORMAT_VERSION);
+    }
     if cluster.is_endpoints() {
         for (recorded, member) in manifest.cluster.members.iter_mut().zip(&cluster.members) {
             recorded.id = hexadecimal(member.id.get());
