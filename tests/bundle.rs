@@ -1,6 +1,6 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
-use end_to_end::recorded::{FORMAT_1, FORMAT_3, FORMAT_4, NOTEBOOKS};
+use end_to_end::recorded::{FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_6, NOTEBOOKS};
 use end_to_end::{Workplace, run, with_full_load};
 
 #[test]
@@ -65,4 +65,15 @@ fn a_recording_of_format_4_opens_whole() {
     }
     of("verdict");
     of("check");
+}
+
+#[test]
+fn a_recording_of_format_6_opens_whole() {
+    let place = Workplace::with_runs(FORMAT_6, &["balanced"]);
+    let mut query = place.analyze("query --format csv");
+    let members = run(query.arg("select member, count(*) as rows from operations group by member order by member"));
+    assert_eq!(members.expect_code(0).stdout, "member,rows\n1,22\n2,18\n3,20\n");
+    assert_eq!(place.table("verdict")[0]["leader_changes"], 0);
+    let checks = run(&mut place.analyze("check --format csv")).expect_code(5).stdout;
+    assert!(checks.lines().any(|line| line.contains(",row_fields,") && line.contains(",held,")), "{checks}");
 }

@@ -27,6 +27,9 @@ pub const FORMAT_3: &str = "tests/fixtures/format3.tar.zst";
 /// A run of the fourth version, with a lock, a watch, lists, repeated requests and a replaced member.
 pub const FORMAT_4: &str = "tests/fixtures/format4.tar.zst";
 
+/// A run of the sixth version, through a grpc-proxy in front of three members.
+pub const FORMAT_6: &str = "tests/fixtures/format6.tar.zst";
+
 impl Workplace {
     /// A new one whose results are the runs with these labels in a bundle of this repository, and its sweeps.
     ///

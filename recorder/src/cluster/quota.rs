@@ -17,6 +17,8 @@ const LEFT_FREE: u64 = 8;
 /// While the quota is unknown, the database may grow by one part in this many, or by [`UNKNOWN_GROWTH_BYTES`].
 const UNKNOWN_GROWTH: u64 = 16;
 const UNKNOWN_GROWTH_BYTES: u64 = 8 << 20;
+/// The smallest quota that is reckoned with.
+const UNKNOWN_QUOTA_BYTES_MIN: u64 = 16 << 20;
 /// Pause between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// The same where less than [`SMALL_BYTES`] are free, which the fastest clients fill within that pause.
@@ -53,8 +55,9 @@ impl Quota {
     /// Returns the limit for a database of this size whose quota is unknown.
     pub(super) fn unknown(db_bytes: u64) -> Self {
         let grown = db_bytes + UNKNOWN_GROWTH_BYTES.max(db_bytes / UNKNOWN_GROWTH);
-        let may_be_default = db_bytes < DEFAULT_QUOTA_BYTES;
-        Self::Unknown { allowed_bytes: if may_be_default { grown.min(usable(DEFAULT_QUOTA_BYTES)) } else { grown } }
+        // Most quotas are powers of two. Staying below the next one protects them however many runs follow each other.
+        let likely_quota = db_bytes.max(UNKNOWN_QUOTA_BYTES_MIN).next_power_of_two();
+        Self::Unknown { allowed_bytes: grown.min(usable(likely_quota)) }
     }
 
     fn allowed_bytes(self) -> u64 {
@@ -189,7 +192,7 @@ mod tests {
 
     #[test]
     fn an_unknown_quota_allows_little_growth() {
-        let allowed_mib = [0, 100, 1600, 1780, 4096].map(|mib| Quota::unknown(mib << 20).allowed_bytes() >> 20);
-        assert_eq!(allowed_mib, [8, 108, 1700, 1792, 4352]);
+        let allowed_mib = [0, 9, 15, 100, 1600, 1780, 4100].map(|mib| Quota::unknown(mib << 20).allowed_bytes() >> 20);
+        assert_eq!(allowed_mib, [8, 14, 14, 108, 1700, 1792, 4356]);
     }
 }
