@@ -124,6 +124,7 @@ pub fn reason(error: &etcd_client::Error) -> String {
         if let Some(io) = inner.downcast_ref::<std::io::Error>() {
             match access::tls_problem(io) {
                 Some(problem) => return problem,
+                None if io.kind() == std::io::ErrorKind::NotFound => return "no such socket".to_owned(),
                 None if io.get_ref().is_none() => return io.kind().to_string(),
                 None => {}
             }
