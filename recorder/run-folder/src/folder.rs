@@ -277,6 +277,8 @@ mod tests {
         assert!(killed.dir().exists(), "its recorder may be about to lock the journal");
         let journal = File::options().write(true).open(killed.operations_journal()).unwrap();
         journal.set_modified(std::time::SystemTime::now() - 2 * NEW).unwrap();
+        // A process that another test has just forked holds a copy of the dropped lock until it runs its program.
+        journal.lock().and_then(|()| journal.unlock()).unwrap();
         RunFolder::remove_unbegun(results.path()).unwrap();
         let left = RunFolder::list(results.path()).unwrap();
         assert_eq!(left.iter().map(|run| run.label().as_str()).collect::<Vec<_>>(), ["live", "begun", "older"]);

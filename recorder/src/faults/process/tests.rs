@@ -59,6 +59,11 @@ impl Busy {
         std::thread::sleep(of);
         (process.cpu_ns().unwrap() - before_ns) as f64 / (monotonic_ns() - from_ns) as f64 * 100.0
     }
+
+    /// Whether it soon uses more than `percent` of a CPU. Other tests can starve it for a while.
+    fn exceeds(&self, percent: f64) -> bool {
+        (0..15).any(|_| self.percent(Duration::from_millis(500)) > percent)
+    }
 }
 
 impl Drop for Busy {
@@ -158,18 +163,13 @@ fn check_limit(mechanism: Mechanism) {
     fault.inject().unwrap();
     let limited = busy.percent(Duration::from_millis(1500));
     fault.set_strength(0.0).unwrap();
-    let unlimited = busy.percent(Duration::from_millis(500));
+    assert!(busy.exceeds(9.0), "still limited at strength 0");
     fault.set_strength(1.0).unwrap();
     let again = busy.percent(Duration::from_millis(1000));
     let commands = fault.commands();
     let seen = healed(fault);
-    let after = busy.percent(Duration::from_millis(500));
-    println!(
-        "{limited:.1} % limited, {unlimited:.1} % not, {again:.1} % again, {after:.1} % after; {seen:?}\n{commands}"
-    );
+    assert!(busy.exceeds(9.0), "still limited after the fault");
     assert!(limited <= 9.0 && again <= 9.0, "{limited} {again}");
-    // On a busy machine it may get much less than a whole CPU, but more than under its limit.
-    assert!(unlimited > 1.2 * limited && after > 1.2 * limited, "{limited} {unlimited} {after}");
     assert!(seen.times > 5 && seen.held_still_ns > 500_000_000, "{seen:?}");
     assert!(seen.first_seen_ns.is_some() && seen.seen_running_ns.is_some(), "{seen:?}");
     assert!(seen.cpu_used_ns.unwrap() < 1_500_000_000 && seen.cpu_before_ns.unwrap() > 0, "{seen:?}");
