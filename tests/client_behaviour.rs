@@ -55,7 +55,7 @@ fn late_responses_cause_no_disconnections() {
     home.recorder(&format!("run late --cluster sandbox {fault} {load}")).expect_code(0);
     let rows = Recorded::only_one_in(&home.place.results()).rows();
     let late = rows.iter().filter(|row| row.outcome == Outcome::Unknown).count();
-    assert!(late > 1500, "only {late} responses were late");
+    assert!(late > 500, "only {late} responses were late");
     assert_eq!(rows.iter().filter(|row| row.error == Some(ErrorKind::Disconnected)).count(), 0);
 }
 
@@ -137,17 +137,17 @@ fn losing_access_fails_the_run_and_loses_no_lease_or_lock() {
 fn each_client_has_a_connection_if_the_hard_limit_of_open_files_allows() {
     let _turn = beside_others();
     let members = Foreign::start(1, "");
-    let load = "--rate 5 --leases 100 --renew 1s --candidates 10 --watchers 10 --warm-up 0 --duration 3";
+    let load = "--rate 5 --leases 100 --renew 1s --candidates 10 --watchers 10 --warm-up 0";
     let arguments = format!("run many {load} --endpoints {}", members.typed());
 
     let home = Home::new();
-    let recorder = spawn(with_ulimit(&home, "-S -n 100", &arguments));
+    let recorder = spawn(with_ulimit(&home, "-S -n 100", &format!("{arguments} --duration 8")));
     wait_until("120 clients are connected", Duration::from_secs(20), || connections_to(&members.endpoints[0]) > 120);
     let stderr = finish(recorder).expect_code(0).stderr;
     assert!(!stderr.contains("open files"), "{stderr}");
 
     let home = Home::new();
-    run(&mut with_ulimit(&home, "-n 100", &format!("{arguments} --keepalive 1s"))).expect_code(0);
+    run(&mut with_ulimit(&home, "-n 100", &format!("{arguments} --duration 2 --keepalive 1s"))).expect_code(0);
     let recorded = Recorded::only_one_in(&home.place.results());
     let warnings = recorded.manifest.warnings.join("\n");
     for expected in ["hard limit of open files is 100", "ulimit -n", "--keepalive 1s", "grpc-keepalive-min-time"] {

@@ -19,7 +19,8 @@ use run_folder::operation::{ErrorKind, Kind};
 const TARGET: usize = 1;
 /// A renewal that is due after 4.7 s and fails after 6 s is in time; one that fails 16 s after the last response is not.
 const TTL_S: u32 = 14;
-const FAULT_START: Duration = Duration::from_secs(8);
+/// Leaves time to start etcdctl repeatedly on a busy machine.
+const FAULT_START: Duration = Duration::from_secs(16);
 /// Longer than any client needs to leave the member.
 const FAULT_LENGTH: Duration = Duration::from_secs(20);
 const SETUP_TIMEOUT: Duration = Duration::from_secs(30);
@@ -62,7 +63,9 @@ impl ClientNetwork {
     /// Returns how many streams of a gRPC method are open at the target, according to its metrics.
     fn streams_at_target(&self, method: &str) -> i32 {
         let script = "exec 3<>/dev/tcp/${0/://}; printf 'GET /metrics HTTP/1.0\\r\\n\\r\\n' >&3; cat <&3";
-        let metrics = run(self.command("bash").args(["-c", script, &self.endpoints[TARGET]])).expect_code(0).stdout;
+        let metrics = run(self.command("timeout").args(["5", "bash", "-c", script, &self.endpoints[TARGET]]))
+            .expect_code(0)
+            .stdout;
         sum_counter(&metrics, "grpc_server_started_total", method)
             - sum_counter(&metrics, "grpc_server_handled_total", method)
     }
@@ -150,6 +153,7 @@ fn etcdctl_outcomes(network: &ClientNetwork, origin: SystemTime) -> Outcomes {
     wait_until("the recorder renews", SETUP_TIMEOUT, || network.streams_at_target("LeaseKeepAlive") == 2);
     let mut lease = network.start_at_target("LeaseKeepAlive", |_| format!("lease keep-alive {id}"));
     let mut lock = network.start_at_target("LeaseKeepAlive", |attempt| format!("lock --ttl {TTL_S} lock{attempt}"));
+    println!("etcdctl was ready after {:?}", origin.elapsed());
     let until_fault = (origin + FAULT_START).duration_since(SystemTime::now()).expect("etcdctl is ready in time");
     std::thread::sleep(until_fault + FAULT_LENGTH);
 
