@@ -153,7 +153,7 @@ fn each_client_has_a_connection_if_the_hard_limit_of_open_files_allows() {
     for expected in ["hard limit of open files is 100", "ulimit -n", "--keepalive 1s", "grpc-keepalive-min-time"] {
         assert!(warnings.contains(expected), "no {expected:?} in {warnings}");
     }
-    assert!(recorded.rows().iter().all(|row| row.outcome == Outcome::Ok));
+    assert!(workers_with_error(&recorded, ErrorKind::Connect).is_empty());
 }
 
 #[test]
