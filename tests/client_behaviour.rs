@@ -55,7 +55,7 @@ fn late_responses_cause_no_disconnections() {
     home.recorder(&format!("run late --cluster sandbox {fault} {load}")).expect_code(0);
     let rows = Recorded::only_one_in(&home.place.results()).rows();
     let late = rows.iter().filter(|row| row.outcome == Outcome::Unknown).count();
-    assert!(late > 500, "only {late} responses were late");
+    assert!(late > 1024, "only {late} responses were late");
     assert_eq!(rows.iter().filter(|row| row.error == Some(ErrorKind::Disconnected)).count(), 0);
 }
 
