@@ -55,7 +55,7 @@ fn late_responses_cause_no_disconnections() {
     home.recorder(&format!("run late --cluster sandbox {fault} {load}")).expect_code(0);
     let rows = Recorded::only_one_in(&home.place.results()).rows();
     let late = rows.iter().filter(|row| row.outcome == Outcome::Unknown).count();
-    assert!(late > 1024, "only {late} responses were late");
+    assert!(late > 1500, "only {late} responses were late");
     assert_eq!(rows.iter().filter(|row| row.error == Some(ErrorKind::Disconnected)).count(), 0);
 }
 
@@ -153,7 +153,7 @@ fn each_client_has_a_connection_if_the_hard_limit_of_open_files_allows() {
     for expected in ["hard limit of open files is 100", "ulimit -n", "--keepalive 1s", "grpc-keepalive-min-time"] {
         assert!(warnings.contains(expected), "no {expected:?} in {warnings}");
     }
-    assert!(workers_with_error(&recorded, ErrorKind::Connect).is_empty());
+    assert!(recorded.rows().iter().all(|row| row.outcome == Outcome::Ok));
 }
 
 #[test]

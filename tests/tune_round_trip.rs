@@ -36,7 +36,8 @@ fn relay(listener: &TcpListener, target: SocketAddr) {
             // TCP's handshake.
             thread::sleep(ROUND_TRIP);
             let server = TcpStream::connect(target)?;
-            let (from_server, to_client) = (server.try_clone()?, client.try_clone()?);
+            let from_server = server.try_clone()?;
+            let to_client = client.try_clone()?;
             thread::spawn(move || copy_delayed(from_server, to_client));
             copy_delayed(client, server)
         });

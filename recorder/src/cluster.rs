@@ -363,7 +363,8 @@ impl Cluster {
     /// machine, so that only ports tell them apart.
     pub fn own_ports(&self, member: usize, scope: Scope) -> Option<Vec<u16>> {
         let Platform::Endpoints(processes) = &self.platform else { return None };
-        let (mut ports, peer_port) = (processes.get(member)?.ports(), self.members[member].peer_address.port());
+        let mut ports = processes.get(member)?.ports();
+        let peer_port = self.members[member].peer_address.port();
         ports.retain(|port| match scope {
             Scope::All => true,
             Scope::Peers => *port == peer_port,

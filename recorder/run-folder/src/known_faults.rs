@@ -164,8 +164,8 @@ pub fn in_version(version: &str) -> impl Iterator<Item = &'static KnownFault> + 
     ALL.iter().filter(move |fault| version.is_some_and(|version| fault.is_in(version)))
 }
 
-/// Describes each bug that can affect a run, as in `etcd 3.5.12: ...`. `versions` are those of the members at its start,
-/// as in the manifest; the versions of its upgrades count too.
+/// Describes each bug that can affect a run, as in `etcd 3.5.12: ...`. `versions` are the members' versions at its
+/// start, as in the manifest; the versions of its upgrades count too.
 pub fn describe_for_run(versions: &str, spec: &RunSpec) -> Vec<String> {
     let upgrades = spec.faults().filter_map(|fault| match fault.effect {
         Effect::Maintain { task: Maintenance::Upgrade { to } } => Some(to.to_string()),

@@ -46,7 +46,7 @@ impl Cluster {
         member.location.run(source.locate()).await
     }
 
-    /// Fetches the pages of `--metrics-endpoints`, and leaves out those of unknown members.
+    /// Fetches the pages of `--metrics-endpoints`, and leaves out unknown members' pages.
     async fn fetch_named(&mut self, named: &[Endpoint]) -> Result<Vec<Scrape>> {
         let mut scrapes = Vec::new();
         let mut unknown = Vec::new();

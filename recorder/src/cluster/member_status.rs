@@ -116,7 +116,7 @@ impl MemberStatusRow {
     }
 
     /// Returns the row of a member from its answer or error.
-    pub fn of(name: &str, address: Address, answer: Result<Answer, String>) -> Self {
+    pub fn from_answer(name: &str, address: Address, answer: Result<Answer, String>) -> Self {
         let (identity, answer) = match answer {
             Ok(answer) => (answer.identity(), answer.status),
             Err(problem) => return Self::unreachable(name, &address.to_string(), problem),

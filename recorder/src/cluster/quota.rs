@@ -1,4 +1,4 @@
-//! Watches the free space of a cluster: past its quota, etcd refuses all writes, also those of its other users, until it
+//! Watches the free space of a cluster: past its quota, etcd refuses every user's writes until it
 //! is cleaned up by hand.
 
 use std::time::Duration;

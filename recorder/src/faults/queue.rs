@@ -165,7 +165,8 @@ impl QueueFault {
             None => {}
         }
         for number in 0..chains.len() {
-            let (queue, seed) = (chains.queue(number), injection.seed.wrapping_add(number as u64));
+            let queue = chains.queue(number);
+            let seed = injection.seed.wrapping_add(number as u64);
             let shaper = Shaper::start(queue, injection.effect, fault.strength.clone(), seed);
             fault
                 .shapers

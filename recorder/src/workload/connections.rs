@@ -30,7 +30,7 @@ pub(super) struct ConnectionPool {
 }
 
 impl ConnectionPool {
-    /// Prepares the connections for a workload, and raises the limit of open files for them and for those of the mix.
+    /// Prepares the connections for a workload, and raises the limit of open files to cover the mix's too.
     pub(super) async fn new(cluster: &Cluster, spec: &WorkloadSpec) -> Result<Self> {
         let leases = spec.leases.map_or(0, |leases| leases.count);
         let candidates = spec.lock.map_or(0, |lock| lock.candidates);
@@ -59,7 +59,7 @@ impl ConnectionPool {
 
     /// Returns the connections of `count` clients, which start at different members.
     pub(super) fn take(&mut self, count: u32) -> Vec<Failover<Client>> {
-        (0..count).zip(&mut self.sets).map(|(number, members)| Failover::of_client(members, number)).collect()
+        (0..count).zip(&mut self.sets).map(|(number, members)| Failover::for_client(members, number)).collect()
     }
 }
 

@@ -29,13 +29,13 @@ impl Failover<KvClient> {
     /// For requests with large answers.
     pub(super) fn new(members: Vec<KvClient>) -> Self {
         let members = members.into_iter().map(|member| member.max_decoding_message_size(ANSWER_BYTES_MAX)).collect();
-        Self::of_client(members, 0)
+        Self::for_client(members, 0)
     }
 }
 
 impl<C: Clone> Failover<C> {
     /// For client `number` of several, which begin with different members.
-    pub(super) fn of_client(members: Vec<C>, number: u32) -> Self {
+    pub(super) fn for_client(members: Vec<C>, number: u32) -> Self {
         Self { asked: number as usize % members.len().max(1), members, stays: false, denial: None }
     }
 

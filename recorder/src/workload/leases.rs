@@ -64,7 +64,7 @@ impl Leases {
 
 /// Fails if the cluster grants only longer leases.
 pub(super) async fn check_ttl(cluster: &Cluster, option: &str, ttl_s: u32) -> Result<()> {
-    let mut asked = Failover::of_client(members_of(cluster, None).await?, 0);
+    let mut asked = Failover::for_client(members_of(cluster, None).await?, 0);
     let granted_s = cluster.client.run(async move {
         let granted = asked.ask(|client| async move { client.lease_client().grant(ttl_s.into(), None).await }).await?;
         let id = granted.id();

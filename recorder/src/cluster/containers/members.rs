@@ -45,7 +45,7 @@ pub async fn rows(cluster: &FoundCluster) -> Result<Vec<MemberStatusRow>> {
     let row = async |member: &MemberContainer| {
         let answer = client::ask_by_any(sockets, member.client_addresses()).await;
         let listener = member.published_client.map(|address| address.to_string());
-        let row = MemberStatusRow::of(&member.name, member.client_address().into(), answer);
+        let row = MemberStatusRow::from_answer(&member.name, member.client_address().into(), answer);
         MemberStatusRow { listener, condition: Some(Condition::Running), ..row }
     };
     Ok(join_all(cluster.members.iter().map(row)).await)

@@ -67,7 +67,7 @@ impl EndpointMembers {
         let list = answers.iter().flatten().find_map(|answer| answer.list.clone());
         let mut rows = Vec::new();
         for (answer, endpoint) in answers.into_iter().zip(&self.endpoints) {
-            let mut row = MemberStatusRow::of(&endpoint.name, endpoint.address, answer);
+            let mut row = MemberStatusRow::from_answer(&endpoint.name, endpoint.address, answer);
             match &row.member_id {
                 _ if endpoint.is_shared() => {}
                 Some(id) => drop(self.ids.insert(endpoint.address, id.clone())),

@@ -117,7 +117,7 @@ impl MemberSampler {
         self.sink.samples(values.iter().map(|(metric, value)| sample(time_ns, member, metric, *value)).collect());
     }
 
-    /// Returns what the samples lack, in sentences. `names` are those of the endpoints.
+    /// Returns what the samples lack, in sentences. `names` are the endpoints' names.
     pub(super) fn warnings(&self, names: &[String]) -> Vec<String> {
         let coverage = lock(&self.coverage);
         let mut warnings = coverage.failures.clone();

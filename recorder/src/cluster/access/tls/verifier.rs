@@ -1,4 +1,4 @@
-//! Verifies members' certificates by the rules of etcdctl, which are those of Go's `crypto/x509`.
+//! Verifies members' certificates as etcdctl does, by the rules of Go's `crypto/x509`.
 //!
 //! rustls follows the rules of browsers. Unlike Go, it refuses a server whose certificate says `CA:TRUE`, as
 //! `openssl req -x509` writes it, and it trusts an authority without looking at its dates or its constraints.
@@ -30,8 +30,8 @@ pub(super) enum Rejection {
     #[error("the certificate of its authority has expired or is not valid yet; name a current one by --cacert FILE")]
     AuthorityOutOfDate,
     #[error(
-        "its certificate is signed by one that may not sign those of servers (CA:TRUE, keyCertSign); name the member's \
-         certificate by --cacert FILE"
+        "its certificate is signed by one that may not sign server certificates (CA:TRUE, keyCertSign); name the \
+         member's certificate by --cacert FILE"
     )]
     NoAuthority,
     #[error(

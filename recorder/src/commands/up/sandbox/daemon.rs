@@ -145,7 +145,7 @@ impl Served {
                 listener: self.state.members.get(at).map(|listener| listener.address.to_string()),
                 condition,
                 member_id: Some(member_status::hexadecimal(member.id.get())),
-                ..MemberStatusRow::of(&member.name, member.client_address, answer)
+                ..MemberStatusRow::from_answer(&member.name, member.client_address, answer)
             }
         });
         ClusterStatus::new(time, Backend::Sandbox, self.state.to_string(), rows.collect(), &BTreeMap::new())
