@@ -29,7 +29,7 @@ TEST_NEEDS := /usr/bin/etcd=etcd-server jq=jq script=bsdutils setpriv=util-linux
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
 
-# More threads than CPUs, because most tests wait: for a cluster, or for the locks in tests/src/lib.rs.
+# More threads than CPUs, because most tests wait: for a cluster, or for the locks in tests/support/src/lib.rs.
 TOGETHER := --test-threads=20
 
 # Profile of wheels. dev builds in half the time of release, which pip uses.
@@ -89,7 +89,7 @@ test-python: python-env ## Test `import laggard`: lints, types, pytest, notebook
 ifdef TEST
 	$(TESTED)/bin/python -m pytest -q pybindings/tests -k '$(TEST)'
 else
-	$(TESTED)/bin/ruff check --no-cache --select E4,E7,E9,F pybindings tests/speed/{*.py,bindings,client,compare}
+	$(TESTED)/bin/ruff check --no-cache --select E4,E7,E9,F pybindings tests/benches/{*.py,bindings,client,compare}
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy --package laggard
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
 	$(TESTED)/bin/python -m pytest -q --numprocesses 2 --dist loadfile pybindings/tests
@@ -116,7 +116,7 @@ dist: needs-python ## Build what people download into target/dist: a tarball, a 
 
 test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a fresh place, record a run there and plot it (PROFILE=release-lto: what people get)
 	$(MAKE) dist PROFILE=$(PROFILE)
-	tests/dist $(DIST)
+	tests/support/dist $(DIST)
 
 test-netem: needs-test ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
 	GRID=$(GRID) cargo test --workspace --test end_to_end -- netem:: --ignored --nocapture $(if $(filter short,$(GRID)),--skip timelines)
@@ -149,7 +149,7 @@ needs-python:
 	@.ci/need $(BUILD_NEEDS) $(PYTHON_NEEDS)
 
 needs-etcd: needs-python
-	@tests/etcd/build $(CURRENT_ETCD) >/dev/null || { [ -z "$$LAGGARD_REQUIRE_ALL" ] && \
+	@tests/support/etcd/build $(CURRENT_ETCD) >/dev/null || { [ -z "$$LAGGARD_REQUIRE_ALL" ] && \
 		echo "etcd $(CURRENT_ETCD) cannot be built, see above; the one on PATH is taken instead" >&2; }
 	@.ci/need etcd=etcd-server etcdctl=etcd-client
 
@@ -186,7 +186,7 @@ bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measu
 
 bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, beside etcd's own load generator (10 minutes)
 	cargo build --profile release-lto --workspace --bins --example bare-client
-	tests/speed/client --recorder $(TARGET)/release-lto/recorder --bare $(TARGET)/release-lto/examples/bare-client --benchmark "$$(tests/etcd/build 3.7.3 benchmark)"
+	tests/benches/client --recorder $(TARGET)/release-lto/recorder --bare $(TARGET)/release-lto/examples/bare-client --benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)"
 
 bench-fsync: ## What the supervisor of slow disks costs a call, and how exactly it holds (PLACE=folder: on that disk)
 	cargo run --release --package recorder --example fsync-cost -- $(PLACE)
@@ -194,13 +194,13 @@ bench-fsync: ## What the supervisor of slow disks costs a call, and how exactly 
 bench-analyze: PROFILE = release-lto
 bench-analyze: needs-bench-analyze ## Time and memory of analyze beside DuckDB, polars and pandas on made-up runs (PARTS='--only sweep': a part of it)
 	cargo build --profile $(PROFILE) --workspace --bin analyze --example generate-runs
-	$(BENCH_PYTHON)/bin/python tests/speed/compare --programs $(TARGET)/$(PROFILE) $(PARTS)
+	$(BENCH_PYTHON)/bin/python tests/benches/compare --programs $(TARGET)/$(PROFILE) $(PARTS)
 
 needs-bench-analyze:
-	@python3 -m venv $(BENCH_PYTHON) && $(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --requirement tests/speed/requirements.txt
+	@python3 -m venv $(BENCH_PYTHON) && $(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --requirement tests/benches/requirements.txt
 
 bench-python: needs-bench-analyze ## Time and memory of `import laggard` beside pyarrow and analyze (PARTS='--only open': a part of it)
 	cargo build --profile release-lto --workspace --bins --example generate-runs
 	$(MAKE) wheel PROFILE=release-lto WHEELS=$(WHEELS)/release-lto
 	$(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps $$(ls -t $(WHEELS)/release-lto/*.whl | head -1)
-	$(BENCH_PYTHON)/bin/python tests/speed/bindings --programs $(TARGET)/release-lto $(PARTS)
+	$(BENCH_PYTHON)/bin/python tests/benches/bindings --programs $(TARGET)/release-lto $(PARTS)

@@ -1,0 +1,17 @@
+//! Tests of `analyze` on real recordings.
+
+mod analysis;
+mod analyze_check;
+mod bad_runs;
+mod bundle;
+mod conclusions;
+mod detection;
+mod diagrams;
+mod gate;
+mod grouping;
+mod import;
+mod known_bugs;
+mod older_scripts;
+mod plots;
+mod recovery;
+mod report;

@@ -1,0 +1,8 @@
+//! Tests of `recorder` on real etcd.
+
+mod clusters;
+mod commands;
+mod faults;
+mod integration;
+mod runs;
+mod workloads;

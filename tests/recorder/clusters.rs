@@ -1,0 +1,13 @@
+//! Clusters: how they are started, reached, identified and kept.
+
+mod access;
+mod certificate_kinds;
+mod etcd_flags;
+mod identity;
+mod large_values;
+mod members;
+mod metrics_port;
+mod outside_leader;
+mod persistent_cluster;
+mod rights;
+mod versions;

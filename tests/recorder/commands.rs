@@ -1,0 +1,11 @@
+//! Commands other than `recorder run`.
+
+mod bench;
+mod find;
+pub(crate) mod parts;
+mod recorder_test;
+mod sweep;
+mod torture;
+mod tune;
+mod tune_round_trip;
+mod until;

@@ -1,0 +1,6 @@
+//! Single runs: what they record, and how they fail.
+
+mod bad_input;
+mod clock;
+mod crashes;
+mod recording;

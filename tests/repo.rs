@@ -1,0 +1,5 @@
+//! Tests of the repository: its docs, its dependencies and its released interface.
+
+pub(crate) mod docs;
+mod edges;
+mod interface;
