@@ -4,7 +4,7 @@
 //! process ([`fault_process`]), injects it at that time and heals it at its end, when its input closes, or when the
 //! recorder is silent for too long.
 //!
-//! [`kinds`] has everything that depends on the kind of fault. The mechanisms are [`netem`] and [`queue`] for packets,
+//! [`kinds`] parses each kind of fault and names its mechanisms. The mechanisms are [`netem`] and [`queue`] for packets,
 //! [`process`] for members' processes and containers, and [`seccomp`] for slow disks. [`evidence`] judges whether a
 //! fault had the requested effect; [`leftovers`] removes faults left behind by killed recorders.
 
@@ -30,6 +30,9 @@ pub use run_folder::spec::Mechanism;
 
 use self::protocol::{Counters, Injection};
 use crate::system::error::{Error, Result};
+
+/// Length of an Ethernet header, which is not part of an IP packet's length.
+const LINK_HEADER_BYTES: u32 = 14;
 
 /// Returns the requested mechanism or, without one, the first that supports the effect, best first. `works` tries it
 /// where the fault would be placed.

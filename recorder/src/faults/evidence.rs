@@ -5,7 +5,7 @@
 //! counters, because there are far too few connect attempts to measure a probability.
 
 mod links;
-pub(super) mod processes;
+mod processes;
 #[cfg(test)]
 mod tests;
 mod traffic;
@@ -20,7 +20,6 @@ use self::links::{Links, end_ns, median};
 pub use self::links::{Other, Window};
 pub use self::processes::{StatusAnswer, check_silence};
 pub use self::traffic::Own;
-use super::kinds;
 use super::protocol::Counters;
 
 /// One TCP connect attempt.
@@ -94,9 +93,9 @@ pub fn judge(
     let seen = Measurements { asked, window, links: &links, counters };
     let verdict = if asked.effect.is_on_packets() {
         count_packets(event, counters);
-        packets_missed(asked.effect, counters).map_or_else(|| kinds::judge(event, &seen), Err)
+        packets_missed(asked.effect, counters).map_or_else(|| judge_effect(event, &seen), Err)
     } else {
-        kinds::judge(event, &seen)
+        judge_effect(event, &seen)
     };
     let verdict = match own {
         Some(own) => verdict.and_then(|evidence| Ok(evidence + &traffic::judge(event, &seen, probes, own)?)),
@@ -105,6 +104,35 @@ pub fn judge(
     // Decides whether the fault is confirmed. `fault_task` clears this for parts that are too short to judge.
     event.confirmed = Some(verdict.is_ok());
     event.evidence = verdict.unwrap_or_else(|problem| problem);
+}
+
+/// Judges the measurements. Returns the evidence as a sentence: `Ok` when it shows the requested effect.
+///
+/// # Errors
+/// The sentence, when it does not.
+fn judge_effect(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
+    match seen.asked.effect {
+        Effect::Delay { delay_us, jitter_us, .. } => verdict::delay(event, delay_us as f64, jitter_us as f64, seen),
+        Effect::Loss { .. } | Effect::Gemodel { .. } => verdict::loss(event, seen),
+        Effect::Rate { bit_per_s } => verdict::rate(event, bit_per_s as f64, seen),
+        Effect::Partition => verdict::partition(event, seen),
+        Effect::Duplicate { duplicate_percent } => {
+            verdict::noticed_by_tcp(event, duplicate_percent, "received twice", seen)
+        }
+        Effect::Corrupt { corrupt_percent } => {
+            verdict::noticed_by_tcp(event, corrupt_percent, "refused for their checksum or sent again", seen)
+        }
+        Effect::Reorder { reorder_percent, delay_us } => {
+            verdict::reorder(event, reorder_percent, delay_us as f64, seen)
+        }
+        Effect::Pass => verdict::pass(event, seen),
+        Effect::Null => verdict::null(event, seen),
+        Effect::Pause => processes::pause(event, seen),
+        Effect::Kill => processes::kill(event, seen),
+        Effect::Cpu { cpu_percent } => processes::cpu(event, cpu_percent, seen),
+        Effect::Fsync { delay_us, jitter_us, .. } => processes::fsync(event, delay_us as f64, jitter_us as f64, seen),
+        Effect::Maintain { .. } => Err("maintenance is judged by what it did".into()),
+    }
 }
 
 fn count_packets(event: &mut FaultEvent, counters: &Counters) {

@@ -9,6 +9,7 @@
 //! from before the warm-up to the end of the run, in runs with a netem fault only. Packets that netem still holds when
 //! the fault ends leave at their scheduled time.
 
+mod arguments;
 mod links;
 mod tcp;
 
@@ -18,7 +19,7 @@ use run_folder::spec::Effect;
 
 pub use self::links::{FAULTS_MAX, Tree, check_programs, clear, show, try_here};
 use self::links::{INGRESS, Qdisc, ROOT, link_of, qdiscs, tool};
-use super::kinds;
+use super::LINK_HEADER_BYTES;
 use super::protocol::{Counters, IPV4_HEADER_BYTES, Injection, Selector, Way};
 use super::tools::{StartedTool, Tool};
 use crate::system::clock::monotonic_ns;
@@ -188,7 +189,7 @@ impl NetemFault {
     }
 
     fn tcp_counts(&self) -> Vec<Option<u64>> {
-        self.places.iter().map(|place| tcp::count(kinds::tcp_counters(self.effect, place.way))).collect()
+        self.places.iter().map(|place| tcp::count(tcp::counters(self.effect, place.way))).collect()
     }
 
     fn counters(&self, qdisc: &Qdisc) -> Counters {
@@ -205,7 +206,7 @@ impl NetemFault {
             matched: all,
             // Assumes that dropped packets are as long on average as those that passed.
             bytes: (qdisc.packets > 0).then(|| (qdisc.bytes as f64 * all as f64 / qdisc.packets as f64) as u64),
-            ip_header_bytes: all * (IPV4_HEADER_BYTES + u64::from(kinds::LINK_HEADER_BYTES)),
+            ip_header_bytes: all * (IPV4_HEADER_BYTES + u64::from(LINK_HEADER_BYTES)),
             // The packets of a null fault are counted without entering netem.
             received: if self.effect == Effect::Null { 0 } else { all },
             dropped,
@@ -317,7 +318,9 @@ fn waiting(qdiscs: &[Qdisc]) -> u64 {
 fn qdisc(effect: Effect, strength: f64) -> String {
     match effect {
         Effect::Null => format!("pfifo limit {PACKETS_MAX}"),
-        _ => format!("netem limit {PACKETS_MAX} {}", kinds::netem_arguments(effect, strength)).trim_end().to_owned(),
+        _ => {
+            format!("netem limit {PACKETS_MAX} {}", arguments::netem_arguments(effect, strength)).trim_end().to_owned()
+        }
     }
 }
 

@@ -1,8 +1,9 @@
 //! Injects faults on packets with the user-space queue shaper, which also works on kernels without netem.
 //!
 //! Packet filter rules ([`rules`]) put packets into queues ([`nfqueue`]). A shaper for each queue ([`shaper`]) holds or
-//! drops them according to the kind of fault ([`super::kinds`]).
+//! drops them according to the kind of fault ([`link`]).
 
+mod link;
 mod nfqueue;
 pub mod rules;
 mod shaper;

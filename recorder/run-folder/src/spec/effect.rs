@@ -1,5 +1,5 @@
 //! Describes the kinds of faults: their values, names, and the strength of each as one number. What the recorder does
-//! for each kind is in its module `faults::kinds`.
+//! for each kind starts in its module `faults::kinds`.
 
 use std::mem::take;
 

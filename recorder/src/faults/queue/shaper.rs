@@ -16,8 +16,9 @@ use rand::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::spec::Effect;
 
+use super::link::{Fate, Link};
 use super::nfqueue::{Packet, Queue, Verdict};
-use crate::faults::kinds::{Fate, LINK_HEADER_BYTES, Link};
+use crate::faults::LINK_HEADER_BYTES;
 use crate::faults::protocol::Counters;
 use crate::system::clock::{monotonic_ns, unix_ns};
 
