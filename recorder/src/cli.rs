@@ -1,8 +1,11 @@
 //! Defines the command line. [`crate::plan`] turns the arguments into run specs.
 
+pub mod aim;
 pub mod bench;
 pub mod cluster_test;
 mod etcd_options;
+pub mod fault;
+mod keys;
 mod places;
 mod profiles;
 mod run;
@@ -11,6 +14,7 @@ mod sweep;
 mod torture;
 mod tune;
 pub mod up;
+pub mod values;
 
 use std::path::PathBuf;
 
@@ -21,8 +25,10 @@ use crate::system::access_options::AccessOptions;
 use bench::BenchCommand;
 use cluster_test::TestCommand;
 pub use etcd_options::EtcdOptions;
+pub use keys::ETCD_KEYS;
 pub use places::{ClusterKind, ClusterParser, ExternalOptions, Places};
-pub use run::{AUTO, DEFAULT_TARGET, FaultKind, RunCommand, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
+use run::{AUTO, WAIT};
+pub use run::{FaultKind, RunCommand, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
 use status::StatusCommand;
 pub use sweep::{Preset, Scheduler, SweepCommand};
 pub use torture::TortureCommand;

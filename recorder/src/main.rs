@@ -34,8 +34,10 @@ fn execute(command: &Command) -> Result<u8> {
         return Ok(code);
     }
     match command {
-        Command::Run(typed) if typed.find.is_some() => severity_search::record(typed),
-        Command::Run(typed) => invocation::record(&plan::run(typed)?, &typed.shared.places),
+        Command::Run(args) => match args.options.find {
+            Some(aim) => severity_search::record(&args.label, aim, &args.options),
+            None => invocation::record(&plan::run(&args.label, &args.options)?, &args.options.shared.places),
+        },
         Command::SlowLeader(typed) => invocation::record(&plan::slow_leader(typed)?, &typed.shared.places),
         Command::SlowFollower(typed) => invocation::record(&plan::slow_follower(typed)?, &typed.shared.places),
         Command::Sweep(typed) => sweep::record(typed),

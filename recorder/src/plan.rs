@@ -1,6 +1,5 @@
 //! Turns command-line arguments and plan files into validated run specs ([`RunSpec`]).
 
-pub mod aim;
 pub mod bench;
 pub mod etcd;
 mod fault;
@@ -25,11 +24,12 @@ use run_folder::spec::{
     Attachment, Backend, ClusterSpec, EtcdSpec, FaultSpec, Load, Pacing, RunSpec, Target, WorkloadSpec,
 };
 
-use crate::cli::{FaultKind, Places, RunCommand, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
-use crate::system::error::{Error, Result};
-use crate::system::units;
-use fault::FaultWords;
-use parts::{attachment, named_members, parse_target, workload};
+use crate::cli::fault::FaultArgs;
+use crate::cli::{FaultKind, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
+use crate::system::error::{OptionError, Result};
+use crate::system::units::{Millis, Percent};
+use fault::WindowOptions;
+use parts::{named_members, workload};
 
 /// A run spec with the paths and options of this machine.
 #[derive(Debug, Clone)]
@@ -89,152 +89,170 @@ const RATE_PER_S_MAX: u64 = 1_000_000;
 const RATE_PER_S_MIN: f64 = 0.01;
 
 /// Plans `recorder run`.
-pub fn run(typed: &RunCommand) -> Result<PlannedRun> {
-    find::refuse_range(typed)?;
-    let shared = &typed.shared;
-    let duration_ms = match (&typed.duration, typed.operations) {
-        (Some(text), _) => Some(units::seconds_ms("--duration", text)?),
-        (None, Some(_)) if typed.rate.is_none() && typed.load.is_none() => None,
-        (None, _) => Some(RUN_DEFAULT_MS),
-    };
-    if duration_ms == Some(0) {
-        return Err(Error::usage("--duration is 0; give the length of the run, as in 30s"));
+pub fn run(label: &Label, options: &RunOptions) -> Result<PlannedRun, OptionError> {
+    find::refuse_range(options)?;
+    let shared = &options.shared;
+    let workload = run_workload(options)?;
+    let args = FaultArgs::from_cli(options.fault, options.value.as_ref(), "--value", options.target.clone(), shared);
+    let at_ms = options.at.unwrap_or_default().0;
+    let for_ms = options.lasting.map(|lasting| lasting.0);
+    let first = first_fault(&args, shared)?.map(|fault| FaultSpec { at_ms, for_ms, ..fault });
+    if first.is_none() {
+        check_without_fault(options)?;
     }
-    if typed.operations.is_some_and(|operations| !(1..=OPERATIONS_MAX).contains(&operations)) {
-        return Err(Error::usage(format!("--operations must be between 1 and {OPERATIONS_MAX}")));
-    }
-    let load = typed.load.as_ref().map(|load| parse_load(load)).transpose()?;
-    let rate_option = if typed.load.is_some() { "--load" } else { "--rate" };
-    let pacing = match (typed.pacing, typed.rate.is_some() || load.is_some()) {
-        (None | Some(Pacing::Closed), false) => Pacing::Closed,
-        (Some(Pacing::Even), false) => Pacing::Even,
-        (None | Some(Pacing::Constant), true) => Pacing::Constant,
-        (Some(Pacing::Poisson), true) => Pacing::Poisson,
-        (Some(Pacing::Constant | Pacing::Poisson), false) => {
-            return Err(Error::usage("--pacing constant and poisson need --rate or --load"));
+    let names = WindowOptions { first: first.is_some().then_some(["--at", "--for"]), duration: "--duration" };
+    let faults = first.into_iter().chain(fault::additional(options)?).collect();
+    planned("run", label, workload, faults, shared, names)
+}
+
+/// Plans a run with the workload and the cluster of `options`, and with generated faults.
+pub fn run_with_faults(label: &Label, options: &RunOptions, faults: Vec<FaultSpec>) -> Result<PlannedRun, OptionError> {
+    let names = WindowOptions { first: Some(["--at", "--for"]), duration: "--duration" };
+    planned("run", label, run_workload(options)?, faults, &options.shared, names)
+}
+
+fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
+    let RunOptions { operations, rate, load, .. } = *options;
+    let rate_option = match (rate, load) {
+        (Some(_), Some(_)) => {
+            return Err(OptionError::new("--load", "cannot be used with --rate").hint("leave one out"));
         }
-        (Some(Pacing::Closed | Pacing::Even), true) => {
-            return Err(Error::usage(format!("{rate_option} is for --pacing constant or poisson")));
-        }
+        (Some(_), None) => Some("--rate"),
+        (None, Some(_)) => Some("--load"),
+        (None, None) => None,
     };
-    if typed.rate.is_some_and(|rate| !(RATE_PER_S_MIN..=RATE_PER_S_MAX as f64).contains(&rate)) {
-        return Err(Error::usage(format!("--rate must be between {RATE_PER_S_MIN} and {RATE_PER_S_MAX} a second")));
-    }
-    if let (Some(rate), Some(duration_ms)) = (typed.rate, duration_ms)
-        && rate * (duration_ms as f64) < 1000.0
-    {
-        return Err(Error::usage("--rate gives not one operation in --duration; raise one of them"));
-    }
-    if typed.operations.is_some() && matches!(pacing, Pacing::Constant | Pacing::Poisson) {
-        return Err(Error::usage(format!("--operations does not go with {rate_option}; limit the run by --duration")));
-    }
-    if pacing == Pacing::Even && (typed.operations.is_none() || duration_ms.is_none()) {
-        return Err(Error::usage("--pacing even needs both --operations and --duration"));
-    }
-    if let (Pacing::Even, Some(operations), Some(duration_ms)) = (pacing, typed.operations, duration_ms)
-        && operations * 1000 > RATE_PER_S_MAX * duration_ms
-    {
-        return Err(Error::usage(format!("--operations over --duration is more than {RATE_PER_S_MAX} a second")));
-    }
-    let words = FaultWords::of_options(typed.fault, typed.value.as_deref(), "--value", shared);
-    let fault = match (words.effect()?, &typed.at, &typed.lasting) {
-        (None, at, lasting) => {
-            no_fault_options(typed, at.is_some() || lasting.is_some())?;
-            None
+    let duration_ms = match options.duration {
+        Some(Millis(0)) => {
+            return Err(OptionError::new("--duration", "is 0").hint("give the length of the run, as in 30s"));
         }
-        (Some(effect), at, lasting) => Some(FaultSpec {
-            at_ms: at.as_ref().map_or(Ok(0), |at| units::seconds_ms("--at", at))?,
-            for_ms: lasting.as_ref().map(|lasting| units::seconds_ms("--for", lasting)).transpose()?,
-            ..words.spec(effect, parse_target("--target", &typed.target, named_members(shared))?)?
-        }),
+        Some(Millis(duration_ms)) => Some(duration_ms),
+        None if operations.is_some() && rate_option.is_none() => None,
+        None => Some(RUN_DEFAULT_MS),
     };
-    let attachment = attachment(shared, Attachment::RoundRobin)?;
+    check_operations(operations)?;
+    if load.is_some_and(|load| load.0 <= 0.0) {
+        return Err(OptionError::new("--load", "must be more than 0%"));
+    }
+    let pacing = match (options.pacing, rate_option) {
+        (None, None) => Pacing::Closed,
+        (None, Some(_)) => Pacing::Constant,
+        (Some(Pacing::Constant | Pacing::Poisson), None) => {
+            return Err(OptionError::new("--pacing", "constant and poisson need --rate or --load"));
+        }
+        (Some(Pacing::Closed | Pacing::Even), Some(option)) => {
+            return Err(OptionError::new(option, "is for --pacing constant or poisson"));
+        }
+        (Some(pacing), _) => pacing,
+    };
+    if let Some(rate) = rate {
+        check_rate(rate, duration_ms)?;
+    }
+    if let (Some(_), Some(option)) = (operations, rate_option) {
+        let cause = format!("does not go with {option}");
+        return Err(OptionError::new("--operations", cause).hint("limit the run by --duration"));
+    }
+    if pacing == Pacing::Even {
+        let (Some(operations), Some(duration_ms)) = (operations, duration_ms) else {
+            return Err(OptionError::new("--pacing", "even needs both --operations and --duration"));
+        };
+        if operations * 1000 > RATE_PER_S_MAX * duration_ms {
+            let cause = format!("over --duration is more than {RATE_PER_S_MAX} a second");
+            return Err(OptionError::new("--operations", cause));
+        }
+    }
     let workload = WorkloadSpec {
-        pacing,
         duration_ms,
-        operations: typed.operations,
-        rate_per_s: typed.rate,
-        load,
-        ..workload(pacing, attachment, shared)?
+        operations,
+        rate_per_s: rate,
+        load: load.map(|Percent(percent)| Load { percent, capacity_per_s: 0.0, capacity_run: String::new() }),
+        ..workload(pacing, Attachment::RoundRobin, &options.shared)?
     };
-    if (workload.leases.is_some() || workload.lock.is_some()) && duration_ms.is_none() {
-        return Err(Error::usage("--leases and --candidates need a run whose end is known; add --duration 30"));
+    let needs_end = workload.leases.map(|_| "--leases").or(workload.lock.map(|_| "--candidates"));
+    if let (Some(option), None) = (needs_end, duration_ms) {
+        return Err(OptionError::new(option, "needs a run whose end is known").hint("add --duration 30"));
     }
-    let also = fault::also(&typed.also, named_members(shared))?;
-    let tasks = fault::maintenance(&typed.tasks, named_members(shared))?;
-    if fault.is_none() && !also.is_empty() {
-        return Err(Error::usage("--also adds to a fault; give the first one by --fault delay --value 100ms"));
+    Ok(workload)
+}
+
+fn check_operations(operations: Option<u64>) -> Result<(), OptionError> {
+    if operations.is_some_and(|operations| !(1..=OPERATIONS_MAX).contains(&operations)) {
+        return Err(OptionError::new("--operations", format!("must be between 1 and {OPERATIONS_MAX}")));
     }
-    let [at, lasting] = if fault.is_some() { ["--at", "--for"] } else { ["--do: at", "--do: for"] };
-    let faults = fault.into_iter().chain(also).chain(tasks).collect();
-    planned("run", &typed.label, workload, faults, shared, [at, lasting, "--duration"])
+    Ok(())
+}
+
+fn check_rate(rate: f64, duration_ms: Option<u64>) -> Result<(), OptionError> {
+    if !(RATE_PER_S_MIN..=RATE_PER_S_MAX as f64).contains(&rate) {
+        let cause = format!("must be between {RATE_PER_S_MIN} and {RATE_PER_S_MAX} a second");
+        return Err(OptionError::new("--rate", cause));
+    }
+    if duration_ms.is_some_and(|duration_ms| rate * (duration_ms as f64) < 1000.0) {
+        return Err(OptionError::new("--rate", "× --duration is less than one operation").hint("raise one of them"));
+    }
+    Ok(())
+}
+
+/// Returns the fault that a run's own options describe, without its window.
+fn first_fault(args: &FaultArgs, shared: &SharedOptions) -> Result<Option<FaultSpec>, OptionError> {
+    let Some(fault) = args.spec()? else { return Ok(None) };
+    fault::check_members(&fault, ["--target", "--peer"], named_members(shared))?;
+    Ok(Some(fault))
 }
 
 /// Plans `recorder slow-leader`.
-pub fn slow_leader(typed: &SlowLeaderCommand) -> Result<PlannedRun> {
-    let shared = &typed.shared;
-    let at_ms = units::seconds_ms("inject_at_seconds", &typed.inject_at_seconds)?;
-    let for_ms = units::seconds_ms("duration_seconds", &typed.duration_seconds)?;
-    let words = FaultWords::of_options(typed.fault_type, Some(&typed.delay_value), "delay_value", shared);
-    let effect = words.effect()?;
-    if effect.is_some() && for_ms == 0 {
-        return Err(Error::usage(
-            "duration_seconds is 0, so the fault would be lifted at once; give its length, or the fault type none",
-        ));
+pub fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, OptionError> {
+    let shared = &args.shared;
+    let Millis(at_ms) = args.inject_at_seconds;
+    let Millis(for_ms) = args.duration_seconds;
+    let fault = FaultArgs::from_cli(args.fault_type, Some(&args.delay_value), "delay_value", Target::Leader, shared);
+    let fault = first_fault(&fault, shared)?.map(|fault| FaultSpec { at_ms, for_ms: Some(for_ms), ..fault });
+    if fault.is_some() && for_ms == 0 {
+        return Err(OptionError::new("duration_seconds", "is 0, so the fault would be lifted at once")
+            .hint("give its length, or the fault type none"));
     }
-    let fault = effect.map(|effect| words.spec(effect, Target::Leader)).transpose()?;
-    let fault = fault.map(|fault| FaultSpec { at_ms, for_ms: Some(for_ms), ..fault });
     let duration_ms = match at_ms + for_ms + at_ms {
         0 => SLOW_LEADER_DEFAULT_MS,
         duration_ms => duration_ms,
     };
-    let attachment = attachment(shared, Attachment::RoundRobin)?;
     let workload = WorkloadSpec {
         duration_ms: Some(duration_ms),
         operations: Some(SLOW_LEADER_OPERATIONS),
-        ..workload(Pacing::Even, attachment, shared)?
+        ..workload(Pacing::Even, Attachment::RoundRobin, shared)?
     };
-    planned(
-        "slow-leader",
-        &typed.label,
-        workload,
-        fault.into_iter().collect(),
-        shared,
-        ["inject_at_seconds", "duration_seconds", "the run's length"],
-    )
+    let names = WindowOptions { first: Some(["inject_at_seconds", "duration_seconds"]), duration: "the run's length" };
+    planned("slow-leader", &args.label, workload, fault.into_iter().collect(), shared, names)
 }
 
 /// Plans `recorder slow-follower`.
-pub fn slow_follower(typed: &SlowFollowerCommand) -> Result<PlannedRun> {
-    let shared = &typed.shared;
-    let duration_ms = units::seconds_ms("duration_s", &typed.duration_s)?;
+pub fn slow_follower(args: &SlowFollowerCommand) -> Result<PlannedRun, OptionError> {
+    let shared = &args.shared;
+    let Millis(duration_ms) = args.duration_s;
     if duration_ms == 0 {
-        return Err(Error::usage("duration_s is 0; give the length of the run in seconds"));
+        return Err(OptionError::new("duration_s", "is 0").hint("give the length of the run in seconds"));
     }
-    let at_ms = units::seconds_ms("inject_at_s", &typed.inject_at_s)?;
-    let words = FaultWords::of_options(typed.fault_type, Some(&typed.fault_value), "fault_value", shared);
-    let fault = words.effect()?.map(|effect| words.spec(effect, Target::Follower)).transpose()?;
-    let faults = fault.map(|fault| FaultSpec { at_ms, ..fault }).into_iter().collect();
-    let attachment = attachment(shared, Attachment::Target)?;
-    let workload = WorkloadSpec { duration_ms: Some(duration_ms), ..workload(Pacing::Closed, attachment, shared)? };
-    planned("slow-follower", &typed.label, workload, faults, shared, ["inject_at_s", "the window", "duration_s"])
+    let fault = FaultArgs::from_cli(args.fault_type, Some(&args.fault_value), "fault_value", Target::Follower, shared);
+    let fault = first_fault(&fault, shared)?.map(|fault| FaultSpec { at_ms: args.inject_at_s.0, ..fault });
+    let workload =
+        WorkloadSpec { duration_ms: Some(duration_ms), ..workload(Pacing::Closed, Attachment::Target, shared)? };
+    let names = WindowOptions { first: Some(["inject_at_s", "the window"]), duration: "duration_s" };
+    planned("slow-follower", &args.label, workload, fault.into_iter().collect(), shared, names)
 }
 
-/// Joins the parts of a run and checks their combination. `names` are the options that the user typed for the fault's
-/// start, its length and the run's length.
+/// Joins the parts of a run and checks their combination.
 fn planned(
     command: &str,
     label: &Label,
     workload: WorkloadSpec,
     mut faults: Vec<FaultSpec>,
     shared: &SharedOptions,
-    names: [&str; 3],
-) -> Result<PlannedRun> {
-    fault::check_windows(&faults.iter().collect::<Vec<_>>(), &workload, names)?;
+    names: WindowOptions,
+) -> Result<PlannedRun, OptionError> {
+    fault::check_windows(&faults, workload.duration_ms, names)?;
     if let Some(fault) = faults.iter().find(|fault| matches!(fault.target, Target::All | Target::AllButLeader))
         && workload.attachment == Attachment::HealthyFollower
     {
-        return Err(Error::usage(format!("--attach healthy-follower: with --target {} there is none", fault.target)));
+        let cause = format!("with --target {} there is none", fault.target);
+        return Err(OptionError::invalid("--attach", cause).value(&workload.attachment));
     }
     let also = faults.split_off(faults.len().min(1));
     let spec = RunSpec {
@@ -243,7 +261,7 @@ fn planned(
         // Replaced once the cluster is known.
         cluster: ClusterSpec {
             backend: Backend::Sandbox,
-            nodes: shared.nodes,
+            nodes: shared.nodes.0,
             etcd: EtcdSpec::default(),
             database: parts::database(shared)?,
         },
@@ -260,28 +278,34 @@ pub(crate) fn drawn_seed() -> u64 {
     u64::from(now.subsec_nanos() ^ (now.as_secs() as u32).rotate_left(16) ^ std::process::id())
 }
 
-fn parse_load(text: &str) -> Result<Load> {
-    let percent = units::percent("--load", text)?;
-    if percent <= 0.0 {
-        return Err(Error::usage("--load must be more than 0%"));
-    }
-    Ok(Load { percent, capacity_per_s: 0.0, capacity_run: String::new() })
-}
-
 /// Refuses options that require a fault, in a run without one.
-fn no_fault_options(typed: &RunCommand, has_window: bool) -> Result<()> {
-    let shaped = typed.shared.shape.is_some() || typed.shared.follow_leader;
-    if typed.fault == FaultKind::None && (has_window || shaped || typed.value.is_some() || typed.shared.peer.is_some())
-    {
-        return Err(Error::usage(
-            "--value, --at, --for, --shape, --follow-leader and --peer need a fault; add --fault delay --value 100ms",
-        ));
+fn check_without_fault(options: &RunOptions) -> Result<(), OptionError> {
+    let shared = &options.shared;
+    let given = first_given([
+        ("--value", options.value.is_some()),
+        ("--at", options.at.is_some()),
+        ("--for", options.lasting.is_some()),
+        ("--shape", shared.shape.is_some()),
+        ("--follow-leader", shared.follow_leader),
+        ("--peer", shared.peer.is_some()),
+    ]);
+    if let (Some(option), FaultKind::None) = (given, options.fault) {
+        return Err(OptionError::new(option, "needs a fault").hint("add --fault delay --value 100ms"));
     }
-    if typed.target != crate::cli::DEFAULT_TARGET && typed.shared.attach.as_deref() == Some("target") {
-        return Err(Error::usage(
-            "--attach target without a fault means the follower that would be hit by default; \
-             name other members by --attach leader or --attach etcd2",
-        ));
+    if options.target != Target::Follower && shared.attach == Some(Attachment::Target) {
+        return Err(OptionError::new("--attach", "without a fault means the follower that would be hit by default")
+            .value(Attachment::Target)
+            .hint("name other members by --attach leader or --attach etcd2"));
+    }
+    if !options.also.is_empty() {
+        return Err(
+            OptionError::new("--also", "adds to a fault").hint("give the first one by --fault delay --value 100ms")
+        );
     }
     Ok(())
+}
+
+/// Returns the first of these options that is given.
+fn first_given<const N: usize>(options: [(&'static str, bool); N]) -> Option<&'static str> {
+    options.into_iter().find_map(|(option, is_given)| is_given.then_some(option))
 }

@@ -7,7 +7,7 @@ use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::up::KeptKind;
 use super::{ClusterParser, EtcdOptions, ExternalOptions};
-use crate::system::units;
+use crate::system::units::{ByteCount, Millis};
 
 pub(super) const BENCH_HELP: &str = "\
 Three workloads follow each other on one cluster: puts; linearizable gets of the same keys; and transactions that \
@@ -72,7 +72,7 @@ pub struct BenchCommand {
     pub operations: Option<u64>,
     /// Time for each kind, in seconds or with a unit; with --operations, whichever ends first
     #[arg(long, value_name = "TIME", help_heading = "Workload")]
-    pub duration: Option<String>,
+    pub duration: Option<Millis>,
     /// Requests a second, sent even when etcd is slow (open loop)
     #[arg(long, allow_negative_numbers = true, value_name = "N", help_heading = "Workload")]
     pub rate: Option<f64>,
@@ -83,17 +83,17 @@ pub struct BenchCommand {
     #[arg(long, allow_negative_numbers = true, value_name = "N", default_value_t = 1, help_heading = "Workload")]
     pub connections: u32,
     /// Size of a key, in bytes or with a unit, its prefix laggard/bench/ included
-    #[arg(long, allow_negative_numbers = true, value_name = "SIZE", default_value_t = 32, value_parser = units::byte_count, help_heading = "Workload")]
-    pub key_size: u32,
+    #[arg(long, allow_negative_numbers = true, value_name = "SIZE", default_value = "32", help_heading = "Workload")]
+    pub key_size: ByteCount,
     /// Size of a value, in bytes or with a unit; up to etcd's max-request-bytes, and at most 64MiB
-    #[arg(long, allow_negative_numbers = true, value_name = "SIZE", default_value_t = 256, value_parser = units::byte_count, help_heading = "Workload")]
-    pub value_size: u32,
+    #[arg(long, allow_negative_numbers = true, value_name = "SIZE", default_value = "256", help_heading = "Workload")]
+    pub value_size: ByteCount,
     /// Time after which an operation without an answer is given up, counted from when it was due
     #[arg(long, value_name = "TIME", default_value = "5s", help_heading = "Workload")]
-    pub deadline: String,
+    pub deadline: Millis,
     /// Length of the warm-up before each workload
     #[arg(long, value_name = "TIME", default_value = "500ms", help_heading = "Workload")]
-    pub warm_up: String,
+    pub warm_up: Millis,
     /// Seed for random numbers [default: random]
     #[arg(long, value_name = "N", help_heading = "Workload")]
     pub seed: Option<u64>,

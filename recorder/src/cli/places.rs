@@ -11,8 +11,8 @@ use run_folder::DEFAULT_RESULTS_DIR;
 use super::EtcdOptions;
 use crate::cluster::addresses::{self, Endpoint};
 use crate::docker::clusters;
-use crate::system::error::{self, Error};
-use crate::system::units;
+use crate::system::error::{self, OptionError, ValueError};
+use crate::system::units::Size;
 
 /// Places that a run needs on this machine, and what its cluster runs in.
 #[derive(Debug, Clone, Args)]
@@ -61,14 +61,14 @@ impl ExternalOptions {
     /// Parses `--metrics-endpoints`, and resolves its names.
     pub fn metrics_endpoints(&self) -> error::Result<Option<Vec<Endpoint>>> {
         let endpoints = self.metrics_endpoints.as_deref().map(addresses::parse_metrics).transpose();
-        endpoints.map_err(|problem| Error::usage(format!("--metrics-endpoints: {problem}")))
+        endpoints.map_err(|problem| OptionError::invalid("--metrics-endpoints", problem.to_string()).into())
     }
 }
 
-fn parse_quota(text: &str) -> Result<u64, String> {
-    match units::bytes("the quota", text).map_err(|error| error.to_string())? {
-        0 => Err("give a size above 0; etcd's default is 2GiB".into()),
-        bytes => Ok(bytes),
+fn parse_quota(text: &str) -> Result<u64, ValueError> {
+    match text.parse()? {
+        Size(0) => Err(ValueError::new("give a size above 0").hint("etcd's default is 2GiB")),
+        Size(bytes) => Ok(bytes),
     }
 }
 
@@ -79,6 +79,21 @@ pub(super) fn host_name(text: &str) -> Result<String, String> {
     match name.is_empty() || name.starts_with('-') || name.contains(char::is_whitespace) || has_port {
         true => Err("give names as for ssh, without a port, and a comma between them".into()),
         false => Ok(name.to_owned()),
+    }
+}
+
+impl Default for Places {
+    fn default() -> Self {
+        Self {
+            dir: DEFAULT_RESULTS_DIR.into(),
+            etcd: EtcdOptions::default(),
+            data_dir: None,
+            cluster: ClusterKind::Auto,
+            endpoints: None,
+            hosts: Vec::new(),
+            allow_remote: false,
+            external: ExternalOptions::default(),
+        }
     }
 }
 

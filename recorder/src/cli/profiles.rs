@@ -1,6 +1,11 @@
 //! Workloads that people recognise, each a set of values for options that were not typed. Sources are in docs/runs.md.
 
-use clap::{Arg, ValueEnum};
+use clap::ValueEnum;
+use run_folder::spec::{LeaseKind, Mix};
+
+use super::SharedOptions;
+use super::values::Lock;
+use crate::system::units::Millis;
 
 /// A known workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -13,22 +18,34 @@ pub enum Profile {
     ClientGoLock,
 }
 
-/// Profile, id of the option, and its value.
-const OPTIONS: [(&str, &str, &str); 10] = [
-    ("kubernetes", "mix", "txn=95,delete=5,get=20,list=5"),
-    ("kubernetes", "watchers", "10"),
-    ("kubernetes", "leases", "100"),
-    ("kubernetes", "lease_kind", "kubernetes"),
-    ("kubernetes", "ttl", "40s"),
-    ("kubernetes", "renew", "10s"),
-    ("patroni", "candidates", "3"),
-    ("patroni", "lock", "etcd ttl=30s renew=10s give-up=10s"),
-    ("client-go-lock", "candidates", "3"),
-    ("client-go-lock", "lock", "kubernetes ttl=15s renew=2s give-up=10s"),
-];
-
-/// Gives an option the values of the profiles.
-pub(super) fn with_profiles(option: Arg) -> Arg {
-    let own = OPTIONS.iter().filter(|(_, id, _)| option.get_id() == id);
-    own.fold(option.clone(), |option, (profile, _, value)| option.default_value_if("profile", *profile, *value))
+impl SharedOptions {
+    /// Returns the options with the values of `--profile` for those that are not set.
+    pub fn with_profile(&self) -> Self {
+        let mut options = self.clone();
+        match self.profile {
+            None => {}
+            Some(Profile::Kubernetes) => {
+                options.mix.get_or_insert(Mix { txn: 95, delete: 5, get: 20, list: 5, ..Mix::default() });
+                options.watchers.get_or_insert(10);
+                options.leases.get_or_insert(100);
+                options.lease_kind.get_or_insert(LeaseKind::Kubernetes);
+                options.ttl.get_or_insert(Millis(40_000));
+                options.renew.get_or_insert(Millis(10_000));
+            }
+            Some(Profile::Patroni) => {
+                options.candidates.get_or_insert(3);
+                options.lock.get_or_insert(Lock {
+                    kind: LeaseKind::Etcd,
+                    ttl: Millis(30_000),
+                    renew: Some(Millis(10_000)),
+                    give_up: Some(Millis(10_000)),
+                });
+            }
+            Some(Profile::ClientGoLock) => {
+                options.candidates.get_or_insert(3);
+                options.lock.get_or_insert(Lock::new(LeaseKind::Kubernetes));
+            }
+        }
+        options
+    }
 }

@@ -4,14 +4,18 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use run_folder::Label;
 pub use run_folder::spec::FaultKind;
-use run_folder::spec::{Direction, Distribution, KeyDistribution, LeaseKind, Mechanism, OnTimeout, Pacing, Scope};
+use run_folder::spec::{
+    Attachment, ClientPlace, Direction, Distribution, KeyDistribution, LeaseKind, Mechanism, Mix, OnTimeout, Pacing,
+    Peer, Scope, Shape, Target,
+};
 
 use super::Places;
-use super::profiles::{Profile, with_profiles};
-use crate::system::units;
-
-/// Default of `--target`.
-pub const DEFAULT_TARGET: &str = "follower";
+use super::aim::SearchTarget;
+use super::fault::{ExtraFault, Task};
+use super::keys::options;
+use super::profiles::Profile;
+use super::values::{FromText, Lock, Nodes};
+use crate::system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
 
 pub(super) const RUN_HELP: &str = "\
 Examples:
@@ -39,75 +43,85 @@ Exit codes:
 pub struct RunCommand {
     /// Name of the run, as in loss20_mid
     pub label: Label,
-    /// Kind of fault
-    #[arg(long, value_enum, default_value = "none", help_heading = "Fault")]
-    pub fault: FaultKind,
-    /// Strength of the fault: a time with unit for delay and fsync (100ms), a percentage for loss, duplicate, corrupt and cpu (20%),
-    /// bits a second for rate (1mbit), P,R[,1-H[,1-K]] for gemodel (1%,10%), a share and a time for reorder (25%,10ms); none for
-    /// partition, pause and kill; 0 means no fault
-    #[arg(long, value_name = "VALUE", help_heading = "Fault")]
-    pub value: Option<String>,
-    /// Start of the fault after the warm-up, in seconds or with a unit [default: 0]
-    #[arg(long, value_name = "TIME", help_heading = "Fault")]
-    pub at: Option<String>,
-    /// Length of the fault [default: to the end of the workload]
-    #[arg(long = "for", value_name = "TIME", help_heading = "Fault")]
-    pub lasting: Option<String>,
-    /// Member to slow down: leader, follower (the second member, or the third if that one leads), all, all-but-leader, or a name
-    #[arg(long, value_name = "MEMBER", default_value = DEFAULT_TARGET, help_heading = "Fault")]
-    pub target: String,
-    /// Another fault of the same run, as in 'pause target=etcd2 at=5s for=3s': KIND [VALUE] and any of target, at, for, scope, peer,
-    /// direction, mechanism, jitter, distribution, shape, follow-leader; several by ';' or by repeating the option
-    #[arg(long, value_name = "FAULT", help_heading = "Fault")]
-    pub also: Vec<String>,
-    /// Maintenance of a member, as in 'defrag target=leader at=10s': defrag, compact, snapshot, move-leader, restart,
-    /// upgrade VERSION or replace, and any of target and at; several by ';' or by repeating the option
-    #[arg(long = "do", value_name = "TASK", help_heading = "Fault")]
-    pub tasks: Vec<String>,
-    /// Length of the measurement [default: 30s unless --operations is given]
-    #[arg(long, value_name = "TIME", help_heading = "Workload")]
-    pub duration: Option<String>,
-    /// Number of operations, warm-up not counted
-    #[arg(long, value_name = "N", help_heading = "Workload")]
-    pub operations: Option<u64>,
-    /// How requests are spread over time [default: closed; with --rate or --load: constant]
-    #[arg(long, value_enum, help_heading = "Workload")]
-    pub pacing: Option<Pacing>,
-    /// Requests a second, sent even when etcd is slow (open loop)
-    #[arg(long, value_name = "N", help_heading = "Workload")]
-    pub rate: Option<f64>,
-    /// The rate as a share of what the cluster can do, which a short run measures first (open loop)
-    #[arg(long, value_name = "PERCENT", conflicts_with = "rate", help_heading = "Workload")]
-    pub load: Option<String>,
-    /// Find the value, within --value 1ms..100ms, at which throughput falls to this share (50%) or a response time reaches this
-    /// limit (p99=100ms; also p50, p90 and p99.9)
-    #[arg(long, value_name = "AIM", requires = "value", help_heading = "Search")]
-    pub find: Option<String>,
-    /// Runs at each value of a search; 3 or more tell an effect from noise [default: 3]
-    #[arg(long, value_name = "N", requires = "find", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Search")]
-    pub repeat: Option<u32>,
-    /// A search ends when its bounds differ by no more than this, at least 1% [default: 10%]
-    #[arg(long, value_name = "PERCENT", requires = "find", help_heading = "Search")]
-    pub tolerance: Option<String>,
-    /// Options shared by all runs.
+    /// What the run does.
     #[command(flatten)]
-    pub shared: SharedOptions,
+    pub options: RunOptions,
+}
+
+options! {
+    /// The options of a run, whether they come from the command line, a plan, or a command that generates runs.
+    #[derive(Debug, Clone, Args)]
+    pub struct RunOptions {
+        /// Kind of fault
+        #[arg(long, value_enum, default_value = "none", help_heading = "Fault")]
+        pub fault: FaultKind,
+        /// Strength of the fault: a time with unit for delay and fsync (100ms), a percentage for loss, duplicate, corrupt and cpu (20%),
+        /// bits a second for rate (1mbit), P,R[,1-H[,1-K]] for gemodel (1%,10%), a share and a time for reorder (25%,10ms); none for
+        /// partition, pause and kill; 0 means no fault
+        #[arg(long, value_name = "VALUE", help_heading = "Fault")]
+        pub value: Option<Amount>,
+        /// Start of the fault after the warm-up, in seconds or with a unit [default: 0]
+        #[arg(long, value_name = "TIME", help_heading = "Fault")]
+        pub at: Option<Millis>,
+        /// Length of the fault [default: to the end of the workload]
+        #[arg(long = "for", value_name = "TIME", help_heading = "Fault")]
+        pub lasting: Option<Millis>,
+        /// Member to slow down: leader, follower (the second member, or the third if that one leads), all, all-but-leader, or a name
+        #[arg(long, value_name = "MEMBER", default_value = "follower", value_parser = Target::from_text, help_heading = "Fault")]
+        pub target: Target,
+        /// Another fault of the same run, as in 'pause target=etcd2 at=5s for=3s': KIND [VALUE] and any of target, at, for, scope, peer,
+        /// direction, mechanism, jitter, distribution, shape, follow-leader; several by ';' or by repeating the option
+        #[arg(long, value_name = "FAULT", value_delimiter = ';', help_heading = "Fault")]
+        pub also: Vec<ExtraFault>,
+        /// Maintenance of a member, as in 'defrag target=leader at=10s': defrag, compact, snapshot, move-leader, restart,
+        /// upgrade VERSION or replace, and any of target and at; several by ';' or by repeating the option
+        #[arg(long = "do", value_name = "TASK", value_delimiter = ';', help_heading = "Fault")]
+        pub tasks: Vec<Task>,
+        /// Length of the measurement [default: 30s unless --operations is given]
+        #[arg(long, value_name = "TIME", help_heading = "Workload")]
+        pub duration: Option<Millis>,
+        /// Number of operations, warm-up not counted
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub operations: Option<u64>,
+        /// How requests are spread over time [default: closed; with --rate or --load: constant]
+        #[arg(long, value_enum, help_heading = "Workload")]
+        pub pacing: Option<Pacing>,
+        /// Requests a second, sent even when etcd is slow (open loop)
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub rate: Option<f64>,
+        /// The rate as a share of what the cluster can do, which a short run measures first (open loop)
+        #[arg(long, value_name = "PERCENT", help_heading = "Workload")]
+        pub load: Option<Percent>,
+        /// Find the value, within --value 1ms..100ms, at which throughput falls to this share (50%) or a response time reaches this
+        /// limit (p99=100ms; also p50, p90 and p99.9)
+        #[arg(long, value_name = "AIM", requires = "value", help_heading = "Search")]
+        pub find: Option<SearchTarget>,
+        /// Runs at each value of a search; 3 or more tell an effect from noise [default: 3]
+        #[arg(long, value_name = "N", requires = "find", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Search")]
+        pub repeat: Option<u32>,
+        /// A search ends when its bounds differ by no more than this, at least 1% [default: 10%]
+        #[arg(long, value_name = "PERCENT", requires = "find", help_heading = "Search")]
+        pub tolerance: Option<Percent>,
+        /// Options shared by all runs.
+        #[command(flatten)]
+        pub shared: SharedOptions,
+    }
 }
 
 /// `recorder slow-leader`.
 #[derive(Debug, Args)]
 pub struct SlowLeaderCommand {
     /// Strength of the fault, as of `recorder run --value`: a time for delay (20ms), a percentage for loss (20%), 0 for kinds without one
-    pub delay_value: String,
+    pub delay_value: Amount,
     /// How long the fault lasts, in seconds
-    pub duration_seconds: String,
+    pub duration_seconds: Millis,
     /// Name of the run, as in slowleader_mid20ms
     pub label: Label,
     /// Kind of fault; none makes a baseline
     #[arg(value_enum)]
     pub fault_type: FaultKind,
     /// When the fault begins, in seconds after the warm-up
-    pub inject_at_seconds: String,
+    pub inject_at_seconds: Millis,
     /// Options shared by all runs.
     #[command(flatten)]
     pub shared: SharedOptions,
@@ -117,23 +131,23 @@ pub struct SlowLeaderCommand {
 #[derive(Debug, Args)]
 pub struct SlowFollowerCommand {
     /// Strength of the fault, as of `recorder run --value`: a time for delay (100ms), a percentage for loss (20%), 0 for kinds without one
-    pub fault_value: String,
+    pub fault_value: Amount,
     /// Length of the run, in seconds
-    pub duration_s: String,
+    pub duration_s: Millis,
     /// Name of the run, as in delay100_mid
     pub label: Label,
     /// Kind of fault; none makes a baseline
     #[arg(value_enum)]
     pub fault_type: FaultKind,
     /// When the fault begins, in seconds after the warm-up
-    pub inject_at_s: String,
+    pub inject_at_s: Millis,
     /// Options shared by all runs.
     #[command(flatten)]
     pub shared: SharedOptions,
 }
 
 /// The `--mechanism` that leaves the choice to the recorder.
-pub const AUTO: &str = "auto";
+pub(super) const AUTO: &str = "auto";
 
 fn mechanism_parser() -> impl TypedValueParser<Value = Option<Mechanism>> {
     let auto = PossibleValue::new(AUTO).help(
@@ -146,7 +160,7 @@ fn mechanism_parser() -> impl TypedValueParser<Value = Option<Mechanism>> {
 }
 
 /// The `--on-timeout` of clients that wait for their answer.
-const WAIT: &str = "wait";
+pub(super) const WAIT: &str = "wait";
 
 fn on_timeout_parser() -> impl TypedValueParser<Value = Option<OnTimeout>> {
     let wait = PossibleValue::new(WAIT).help("Wait until --deadline");
@@ -154,124 +168,125 @@ fn on_timeout_parser() -> impl TypedValueParser<Value = Option<OnTimeout>> {
     PossibleValuesParser::new(std::iter::once(wait).chain(steps)).map(|name| OnTimeout::from_str(&name, false).ok())
 }
 
-/// Options that every run takes.
-#[derive(Debug, Clone, Args)]
-#[command(mut_args(with_profiles))]
-pub struct SharedOptions {
-    /// Places that the run needs on this machine.
-    #[command(flatten)]
-    pub places: Places,
-    /// Random deviation of a delay, plus or minus, with unit
-    #[arg(long, value_name = "TIME", help_heading = "Fault")]
-    pub jitter: Option<String>,
-    /// How that deviation is distributed; --jitter is the standard deviation of all but uniform
-    #[arg(long, value_enum, default_value = "uniform", help_heading = "Fault")]
-    pub distribution: Distribution,
-    /// Traffic that the fault hits: all packets, on the members' peer ports, or on their client ports
-    #[arg(long, value_enum, default_value = "all", help_heading = "Fault")]
-    pub scope: Scope,
-    /// Only the target's link to this other member: leader, other-follower, or a name [default: all links]
-    #[arg(long, value_name = "MEMBER", help_heading = "Fault")]
-    pub peer: Option<String>,
-    /// Which way that traffic flows, seen from the target [default: egress; partition: both]
-    #[arg(long, value_enum, help_heading = "Fault")]
-    pub direction: Option<Direction>,
-    /// How the strength changes during the fault: step, ramp:TIME (rising from nothing), or pulse:ON/OFF [default: step]
-    #[arg(long, value_name = "SHAPE", help_heading = "Fault")]
-    pub shape: Option<String>,
-    /// With --target leader: let the fault move to the next leader
-    #[arg(long, num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_possible_values = true, help_heading = "Fault")]
-    pub follow_leader: bool,
-    /// Mechanism that produces the fault
-    #[arg(long, value_parser = mechanism_parser(), default_value = AUTO, help_heading = "Fault")]
-    // Not `Option`, which clap takes for an argument that may be missing.
-    pub mechanism: std::option::Option<Mechanism>,
-    /// Members that clients ask: round-robin, leader, target (the fault's), healthy-follower, or a name
-    /// [default: round-robin; slow-follower: target]
-    #[arg(long, value_name = "MEMBERS", help_heading = "Workload")]
-    pub attach: Option<String>,
-    /// Where the clients' connections start: host (the machine that containers run on), own (a container or namespace of
-    /// their own), or inside the network of a member: target (the fault's), or a name; with --hosts: a host [default: own; for containers: host, if the kernel has netem]
-    #[arg(long, value_name = "PLACE", help_heading = "Workload")]
-    pub client_at: Option<String>,
-    /// Clients that each wait for their answer; with --rate, the most requests at the same time
-    /// [default: 16; open loop: 512]
-    #[arg(long, value_name = "N", help_heading = "Workload")]
-    pub concurrency: Option<u32>,
-    /// Connections to each member, shared by the operations under way
-    #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Workload")]
-    pub connections: u32,
-    /// Silence after which a client checks that its connection still works; with 0, clients wait for TCP to notice that a
-    /// partition has ended
-    #[arg(long, value_name = "TIME", default_value = "10s", help_heading = "Workload")]
-    pub keepalive: String,
-    /// Leases that are kept alive beside the operations, each by a client of its own; renewals are recorded as operations of kind
-    /// lease
-    #[arg(long, value_name = "N", help_heading = "Workload")]
-    pub leases: Option<u32>,
-    /// Time after which a lease that is not renewed is lost, in whole seconds [default: 15s]
-    #[arg(long, value_name = "TIME", help_heading = "Workload")]
-    pub ttl: Option<String>,
-    /// Time from one renewal of a lease to the next [default: a third of --ttl, as of etcd's client]
-    #[arg(long, value_name = "TIME", help_heading = "Workload")]
-    pub renew: Option<String>,
-    /// Kind of the leases of --leases [default: etcd]
-    #[arg(long, value_enum, help_heading = "Workload")]
-    pub lease_kind: Option<LeaseKind>,
-    /// Candidates that compete for a lock beside the operations; a change of its holder is recorded as an operation of kind lock
-    #[arg(long, value_name = "N", help_heading = "Workload")]
-    pub candidates: Option<u32>,
-    /// Lock of --candidates, as in 'kubernetes ttl=15s renew=2s give-up=10s': etcd or kubernetes (as --lease-kind), and any of
-    /// ttl, renew and give-up, the time after which the holder steps down without an answer [default: etcd]
-    #[arg(long, value_name = "LOCK", help_heading = "Workload")]
-    pub lock: Option<String>,
-    /// Clients that watch all keys; each event is recorded as an operation of kind watch
-    #[arg(long, value_name = "N", help_heading = "Workload")]
-    pub watchers: Option<u32>,
-    /// What a client does that has no answer after --attempt-timeout
-    #[arg(long, value_parser = on_timeout_parser(), default_value = WAIT, help_heading = "Workload")]
-    // As `mechanism`.
-    pub on_timeout: std::option::Option<OnTimeout>,
-    /// Time after which --on-timeout acts
-    #[arg(long, value_name = "TIME", default_value = "1s", help_heading = "Workload")]
-    pub attempt_timeout: String,
-    /// A known workload: sets the options of the workload that are not typed
-    #[arg(long, value_enum, help_heading = "Workload")]
-    pub profile: Option<Profile>,
-    /// Kinds of operation by weight: put, get, get_serializable, txn, delete, list
-    #[arg(long, value_name = "KIND=WEIGHT,...", default_value = "put=1", help_heading = "Workload")]
-    pub mix: String,
-    /// Number of distinct keys
-    #[arg(long, value_name = "N", default_value_t = 10_000, help_heading = "Workload")]
-    pub keys: u32,
-    /// How keys are chosen
-    #[arg(long, value_enum, default_value = "uniform", help_heading = "Workload")]
-    pub key_distribution: KeyDistribution,
-    /// Size of a key, in bytes or with a unit
-    #[arg(long, value_name = "SIZE", default_value_t = 16, value_parser = units::byte_count, help_heading = "Workload")]
-    pub key_size: u32,
-    /// Size of a value, in bytes or with a unit; up to etcd's max-request-bytes, and at most 64MiB
-    #[arg(long, value_name = "SIZE", default_value_t = 256, value_parser = units::byte_count, help_heading = "Workload")]
-    pub value_size: u32,
-    /// Time after which an operation without an answer is given up, counted from when it was due
-    #[arg(long, value_name = "TIME", default_value = "5s", help_heading = "Workload")]
-    pub deadline: String,
-    /// Length of the warm-up, which is recorded but not analysed
-    #[arg(long, value_name = "TIME", default_value = "3s", help_heading = "Workload")]
-    pub warm_up: String,
-    /// Seed for random numbers [default: random, and kept in the manifest]
-    #[arg(long, value_name = "N", help_heading = "Workload")]
-    pub seed: Option<u64>,
-    /// Fill the database to this size before the run, as in 1GB
-    #[arg(long, value_name = "SIZE", help_heading = "Cluster")]
-    pub db_size: Option<String>,
-    /// Percentage of --db-size that is old revisions, which a compaction deletes [default: 0%]
-    #[arg(long, value_name = "PERCENT", requires = "db_size", help_heading = "Cluster")]
-    pub db_history: Option<String>,
-    /// Size of each value that --db-size writes, 0.1kB to 1MB; smaller values mean more revisions [default: 16.384kB]
-    #[arg(long, value_name = "SIZE", requires = "db_size", help_heading = "Cluster")]
-    pub db_value_size: Option<String>,
-    /// Number of members, 3 to 7; ignored for containers that already run
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=7), help_heading = "Cluster")]
-    pub nodes: u8,
+options! {
+    /// Options that every run takes.
+    #[derive(Debug, Clone, Args)]
+    pub struct SharedOptions {
+        /// Places that the run needs on this machine.
+        #[command(flatten)]
+        pub places: Places,
+        /// Random deviation of a delay, plus or minus, with unit
+        #[arg(long, value_name = "TIME", help_heading = "Fault")]
+        pub jitter: Option<Micros>,
+        /// How that deviation is distributed; --jitter is the standard deviation of all but uniform
+        #[arg(long, value_enum, default_value = "uniform", help_heading = "Fault")]
+        pub distribution: Distribution,
+        /// Traffic that the fault hits: all packets, on the members' peer ports, or on their client ports
+        #[arg(long, value_enum, default_value = "all", help_heading = "Fault")]
+        pub scope: Scope,
+        /// Only the target's link to this other member: leader, other-follower, or a name [default: all links]
+        #[arg(long, value_name = "MEMBER", value_parser = Peer::from_text, help_heading = "Fault")]
+        pub peer: Option<Peer>,
+        /// Which way that traffic flows, seen from the target [default: egress; partition: both]
+        #[arg(long, value_enum, help_heading = "Fault")]
+        pub direction: Option<Direction>,
+        /// How the strength changes during the fault: step, ramp:TIME (rising from nothing), or pulse:ON/OFF [default: step]
+        #[arg(long, value_name = "SHAPE", value_parser = Shape::from_text, help_heading = "Fault")]
+        pub shape: Option<Shape>,
+        /// With --target leader: let the fault move to the next leader
+        #[arg(long, num_args = 0..=1, require_equals = true, default_value_t = false, default_missing_value = "true", hide_possible_values = true, help_heading = "Fault")]
+        pub follow_leader: bool,
+        /// Mechanism that produces the fault
+        #[arg(long, value_parser = mechanism_parser(), default_value = AUTO, help_heading = "Fault")]
+        // Not `Option`, which clap takes for an argument that may be missing.
+        pub mechanism: std::option::Option<Mechanism>,
+        /// Members that clients ask: round-robin, leader, target (the fault's), healthy-follower, or a name
+        /// [default: round-robin; slow-follower: target]
+        #[arg(long, value_name = "MEMBERS", value_parser = Attachment::from_text, help_heading = "Workload")]
+        pub attach: Option<Attachment>,
+        /// Where the clients' connections start: host (the machine that containers run on), own (a container or namespace of
+        /// their own), or inside the network of a member: target (the fault's), or a name; with --hosts: a host [default: own; for containers: host, if the kernel has netem]
+        #[arg(long, value_name = "PLACE", value_parser = ClientPlace::from_text, help_heading = "Workload")]
+        pub client_at: Option<ClientPlace>,
+        /// Clients that each wait for their answer; with --rate, the most requests at the same time
+        /// [default: 16; open loop: 512]
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub concurrency: Option<u32>,
+        /// Connections to each member, shared by the operations under way
+        #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Workload")]
+        pub connections: u32,
+        /// Silence after which a client checks that its connection still works; with 0, clients wait for TCP to notice that a
+        /// partition has ended
+        #[arg(long, value_name = "TIME", default_value = "10s", help_heading = "Workload")]
+        pub keepalive: Millis,
+        /// Leases that are kept alive beside the operations, each by a client of its own; renewals are recorded as operations of kind
+        /// lease
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub leases: Option<u32>,
+        /// Time after which a lease that is not renewed is lost, in whole seconds [default: 15s]
+        #[arg(long, value_name = "TIME", help_heading = "Workload")]
+        pub ttl: Option<Millis>,
+        /// Time from one renewal of a lease to the next [default: a third of --ttl, as of etcd's client]
+        #[arg(long, value_name = "TIME", help_heading = "Workload")]
+        pub renew: Option<Millis>,
+        /// Kind of the leases of --leases [default: etcd]
+        #[arg(long, value_enum, help_heading = "Workload")]
+        pub lease_kind: Option<LeaseKind>,
+        /// Candidates that compete for a lock beside the operations; a change of its holder is recorded as an operation of kind lock
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub candidates: Option<u32>,
+        /// Lock of --candidates, as in 'kubernetes ttl=15s renew=2s give-up=10s': etcd or kubernetes (as --lease-kind), and any of
+        /// ttl, renew and give-up, the time after which the holder steps down without an answer [default: etcd]
+        #[arg(long, value_name = "LOCK", help_heading = "Workload")]
+        pub lock: Option<Lock>,
+        /// Clients that watch all keys; each event is recorded as an operation of kind watch
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub watchers: Option<u32>,
+        /// What a client does that has no answer after --attempt-timeout
+        #[arg(long, value_parser = on_timeout_parser(), default_value = WAIT, help_heading = "Workload")]
+        // As `mechanism`.
+        pub on_timeout: std::option::Option<OnTimeout>,
+        /// Time after which --on-timeout acts
+        #[arg(long, value_name = "TIME", default_value = "1s", help_heading = "Workload")]
+        pub attempt_timeout: Millis,
+        /// A known workload: sets the options of the workload that are not typed
+        #[arg(long, value_enum, help_heading = "Workload")]
+        pub profile: Option<Profile>,
+        /// Kinds of operation by weight: put, get, get_serializable, txn, delete, list [default: put=1]
+        #[arg(long, value_name = "KIND=WEIGHT,...", value_parser = Mix::from_text, help_heading = "Workload")]
+        pub mix: Option<Mix>,
+        /// Number of distinct keys
+        #[arg(long, value_name = "N", default_value_t = 10_000, help_heading = "Workload")]
+        pub keys: u32,
+        /// How keys are chosen
+        #[arg(long, value_enum, default_value = "uniform", help_heading = "Workload")]
+        pub key_distribution: KeyDistribution,
+        /// Size of a key, in bytes or with a unit
+        #[arg(long, value_name = "SIZE", default_value = "16", help_heading = "Workload")]
+        pub key_size: ByteCount,
+        /// Size of a value, in bytes or with a unit; up to etcd's max-request-bytes, and at most 64MiB
+        #[arg(long, value_name = "SIZE", default_value = "256", help_heading = "Workload")]
+        pub value_size: ByteCount,
+        /// Time after which an operation without an answer is given up, counted from when it was due
+        #[arg(long, value_name = "TIME", default_value = "5s", help_heading = "Workload")]
+        pub deadline: Millis,
+        /// Length of the warm-up, which is recorded but not analysed
+        #[arg(long, value_name = "TIME", default_value = "3s", help_heading = "Workload")]
+        pub warm_up: Millis,
+        /// Seed for random numbers [default: random, and kept in the manifest]
+        #[arg(long, value_name = "N", help_heading = "Workload")]
+        pub seed: Option<u64>,
+        /// Fill the database to this size before the run, as in 1GB
+        #[arg(long, value_name = "SIZE", help_heading = "Cluster")]
+        pub db_size: Option<Size>,
+        /// Percentage of --db-size that is old revisions, which a compaction deletes [default: 0%]
+        #[arg(long, value_name = "PERCENT", help_heading = "Cluster")]
+        pub db_history: Option<Percent>,
+        /// Size of each value that --db-size writes, 0.1kB to 1MB; smaller values mean more revisions [default: 16.384kB]
+        #[arg(long, value_name = "SIZE", help_heading = "Cluster")]
+        pub db_value_size: Option<Size>,
+        /// Number of members, 3 to 7; ignored for containers that already run
+        #[arg(long, value_name = "N", default_value = "3", help_heading = "Cluster")]
+        pub nodes: Nodes,
+    }
 }

@@ -3,6 +3,7 @@
 use clap::Args;
 
 use super::Places;
+use crate::system::units::Millis;
 
 pub(super) const TORTURE_HELP: &str = "\
 Examples:
@@ -32,7 +33,7 @@ pub struct TortureCommand {
     pub timelines: u32,
     /// Length of each, at least 10 s; the last 5.5 s are for the cluster to come back
     #[arg(long, value_name = "TIME", default_value = "12s")]
-    pub length: String,
+    pub length: Millis,
     /// Show the timelines and the commands that make them, and record nothing
     #[arg(long)]
     pub dry_run: bool,

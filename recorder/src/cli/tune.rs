@@ -1,8 +1,12 @@
 //! The arguments of `recorder tune`.
 
 use clap::Args;
+use run_folder::spec::FaultSpec;
 
 use super::Places;
+use super::fault::parse_disturbance;
+use super::values::Nodes;
+use crate::system::units::{Micros, Millis};
 
 pub(super) const TUNE_HELP: &str = "\
 Examples:
@@ -34,23 +38,23 @@ Exit codes:
 pub struct TuneCommand {
     /// Round-trip time between members
     #[arg(long, value_name = "TIME", required_unless_present = "endpoints", conflicts_with = "endpoints")]
-    pub rtt: Option<String>,
+    pub rtt: Option<Micros>,
     /// Random deviation of the round-trip time, plus or minus
     #[arg(long, value_name = "TIME")]
-    pub jitter: Option<String>,
+    pub jitter: Option<Micros>,
     /// Time that an fsync takes on the members' disks [default: that of --endpoints, else that of this machine]
     #[arg(long, value_name = "TIME")]
-    pub fsync: Option<String>,
+    pub fsync: Option<Micros>,
     /// What must not cause an election, as in 'pause for=1s': KIND [VALUE] for=TIME and other words of `recorder run --also`; it hits the
     /// leader unless a target is named; several by ';' or by repeating the option
-    #[arg(long, value_name = "FAULT", required = true)]
-    pub survive: Vec<String>,
+    #[arg(long, value_name = "FAULT", required = true, value_delimiter = ';', value_parser = parse_disturbance)]
+    pub survive: Vec<FaultSpec>,
     /// Time for all trials; a shorter one gives a less certain answer
     #[arg(long, value_name = "TIME", default_value = "15m")]
-    pub budget: String,
+    pub budget: Millis,
     /// Number of members, 3 to 7
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=7))]
-    pub nodes: u8,
+    #[arg(long, value_name = "N", default_value = "3")]
+    pub nodes: Nodes,
     /// Seed for random numbers [default: random]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
+use run_folder::spec::ClientPlace;
+
 use crate::cli::Command;
+use crate::cli::values::parse_option;
 use crate::cluster::hosts::clients::RemoteCommand;
 use crate::cluster::{etcd, hosts, member_name};
 use crate::plan;
@@ -14,8 +17,6 @@ use crate::system::subprocess::Supervisor;
 
 /// Options that are not for the clients' host.
 const OF_HERE: [&str; 5] = ["--dir", "--data-dir", "--etcd", "--etcd-version", "--client-at"];
-/// Values of `--client-at` that name no host.
-const NO_HOSTS: [&str; 3] = ["host", "own", "target"];
 
 /// Runs the command on the clients' host, if it is another one, and returns its exit code. Must be called while the process
 /// has a single thread.
@@ -24,7 +25,7 @@ pub fn record(command: &Command) -> Result<Option<u8>> {
         return Ok(None);
     }
     let (places, client, plan) = match command {
-        Command::Run(typed) => (&typed.shared.places, typed.shared.client_at.clone(), None),
+        Command::Run(typed) => (&typed.options.shared.places, typed.options.shared.client_at.clone(), None),
         Command::SlowLeader(typed) => (&typed.shared.places, typed.shared.client_at.clone(), None),
         Command::SlowFollower(typed) => (&typed.shared.places, typed.shared.client_at.clone(), None),
         Command::Sweep(typed) if typed.dry_run || typed.print_plan || typed.print.is_some() => return Ok(None),
@@ -34,11 +35,11 @@ pub fn record(command: &Command) -> Result<Option<u8>> {
             let path = typed.plan.clone().unwrap_or_default();
             let (file, _) = PlanFile::read(&path)?;
             let places = file.places(&typed.places);
-            (&places.clone(), file.client_at().map(str::to_owned), Some(path))
+            (&places.clone(), file.client_at().map(|text| parse_option("client-at", text)).transpose()?, Some(path))
         }
         _ => return Ok(None),
     };
-    let Some(client) = client.filter(|client| !places.hosts.is_empty() && !NO_HOSTS.contains(&client.as_str())) else {
+    let Some(ClientPlace::Member(client)) = client.filter(|_| !places.hosts.is_empty()) else {
         return Ok(None);
     };
     let member = (0..places.hosts.len()).find(|member| member_name(member) == client);

@@ -22,7 +22,7 @@ use crate::plan::{PlannedRun, drawn_seed};
 use crate::run::cluster_choice::Choice;
 use crate::run::progress::{Estimate, SweepProgress};
 use crate::run::requirements;
-use crate::system::error::{Error, Result, exit_code};
+use crate::system::error::{OptionError, Result, exit_code};
 use crate::system::{terminal, units};
 use outcome::Outcome;
 use random_timeline::Timeline;
@@ -37,32 +37,11 @@ const LENGTH_MAX_MS: u64 = 600_000;
 /// # Errors
 /// Errors before the first run, and those that prevent further runs.
 pub fn record(typed: &TortureCommand) -> Result<u8> {
-    if typed.places.cluster == ClusterKind::Docker {
-        return Err(Error::usage(
-            "--cluster docker: members that are killed and supervised have to be the recorder's own; leave it out, and they are in a \
-             sandbox",
-        ));
-    }
-    let other = typed.places.endpoints.as_ref().map(|_| "--endpoints");
-    if let Some(option) = other.or_else(|| (!typed.places.hosts.is_empty()).then_some("--hosts")) {
-        return Err(Error::usage(format!(
-            "{option}: members that are killed and supervised have to be the recorder's own, on this machine; leave it out, and \
-             they are in a sandbox"
-        )));
-    }
+    check_options(typed)?;
     let places = Places { cluster: ClusterKind::Sandbox, ..typed.places.clone() };
-    let length_ms = units::seconds_ms("--length", &typed.length)?;
-    if !(LENGTH_MIN_MS..=LENGTH_MAX_MS).contains(&length_ms) {
-        return Err(Error::usage(format!(
-            "--length {}: a timeline takes {} s to {} s, for the faults and for the cluster to come back",
-            typed.length,
-            LENGTH_MIN_MS / 1000,
-            LENGTH_MAX_MS / 1000
-        )));
-    }
     let seed = typed.seed.unwrap_or_else(drawn_seed);
     let available = available_mechanisms::find()?;
-    let timelines = random_timeline::timelines(seed, typed.timelines, length_ms, &available);
+    let timelines = random_timeline::timelines(seed, typed.timelines, typed.length.0, &available);
     let name = Label::new(format!("torture{seed}"))?;
     let mut planned =
         timelines.iter().map(|timeline| command_line::plan(timeline, &places)).collect::<Result<Vec<_>>>()?;
@@ -87,6 +66,27 @@ pub fn record(typed: &TortureCommand) -> Result<u8> {
         ..SweepManifest::new(&places.dir, name, chrono::Utc::now())
     })?;
     RunningTimelines { sweep, timelines: &timelines, commands: &commands, outcomes: Vec::new() }.execute(planned)
+}
+
+fn check_options(args: &TortureCommand) -> Result<(), OptionError> {
+    let own_members = "members that are killed and supervised have to be the recorder's own";
+    let hint = "leave it out, and they are in a sandbox";
+    if args.places.cluster == ClusterKind::Docker {
+        return Err(OptionError::invalid("--cluster", own_members).value("docker").hint(hint));
+    }
+    if args.places.endpoints.is_some() || !args.places.hosts.is_empty() {
+        let option = if args.places.endpoints.is_some() { "--endpoints" } else { "--hosts" };
+        return Err(OptionError::invalid(option, format!("{own_members}, on this machine")).hint(hint));
+    }
+    if !(LENGTH_MIN_MS..=LENGTH_MAX_MS).contains(&args.length.0) {
+        let cause = format!(
+            "a timeline takes {} s to {} s, for the faults and for the cluster to come back",
+            LENGTH_MIN_MS / 1000,
+            LENGTH_MAX_MS / 1000
+        );
+        return Err(OptionError::invalid("--length", cause).value(args.length));
+    }
+    Ok(())
 }
 
 /// The state of a running series of timelines.

@@ -5,16 +5,13 @@ use std::path::Path;
 use run_folder::spec::{Backend, ClientPlace, ClusterSpec, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
 
+use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
 use crate::cluster::consent::{self, Intent};
 use crate::plan::PlannedRun;
 use crate::run::invocation;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
-
-/// Sizes of the clusters that the recorder creates.
-const NODES_MIN: u8 = 3;
-const NODES_MAX: u8 = 7;
 
 /// Records the run again and returns the exit code. Must be called while the process has a single thread.
 pub fn record(run: &Path, places: &Places) -> Result<u8> {
@@ -109,7 +106,7 @@ fn not_ours(manifest: &Manifest) -> Error {
 /// Changes the spec to a cluster that the recorder creates, with the same number of members if that is possible.
 fn move_to_own_cluster(spec: &mut RunSpec, cluster: ClusterKind) {
     let backend = if cluster == ClusterKind::Docker { Backend::Docker } else { Backend::Sandbox };
-    let nodes = spec.cluster.nodes.clamp(NODES_MIN, NODES_MAX);
+    let nodes = spec.cluster.nodes.clamp(*Nodes::RANGE.start(), *Nodes::RANGE.end());
     terminal::line(format_args!(
         "warning: the original measured members that the recorder did not start; this is the same workload on {nodes} of its own"
     ));

@@ -11,11 +11,13 @@ mod report;
 
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use run_folder::Label;
 use run_folder::manifest::Role;
 use run_folder::units::Quantity;
 use run_folder::{RunFolder, SweepManifest};
 
-use crate::cli::RunCommand;
+use crate::cli::RunOptions;
+use crate::cli::aim::SearchTarget;
 use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::commands::sweep::adaptive::{AdaptiveSweep, Ended};
 use crate::plan::PlannedRun;
@@ -33,9 +35,9 @@ use measured::Measured;
 use report::Row;
 
 /// Records a search and returns the exit code. Must be called while the process has a single thread.
-pub fn record(typed: &RunCommand) -> Result<u8> {
-    let plan = SearchPlan::new(typed)?;
-    let places = &typed.shared.places;
+pub fn record(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<u8> {
+    let plan = SearchPlan::new(label, aim, options)?;
+    let places = &options.shared.places;
     let choice = Choice::make(places, true)?;
     let mut first = plan.first()?;
     choice.apply(std::iter::once(&mut first))?;

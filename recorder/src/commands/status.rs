@@ -14,6 +14,7 @@ use run_folder::output;
 use run_folder::spec::Backend;
 
 use crate::cli::status::{StatusCommand, StatusFormat};
+use crate::cli::values::parse_option;
 use crate::cluster::addresses;
 use crate::cluster::member_status::ClusterStatus;
 use crate::commands::up;
@@ -34,7 +35,7 @@ pub fn show(typed: &StatusCommand) -> Result<u8> {
         let status = super::block_on(source.status())?.ok_or_else(up::nothing_up)?;
         return print(&status, typed);
     };
-    let interval_us = units::time_us("--watch", interval)?;
+    let interval_us = parse_option::<units::Micros>("--watch", interval)?.0;
     if interval_us < INTERVAL_MS_MIN * 1000 {
         return Err(Error::usage(format!("--watch: {interval} is less than {INTERVAL_MS_MIN}ms")));
     }

@@ -20,6 +20,7 @@ use run_folder::{Label, RunFolder, SweepManifest};
 
 use self::running::{RunningSweep, planned_run};
 use self::until::Until;
+use crate::cli::values::parse_option;
 use crate::cli::{SweepCommand, name_of};
 use crate::cluster::hosts;
 use crate::plan::PlannedRun;
@@ -30,8 +31,9 @@ use crate::plan::sweep::{Planned, SweepPlan};
 use crate::plan::value_size;
 use crate::run::cluster_choice::Choice;
 use crate::run::requirements;
-use crate::system::error::{Error, Result};
-use crate::system::{terminal, units};
+use crate::system::error::{Error, OptionError, Result};
+use crate::system::terminal;
+use crate::system::units::Millis;
 
 /// Assumed time between two runs until it has been measured.
 pub(crate) const BETWEEN_RUNS_MS: u64 = 2_500;
@@ -40,10 +42,11 @@ pub(crate) const BETWEEN_RUNS_MS: u64 = 2_500;
 /// thread.
 pub fn record(typed: &SweepCommand) -> Result<u8> {
     if let Some(duration) = &typed.duration {
-        units::seconds_ms("--duration", duration)?;
+        // It stays text, because it replaces a value of the plan, and the manifest keeps it as written.
+        parse_option::<Millis>("--duration", duration)?;
     }
     if typed.repeat == Some(0) {
-        return Err(Error::usage("--repeat is 0; give the number of times that each run is made"));
+        return Err(OptionError::new("--repeat", "is 0").hint("give the number of times that each run is made").into());
     }
     let (name, mut file, text) = plan_of(typed)?;
     let typed = &SweepCommand { places: file.places(&typed.places), ..typed.clone() };
@@ -53,7 +56,9 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
             return Err(Error::usage("client-at: for clients on another host, the plan has to be in a file"));
         }
         if typed.print.is_some() {
-            return Err(Error::usage("--print: the parts would use the same hosts at once; leave the hosts out"));
+            return Err(OptionError::invalid("--print", "the parts would use the same hosts at once")
+                .hint("leave the hosts out")
+                .into());
         }
         // The host that it names is this one, or runs this command.
         file.common.retain(|factor| factor.name != CLIENT_AT);
@@ -160,7 +165,7 @@ fn earlier(typed: &SweepCommand, name: &Label) -> Result<Option<SweepManifest>> 
     match SweepManifest::newest(results, name)? {
         None if typed.resume => {
             let dir = results.display();
-            Err(Error::usage(format!("--resume: there is no sweep {name} in {dir} to go on with")))
+            Err(OptionError::invalid("--resume", format!("there is no sweep {name} in {dir} to go on with")).into())
         }
         Some(earlier) if typed.resume => Ok(Some(earlier)),
         Some(earlier) if earlier.ended_unix_ns.is_none() && !typed.force && !typed.dry_run => {

@@ -30,7 +30,7 @@ use crate::plan::{PlannedRun, drawn_seed, sweep};
 use crate::run::cluster_choice::Choice;
 use crate::run::progress::{Estimate, SweepProgress};
 use crate::run::requirements;
-use crate::system::error::{Error, Result, exit_code};
+use crate::system::error::{Error, OptionError, Result, exit_code};
 use crate::system::{terminal, units};
 
 /// Rounds without a needless election that timeouts need: at most 10 % of the disturbances cause one then, with 95 %
@@ -46,20 +46,20 @@ const STARTING_MS: u64 = 2_000;
 /// Makes the trials, prints the result, and returns the exit code. Must be called while the process has a single thread.
 pub fn record(typed: &TuneCommand) -> Result<u8> {
     if typed.places.cluster == ClusterKind::Docker {
-        return Err(Error::usage(
-            "--cluster docker: members that are killed and get other timeouts have to be the recorder's own; leave it out, and \
-             they are in a sandbox",
-        ));
+        let cause = "members that are killed and get other timeouts have to be the recorder's own";
+        let hint = "leave it out, and they are in a sandbox";
+        return Err(OptionError::invalid("--cluster", cause).value("docker").hint(hint).into());
     }
     if !typed.places.hosts.is_empty() {
-        return Err(Error::usage(
-            "--hosts: the trials are in a sandbox with a network like that of the hosts; start a cluster there, and name it by --endpoints",
-        ));
+        let cause = "the trials are in a sandbox with a network like that of the hosts";
+        return Err(OptionError::invalid("--hosts", cause)
+            .hint("start a cluster there, and name it by --endpoints")
+            .into());
     }
     let places = Places { cluster: ClusterKind::Sandbox, endpoints: None, ..typed.places.clone() };
-    let budget = Duration::from_millis(units::seconds_ms("--budget", &typed.budget)?);
+    let budget = Duration::from_millis(typed.budget.0);
     let found = surroundings::find(typed)?;
-    let plan = TunePlan::new(found.surroundings, &typed.survive, typed.nodes, places.clone())?;
+    let plan = TunePlan::new(found.surroundings, typed.survive.clone(), typed.nodes, places.clone())?;
     let rounds = rounds_within(&plan, budget)?;
     let seed = typed.seed.unwrap_or_else(drawn_seed);
     let choice = Choice::make(&places, true)?;
@@ -93,11 +93,11 @@ fn rounds_within(plan: &TunePlan, budget: Duration) -> Result<u64> {
     };
     let rounds = (ROUNDS_MIN..=ROUNDS).rev().find(|rounds| needed(*rounds) <= budget);
     rounds.ok_or_else(|| {
-        Error::usage(format!(
-            "--budget is too short for any answer: with {ROUNDS_MIN} rounds at each of two timeouts, the trials take {}; give at \
-             least that",
+        let cause = format!(
+            "is too short for any answer: with {ROUNDS_MIN} rounds at each of two timeouts, the trials take {}",
             units::in_words(needed(ROUNDS_MIN).as_secs() + 1)
-        ))
+        );
+        OptionError::new("--budget", cause).hint("give at least that").into()
     })
 }
 

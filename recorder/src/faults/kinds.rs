@@ -14,7 +14,6 @@ use run_folder::spec::Effect;
 pub use self::parse::parse;
 pub use self::random::random_effect;
 use super::Mechanism;
-use crate::system::error::{Error, Result};
 
 /// Returns the mechanisms that support an effect, the best one first.
 pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {
@@ -34,23 +33,6 @@ pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {
         Effect::Fsync { .. } => &[Mechanism::Seccomp],
         Effect::Maintain { .. } => &[Mechanism::Request],
     }
-}
-
-/// Refuses a mechanism that does not support an effect.
-///
-/// # Errors
-/// [`Error::Usage`] that names the mechanisms that do.
-pub fn check_supported(effect: Effect, mechanism: Mechanism) -> Result<()> {
-    let able = mechanisms(effect);
-    if able.contains(&mechanism) {
-        return Ok(());
-    }
-    let names: Vec<_> = able.iter().map(|able| able.as_str()).collect();
-    let (kind, mechanism) = (effect.kind(), mechanism.as_str());
-    Err(Error::usage(format!(
-        "--mechanism {mechanism} cannot do a fault of kind {kind}; what can: {}",
-        names.join(", ")
-    )))
 }
 
 /// Writes the requested values into the fault's row.

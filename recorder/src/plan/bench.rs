@@ -6,11 +6,11 @@ use run_folder::spec::{
 };
 
 use super::parts::{self, CONNECTIONS_MAX, in_range};
-use super::{OPERATIONS_MAX, RATE_PER_S_MAX, RATE_PER_S_MIN, drawn_seed, value_size};
+use super::{check_operations, check_rate, drawn_seed, value_size};
 use crate::cli::bench::BenchCommand;
 use crate::cluster::quota;
-use crate::system::error::{Error, Result};
-use crate::system::units;
+use crate::system::error::{OptionError, Result};
+use crate::system::units::TIME_MS_MAX;
 use crate::workload::initial_keys::KEY_BYTES_MAX;
 
 /// Key prefix of all benchmarks, and of nothing else, so that the next one removes the keys of one that was killed. Leases
@@ -57,26 +57,25 @@ impl BenchKind {
 /// Plans the run of each kind, in the order of [`BenchKind::ALL`]. The cluster is chosen later.
 pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
     let length = Length::new(typed)?;
-    value_size::check_range(typed.value_size, 1)?;
-    let concurrency = parts::concurrency(typed.concurrency, length.pacing, typed.value_size)?;
+    value_size::check_range(typed.value_size.0, 1)?;
+    let concurrency = parts::concurrency(typed.concurrency, length.pacing, typed.value_size.0)?;
     in_range("--connections", typed.connections, 1, CONNECTIONS_MAX)?;
     let keys = length.keys();
     let digits = (keys - 1).max(1).ilog10() + 1;
     let key_bytes_min = KEY_PREFIX.len() as u32 + digits;
-    if typed.key_size < key_bytes_min {
-        return Err(Error::usage(format!(
-            "--key-size is {}; with the prefix {KEY_PREFIX} and a number of {digits} digits a key has at least {key_bytes_min} \
-             bytes",
-            typed.key_size
-        )));
+    if typed.key_size.0 < key_bytes_min {
+        let hint = format!(
+            "with the prefix {KEY_PREFIX} and a number of {digits} digits a key has at least {key_bytes_min} bytes"
+        );
+        return Err(OptionError::new("--key-size", format!("is {}", typed.key_size.0)).hint(hint).into());
     }
-    in_range("--key-size", typed.key_size, key_bytes_min, KEY_BYTES_MAX)?;
+    in_range("--key-size", typed.key_size.0, key_bytes_min, KEY_BYTES_MAX)?;
     // Members at endpoints are checked against their own quota, which may be larger.
     if typed.endpoints.is_none() {
-        length.check_room(u64::from(typed.key_size) + u64::from(typed.value_size))?;
+        length.check_room(u64::from(typed.key_size.0) + u64::from(typed.value_size.0))?;
     }
-    let deadline_ms = parts::deadline_ms(&typed.deadline)?;
-    let warm_up_ms = units::seconds_ms("--warm-up", &typed.warm_up)?;
+    let deadline_ms = parts::deadline_ms(typed.deadline)?;
+    let warm_up_ms = typed.warm_up.0;
     let seed = typed.seed.unwrap_or_else(drawn_seed);
     let spec = |kind| {
         let (label, mix) = match kind {
@@ -105,9 +104,9 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
                 connections: typed.connections,
                 keys,
                 key_distribution: KeyDistribution::Sequential,
-                key_bytes: typed.key_size,
+                key_bytes: typed.key_size.0,
                 key_prefix: KEY_PREFIX.to_owned(),
-                value_bytes: typed.value_size,
+                value_bytes: typed.value_size.0,
                 deadline_ms,
                 warm_up_ms,
                 attachment: Attachment::RoundRobin,
@@ -152,13 +151,11 @@ struct Length {
 }
 
 impl Length {
-    fn new(typed: &BenchCommand) -> Result<Self> {
-        if typed.operations.is_some_and(|operations| !(1..=OPERATIONS_MAX).contains(&operations)) {
-            return Err(Error::usage(format!("--operations must be between 1 and {OPERATIONS_MAX}")));
-        }
-        let duration_ms = typed.duration.as_ref().map(|text| units::seconds_ms("--duration", text)).transpose()?;
+    fn new(typed: &BenchCommand) -> Result<Self, OptionError> {
+        check_operations(typed.operations)?;
+        let duration_ms = typed.duration.map(|duration| duration.0);
         if duration_ms == Some(0) {
-            return Err(Error::usage("--duration is 0; give the time for each kind, as in 30s"));
+            return Err(OptionError::new("--duration", "is 0").hint("give the time for each kind, as in 30s"));
         }
         let default = duration_ms.is_none().then_some(DEFAULT_OPERATIONS);
         let operations = typed.operations.or(default);
@@ -166,26 +163,22 @@ impl Length {
             let expected = operations.map(|operations| operations as f64);
             return Ok(Self { pacing: Pacing::Closed, operations, duration_ms, expected });
         };
-        if !(RATE_PER_S_MIN..=RATE_PER_S_MAX as f64).contains(&rate) {
-            return Err(Error::usage(format!("--rate must be between {RATE_PER_S_MIN} and {RATE_PER_S_MAX} a second")));
-        }
+        check_rate(rate, duration_ms)?;
         match (operations, duration_ms) {
-            (Some(_), Some(_)) => Err(Error::usage(
-                "--rate, --operations and --duration do not go together: any two of them say what the third is",
-            )),
+            (Some(_), Some(_)) => {
+                Err(OptionError::invalid("--rate", "a rate, --operations and --duration do not go together")
+                    .hint("any two of them say what the third is"))
+            }
             (_, Some(duration_ms)) => {
-                let expected = rate * duration_ms as f64 / 1000.0;
-                if expected < 1.0 {
-                    return Err(Error::usage("--rate gives not one operation in --duration; raise one of them"));
-                }
-                let expected = Some(expected);
+                let expected = Some(rate * duration_ms as f64 / 1000.0);
                 Ok(Self { pacing: Pacing::Constant, operations: None, duration_ms: Some(duration_ms), expected })
             }
             (operations, None) => {
                 let operations = operations.unwrap_or(DEFAULT_OPERATIONS);
                 let seconds = operations as f64 / rate;
-                // Applies the same limit as for a typed duration.
-                units::seconds_ms("--operations at this --rate", &format!("{seconds:.3}"))?;
+                if seconds * 1000.0 > TIME_MS_MAX as f64 {
+                    return Err(OptionError::new("--operations", "at this --rate would take more than 24 hours"));
+                }
                 let duration_ms = Some(((seconds * 1000.0).round() as u64).max(1));
                 let expected = Some(operations as f64);
                 Ok(Self { pacing: Pacing::Even, operations: Some(operations), duration_ms, expected })
@@ -204,7 +197,7 @@ impl Length {
 
     /// Refuses to write more than an empty cluster can store: past its quota, etcd refuses all writes, those of other
     /// users too. What the cluster holds already is checked later.
-    fn check_room(&self, operation_bytes: u64) -> Result<()> {
+    fn check_room(&self, operation_bytes: u64) -> Result<(), OptionError> {
         // What a closed loop writes within its time is not known; the quota is watched during the run.
         let Some(expected) = self.expected else { return Ok(()) };
         let room = quota::usable(quota::DEFAULT_QUOTA_BYTES);
@@ -213,12 +206,13 @@ impl Length {
             return Ok(());
         }
         let fitting = room / (WRITING_KINDS * operation_bytes);
-        Err(Error::usage(format!(
-            "--operations and --value-size: puts and transactions would write {:.1} GB, and by default a cluster that holds \
-             {:.1} GB refuses every write; {fitting} operations of this size fit",
+        let cause = format!(
+            "and --value-size: puts and transactions would write {:.1} GB, and by default a cluster that holds {:.1} GB \
+             refuses every write",
             written / 1e9,
             quota::DEFAULT_QUOTA_BYTES as f64 / 1e9
-        )))
+        );
+        Err(OptionError::new("--operations", cause).hint(format!("{fitting} operations of this size fit")))
     }
 }
 
@@ -228,10 +222,11 @@ mod tests {
 
     use super::*;
     use crate::cli::{Cli, Command};
+    use crate::system::error::Error;
 
     fn planned(options: &str) -> Result<Vec<RunSpec>> {
         let words = ["recorder", "bench"].into_iter().chain(options.split_whitespace());
-        match Cli::try_parse_from(words).expect(options).command {
+        match Cli::try_parse_from(words).map_err(|error| Error::usage(error.to_string()))?.command {
             Command::Bench(typed) => bench(&typed),
             other => panic!("{other:?}"),
         }
@@ -297,7 +292,7 @@ mod tests {
             ("--duration soon", ["--duration", "soon"]),
             ("--rate 0", ["--rate", "between"]),
             ("--rate NaN", ["--rate", "between"]),
-            ("--rate 0.1 --duration 1", ["--rate", "not one operation"]),
+            ("--rate 0.1 --duration 1", ["--rate", "less than one operation"]),
             ("--rate 1 --duration 1 --operations 1", ["--rate", "do not go together"]),
             ("--rate 0.01 --operations 100000", ["--operations at this --rate", "24 hours"]),
             ("--key-size 0", ["--key-size is 0", "at least 17 bytes"]),

@@ -8,7 +8,7 @@ use run_folder::spec::{EtcdSpec, is_version};
 use crate::cli::EtcdOptions;
 use crate::cluster::etcd::Program;
 use crate::cluster::member_name;
-use crate::system::error::{Error, Result};
+use crate::system::error::{Error, OptionError, Result};
 use crate::system::etcd_flags;
 
 /// Returns the program for all members without one of their own.
@@ -34,7 +34,7 @@ pub fn check_members(etcd: &EtcdSpec, nodes: u8) -> Result<()> {
 
 /// Returns what is asked for single members, and all flags. The program of the other members is left to the machine, so
 /// that runs of one version can be compared wherever it lies.
-pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec> {
+pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
     let mut etcd = EtcdSpec::default();
     let text = options.program.as_deref().and_then(|program| program.to_str()).unwrap_or_default();
     for (member, program) in by_member(text) {
@@ -44,13 +44,17 @@ pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec> {
     }
     for text in &options.flags {
         let (member, flag) = of_member(text).unwrap_or((None, text));
-        let (name, value) =
-            etcd_flags::parse(flag).map_err(|problem| Error::usage(format!("--etcd-flag {text}: {problem}")))?;
+        let (name, value) = etcd_flags::parse(flag)
+            .map_err(|problem| OptionError::invalid("--etcd-flag", problem.to_string()).value(text))?;
         if member.is_some() && [etcd_flags::TLS, etcd_flags::PEER_TLS, etcd_flags::USERS].contains(&name.as_str()) {
-            return Err(Error::usage(format!("--etcd-flag {text}: all members need this alike; leave the member out")));
+            return Err(OptionError::invalid("--etcd-flag", "all members need this alike")
+                .value(text)
+                .hint("leave the member out"));
         }
         if !etcd.set_flag(member, &name, &value) {
-            return Err(Error::usage(format!("--etcd-flag {name} is given twice; leave one out")));
+            return Err(OptionError::invalid("--etcd-flag", format!("{name} is given twice"))
+                .value(text)
+                .hint("leave one out"));
         }
     }
     let short = [

@@ -1,46 +1,35 @@
 //! Parses plan files: TOML with the line number of each value, for messages. [`super::sweep`] interprets the values.
 
+use std::cell::Cell;
 use std::collections::BTreeMap;
+use std::fmt::Display;
+use std::fs::File;
+use std::io::{self, Read};
 use std::ops::Range;
 use std::path::Path;
 
-use clap::CommandFactory;
+use itertools::Itertools;
 use run_folder::manifest::Role;
 use run_folder::units::Scale;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::range;
-use crate::cli::{Cli, ClusterKind, Places};
+use crate::cli::{ClusterKind, Places, RunOptions};
 use crate::system::error::{Error, Result};
 
-/// Options of `recorder run` that a plan cannot vary: they concern this machine, each run's own seed, or a search.
-const NOT_FACTORS: [&str; 16] = [
-    "dir",
-    "data-dir",
-    "etcd-version",
-    "cluster",
-    "endpoints",
-    "hosts",
-    "allow-remote",
-    "tls",
-    "users",
-    "image",
-    "help",
-    "version",
-    "seed",
-    "find",
-    "repeat",
-    "tolerance",
-];
+/// Limit on the size of a plan file.
+const PLAN_BYTES_MAX: u64 = 1 << 20;
+/// Limit on the values that all ranges of a plan expand to.
+const RANGE_VALUES_MAX: u64 = 100_000;
+/// Limit on the length of the template of a label.
+const TEMPLATE_BYTES_MAX: usize = 1_000;
 const RANGE_WORDS: [&str; 4] = ["from", "to", "count", "scale"];
 /// Keys of a block besides the options of `recorder run`.
 const BLOCK_WORDS: [&str; 3] = ["label", "combine", WINDOW];
 /// Keys at the top level of a plan.
 const TOP_WORDS: [&str; 9] =
     ["repeat", "seed", "baselines", "shuffle", "hosts", "run", "etcd", "experiment", "control"];
-/// Keys of an `[[etcd]]` block that are options of `recorder run`; all others are flags of etcd.
-pub const ETCD_WORDS: [&str; 2] = ["etcd", "etcd-flag"];
 /// The factor that places the clients.
 pub const CLIENT_AT: &str = "client-at";
 /// The factor that places a fault relative to the length of the run.
@@ -118,7 +107,7 @@ pub struct PlanFile {
 impl PlanFile {
     /// Reads a plan file.
     pub fn read(path: &Path) -> Result<(Self, String)> {
-        let text = std::fs::read_to_string(path)
+        let text = read_limited(path)
             .map_err(|error| Error::usage(format!("{}: the plan cannot be read: {error}", path.display())))?;
         Ok((Self::parse(&path.display().to_string(), &text)?, text))
     }
@@ -138,6 +127,11 @@ impl PlanFile {
         Self { etcd_label_texts: super::etcd::label_texts(&values), ..self.clone() }
     }
 
+    /// Returns an error at a line of the plan.
+    pub(super) fn error(&self, line: usize, problem: impl Display) -> Error {
+        Error::usage(format!("{}:{line}: {problem}", self.name))
+    }
+
     /// Returns the place of all runs' clients.
     pub fn client_at(&self) -> Option<&str> {
         let factor = self.common.iter().find(|factor| factor.name == CLIENT_AT)?;
@@ -146,7 +140,11 @@ impl PlanFile {
 
     /// Parses the text of a plan; `name` is used in messages.
     pub fn parse(name: &str, text: &str) -> Result<Self> {
-        let source = Source { name, text };
+        let source = Source {
+            name,
+            line_ends: text.bytes().positions(|byte| byte == b'\n').collect(),
+            range_values: Cell::new(0),
+        };
         let table =
             DeTable::parse(text).map_err(|error| source.error(error.span().unwrap_or_default(), error.message()))?;
         let mut plan = Self {
@@ -192,30 +190,36 @@ impl PlanFile {
     }
 }
 
-/// Returns the options of `recorder run` that a plan may vary.
-pub fn factors() -> Vec<String> {
-    let cli = Cli::command();
-    let run = cli.find_subcommand("run").expect("there is a command run");
-    let options = run.get_arguments().filter_map(|argument| argument.get_long());
-    options.filter(|option| !NOT_FACTORS.contains(option)).map(str::to_owned).collect()
+/// Reads at most one byte more than the limit, because pipes and devices have no size to check.
+fn read_limited(path: &Path) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    File::open(path)?.take(PLAN_BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    if bytes.len() as u64 > PLAN_BYTES_MAX {
+        let limit_mib = PLAN_BYTES_MAX >> 20;
+        return Err(io::Error::other(format!(
+            "it is larger than {limit_mib} MiB; use ranges, or split it into several"
+        )));
+    }
+    String::from_utf8(bytes).map_err(io::Error::other)
 }
 
 /// Returns the entries of a table in the order of the file.
 fn in_order<'a, 'i>(table: &'a DeTable<'i>) -> Vec<(&'a Spanned<toml::de::DeString<'i>>, &'a Spanned<DeValue<'i>>)> {
-    let mut entries: Vec<_> = table.iter().collect();
-    entries.sort_by_key(|(key, _)| key.span().start);
-    entries
+    table.iter().sorted_by_key(|(key, _)| key.span().start).collect()
 }
 
 /// The text of a plan, for messages with line numbers.
 struct Source<'a> {
     name: &'a str,
-    text: &'a str,
+    /// The offset of each line break.
+    line_ends: Vec<usize>,
+    /// Number of values in the ranges so far.
+    range_values: Cell<u64>,
 }
 
 impl Source<'_> {
     fn line(&self, at: usize) -> usize {
-        self.text.as_bytes().iter().take(at).filter(|byte| **byte == b'\n').count() + 1
+        self.line_ends.partition_point(|end| *end < at) + 1
     }
 
     fn error(&self, span: Range<usize>, problem: &str) -> Error {
@@ -231,9 +235,7 @@ impl Source<'_> {
         if let Some(nearest) = nearest.filter(|nearest| likeness(nearest) > LIKE) {
             return self.error(span, &format!("there is no {word:?} here; did you mean {nearest:?}?"));
         }
-        let mut known = known.to_vec();
-        known.sort_unstable();
-        self.error(span, &format!("there is no {word:?} here; known are {}", known.join(", ")))
+        self.error(span, &format!("there is no {word:?} here; known are {}", known.iter().sorted().join(", ")))
     }
 
     fn number(&self, value: &Spanned<DeValue<'_>>, what: &str, min: u64, max: u64) -> Result<u64> {
@@ -250,8 +252,7 @@ impl Source<'_> {
         let DeValue::Table(table) = value.get_ref() else {
             return Err(self.error(value.span(), "[run] is a table of options of `recorder run`"));
         };
-        let factors = factors();
-        let known: Vec<&str> = factors.iter().map(String::as_str).chain([WINDOW]).collect();
+        let known: Vec<&str> = RunOptions::keys().iter().copied().chain([WINDOW]).collect();
         let mut common = Vec::new();
         for (key, value) in in_order(table) {
             let name = key.get_ref().as_ref();
@@ -297,8 +298,7 @@ impl Source<'_> {
     }
 
     fn block(&self, role: Role, header: Range<usize>, table: &DeTable<'_>) -> Result<Block> {
-        let known = factors();
-        let known: Vec<&str> = known.iter().map(String::as_str).chain(BLOCK_WORDS).collect();
+        let known: Vec<&str> = RunOptions::keys().iter().copied().chain(BLOCK_WORDS).collect();
         let (mut label, mut combine, mut factors) = (None, Combine::Cross, Vec::new());
         for (key, value) in in_order(table) {
             let name = key.get_ref().as_ref();
@@ -322,6 +322,10 @@ impl Source<'_> {
         let line = self.line(header.start);
         let missing = "label is missing; name the runs, as in label = \"delay{value.number}_{window}\"";
         let label = label.ok_or_else(|| self.error(header, missing))?;
+        if label.text.len() > TEMPLATE_BYTES_MAX {
+            let problem = format!("label is longer than {TEMPLATE_BYTES_MAX} characters; shorten it");
+            return Err(Error::usage(format!("{}:{}: {problem}", self.name, label.line)));
+        }
         Ok(Block { line, role, label, combine, factors })
     }
 
@@ -365,6 +369,12 @@ impl Source<'_> {
                 "a range is { from = \"1ms\", to = \"100ms\", count = 6 }, and scale = \"log\" if wanted",
             ));
         };
+        self.range_values.set(self.range_values.get() + count);
+        if self.range_values.get() > RANGE_VALUES_MAX {
+            return Err(problem(&format!(
+                "the plan's ranges have more than {RANGE_VALUES_MAX} values; lower their counts"
+            )));
+        }
         let line = self.line(span.start);
         let values = range::values(&from, &to, count, scale).map_err(|wrong| problem(&wrong))?;
         Ok(values.into_iter().map(|text| Located { text, line }).collect())

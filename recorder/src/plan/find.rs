@@ -10,16 +10,16 @@ use run_folder::spec::{Distribution, SeverityScale};
 use run_folder::units::{Quantity, Scale};
 use run_folder::{Label, RunSpec};
 
-use super::{PlannedRun, RUN_DEFAULT_MS, drawn_seed};
-use crate::cli::{FaultKind, RunCommand, name_of};
-use crate::plan::aim::SearchTarget;
-use crate::system::error::{Error, Result};
-use crate::system::units;
+use super::{PlannedRun, RUN_DEFAULT_MS, drawn_seed, first_given};
+use crate::cli::aim::SearchTarget;
+use crate::cli::{FaultKind, RunOptions, name_of};
+use crate::system::error::{Error, OptionError, Result};
+use crate::system::units::{Amount, Millis, Percent};
 
 /// Separates the bounds, as in `1ms..100ms`.
 const TO: &str = "..";
 const DEFAULT_REPEAT: u32 = 3;
-const DEFAULT_TOLERANCE: &str = "10%";
+const DEFAULT_TOLERANCE: Percent = Percent(10.0);
 /// Number of characters reserved in labels for a value such as `_0.00123mbit`.
 const VALUE_CHARS_MAX: usize = 12;
 /// Values have three digits, so a narrower range has no values within it.
@@ -52,37 +52,36 @@ pub struct SearchPlan {
     pub seed: u64,
     /// Name of the sweep that the runs belong to.
     pub name: Label,
-    /// The run's arguments, without label and value.
-    typed: RunCommand,
+    /// The options of its runs, which differ in value and seed.
+    options: RunOptions,
 }
 
 impl SearchPlan {
     /// Plans a search, and checks the runs at both of its bounds.
-    pub fn new(typed: &RunCommand) -> Result<Self> {
-        let aim = SearchTarget::parse(typed.find.as_deref().unwrap_or_default())?;
-        let (mild, severe) = bounds(typed)?;
+    pub fn new(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<Self> {
+        let (mild, severe) = bounds(options)?;
         let scale = if mild.is_zero() || severe.is_zero() { Scale::Linear } else { Scale::Log };
-        let tolerance = units::percent("--tolerance", typed.tolerance.as_deref().unwrap_or(DEFAULT_TOLERANCE))?;
+        let Percent(tolerance) = options.tolerance.unwrap_or(DEFAULT_TOLERANCE);
         if tolerance < TOLERANCE_PERCENT_MIN {
-            return Err(Error::usage(format!(
-                "--tolerance is {tolerance}%; values have three digits, so take at least 1%"
-            )));
+            return Err(OptionError::new("--tolerance", format!("is {tolerance}%"))
+                .hint("values have three digits, so take at least 1%")
+                .into());
         }
         let plan = Self {
             aim,
             mild,
             severe,
             scale,
-            repeat: typed.repeat.unwrap_or(DEFAULT_REPEAT),
+            repeat: options.repeat.unwrap_or(DEFAULT_REPEAT),
             tolerance: tolerance / 100.0,
-            seed: typed.shared.seed.unwrap_or_else(drawn_seed),
-            name: typed.label.clone(),
-            typed: with_window(typed)?,
+            seed: options.shared.seed.unwrap_or_else(drawn_seed),
+            name: label.clone(),
+            options: with_window(options)?,
         };
-        if typed.label.as_str().len() + VALUE_CHARS_MAX > LABEL_CHARS_MAX {
+        if label.as_str().len() + VALUE_CHARS_MAX > LABEL_CHARS_MAX {
             return Err(Error::usage(format!(
                 "{}: with the value in it, the name of a run would be longer than {LABEL_CHARS_MAX} characters; take a shorter one",
-                typed.label
+                label
             )));
         }
         plan.run_at(mild, 0)?;
@@ -96,23 +95,23 @@ impl SearchPlan {
         // Labels use the tables' unit, because the tables put runs on one curve if their labels differ only in that
         // number.
         let shown: String = value.in_tables_unit().to_string().chars().filter(|c| Label::may_hold(*c)).collect();
-        let mut typed = self.typed.clone();
-        typed.label = Label::new(format!("{}_{shown}", self.typed.label))?;
-        typed.value = Some(value.to_string());
-        typed.shared.seed = Some(seed);
+        let mut options = self.options.clone();
+        let label = Label::new(format!("{}_{shown}", self.name))?;
+        options.value = Some(value.into());
+        options.shared.seed = Some(seed);
         let mut role = Role::Experiment;
         if value.is_zero() {
             role = Role::Control;
-            (typed.fault, typed.value) = (FaultKind::Null, None);
-            (typed.shared.jitter, typed.shared.distribution) = (None, Distribution::Uniform);
-            typed.shared.shape = None;
+            (options.fault, options.value) = (FaultKind::Null, None);
+            (options.shared.jitter, options.shared.distribution) = (None, Distribution::Uniform);
+            options.shared.shape = None;
         }
-        Ok((role, super::run(&typed)?))
+        Ok((role, super::run(&label, &options)?))
     }
 
     /// Whether the runs use a closed loop.
     pub fn is_closed_loop(&self) -> bool {
-        self.typed.rate.is_none() && self.typed.load.is_none()
+        self.options.rate.is_none() && self.options.load.is_none()
     }
 
     /// Returns the run that measures the cluster's capacity, if the load is a share of it.
@@ -129,25 +128,24 @@ impl SearchPlan {
 }
 
 /// Refuses a range as the value of a single run.
-pub(super) fn refuse_range(typed: &RunCommand) -> Result<()> {
-    match &typed.value {
-        Some(value) if value.contains(TO) => Err(Error::usage(format!(
-            "--value {value} is the range of a search; say what is searched, as in --find 50%, or give one value"
-        ))),
+pub(super) fn refuse_range(options: &RunOptions) -> Result<(), OptionError> {
+    match &options.value {
+        Some(value) if value.as_str().contains(TO) => Err(OptionError::new("--value", "is the range of a search")
+            .value(value)
+            .hint("say what is searched, as in --find 50%, or give one value")),
         _ => Ok(()),
     }
 }
 
 /// Returns the milder and the more severe bound, in one unit.
-fn bounds(typed: &RunCommand) -> Result<(Quantity, Quantity)> {
-    let Some(is_falling) = is_falling(typed.fault) else {
-        return Err(Error::usage(
-            "--find searches the strength of a fault; name one that has any, as in --fault delay",
-        ));
+fn bounds(options: &RunOptions) -> Result<(Quantity, Quantity), OptionError> {
+    let Some(is_falling) = is_falling(options.fault) else {
+        return Err(OptionError::new("--find", "searches the strength of a fault")
+            .hint("name one that has any, as in --fault delay"));
     };
-    let text = typed.value.as_deref().unwrap_or_default();
-    let wrong = |problem: &str| {
-        Error::usage(format!("--value {text}: {problem}; give the bounds of the search, as in 1ms..100ms"))
+    let text = options.value.as_ref().map_or("", Amount::as_str);
+    let wrong = |cause: &str| {
+        OptionError::invalid("--value", cause).value(text).hint("give the bounds of the search, as in 1ms..100ms")
     };
     let (one, other) = text.split_once(TO).ok_or_else(|| wrong("is a single value"))?;
     let quantity = |text: &str| {
@@ -159,7 +157,7 @@ fn bounds(typed: &RunCommand) -> Result<(Quantity, Quantity)> {
     if is_falling && (one.is_zero() || other.is_zero()) {
         return Err(wrong("at 0 nothing passes at all"));
     }
-    if typed.fault == FaultKind::Fsync && (one.is_zero() || other.is_zero()) {
+    if options.fault == FaultKind::Fsync && (one.is_zero() || other.is_zero()) {
         return Err(wrong(
             "at 0 nothing would hold the calls and answer them, so runs there are no zero of the others",
         ));
@@ -172,34 +170,28 @@ fn bounds(typed: &RunCommand) -> Result<(Quantity, Quantity)> {
 }
 
 /// Returns the run with time before its fault: its first third, unless a start was typed.
-fn with_window(typed: &RunCommand) -> Result<RunCommand> {
-    let several = [
-        ("--also", !typed.also.is_empty()),
-        ("--do", !typed.tasks.is_empty()),
-        ("--follow-leader", typed.shared.follow_leader),
-    ];
-    if let Some((option, _)) = several.into_iter().find(|(_, is_typed)| *is_typed) {
-        return Err(Error::usage(format!(
-            "{option} does not go with --find, which compares the time before one fault with that during it"
-        )));
+fn with_window(options: &RunOptions) -> Result<RunOptions, OptionError> {
+    let several = first_given([
+        ("--also", !options.also.is_empty()),
+        ("--do", !options.tasks.is_empty()),
+        ("--follow-leader", options.shared.follow_leader),
+    ]);
+    if let Some(option) = several {
+        let cause = "does not go with --find, which compares the time before one fault with that during it";
+        return Err(OptionError::new(option, cause));
     }
-    if typed.operations.is_some() {
-        return Err(Error::usage(
-            "--operations does not go with --find, which needs the length of the run; give --duration",
-        ));
+    if options.operations.is_some() {
+        return Err(OptionError::new("--operations", "does not go with --find, which needs the length of the run")
+            .hint("give --duration"));
     }
-    let duration_ms = match &typed.duration {
-        Some(text) => units::seconds_ms("--duration", text)?,
-        None => RUN_DEFAULT_MS,
-    };
-    let at_ms = match &typed.at {
-        Some(at) => units::seconds_ms("--at", at)?,
-        None => duration_ms / 3,
-    };
-    if at_ms == 0 {
-        return Err(Error::usage(
-            "--at is 0, so there is nothing before the fault that --find could compare with; leave it out",
-        ));
+    let duration = options.duration.unwrap_or(Millis(RUN_DEFAULT_MS));
+    let at = options.at.unwrap_or(Millis(duration.0 / 3));
+    if at == Millis(0) {
+        return Err(OptionError::new(
+            "--at",
+            "is 0, so there is nothing before the fault that --find could compare with",
+        )
+        .hint("leave it out"));
     }
-    Ok(RunCommand { duration: Some(format!("{duration_ms}ms")), at: Some(format!("{at_ms}ms")), ..typed.clone() })
+    Ok(RunOptions { duration: Some(duration), at: Some(at), ..options.clone() })
 }

@@ -1,13 +1,13 @@
-//! Parses the parts of a run that are not about faults.
+//! Plans the parts of a run that are not about faults.
 
 use std::ops::RangeInclusive;
 
-use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, Mix, Pacing, Peer, Target, WorkloadSpec};
+use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, Mix, Pacing, WorkloadSpec};
 
-use super::{other_clients, value_size};
+use super::{first_given, other_clients, value_size};
 use crate::cli::{ClusterKind, SharedOptions};
-use crate::system::error::{Error, Result};
-use crate::system::units;
+use crate::system::error::OptionError;
+use crate::system::units::{ByteCount, Millis, Size, bytes_in_words};
 use crate::workload::initial_keys::KEY_BYTES_MAX;
 
 const CLOSED_CONCURRENCY: u32 = 16;
@@ -23,78 +23,50 @@ const DB_VALUE_BYTES: RangeInclusive<u64> = 100..=1_000_000;
 /// Every member keeps an index of all revisions in memory.
 const DB_REVISIONS_MAX: u64 = 10_000_000;
 
-pub(super) fn parse_peer(option: &str, text: &str, nodes: u8) -> Result<Peer> {
-    match text {
-        "leader" => Ok(Peer::Leader),
-        "other-follower" => Ok(Peer::OtherFollower),
-        name => Ok(Peer::Member(member(option, name, nodes)?)),
-    }
-}
-
-pub(super) fn parse_target(option: &str, text: &str, nodes: u8) -> Result<Target> {
-    match text {
-        "leader" => Ok(Target::Leader),
-        "follower" => Ok(Target::Follower),
-        "all" => Ok(Target::All),
-        "all-but-leader" => Ok(Target::AllButLeader),
-        name => Ok(Target::Member(member(option, name, nodes)?)),
-    }
-}
-
-pub(super) fn attachment(shared: &SharedOptions, default: Attachment) -> Result<Attachment> {
-    match shared.attach.as_deref() {
-        None => Ok(default),
-        Some("round-robin") => Ok(Attachment::RoundRobin),
-        Some("leader") => Ok(Attachment::Leader),
-        Some("target") => Ok(Attachment::Target),
-        Some("healthy-follower") => Ok(Attachment::HealthyFollower),
-        Some(name) => Ok(Attachment::Member(member("--attach", name, named_members(shared))?)),
-    }
-}
-
-fn client_place(shared: &SharedOptions) -> Result<ClientPlace> {
-    match shared.client_at.as_deref() {
-        None => Ok(ClientPlace::Auto),
-        Some("host") => Ok(ClientPlace::Host),
-        Some("own") => Ok(ClientPlace::Own),
-        Some("target") => Ok(ClientPlace::Target),
-        Some(name) => Ok(ClientPlace::Member(member("--client-at", name, named_members(shared))?)),
-    }
-}
-
 /// Returns the number of members whose names are known in advance: none for those that others started.
 pub(super) fn named_members(shared: &SharedOptions) -> u8 {
     let is_unknown = shared.places.cluster == ClusterKind::Docker || shared.places.endpoints.is_some();
     match shared.places.hosts.len() {
         0 if is_unknown => 0,
-        0 => shared.nodes,
+        0 => shared.nodes.0,
         hosts => hosts as u8,
     }
 }
 
-fn member(option: &str, name: &str, nodes: u8) -> Result<String> {
+pub(super) fn check_member(option: &str, name: &str, nodes: u8) -> Result<(), OptionError> {
     let names: Vec<_> = (0..nodes).map(crate::cluster::member_name).collect();
     if names.is_empty() || names.iter().any(|known| known == name) {
-        return Ok(name.to_owned());
+        return Ok(());
     }
-    Err(Error::usage(format!(
-        "{option}: there is no member {name:?}; the members are {}; those of containers with other names are known with \
-         --cluster docker",
+    Err(OptionError::invalid(option, format!("there is no member {name:?}")).hint(format!(
+        "the members are {}; those of containers with other names are known with --cluster docker",
         names.join(", ")
     )))
 }
 
-pub(super) fn workload(pacing: Pacing, attachment: Attachment, shared: &SharedOptions) -> Result<WorkloadSpec> {
-    value_size::check_range(shared.value_size, 0)?;
-    let concurrency = concurrency(shared.concurrency, pacing, shared.value_size)?;
+pub(super) fn workload(
+    pacing: Pacing,
+    default_attachment: Attachment,
+    shared: &SharedOptions,
+) -> Result<WorkloadSpec, OptionError> {
+    let shared = &shared.with_profile();
+    if let Some(Attachment::Member(name)) = &shared.attach {
+        check_member("--attach", name, named_members(shared))?;
+    }
+    if let Some(ClientPlace::Member(name)) = &shared.client_at {
+        check_member("--client-at", name, named_members(shared))?;
+    }
+    let ByteCount(value_bytes) = shared.value_size;
+    value_size::check_range(value_bytes, 0)?;
+    let concurrency = concurrency(shared.concurrency, pacing, value_bytes)?;
     in_range("--connections", shared.connections, 1, CONNECTIONS_MAX)?;
     in_range("--keys", shared.keys, 1, KEYS_MAX)?;
     // A key contains its number, padded with zeros.
     let digits = (shared.keys - 1).max(1).ilog10() + 1;
-    in_range("--key-size", shared.key_size, digits, KEY_BYTES_MAX)?;
-    let mix = mix(&shared.mix)?;
+    in_range("--key-size", shared.key_size.0, digits, KEY_BYTES_MAX)?;
+    let mix = shared.mix.clone().unwrap_or(Mix::PUTS);
     if mix.list > 0 {
-        value_size::check_lists(shared.value_size, shared.keys)?;
+        value_size::check_lists(value_bytes, shared.keys)?;
     }
     Ok(WorkloadSpec {
         pacing,
@@ -107,15 +79,15 @@ pub(super) fn workload(pacing: Pacing, attachment: Attachment, shared: &SharedOp
         connections: shared.connections,
         keys: shared.keys,
         key_distribution: shared.key_distribution,
-        key_bytes: shared.key_size,
+        key_bytes: shared.key_size.0,
         key_prefix: String::new(),
         filled: false,
-        value_bytes: shared.value_size,
-        deadline_ms: deadline_ms(&shared.deadline)?,
-        warm_up_ms: units::seconds_ms("--warm-up", &shared.warm_up)?,
-        attachment,
-        client_at: client_place(shared)?,
-        keepalive_ms: Some(units::seconds_ms("--keepalive", &shared.keepalive)?).filter(|ms| *ms > 0),
+        value_bytes,
+        deadline_ms: deadline_ms(shared.deadline)?,
+        warm_up_ms: shared.warm_up.0,
+        attachment: shared.attach.clone().unwrap_or(default_attachment),
+        client_at: shared.client_at.clone().unwrap_or(ClientPlace::Auto),
+        keepalive_ms: Some(shared.keepalive.0).filter(|ms| *ms > 0),
         leases: other_clients::leases(shared)?,
         lock: other_clients::lock(shared)?,
         watchers: other_clients::watchers(shared)?,
@@ -124,37 +96,34 @@ pub(super) fn workload(pacing: Pacing, attachment: Attachment, shared: &SharedOp
 }
 
 /// Returns what the database is to hold before the run.
-pub(super) fn database(shared: &SharedOptions) -> Result<Option<DatabaseSpec>> {
-    let Some(size) = &shared.db_size else { return Ok(None) };
-    let bytes = units::bytes("--db-size", size)?;
+pub(super) fn database(shared: &SharedOptions) -> Result<Option<DatabaseSpec>, OptionError> {
+    let Some(Size(bytes)) = shared.db_size else {
+        let given = first_given([
+            ("--db-history", shared.db_history.is_some()),
+            ("--db-value-size", shared.db_value_size.is_some()),
+        ]);
+        return given.map_or(Ok(None), |option| Err(OptionError::new(option, "needs --db-size")));
+    };
     if !(DB_BYTES_MIN..=DB_BYTES_MAX).contains(&bytes) {
-        return Err(Error::usage(format!(
-            "--db-size {size} is not between 1MB and 7GB: a member refuses writes at 8.6GB"
-        )));
+        return Err(OptionError::new("--db-size", "must be between 1MB and 7GB: a member refuses writes at 8.6GB"));
     }
-    let history = shared.db_history.as_ref().map_or(Ok(0.0), |share| units::percent("--db-history", share))?;
-    let value_bytes =
-        shared.db_value_size.as_deref().map_or(Ok(DatabaseSpec::default_value_bytes()), db_value_bytes)?;
-    let database = DatabaseSpec { bytes, history_percent: history.round() as u8, value_bytes };
+    let value_bytes = shared.db_value_size.map_or(DatabaseSpec::default_value_bytes(), |size| size.0);
+    if !DB_VALUE_BYTES.contains(&value_bytes) {
+        return Err(OptionError::new("--db-value-size", "must be between 0.1kB and 1MB"));
+    }
+    let history_percent = shared.db_history.map_or(0, |share| share.0.round() as u8);
+    let database = DatabaseSpec { bytes, history_percent, value_bytes };
     if database.revisions() > DB_REVISIONS_MAX {
-        return Err(Error::usage(format!(
-            "--db-value-size: {size} in values of {value_bytes} bytes is more than {DB_REVISIONS_MAX} revisions; use at least {}kB",
-            bytes.div_ceil(DB_REVISIONS_MAX) as f64 / 1e3
-        )));
+        let size = bytes_in_words(bytes);
+        let cause = format!("{size} in values of {value_bytes} bytes is more than {DB_REVISIONS_MAX} revisions");
+        return Err(OptionError::invalid("--db-value-size", cause)
+            .hint(format!("use at least {}kB", bytes.div_ceil(DB_REVISIONS_MAX) as f64 / 1e3)));
     }
     Ok(Some(database))
 }
 
-fn db_value_bytes(text: &str) -> Result<u64> {
-    let bytes = units::bytes("--db-value-size", text)?;
-    if !DB_VALUE_BYTES.contains(&bytes) {
-        return Err(Error::usage(format!("--db-value-size {text} is not between 0.1kB and 1MB")));
-    }
-    Ok(bytes)
-}
-
 /// Returns the limit on concurrent operations, or the default for a pacing.
-pub(super) fn concurrency(typed: Option<u32>, pacing: Pacing, value_bytes: u32) -> Result<u32> {
+pub(super) fn concurrency(typed: Option<u32>, pacing: Pacing, value_bytes: u32) -> Result<u32, OptionError> {
     let default = if pacing == Pacing::Closed { CLOSED_CONCURRENCY } else { OPEN_CONCURRENCY };
     let concurrency = typed.unwrap_or(value_size::cap_default_concurrency(value_bytes, default));
     in_range("--concurrency", concurrency, 1, CONCURRENCY_MAX)?;
@@ -162,49 +131,16 @@ pub(super) fn concurrency(typed: Option<u32>, pacing: Pacing, value_bytes: u32) 
     Ok(concurrency)
 }
 
-pub(super) fn deadline_ms(typed: &str) -> Result<u64> {
-    let deadline_ms = units::seconds_ms("--deadline", typed)?;
+pub(super) fn deadline_ms(Millis(deadline_ms): Millis) -> Result<u64, OptionError> {
     if !(1..=DEADLINE_MS_MAX).contains(&deadline_ms) {
-        return Err(Error::usage("--deadline must be longer than 0 and at most 10 minutes"));
+        return Err(OptionError::new("--deadline", "must be longer than 0 and at most 10 minutes"));
     }
     Ok(deadline_ms)
 }
 
-pub(super) fn in_range(option: &str, value: u32, min: u32, max: u32) -> Result<()> {
+pub(super) fn in_range(option: &str, value: u32, min: u32, max: u32) -> Result<(), OptionError> {
     if (min..=max).contains(&value) {
         return Ok(());
     }
-    Err(Error::usage(format!("{option} is {value}; it must be between {min} and {max}")))
-}
-
-pub(super) fn mix(text: &str) -> Result<Mix> {
-    let mut mix = Mix::default();
-    for part in text.split(',') {
-        let (kind, weight) = part.trim().split_once('=').unwrap_or((part.trim(), "1"));
-        let weight: u32 = weight
-            .parse()
-            .ok()
-            .filter(|weight| *weight <= 1_000_000)
-            .ok_or_else(|| Error::usage(format!("--mix: {weight:?} is not a weight from 0 to 1000000")))?;
-        let slot = match kind {
-            "put" => &mut mix.put,
-            "get" => &mut mix.get,
-            "get_serializable" => &mut mix.get_serializable,
-            "txn" => &mut mix.txn,
-            "delete" => &mut mix.delete,
-            "list" => &mut mix.list,
-            _ => {
-                return Err(Error::usage(format!(
-                    "--mix: there is no kind {kind:?}; the kinds are put, get, get_serializable, txn, delete, list"
-                )));
-            }
-        };
-        if std::mem::replace(slot, weight) != 0 {
-            return Err(Error::usage(format!("--mix: {kind} is there twice")));
-        }
-    }
-    if mix == Mix::default() {
-        return Err(Error::usage("--mix: all weights are 0"));
-    }
-    Ok(mix)
+    Err(OptionError::new(option, format!("is {value}")).hint(format!("it must be between {min} and {max}")))
 }

@@ -2,9 +2,9 @@
 
 use std::fmt;
 
-use super::aim::Measure;
-use crate::system::error::{Error, Result};
-use crate::system::units;
+use crate::cli::aim::Measure;
+use crate::system::error::{OptionError, ValueError};
+use crate::system::units::Percent;
 
 /// The largest allowed distance from an effect to the ends of its 95 % interval.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -16,18 +16,23 @@ pub struct Precision {
 
 impl Precision {
     /// Parses the value of `--until`, as in `p99 ±10%`; `+-10%` and `10%` mean the same.
-    pub fn parse(text: &str) -> Result<Self> {
+    pub fn parse(text: &str) -> Result<Self, OptionError> {
+        Self::parse_value(text).map_err(|error| error.for_option("--until").value(format_args!("{text:?}")))
+    }
+
+    fn parse_value(text: &str) -> Result<Self, ValueError> {
         let name_end = text.find(|c: char| !(c.is_ascii_alphanumeric() || c == '.')).unwrap_or(text.len());
         let (name, width) = text.split_at(name_end);
         let known = Measure::ALL.map(Measure::name).join(", ");
-        let measure = Measure::ALL.into_iter().find(|measure| measure.name() == name).ok_or_else(|| {
-            Error::usage(format!("--until {text:?}: begin with one of {known}, as in --until 'p99 ±10%'"))
-        })?;
+        let measure = Measure::ALL
+            .into_iter()
+            .find(|measure| measure.name() == name)
+            .ok_or_else(|| ValueError::new(format!("begin with one of {known}, as in --until 'p99 ±10%'")))?;
         let width = width.trim();
         let width = ["±", "+-"].iter().find_map(|sign| width.strip_prefix(sign)).unwrap_or(width).trim();
-        let percent = units::percent(&format!("--until {text:?}"), width)?;
+        let Percent(percent) = width.parse()?;
         if percent == 0.0 {
-            return Err(Error::usage(format!("--until {text:?}: no effect is known exactly; give more than 0%")));
+            return Err(ValueError::new("no effect is known exactly").hint("give more than 0%"));
         }
         Ok(Self { measure, percent })
     }

@@ -3,16 +3,18 @@
 
 use std::time::Duration;
 
-use clap::Parser;
+use run_folder::Label;
 use run_folder::spec::{Direction, Distribution, Effect, FaultSpec, Scope, Shape, Target};
 
 use super::PlannedRun;
 use super::fault;
-use crate::cli::{Cli, Command, Places};
+use crate::cli::values::Nodes;
+use crate::cli::{Places, RunOptions};
 use crate::cluster::action::request_timeout;
 use crate::faults::netem::FAULTS_MAX;
 use crate::faults::placement;
-use crate::system::error::{Error, Result};
+use crate::system::error::{OptionError, Result};
+use crate::system::units::Millis;
 
 /// etcd refuses an election timeout below five heartbeat intervals, and one above 50 s.
 const ELECTION_HEARTBEATS_MIN: u64 = 5;
@@ -21,6 +23,7 @@ const ELECTION_MS_MAX: u64 = 50_000;
 const HEARTBEAT_MS_MIN: u64 = 10;
 /// Rounds of one run; the result of a run decides whether its timeouts get another one.
 const ROUNDS_MAX: u64 = 10;
+const WARM_UP: Millis = Millis(2_000);
 /// Time before the first disturbance.
 const START_MS: u64 = 2_000;
 /// Time between the end of a disturbance and the next fault, whose target is chosen half a second before it.
@@ -76,30 +79,37 @@ pub struct TunePlan {
     surroundings: Surroundings,
     /// What the cluster must survive, in the order of a round.
     survive: Vec<FaultSpec>,
-    nodes: u8,
+    nodes: Nodes,
     places: Places,
 }
 
 impl TunePlan {
-    /// Parses the disturbances, and checks that they can act beside the network and the disk.
-    pub fn new(surroundings: Surroundings, survive: &[String], nodes: u8, places: Places) -> Result<Self> {
-        let mut survive = fault::survive(survive, nodes)?;
+    /// Checks that the disturbances can act together with the network and the disk.
+    pub fn new(
+        surroundings: Surroundings,
+        mut survive: Vec<FaultSpec>,
+        nodes: Nodes,
+        places: Places,
+    ) -> Result<Self, OptionError> {
         let conditions = surroundings.conditions();
         for disturbance in &mut survive {
+            fault::check_disturbance(disturbance, nodes.0)?;
             // Only one fault can hold a packet. What arrives at a member is the network's.
             if disturbance.effect == Effect::Partition && conditions.iter().any(|one| one.effect.is_on_packets()) {
                 disturbance.direction = Direction::Egress;
             }
             if let Some(condition) = conditions.iter().find(|condition| placement::collide(condition, disturbance)) {
-                return Err(Error::usage(format!(
-                    "--survive: {} would be at a member together with the {} of every trial, and only one of them would act; {}",
+                let cause = format!(
+                    "{} would be at a member together with the {} of every trial, and only one of them would act",
                     disturbance.in_words(),
                     condition.in_words(),
-                    match disturbance.effect.is_on_packets() {
-                        true => "let it hit what the member sends (direction=egress)",
-                        false => "leave --fsync out",
-                    }
-                )));
+                );
+                let hint = if disturbance.effect.is_on_packets() {
+                    "let it hit what the member sends (direction=egress)"
+                } else {
+                    "leave --fsync out"
+                };
+                return Err(OptionError::invalid("--survive", cause).hint(hint));
             }
         }
         Ok(Self { surroundings, survive, nodes, places })
@@ -185,19 +195,13 @@ impl TunePlan {
         let (mut faults, duration_ms) = self.faults(timeouts, rounds);
         // Followers take a write for a heartbeat, so there is only one to an interval.
         let rate = (1000 / heartbeat_ms).clamp(5, 50);
-        let words = format!(
-            "recorder run election{election_ms}_heartbeat{heartbeat_ms} --rate {rate} --duration {duration_ms}ms --warm-up 2s \
-             --nodes {} --seed {seed}",
-            self.nodes
-        );
-        let mut planned = match Cli::try_parse_from(words.split(' ')) {
-            Ok(Cli { command: Command::Run(mut typed), .. }) => {
-                typed.shared.places = self.places.clone();
-                super::run(&typed)?
-            }
-            Ok(_) => unreachable!("the words begin with run"),
-            Err(error) => return Err(Error::usage(error.to_string())),
-        };
+        let mut options =
+            RunOptions { rate: Some(rate as f64), duration: Some(Millis(duration_ms)), ..RunOptions::default() };
+        options.shared.warm_up = WARM_UP;
+        options.shared.nodes = self.nodes;
+        options.shared.seed = Some(seed);
+        options.shared.places = self.places.clone();
+        let mut planned = super::run(&Label::new(format!("election{election_ms}_heartbeat{heartbeat_ms}"))?, &options)?;
         planned.command = "tune".to_owned();
         planned.spec.also = faults.split_off(1);
         planned.spec.fault = faults.pop();
@@ -263,24 +267,14 @@ fn rounded_up(value: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use crate::cli::TuneCommand;
-
     use super::*;
+    use crate::cli::fault::parse_disturbance;
 
-    fn places() -> Places {
-        match Cli::try_parse_from(["recorder", "tune", "--rtt=1ms", "--survive=pause for=1s"]).unwrap().command {
-            Command::Tune(typed) => {
-                let TuneCommand { places, .. } = *typed;
-                places
-            }
-            other => panic!("{other:?}"),
-        }
-    }
-
-    fn plan(rtt_ms: u64, added_fsync_ms: u64, survive: &str) -> Result<TunePlan> {
+    fn plan(rtt_ms: u64, added_fsync_ms: u64, survive: &str) -> Result<TunePlan, OptionError> {
         let (rtt_us, fsync_us) = (1000 * rtt_ms, 1000 * added_fsync_ms);
         let surroundings = Surroundings { rtt_us, jitter_us: 0, fsync_us, added_fsync_us: fsync_us };
-        TunePlan::new(surroundings, &[survive.to_owned()], 3, places())
+        let survive = survive.split(';').map(|text| parse_disturbance(text).unwrap()).collect();
+        TunePlan::new(surroundings, survive, Nodes(3), Places::default())
     }
 
     #[test]
@@ -303,7 +297,7 @@ mod tests {
         let plan = plan(30, 5, "pause for=1s; partition for=200ms").unwrap();
         let timeouts = plan.first();
         let run = plan.run_at(timeouts, 4, 7).unwrap().spec;
-        let faults: Vec<_> = run.faults().collect();
+        let faults: Vec<_> = run.faults().cloned().collect();
         let kinds: Vec<_> = faults.iter().map(|fault| fault.effect.kind()).collect();
         let rounds = ["pause", "partition", "kill"].repeat(4);
         assert_eq!(kinds, [&rounds[..], &["delay", "fsync"]].concat());
@@ -312,7 +306,25 @@ mod tests {
         assert_eq!((faults[12].for_ms, faults[12].direction), (None, Direction::Ingress));
         assert_eq!(run.cluster.etcd.flags("etcd0")["election-timeout"], timeouts.election_ms.to_string());
         assert_eq!(plan.rounds_max(), 10);
-        assert!(super::super::fault::check_windows(&faults, &run.workload, ["", "", ""]).is_ok());
+        let names = fault::WindowOptions { first: None, duration: "--duration" };
+        assert_eq!(fault::check_windows(&faults, run.workload.duration_ms, names), Ok(()));
+    }
+
+    #[test]
+    fn disturbances_hit_the_leader_and_have_a_length() {
+        let faults = plan(0, 0, "pause for=1s; fsync 300ms target=all for=2s").unwrap().survive;
+        let found: Vec<_> = faults.into_iter().map(|fault| (fault.target, fault.for_ms)).collect();
+        assert_eq!(found, [(Target::Leader, Some(1000)), (Target::All, Some(2000))]);
+        let refused = [
+            "pause",
+            "pause for=1s at=3s",
+            "kill for=1s",
+            "restart for=1s",
+            "null for=1s",
+            "delay 5ms for=1s follow-leader",
+            "pause for=1s target=etcd9",
+        ];
+        insta::assert_snapshot!(refused.map(|text| plan(0, 0, text).unwrap_err().to_string()).join("\n"));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use run_folder::RunSpec;
 use run_folder::spec::{Backend, LIST_KEYS};
 
 use crate::cluster::member_name;
-use crate::system::error::{Error, Result};
+use crate::system::error::{OptionError, Result};
 use crate::system::units::bytes_in_words;
 
 const VALUE_BYTES_MAX: u32 = 64 << 20;
@@ -20,14 +20,12 @@ const DEFAULT_REQUEST_BYTES: u64 = 1536 * 1024;
 const ENVELOPE_BYTES: u64 = 1024;
 
 /// Checks `--value-size` against the limit for any cluster.
-pub(super) fn check_range(value_bytes: u32, min: u32) -> Result<()> {
+pub(super) fn check_range(value_bytes: u32, min: u32) -> Result<(), OptionError> {
     if (min..=VALUE_BYTES_MAX).contains(&value_bytes) {
         return Ok(());
     }
-    Err(Error::usage(format!(
-        "--value-size is {value_bytes}; it must be between {min} and {}MiB",
-        VALUE_BYTES_MAX >> 20
-    )))
+    Err(OptionError::new("--value-size", format!("is {value_bytes}"))
+        .hint(format!("it must be between {min} and {}MiB", VALUE_BYTES_MAX >> 20)))
 }
 
 /// Lowers a default concurrency so that large values do not exhaust memory.
@@ -36,27 +34,24 @@ pub(super) fn cap_default_concurrency(value_bytes: u32, concurrency: u32) -> u32
 }
 
 /// Refuses a concurrency at which the requests in flight could exhaust memory.
-pub(super) fn check_concurrency(value_bytes: u32, concurrency: u32) -> Result<()> {
+pub(super) fn check_concurrency(value_bytes: u32, concurrency: u32) -> Result<(), OptionError> {
     let fitting = IN_FLIGHT_BYTES_MAX / u64::from(value_bytes.max(1));
     if u64::from(concurrency) <= fitting {
         return Ok(());
     }
-    Err(Error::usage(format!(
-        "--concurrency × --value-size is more than {} of memory; use --concurrency {fitting} or less",
-        bytes_in_words(IN_FLIGHT_BYTES_MAX)
-    )))
+    let cause = format!("× --value-size is more than {} of memory", bytes_in_words(IN_FLIGHT_BYTES_MAX));
+    Err(OptionError::new("--concurrency", cause).hint(format!("use --concurrency {fitting} or less")))
 }
 
 /// Refuses lists whose responses could exhaust memory.
-pub(super) fn check_lists(value_bytes: u32, keys: u32) -> Result<()> {
+pub(super) fn check_lists(value_bytes: u32, keys: u32) -> Result<(), OptionError> {
     let fitting = LIST_BYTES_MAX / u64::from(value_bytes.max(1));
     if u64::from(keys).min(LIST_KEYS.unsigned_abs()) <= fitting {
         return Ok(());
     }
-    Err(Error::usage(format!(
-        "--value-size: a list would return more than {}; use --keys {fitting} or less, or remove list from --mix",
-        bytes_in_words(LIST_BYTES_MAX)
-    )))
+    let cause = format!("a list would return more than {}", bytes_in_words(LIST_BYTES_MAX));
+    Err(OptionError::invalid("--value-size", cause)
+        .hint(format!("use --keys {fitting} or less, or remove list from --mix")))
 }
 
 /// Refuses values that need a higher `max-request-bytes` than any member of a new cluster gets. Clusters that already run
@@ -81,9 +76,7 @@ pub fn check_request_limit(spec: &RunSpec) -> Result<()> {
     }
     // A transaction has its key three times.
     let needed = value_bytes + 3 * u64::from(workload.key_bytes) + ENVELOPE_BYTES;
-    Err(Error::usage(format!(
-        "--value-size is {value_bytes}, too large for etcd's max-request-bytes of {limit}; lower it, or use --etcd-flag \
-         max-request-bytes={}MiB",
-        needed.div_ceil(1 << 20)
-    )))
+    let cause = format!("is {value_bytes}, too large for etcd's max-request-bytes of {limit}");
+    let hint = format!("lower it, or use --etcd-flag max-request-bytes={}MiB", needed.div_ceil(1 << 20));
+    Err(OptionError::new("--value-size", cause).hint(hint).into())
 }

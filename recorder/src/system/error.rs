@@ -1,14 +1,21 @@
 //! Errors of the recorder and their exit codes.
 
+mod option;
+
 use std::fmt::Display;
 
+pub use option::{OptionError, ValueError};
+
 /// Result type of the recorder.
-pub type Result<T> = std::result::Result<T, Error>;
+pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// Why a command failed. Each message names the flag, the file or the member, and the next step.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
-    /// Invalid arguments.
+    /// An invalid option.
+    #[error("{0}")]
+    Option(Box<OptionError>),
+    /// Other invalid input.
     #[error("{0}")]
     Usage(String),
     /// Something is missing on this machine.
@@ -42,6 +49,12 @@ pub mod exit_code {
     pub const INTERRUPTED: u8 = 130;
 }
 
+impl From<OptionError> for Error {
+    fn from(error: OptionError) -> Self {
+        Self::Option(Box::new(error))
+    }
+}
+
 impl Error {
     /// Returns a usage error.
     pub fn usage(message: impl Into<String>) -> Self {
@@ -61,7 +74,8 @@ impl Error {
     /// Returns the exit code for this error.
     pub fn code(&self) -> u8 {
         match self {
-            Self::Usage(_)
+            Self::Option(_)
+            | Self::Usage(_)
             | Self::Folder(
                 run_folder::Error::Label { .. }
                 | run_folder::Error::SweepUnderWay { .. }

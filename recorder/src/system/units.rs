@@ -1,8 +1,16 @@
 //! Checks the times, sizes, rates and percentages of options, which [`run_folder::units`] parses, and formats them.
 
+use std::fmt;
+use std::str::FromStr;
+
+use itertools::Itertools;
+use run_folder::spec::ms_as_typed;
 use run_folder::units::{self, Quantity, Unit};
 
-use crate::system::error::{Error, Result};
+use crate::system::error::ValueError;
+
+/// A day is longer than any useful time, and keeps sums in nanoseconds far from overflow.
+pub const TIME_MS_MAX: u64 = 86_400_000;
 
 /// What an option takes.
 struct Expected {
@@ -25,72 +33,166 @@ const BIT_RATE: Expected = Expected {
 const SIZE: Expected =
     Expected { unit: Unit::BYTE, description: "a size such as 100MB or 2GiB", suggestions: &["MB", "GB"] };
 
-/// Parses a quantity that needs a unit, unless it is 0.
-fn parse_with_unit(what: &str, text: &str, expected: &Expected) -> Result<f64> {
-    let number = match text.parse::<Quantity>() {
-        Ok(quantity) if quantity.is_bare() && quantity.is_zero() => Some(0.0),
-        Ok(quantity) if quantity.is_bare() => {
-            let with_unit: Vec<_> = expected.suggestions.iter().map(|unit| format!("{text}{unit}")).collect();
-            return Err(Error::usage(format!("{what}: {text:?} has no unit; write {}", with_unit.join(" or "))));
+/// A value whose dimension is not known yet: `--value` is a time, a share or a rate, depending on `--fault`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Amount {
+    text: String,
+    /// `None` unless the text is a single quantity.
+    quantity: Option<Quantity>,
+}
+
+impl From<&str> for Amount {
+    fn from(text: &str) -> Self {
+        Self { text: text.to_owned(), quantity: text.parse().ok() }
+    }
+}
+
+impl From<Quantity> for Amount {
+    fn from(quantity: Quantity) -> Self {
+        Self { text: quantity.to_string(), quantity: Some(quantity) }
+    }
+}
+
+impl fmt::Display for Amount {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+impl Amount {
+    /// Returns it as it was written.
+    pub fn as_str(&self) -> &str {
+        &self.text
+    }
+
+    /// Whether it is 0, with any unit.
+    pub fn is_zero(&self) -> bool {
+        self.quantity.is_some_and(Quantity::is_zero)
+    }
+
+    /// Returns it as a time in microseconds.
+    pub fn time_us(&self) -> Result<u64, ValueError> {
+        self.check_time(self.number(&TIME)?)
+    }
+
+    /// Returns it as a percentage.
+    pub fn percent(&self) -> Result<f64, ValueError> {
+        let percent = self.number(&PERCENTAGE)?;
+        if !(0.0..=100.0).contains(&percent) {
+            return Err(ValueError::new(format!("{self} is not between 0% and 100%")));
         }
-        Ok(quantity) => quantity.number_in(expected.unit),
-        Err(_) => None,
-    };
-    number.ok_or_else(|| Error::usage(format!("{what}: {text:?} is not {}", expected.description)))
-}
-
-/// Parses a time with a unit into microseconds. `what` is named in errors.
-pub fn time_us(what: &str, text: &str) -> Result<u64> {
-    let time_us = parse_with_unit(what, text, &TIME)?;
-    // A day is longer than any useful time, and keeps sums in nanoseconds far from overflow.
-    if !(0.0..=86_400e6).contains(&time_us) {
-        return Err(Error::usage(format!("{what}: {text:?} is not between 0 and 24 hours")));
+        Ok(percent)
     }
-    if time_us != 0.0 && time_us.round() == 0.0 {
-        return Err(Error::usage(format!("{what}: {text:?} is less than a microsecond")));
+
+    /// Returns it as a rate in bits per second.
+    pub fn bit_per_s(&self) -> Result<u64, ValueError> {
+        let rate = self.number(&BIT_RATE)?.round();
+        // From the speed of a slow modem to more than any link here.
+        if !(1e3..=1e12).contains(&rate) {
+            return Err(ValueError::new(format!("{self} is not between 1kbit and 1000gbit")));
+        }
+        Ok(rate as u64)
     }
-    Ok(time_us.round() as u64)
-}
 
-/// Parses a time into milliseconds; a number without a unit means seconds.
-pub fn seconds_ms(what: &str, text: &str) -> Result<u64> {
-    let bare = Quantity::parse_non_negative(text).is_some_and(Quantity::is_bare);
-    let time_us = if bare { time_us(what, &format!("{text}s"))? } else { time_us(what, text)? };
-    Ok(time_us.div_ceil(1000))
-}
-
-/// Parses a rate with a unit (`bit`, `kbit`, `mbit`, `gbit`, powers of ten) into bits per second.
-pub fn bit_per_s(what: &str, text: &str) -> Result<u64> {
-    let rate = parse_with_unit(what, text, &BIT_RATE)?.round();
-    // From the speed of a slow modem to more than any link here.
-    if !(1e3..=1e12).contains(&rate) {
-        return Err(Error::usage(format!("{what}: {text} is not between 1kbit and 1000gbit")));
+    /// Returns the number in the expected unit. Only 0 may lack a unit.
+    fn number(&self, expected: &Expected) -> Result<f64, ValueError> {
+        let text = &self.text;
+        let number = match self.quantity {
+            Some(quantity) if quantity.is_bare() && quantity.is_zero() => Some(0.0),
+            Some(quantity) if quantity.is_bare() => {
+                let with_unit = expected.suggestions.iter().map(|unit| format!("{text}{unit}")).join(" or ");
+                return Err(ValueError::new(format!("{text:?} has no unit")).hint(format!("write {with_unit}")));
+            }
+            quantity => quantity.and_then(|quantity| quantity.number_in(expected.unit)),
+        };
+        number.ok_or_else(|| ValueError::new(format!("{text:?} is not {}", expected.description)))
     }
-    Ok(rate as u64)
-}
 
-/// Parses a size with a unit into bytes.
-pub fn bytes(what: &str, text: &str) -> Result<u64> {
-    Ok(parse_with_unit(what, text, &SIZE)?.round() as u64)
-}
-
-/// Parses the size of a key or a value for clap; a bare number is bytes.
-pub fn byte_count(text: &str) -> std::result::Result<u32, &'static str> {
-    let is_fraction = units::parse_in(text, Unit::NONE).is_ok_and(|bytes| bytes.fract() != 0.0);
-    match units::parse_in(text, Unit::BYTE) {
-        Ok(bytes) if bytes > f64::from(u32::MAX) => Err("too large for a request"),
-        Ok(bytes) if bytes >= 0.0 && !is_fraction => Ok(bytes.round() as u32),
-        _ => Err("expected a number of bytes, or a size such as 1kB or 2MiB"),
+    fn check_time(&self, time_us: f64) -> Result<u64, ValueError> {
+        if !(0.0..=TIME_MS_MAX as f64 * 1e3).contains(&time_us) {
+            return Err(ValueError::new(format!("{:?} is not between 0 and 24 hours", self.text)));
+        }
+        if time_us != 0.0 && time_us.round() == 0.0 {
+            return Err(ValueError::new(format!("{:?} is less than a microsecond", self.text)));
+        }
+        Ok(time_us.round() as u64)
     }
 }
 
-/// Parses a percentage such as `20%`.
-pub fn percent(what: &str, text: &str) -> Result<f64> {
-    let percent = parse_with_unit(what, text, &PERCENTAGE)?;
-    if !(0.0..=100.0).contains(&percent) {
-        return Err(Error::usage(format!("{what}: {text} is not between 0% and 100%")));
+/// A time in microseconds, written with a unit.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Micros(pub u64);
+
+impl FromStr for Micros {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        Amount::from(text).time_us().map(Self)
     }
-    Ok(percent)
+}
+
+/// A time in milliseconds, written with a unit or as a bare number of seconds.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Millis(pub u64);
+
+impl FromStr for Millis {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        let amount = Amount::from(text);
+        let time_us = match amount.quantity {
+            Some(seconds) if seconds.is_bare() => amount.check_time(seconds.number() * 1e6)?,
+            _ => amount.time_us()?,
+        };
+        Ok(Self(time_us.div_ceil(1000)))
+    }
+}
+
+impl fmt::Display for Millis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&ms_as_typed(self.0))
+    }
+}
+
+/// A percentage from 0 to 100, written as in `20%`.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Percent(pub f64);
+
+impl FromStr for Percent {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        Amount::from(text).percent().map(Self)
+    }
+}
+
+/// A size in bytes, written with a unit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Size(pub u64);
+
+impl FromStr for Size {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        Ok(Self(Amount::from(text).number(&SIZE)?.round() as u64))
+    }
+}
+
+/// The size of a key or a value, written with a unit or as a bare number of bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ByteCount(pub u32);
+
+impl FromStr for ByteCount {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        let is_fraction = units::parse_in(text, Unit::NONE).is_ok_and(|bytes| bytes.fract() != 0.0);
+        match units::parse_in(text, Unit::BYTE) {
+            Ok(bytes) if bytes > f64::from(u32::MAX) => Err(ValueError::new("too large for a request")),
+            Ok(bytes) if bytes >= 0.0 && !is_fraction => Ok(Self(bytes.round() as u32)),
+            _ => Err(ValueError::new("expected a number of bytes, or a size such as 1kB or 2MiB")),
+        }
+    }
 }
 
 /// Formats a duration, as in `9 min 20 s`.
@@ -128,11 +230,10 @@ mod tests {
             ("1h", 3_600_000_000),
         ];
         for (text, us) in cases {
-            assert_eq!(time_us("value", text).unwrap(), us, "{text}");
+            assert_eq!(text.parse(), Ok(Micros(us)), "{text}");
         }
         for text in ["", "100", "ms", "-5ms", "1..5s", "100lightyears", "9999999s", "infs", "NaNs"] {
-            let message = time_us("value", text).expect_err(text).to_string();
-            assert!(message.starts_with("value: "), "{message}");
+            assert!(text.parse::<Micros>().is_err(), "{text}");
         }
     }
 
@@ -140,19 +241,19 @@ mod tests {
     fn bare_seconds() {
         for (text, ms) in [("0", 0), ("60", 60_000), ("2.5", 2_500), ("500ms", 500), ("1m", 60_000), ("1m30s", 90_000)]
         {
-            assert_eq!(seconds_ms("duration", text).unwrap(), ms, "{text}");
+            assert_eq!(text.parse(), Ok(Millis(ms)), "{text}");
         }
-        assert!(seconds_ms("duration", "sixty").is_err());
-        assert!(seconds_ms("duration", "").is_err());
+        assert!("sixty".parse::<Millis>().is_err());
+        assert!("".parse::<Millis>().is_err());
     }
 
     #[test]
     fn byte_counts() {
         for (text, bytes) in [("0", 0), ("+256", 256), ("1KB", 1000), ("1.5MiB", 1_572_864), ("2.51KiB", 2570)] {
-            assert_eq!(byte_count(text), Ok(bytes), "{text}");
+            assert_eq!(text.parse(), Ok(ByteCount(bytes)), "{text}");
         }
         for text in ["", "1.5", "-1", "5GB", "1m", "large"] {
-            assert!(byte_count(text).is_err(), "{text}");
+            assert!(text.parse::<ByteCount>().is_err(), "{text}");
         }
     }
 
@@ -165,10 +266,10 @@ mod tests {
     #[test]
     fn percentages() {
         for (text, value) in [("0", 0.0), ("0%", 0.0), ("20%", 20.0), ("0.5%", 0.5), ("100%", 100.0)] {
-            assert_eq!(percent("value", text).unwrap(), value, "{text}");
+            assert_eq!(text.parse(), Ok(Percent(value)), "{text}");
         }
         for text in ["120%", "20", "-1%", "%", "ten%", "20ms"] {
-            assert!(percent("value", text).is_err(), "{text}");
+            assert!(text.parse::<Percent>().is_err(), "{text}");
         }
     }
 }

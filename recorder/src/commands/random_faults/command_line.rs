@@ -1,47 +1,45 @@
-//! Converts timelines to command lines of `recorder run`, so that a failed one can be repeated by hand.
+//! Plans the run of a timeline, and prints it as a command line of `recorder run`, so that it can be repeated by hand.
 
-use clap::Parser;
-use run_folder::spec::{Effect, FaultSpec, Scope, ms_as_typed, us_as_typed};
+use itertools::Itertools;
+use run_folder::Label;
+use run_folder::spec::{Effect, FaultSpec, Mix, Scope, ms_as_typed, us_as_typed};
 
 use super::random_timeline::Timeline;
-use crate::cli::{Cli, ClusterKind, Command, Places, name_of};
+use crate::cli::{ClusterKind, Places, RunOptions, name_of};
 use crate::plan::{self, PlannedRun};
-use crate::system::error::{Error, Result};
+use crate::system::error::Result;
 use crate::system::shell::quoted;
+use crate::system::units::Millis;
 
-/// The workload: puts, gets and transactions, so that the history can be checked, at a rate that a slowed cluster on a
-/// busy machine can sustain.
-const LOAD: [(&str, &str); 5] =
-    [("mix", "put=4,get=3,txn=3"), ("keys", "50"), ("rate", "100"), ("deadline", "3s"), ("warm-up", "1s")];
+/// Puts, gets and transactions, so that the history can be checked.
+const MIX: Mix = Mix { put: 4, get: 3, txn: 3, ..Mix::PUTS };
+const KEYS: u32 = 50;
+/// A slowed cluster on a busy machine can sustain this.
+const RATE_PER_S: f64 = 100.0;
+const DEADLINE: Millis = Millis(3_000);
+const WARM_UP: Millis = Millis(1_000);
 
 /// Plans the run of a timeline.
-///
-/// # Errors
-/// Usage errors for invalid paths.
 pub(super) fn plan(timeline: &Timeline, places: &Places) -> Result<PlannedRun> {
-    let words = ["recorder".to_owned()].into_iter().chain(words(timeline));
-    match Cli::try_parse_from(words) {
-        Ok(Cli { command: Command::Run(mut typed), .. }) => {
-            typed.shared.places = places.clone();
-            plan::run(&typed)
-        }
-        Ok(_) => unreachable!("the words begin with run"),
-        Err(error) => Err(Error::usage(error.to_string())),
-    }
+    let duration = Some(Millis(timeline.length_ms));
+    let mut options = RunOptions { rate: Some(RATE_PER_S), duration, ..RunOptions::default() };
+    options.shared.mix = Some(MIX);
+    options.shared.keys = KEYS;
+    options.shared.deadline = DEADLINE;
+    options.shared.warm_up = WARM_UP;
+    options.shared.seed = Some(timeline.seed);
+    options.shared.places = places.clone();
+    Ok(plan::run_with_faults(&Label::new(&timeline.label)?, &options, timeline.faults.clone())?)
 }
 
 /// Returns the shell command that repeats a timeline.
 pub(super) fn command_line(timeline: &Timeline, places: &Places) -> String {
-    let mut line = "recorder".to_owned();
-    for word in words(timeline).into_iter().chain(place_words(places)) {
-        line.push(' ');
-        line += &quoted(&word);
-    }
-    line
+    words(timeline, places).iter().map(|word| quoted(word)).join(" ")
 }
 
-fn words(timeline: &Timeline) -> Vec<String> {
-    let mut words = vec!["run".to_owned(), timeline.label.clone()];
+/// Returns the words of that command.
+pub(super) fn words(timeline: &Timeline, places: &Places) -> Vec<String> {
+    let mut words = vec!["recorder".to_owned(), "run".to_owned(), timeline.label.clone()];
     for (number, fault) in timeline.faults.iter().enumerate() {
         let options = options(fault);
         if number == 0 {
@@ -57,9 +55,17 @@ fn words(timeline: &Timeline) -> Vec<String> {
             words.extend(["--also".to_owned(), also.join(" ")]);
         }
     }
-    let own = [("duration", ms_as_typed(timeline.length_ms)), ("seed", timeline.seed.to_string())];
-    words.extend(LOAD.into_iter().flat_map(|(name, value)| [format!("--{name}"), value.to_owned()]));
-    words.extend(own.into_iter().flat_map(|(name, value)| [format!("--{name}"), value]));
+    let workload = [
+        ("mix", format!("put={},get={},txn={}", MIX.put, MIX.get, MIX.txn)),
+        ("keys", KEYS.to_string()),
+        ("rate", RATE_PER_S.to_string()),
+        ("deadline", DEADLINE.to_string()),
+        ("warm-up", WARM_UP.to_string()),
+        ("duration", ms_as_typed(timeline.length_ms)),
+        ("seed", timeline.seed.to_string()),
+    ];
+    words.extend(workload.into_iter().flat_map(|(name, value)| [format!("--{name}"), value]));
+    words.extend(place_words(places));
     words
 }
 

@@ -20,7 +20,7 @@ const NOTICEABLE: f64 = 1.1;
 #[derive(Debug)]
 pub(super) struct Probe {
     pub(super) value: Quantity,
-    /// The score of each run, see [`crate::plan::aim`].
+    /// The score of each run, see [`crate::cli::aim`].
     scores: Vec<f64>,
 }
 

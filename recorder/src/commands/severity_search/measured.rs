@@ -5,7 +5,7 @@ use run_folder::RunFolder;
 use run_folder::phases::Phase;
 use stats::Censored;
 
-use crate::plan::aim::SearchTarget;
+use crate::cli::aim::SearchTarget;
 use crate::system::error::{Error, Result};
 
 /// The result of a run.

@@ -4,7 +4,7 @@ use run_folder::units::Quantity;
 
 use super::bisect::{Bracket, Estimate, Search, Stop, Surprise, Verdict};
 use super::measured::Measured;
-use crate::plan::aim::SearchTarget;
+use crate::cli::aim::SearchTarget;
 use crate::plan::find::SearchPlan;
 use crate::system::columns::aligned;
 use crate::system::error::exit_code;

@@ -16,9 +16,8 @@ use crate::cluster::sockets::Sockets;
 use crate::commands::{block_on, doctor};
 use crate::plan::tune::Surroundings;
 use crate::recording::samplers::metrics_page;
-use crate::system::error::{Error, Result};
+use crate::system::error::{Error, OptionError, Result};
 use crate::system::terminal;
-use crate::system::units;
 
 /// Time limit for an answer of a member.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -37,20 +36,21 @@ pub(super) struct Found {
 
 /// Finds out the network and the disk. Must be called while the process has a single thread; it has one again afterwards.
 pub(super) fn find(typed: &TuneCommand) -> Result<Found> {
-    let time_us =
-        |option: &str, text: &Option<String>| text.as_ref().map(|text| units::time_us(option, text)).transpose();
-    let (rtt_us, jitter_us) = (time_us("--rtt", &typed.rtt)?, time_us("--jitter", &typed.jitter)?.unwrap_or(0));
-    let asked_fsync_us = time_us("--fsync", &typed.fsync)?;
+    let rtt_us = typed.rtt.map(|rtt| rtt.0);
+    let jitter_us = typed.jitter.unwrap_or_default().0;
+    let asked_fsync_us = typed.fsync.map(|fsync| fsync.0);
     let named = typed.places.external.metrics_endpoints()?;
     let seen =
         typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?, named.as_deref())).transpose()?;
     let (rtt_us, of_network) = match (rtt_us, &seen) {
         (Some(rtt_us), _) => (rtt_us, "as given"),
         (None, Some(seen)) => (seen.rtt_us, seen.rtt_source),
-        (None, None) => return Err(Error::usage("--rtt or --endpoints has to say what the network is like")),
+        (None, None) => {
+            return Err(OptionError::new("--rtt", "or --endpoints has to say what the network is like").into());
+        }
     };
     if jitter_us > rtt_us {
-        return Err(Error::usage("--jitter is larger than the round-trip time"));
+        return Err(OptionError::new("--jitter", "is larger than the round-trip time").into());
     }
     let own_ms = doctor::fsync_ms(&typed.places.dir).map_err(|error| {
         let dir = typed.places.dir.display();

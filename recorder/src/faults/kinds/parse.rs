@@ -1,33 +1,31 @@
 //! Parses the strength of each kind of fault.
 
 use run_folder::spec::{Distribution, Effect, FaultKind, Maintenance};
-use run_folder::units::Quantity;
 
-use crate::system::error::{Error, Result};
-use crate::system::units;
+use crate::system::error::{OptionError, ValueError};
+use crate::system::units::Amount;
 
-/// Parses the strength of a fault, typed as `value` of the option `name`; `None` if it means no fault, which is
+/// Returns the effect of a fault whose strength is `value` of the option `name`; `None` if it means no fault, which is
 /// impossible for kinds without a strength. `jitter_us` and `distribution` go into the kinds that have them.
-///
-/// # Errors
-/// Usage errors that name the option.
 pub fn parse(
     kind: FaultKind,
     name: &str,
-    value: Option<&str>,
+    value: Option<&Amount>,
     jitter_us: u64,
     distribution: Distribution,
-) -> Result<Option<Effect>> {
-    let is_zero = value
-        .is_some_and(|value| value == "none" || Quantity::parse_non_negative(value).is_some_and(Quantity::is_zero));
+) -> Result<Option<Effect>, OptionError> {
+    let is_zero = value.is_some_and(|value| value.as_str() == "none" || value.is_zero());
     let given = |example: &str| {
-        value.ok_or_else(|| Error::usage(format!("{name} is missing; give the strength, as in {example}")))
+        value.ok_or_else(|| OptionError::new(name, "is missing").hint(format!("give the strength, as in {example}")))
     };
-    let time = |example: &str| units::time_us(name, given(example)?);
-    let percent = |example: &str| units::percent(name, given(example)?);
-    let without_value = |effect| match value.is_none() || is_zero {
-        true => Ok(effect),
-        false => Err(Error::usage(format!("{name}: a fault of this kind has no strength; leave it out, or give 0"))),
+    let named = |error: ValueError| error.for_option(name);
+    let time = |example: &str| given(example)?.time_us().map_err(named);
+    let percent = |example: &str| given(example)?.percent().map_err(named);
+    let without_value = |effect| {
+        if value.is_none() || is_zero {
+            return Ok(effect);
+        }
+        Err(OptionError::invalid(name, "a fault of this kind has no strength").hint("leave it out, or give 0"))
     };
     let effect = match kind {
         FaultKind::None => return Ok(None),
@@ -43,55 +41,55 @@ pub fn parse(
         FaultKind::Restart => without_value(Effect::Maintain { task: Maintenance::Restart })?,
         FaultKind::Replace => without_value(Effect::Maintain { task: Maintenance::Replace })?,
         FaultKind::Upgrade => {
-            let to = given("3.7")?.parse().map_err(|problem| Error::usage(format!("{name}: {problem}")))?;
+            let to =
+                given("3.7")?.as_str().parse().map_err(|problem| OptionError::invalid(name, format!("{problem}")))?;
             Effect::Maintain { task: Maintenance::Upgrade { to } }
         }
         _ if is_zero => return Ok(None),
         FaultKind::Delay => Effect::Delay { delay_us: time("100ms")?, jitter_us, distribution },
         FaultKind::Fsync => Effect::Fsync { delay_us: time("20ms")?, jitter_us, distribution },
         FaultKind::Loss => Effect::Loss { loss_percent: percent("20%")? },
-        FaultKind::Gemodel => parse_gemodel(name, given("1%,10%")?)?,
-        FaultKind::Rate => Effect::Rate { bit_per_s: units::bit_per_s(name, given("1mbit")?)? },
+        FaultKind::Gemodel => parse_gemodel(given("1%,10%")?.as_str()).map_err(named)?,
+        FaultKind::Rate => Effect::Rate { bit_per_s: given("1mbit")?.bit_per_s().map_err(named)? },
         FaultKind::Duplicate => Effect::Duplicate { duplicate_percent: percent("5%")? },
         FaultKind::Corrupt => Effect::Corrupt { corrupt_percent: percent("1%")? },
-        FaultKind::Reorder => parse_reorder(name, given("25%,10ms")?)?,
+        FaultKind::Reorder => parse_reorder(given("25%,10ms")?.as_str()).map_err(named)?,
         FaultKind::Cpu => Effect::Cpu { cpu_percent: percent("10%")? },
     };
     Ok(Some(effect))
 }
 
 /// Parses bursts of loss in netem's format: `P,R[,1-H[,1-K]]`.
-fn parse_gemodel(name: &str, text: &str) -> Result<Effect> {
-    let shares = text.split(',').map(|share| units::percent(name, share.trim())).collect::<Result<Vec<_>>>()?;
+fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
+    let shares = text.split(',').map(|share| Amount::from(share.trim()).percent()).collect::<Result<Vec<_>, _>>()?;
     let (enter_percent, leave_percent, bad_loss_percent, good_loss_percent) = match shares[..] {
         [enter, leave] => (enter, leave, 100.0, 0.0),
         [enter, leave, bad_loss] => (enter, leave, bad_loss, 0.0),
         [enter, leave, bad_loss, good_loss] => (enter, leave, bad_loss, good_loss),
         _ => {
-            return Err(Error::usage(format!(
-                "{name}: {text:?} is not P,R or P,R,1-H,1-K as of netem's gemodel, as in 1%,10% or 1%,10%,70%,0.1%"
+            return Err(ValueError::new(format!(
+                "{text:?} is not P,R or P,R,1-H,1-K as of netem's gemodel, as in 1%,10% or 1%,10%,70%,0.1%"
             )));
         }
     };
     if enter_percent <= 0.0 || leave_percent <= 0.0 {
-        return Err(Error::usage(format!(
-            "{name}: with 0% the link would stay good or bad for ever; both must be more"
-        )));
+        return Err(ValueError::new("with 0% the link would stay good or bad for ever").hint("both must be more"));
     }
     if bad_loss_percent <= 0.0 && good_loss_percent <= 0.0 {
-        return Err(Error::usage(format!("{name}: {text:?} loses nothing, be the link good or bad")));
+        return Err(ValueError::new(format!("{text:?} loses nothing, be the link good or bad")));
     }
     Ok(Effect::Gemodel { enter_percent, leave_percent, bad_loss_percent, good_loss_percent })
 }
 
 /// Parses reordering: the share of packets that overtake others, and the delay of the others.
-fn parse_reorder(name: &str, text: &str) -> Result<Effect> {
+fn parse_reorder(text: &str) -> Result<Effect, ValueError> {
     let (share, time) = text.split_once(',').ok_or_else(|| {
-        Error::usage(format!("{name}: {text:?} lacks how long the others are held; write it as in 25%,10ms"))
+        ValueError::new(format!("{text:?} lacks how long the others are held")).hint("write it as in 25%,10ms")
     })?;
-    let (reorder_percent, delay_us) = (units::percent(name, share.trim())?, units::time_us(name, time.trim())?);
+    let reorder_percent = Amount::from(share.trim()).percent()?;
+    let delay_us = Amount::from(time.trim()).time_us()?;
     if delay_us == 0 || reorder_percent >= 100.0 {
-        return Err(Error::usage(format!("{name}: where none is held, none can be overtaken")));
+        return Err(ValueError::new("reorder needs a delay above 0 and a share below 100%"));
     }
     Ok(Effect::Reorder { reorder_percent, delay_us })
 }

@@ -14,8 +14,8 @@ fn all() -> Vec<(String, Effect)> {
     let named = |kind: &FaultKind| {
         let name = kind.to_possible_value()?.get_name().to_owned();
         // Only upgrades have a value that is not drawn.
-        let value = (*kind == FaultKind::Upgrade).then_some("3.7.4");
-        let without_value = || parse(*kind, "--value", value, 0, Distribution::Uniform).ok().flatten();
+        let value = (*kind == FaultKind::Upgrade).then(|| "3.7.4".into());
+        let without_value = || parse(*kind, "--value", value.as_ref(), 0, Distribution::Uniform).ok().flatten();
         Some((name, random_effect(*kind, &mut random()).or_else(without_value)?))
     };
     let all: Vec<_> = FaultKind::value_variants().iter().filter_map(named).collect();
@@ -35,7 +35,8 @@ fn each_kind_is_parsed_described_and_documented() {
             _ => (0, Distribution::Uniform),
         };
         let kind = FaultKind::from_str(&name, false).unwrap();
-        let parsed = parse(kind, "--value", effect.typed_value().as_deref(), jitter_us, distribution).unwrap();
+        let value = effect.typed_value().map(|value| value.as_str().into());
+        let parsed = parse(kind, "--value", value.as_ref(), jitter_us, distribution).unwrap();
         assert_eq!(parsed, Some(effect));
         assert_eq!(SeverityScale::of_kind(&name).is_some(), effect.severity().is_some(), "{name}");
         let of_packets = |mechanism: &Mechanism| matches!(mechanism, Mechanism::Netem | Mechanism::Queue);

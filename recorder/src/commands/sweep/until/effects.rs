@@ -14,7 +14,7 @@ use run_folder::sample::metric;
 use run_folder::spec::{ClusterSpec, WorkloadSpec};
 use run_folder::{Label, RunFolder, SweepManifest, leaders, reader};
 
-use crate::plan::aim::Measure;
+use crate::cli::aim::Measure;
 use crate::system::error::Error;
 use crate::system::terminal;
 

@@ -3,8 +3,10 @@
 //! Results are compared by *scores*: logarithms, so that a factor of 2 counts the same in both directions, with the
 //! sign chosen so that less is worse for every kind of target. A run without any answers has the score minus infinity.
 
-use crate::system::error::{Error, Result};
-use crate::system::units;
+use std::str::FromStr;
+
+use crate::system::error::ValueError;
+use crate::system::units::{Micros, Percent};
 
 /// What runs are compared by.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -59,34 +61,34 @@ pub enum SearchTarget {
     },
 }
 
-impl SearchTarget {
-    /// Parses the value of `--find`.
-    pub fn parse(text: &str) -> Result<Self> {
+impl FromStr for SearchTarget {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
         let Some((name, time)) = text.split_once('=') else {
-            let known = || {
-                Error::usage(format!(
-                    "--find {text}: give a share of the throughput, as in 50%, or a response time, as in p99=100ms"
-                ))
+            let Ok(Percent(percent)) = text.parse() else {
+                return Err(ValueError::new(
+                    "give a share of the throughput, as in 50%, or a response time, as in p99=100ms",
+                ));
             };
-            let percent = units::percent("--find", text).map_err(|_| known())?;
             if percent <= 0.0 || percent >= 100.0 {
-                return Err(Error::usage(format!("--find {text}: the share is more than 0% and less than 100%")));
+                return Err(ValueError::new("the share must be more than 0% and less than 100%"));
             }
             return Ok(Self::Throughput { share: percent / 100.0 });
         };
         let measure = Measure::ALL.into_iter().find(|known| known.name() == name);
         let Some(Measure::ResponseTime { name, quantile }) = measure else {
-            return Err(Error::usage(format!(
-                "--find {text}: there is no {name:?}; response times are searched by p50, p90, p99, p99.9"
-            )));
+            return Err(ValueError::new(format!("there is no {name:?}"))
+                .hint("response times are searched by p50, p90, p99, p99.9"));
         };
-        let time_us = units::time_us("--find", time)?;
-        if time_us == 0 {
-            return Err(Error::usage(format!("--find {text}: no response takes no time")));
+        match time.parse()? {
+            Micros(0) => Err(ValueError::new("the response time must be longer than 0")),
+            Micros(time_us) => Ok(Self::ResponseTime { name, quantile, ms: time_us as f64 / 1e3 }),
         }
-        Ok(Self::ResponseTime { name, quantile, ms: time_us as f64 / 1e3 })
     }
+}
 
+impl SearchTarget {
     /// Returns the score of the target.
     pub fn score(self) -> f64 {
         match self {

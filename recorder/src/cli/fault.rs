@@ -1,0 +1,249 @@
+//! Turns the options of one fault into its spec, and parses faults that are written as one value, as in `--also`.
+
+#[cfg(test)]
+mod tests;
+
+use std::str::FromStr;
+
+use clap::ValueEnum;
+use itertools::Itertools;
+use run_folder::spec::{
+    Direction, Distribution, Effect, FaultKind, FaultSpec, Maintenance, Mechanism, Peer, Scope, Shape, Target,
+};
+
+use super::values::parse_option;
+use super::{AUTO, SharedOptions};
+use crate::faults::kinds;
+use crate::system::error::{OptionError, ValueError};
+use crate::system::units::{Amount, Micros, Millis};
+
+const MOVE_LEADER: Effect = Effect::Maintain { task: Maintenance::MoveLeader };
+
+/// The options of one fault.
+#[derive(Debug, Clone)]
+pub struct FaultArgs {
+    kind: FaultKind,
+    value: Option<Amount>,
+    target: Target,
+    jitter: Micros,
+    distribution: Distribution,
+    scope: Scope,
+    peer: Option<Peer>,
+    direction: Option<Direction>,
+    mechanism: Option<Mechanism>,
+    shape: Shape,
+    follow_leader: bool,
+    /// Name of the value's option, for messages.
+    value_name: &'static str,
+    /// Text before the names of the other options in messages.
+    prefix: &'static str,
+}
+
+impl FaultArgs {
+    /// Collects the fault from a run's options; `value_name` is the option that has the value.
+    pub fn from_cli(
+        kind: FaultKind,
+        value: Option<&Amount>,
+        value_name: &'static str,
+        target: Target,
+        shared: &SharedOptions,
+    ) -> Self {
+        Self {
+            kind,
+            value: value.cloned(),
+            target,
+            jitter: shared.jitter.unwrap_or_default(),
+            distribution: shared.distribution,
+            scope: shared.scope,
+            peer: shared.peer.clone(),
+            direction: shared.direction,
+            mechanism: shared.mechanism,
+            shape: shared.shape.unwrap_or_default(),
+            follow_leader: shared.follow_leader,
+            value_name,
+            prefix: "--",
+        }
+    }
+
+    /// Returns the fault, whose window the caller sets; `None` if its value means no fault.
+    pub fn spec(&self) -> Result<Option<FaultSpec>, OptionError> {
+        let Some(effect) = self.effect()? else { return Ok(None) };
+        self.check_options(effect)?;
+        self.check_mechanism(effect)?;
+        let default_direction = if effect == Effect::Partition { Direction::Both } else { Direction::Egress };
+        Ok(Some(FaultSpec {
+            scope: self.scope,
+            peer: self.peer.clone(),
+            direction: self.direction.unwrap_or(default_direction),
+            mechanism: self.mechanism,
+            shape: self.shape,
+            follow_leader: self.follow_leader,
+            ..FaultSpec::new(effect, self.target.clone())
+        }))
+    }
+
+    fn option(&self, name: &str) -> String {
+        format!("{}{name}", self.prefix)
+    }
+
+    fn effect(&self) -> Result<Option<Effect>, OptionError> {
+        let jitter = self.option("jitter");
+        let Micros(jitter_us) = self.jitter;
+        if jitter_us > 0 && !matches!(self.kind, FaultKind::Delay | FaultKind::Fsync) {
+            return Err(OptionError::new(&jitter, "needs a fault of type delay or fsync"));
+        }
+        if self.distribution != Distribution::Uniform && jitter_us == 0 {
+            return Err(OptionError::new(&self.option("distribution"), format!("needs {jitter}"))
+                .hint(format!("give that too, as in {jitter} 5ms")));
+        }
+        match kinds::parse(self.kind, self.value_name, self.value.as_ref(), jitter_us, self.distribution)? {
+            Some(Effect::Delay { delay_us, .. } | Effect::Fsync { delay_us, .. }) if jitter_us > delay_us => {
+                Err(OptionError::new(&jitter, format!("is larger than the delay in {}", self.value_name)))
+            }
+            effect => Ok(effect),
+        }
+    }
+
+    /// Refuses options that the kind of fault does not support, or that do not go together.
+    fn check_options(&self, effect: Effect) -> Result<(), OptionError> {
+        let kind = effect.kind();
+        let [scope, peer, direction, shape, follow_leader, target] =
+            ["scope", "peer", "direction", "shape", "follow-leader", "target"].map(|name| self.option(name));
+        let of_packets =
+            [(&scope, self.scope != Scope::All), (&peer, self.peer.is_some()), (&direction, self.direction.is_some())];
+        let has_strength = !matches!(effect, Effect::Kill | Effect::Pass | Effect::Null | Effect::Maintain { .. });
+        let has_several_targets = matches!(self.target, Target::All | Target::AllButLeader);
+        let error = if let Some((option, _)) = of_packets.iter().find(|(_, is_set)| *is_set && !effect.is_on_packets())
+        {
+            OptionError::new(option, "says which packets are hit").hint(format!("a fault of kind {kind} hits none"))
+        } else if !has_strength && !self.shape.is_step() {
+            OptionError::invalid(&shape, format!("a fault of kind {kind} has no strength that could change"))
+        } else if matches!(effect, Effect::Partition | Effect::Pause) && matches!(self.shape, Shape::Ramp { .. }) {
+            OptionError::invalid(&shape, format!("a fault of kind {kind} is there or not"))
+                .hint("let it come and go by pulse:1s/4s")
+        } else if self.follow_leader && self.target != Target::Leader {
+            OptionError::new(&follow_leader, "is for faults on the leader").hint(format!("add {target} leader"))
+        } else if self.follow_leader && (effect == Effect::Kill || effect.is_maintenance()) {
+            OptionError::invalid(&follow_leader, "one leader after the other would be hit at once")
+        } else if effect == MOVE_LEADER && (has_several_targets || self.target == Target::Leader) {
+            OptionError::invalid(&target, format!("{kind} makes its target the leader")).hint("name a follower")
+        } else if self.peer.is_some() && has_several_targets {
+            OptionError::new(&peer, "names one link").hint(format!("it does not go with {target} {}", self.target))
+        } else if self.peer.is_some() && self.scope == Scope::Clients {
+            OptionError::new(&peer, "names a link between members").hint(format!("it does not go with {scope} clients"))
+        } else {
+            return Ok(());
+        };
+        Err(error)
+    }
+
+    fn check_mechanism(&self, effect: Effect) -> Result<(), OptionError> {
+        let able = kinds::mechanisms(effect);
+        let Some(mechanism) = self.mechanism.filter(|mechanism| !able.contains(mechanism)) else { return Ok(()) };
+        Err(OptionError::new(&self.option("mechanism"), format!("cannot do a fault of kind {}", effect.kind()))
+            .value(mechanism.as_str())
+            .hint(format!("what can: {}", able.iter().map(|able| able.as_str()).join(", "))))
+    }
+}
+
+/// A fault of `--also`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ExtraFault(pub FaultSpec);
+
+impl FromStr for ExtraFault {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        let fault = parse_fault(text, Target::Follower);
+        fault.map(Self).map_err(|error| with_example(error, "delay 20ms target=etcd2 at=5s for=10s"))
+    }
+}
+
+/// Maintenance of `--do`.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Task(pub FaultSpec);
+
+impl FromStr for Task {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        let error = match parse_fault(text, Target::Follower) {
+            Ok(fault) if fault.effect.is_maintenance() => return Ok(Self(fault)),
+            Ok(fault) => ValueError::new(format!("a fault of kind {} is for --fault or --also", fault.effect.kind())),
+            Err(error) => error,
+        };
+        Err(with_example(error, "defrag target=leader at=10s"))
+    }
+}
+
+/// Parses a fault of `recorder tune --survive`, which hits the leader by default.
+pub fn parse_disturbance(text: &str) -> Result<FaultSpec, ValueError> {
+    parse_fault(text, Target::Leader).map_err(|error| with_example(error, "pause for=1s"))
+}
+
+fn with_example(error: ValueError, example: &str) -> ValueError {
+    let hint = error.hint.iter().cloned().chain([format!("write it as in '{example}'")]).join("; ");
+    error.hint(hint)
+}
+
+/// Parses `KIND [VALUE] [OPTION=VALUE ...]`.
+fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueError> {
+    let mut words = text.split_whitespace();
+    let kind = words.next().ok_or_else(|| ValueError::new("there is no fault"))?;
+    let mut args = FaultArgs {
+        kind: choice("the kind", kind)?,
+        value: None,
+        target: default_target,
+        jitter: Micros(0),
+        distribution: Distribution::Uniform,
+        scope: Scope::All,
+        peer: None,
+        direction: None,
+        mechanism: None,
+        shape: Shape::Step,
+        follow_leader: false,
+        value_name: "the value",
+        prefix: "",
+    };
+    let mut at = Millis(0);
+    let mut lasting: Option<Millis> = None;
+    for word in words {
+        let (name, value) = match word.split_once('=') {
+            Some(pair) => pair,
+            None if word == "follow-leader" => (word, "true"),
+            None if args.value.is_none() => ("value", word),
+            None => return Err(ValueError::new(format!("{word:?} is one word too many"))),
+        };
+        match name {
+            "value" => args.value = Some(value.into()),
+            "target" => args.target = parse_option(name, value)?,
+            "at" => at = parse_option(name, value)?,
+            "for" => lasting = Some(parse_option(name, value)?),
+            "jitter" => args.jitter = parse_option(name, value)?,
+            "distribution" => args.distribution = choice(name, value)?,
+            "scope" => args.scope = choice(name, value)?,
+            "peer" => args.peer = Some(parse_option(name, value)?),
+            "direction" => args.direction = Some(choice(name, value)?),
+            "mechanism" if value == AUTO => args.mechanism = None,
+            "mechanism" => args.mechanism = Some(choice(name, value)?),
+            "shape" => args.shape = parse_option(name, value)?,
+            "follow-leader" => args.follow_leader = value.parse().map_err(|_| cannot_be(name, value))?,
+            _ => {
+                return Err(ValueError::new(format!("there is no {name:?}")).hint(
+                    "known are value, target, at, for, jitter, distribution, scope, peer, direction, mechanism, shape, \
+                     follow-leader",
+                ));
+            }
+        }
+    }
+    let fault = args.spec()?.ok_or_else(|| ValueError::new("its strength means no fault"))?;
+    Ok(FaultSpec { at_ms: at.0, for_ms: lasting.map(|lasting| lasting.0), ..fault })
+}
+
+fn choice<T: ValueEnum>(name: &str, value: &str) -> Result<T, ValueError> {
+    T::from_str(value, false).map_err(|_| cannot_be(name, value))
+}
+
+fn cannot_be(name: &str, value: &str) -> ValueError {
+    ValueError::new(format!("{name} cannot be {value:?}"))
+}

@@ -1,0 +1,149 @@
+//! Reads [`RunOptions`] from keys and values, as plan files have them.
+//!
+//! A struct in [`options!`] is declared once. clap's derive reads its fields from the command line, and the macro reads the
+//! same fields from keys, with the names, defaults and delimiters of the `#[arg]` attributes. So a field's type has to do
+//! its parsing ([`FromText`]), and checks that involve two options belong in [`crate::plan`], not in `requires`.
+
+#[cfg(test)]
+mod tests;
+
+use std::collections::HashMap;
+use std::sync::LazyLock;
+
+use clap::{Arg, Args, Command};
+use itertools::Itertools;
+use run_folder::spec::{Mechanism, OnTimeout};
+
+use super::values::{FromText, optional_choice};
+use super::{AUTO, EtcdOptions, Places, RunOptions, WAIT};
+use crate::system::error::{OptionError, ValueError};
+
+/// The options of [`Places`] that a plan may vary; the others describe this machine.
+pub const ETCD_KEYS: [&str; 2] = ["etcd", "etcd-flag"];
+/// Other options that are not keys: a sweep draws each run's seed, and makes no searches.
+const NOT_KEYS: [&str; 4] = ["seed", "find", "repeat", "tolerance"];
+
+/// The declarations of all options, by the name of their field.
+static ARGS: LazyLock<HashMap<String, Arg>> = LazyLock::new(|| {
+    let command = RunOptions::augment_args(Command::new("run"));
+    command.get_arguments().map(|arg| (arg.get_id().to_string(), arg.clone())).collect()
+});
+
+/// Declares a struct of options that can also be read from keys.
+macro_rules! options {
+    ($(#[$attribute:meta])* pub struct $name:ident { $($(#[$field_attribute:meta])* pub $field:ident: $type:ty,)* }) => {
+        $(#[$attribute])*
+        pub struct $name { $($(#[$field_attribute])* pub $field: $type,)* }
+
+        impl $crate::cli::keys::Field for $name {
+            fn read(_: &str, values: &[(&str, &str)]) -> Result<Self, $crate::system::error::OptionError> {
+                Ok(Self { $($field: $crate::cli::keys::Field::read(stringify!($field), values)?,)* })
+            }
+        }
+    };
+}
+pub(super) use options;
+
+impl RunOptions {
+    /// Returns the options that a plan may vary, without dashes.
+    pub fn keys() -> &'static [&'static str] {
+        static KEYS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+            let places = Places::augment_args(Command::new("places"));
+            let args = ARGS.values().filter(|arg| places.get_arguments().all(|place| place.get_id() != arg.get_id()));
+            let keys = args.filter_map(Arg::get_long).filter(|key| !NOT_KEYS.contains(key));
+            keys.chain(ETCD_KEYS).sorted_unstable().collect()
+        });
+        &KEYS
+    }
+
+    /// Whether a key describes a fault, which its heading in the help says.
+    pub fn is_fault_key(key: &str) -> bool {
+        static KEYS: LazyLock<Vec<&str>> = LazyLock::new(|| {
+            ARGS.values().filter(|arg| arg.get_help_heading() == Some("Fault")).filter_map(Arg::get_long).collect()
+        });
+        KEYS.contains(&key)
+    }
+
+    /// Parses values of [`Self::keys`]. All other options have their defaults.
+    pub fn from_keys(values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        Self::read("", values)
+    }
+}
+
+impl Default for RunOptions {
+    fn default() -> Self {
+        Self::from_keys(&[]).expect("the defaults are valid")
+    }
+}
+
+/// The type of a field in [`options!`].
+pub(super) trait Field: Sized {
+    /// Reads the field with the name `id`.
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError>;
+}
+
+/// Parses all values of an option, or its default.
+fn parse_all<T>(
+    id: &str,
+    values: &[(&str, &str)],
+    parse: impl Fn(&str) -> Result<T, ValueError>,
+) -> Result<Vec<T>, OptionError> {
+    let arg = &ARGS[id];
+    let key = arg.get_long().unwrap_or(id);
+    let mut texts = Vec::new();
+    for (_, text) in values.iter().filter(|(name, _)| *name == key) {
+        match arg.get_value_delimiter() {
+            Some(delimiter) => texts.extend(text.split(delimiter)),
+            None => texts.push(text),
+        }
+    }
+    if texts.is_empty() {
+        texts.extend(arg.get_default_values().iter().filter_map(|text| text.to_str()));
+    }
+    texts.into_iter().map(|text| parse(text).map_err(|error| error.for_option(&format!("--{key}")))).collect()
+}
+
+impl<T: FromText> Field for Vec<T> {
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        parse_all(id, values, T::from_text)
+    }
+}
+
+impl<T: FromText> Field for Option<T> {
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        Ok(parse_all(id, values, T::from_text)?.pop())
+    }
+}
+
+impl<T: FromText> Field for T {
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        Ok(parse_all(id, values, T::from_text)?.pop().expect("a field that is not an Option has a default"))
+    }
+}
+
+impl Field for bool {
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        let parse = |text: &str| text.parse().map_err(|_| ValueError::new(format!("{text:?} is not true or false")));
+        Ok(parse_all(id, values, parse)?.pop().unwrap_or(false))
+    }
+}
+
+impl Field for Option<Mechanism> {
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        Ok(parse_all(id, values, |text| optional_choice(text, AUTO))?.pop().flatten())
+    }
+}
+
+impl Field for Option<OnTimeout> {
+    fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        Ok(parse_all(id, values, |text| optional_choice(text, WAIT))?.pop().flatten())
+    }
+}
+
+impl Field for Places {
+    fn read(_: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
+        let program = Field::read("etcd", values)?;
+        let flags = Field::read("etcd_flag", values)?;
+        Ok(Self { etcd: EtcdOptions { program, flags, ..EtcdOptions::default() }, ..Self::default() })
+    }
+}

@@ -1,0 +1,253 @@
+//! The types of options' values, and how each is parsed from text, on the command line and in plans.
+
+use std::ops::RangeInclusive;
+use std::path::PathBuf;
+use std::str::FromStr;
+
+use clap::ValueEnum;
+use itertools::Itertools;
+use run_folder::spec::{
+    Attachment, ClientPlace, Direction, Distribution, FaultKind, KeyDistribution, LeaseKind, Mix, Pacing, Peer, Scope,
+    Shape, Target,
+};
+
+use super::aim::SearchTarget;
+use super::fault::{ExtraFault, Task};
+use super::name_of;
+use super::profiles::Profile;
+use crate::system::error::{OptionError, ValueError};
+use crate::system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
+
+/// Shorter pulses have no exact edges.
+const PULSE_MIN_MS: u64 = 20;
+const WEIGHT_MAX: u32 = 1_000_000;
+
+/// A type that an option of `recorder run` can have. To add one, put it into one of the lists below.
+pub trait FromText: Sized {
+    /// Parses a value.
+    fn from_text(text: &str) -> Result<Self, ValueError>;
+}
+
+macro_rules! impl_from_text {
+    ($parse:path: $($type:ty),*) => {$(
+        impl FromText for $type {
+            fn from_text(text: &str) -> Result<Self, ValueError> {
+                $parse(text)
+            }
+        }
+    )*};
+}
+
+impl_from_text!(FromStr::from_str: Micros, Millis, Percent, Size, ByteCount, Nodes, Lock, SearchTarget, ExtraFault, Task);
+impl_from_text!(choice: FaultKind, Distribution, Scope, Direction, Pacing, KeyDistribution, LeaseKind, Profile);
+impl_from_text!(number: u8, u32, u64, f64);
+impl_from_text!(verbatim: String, Amount);
+
+fn choice<T: ValueEnum>(text: &str) -> Result<T, ValueError> {
+    T::from_str(text, false).map_err(|_| unknown_choice(text, T::value_variants().iter().map(name_of)))
+}
+
+/// Parses a choice, or the word `none` that stands for no choice.
+pub(super) fn optional_choice<T: ValueEnum>(text: &str, none: &str) -> Result<Option<T>, ValueError> {
+    if text == none {
+        return Ok(None);
+    }
+    let names = std::iter::once(none.to_owned()).chain(T::value_variants().iter().map(name_of));
+    T::from_str(text, false).map(Some).map_err(|_| unknown_choice(text, names))
+}
+
+fn unknown_choice(text: &str, mut names: impl Iterator<Item = String>) -> ValueError {
+    ValueError::new(format!("invalid value {text:?}")).hint(format!("possible values: {}", names.join(", ")))
+}
+
+fn number<T: FromStr<Err: std::fmt::Display>>(text: &str) -> Result<T, ValueError> {
+    text.parse().map_err(|error| ValueError::new(format!("invalid value {text:?}: {error}")))
+}
+
+fn verbatim<T: for<'a> From<&'a str>>(text: &str) -> Result<T, ValueError> {
+    Ok(text.into())
+}
+
+impl FromText for PathBuf {
+    fn from_text(text: &str) -> Result<Self, ValueError> {
+        if text.is_empty() { Err(ValueError::new("the value is empty")) } else { Ok(text.into()) }
+    }
+}
+
+// Names of members are checked when the run is planned, because they depend on the cluster.
+impl FromText for Target {
+    fn from_text(text: &str) -> Result<Self, ValueError> {
+        Ok(match text {
+            "leader" => Self::Leader,
+            "follower" => Self::Follower,
+            "all" => Self::All,
+            "all-but-leader" => Self::AllButLeader,
+            name => Self::Member(name.to_owned()),
+        })
+    }
+}
+
+impl FromText for Peer {
+    fn from_text(text: &str) -> Result<Self, ValueError> {
+        Ok(match text {
+            "leader" => Self::Leader,
+            "other-follower" => Self::OtherFollower,
+            name => Self::Member(name.to_owned()),
+        })
+    }
+}
+
+impl FromText for Attachment {
+    fn from_text(text: &str) -> Result<Self, ValueError> {
+        Ok(match text {
+            "round-robin" => Self::RoundRobin,
+            "leader" => Self::Leader,
+            "target" => Self::Target,
+            "healthy-follower" => Self::HealthyFollower,
+            name => Self::Member(name.to_owned()),
+        })
+    }
+}
+
+impl FromText for ClientPlace {
+    fn from_text(text: &str) -> Result<Self, ValueError> {
+        Ok(match text {
+            "host" => Self::Host,
+            "own" => Self::Own,
+            "target" => Self::Target,
+            name => Self::Member(name.to_owned()),
+        })
+    }
+}
+
+impl FromText for Shape {
+    fn from_text(text: &str) -> Result<Self, ValueError> {
+        let (form, times) = text.split_once(':').unwrap_or((text, ""));
+        match (form, times.split_once('/')) {
+            ("step", _) if times.is_empty() => Ok(Self::Step),
+            ("ramp", None) if !times.is_empty() => Ok(Self::Ramp { rise_ms: positive_ms(times)? }),
+            ("pulse", Some((on, off))) => {
+                let on_ms = positive_ms(on)?;
+                let off_ms = positive_ms(off)?;
+                if on_ms.min(off_ms) < PULSE_MIN_MS {
+                    return Err(ValueError::new(format!("pulses shorter than {PULSE_MIN_MS} ms have no exact edges")));
+                }
+                Ok(Self::Pulse { on_ms, off_ms })
+            }
+            _ => Err(ValueError::new(format!("{text:?} is not step, ramp:TIME or pulse:ON/OFF, as in pulse:1s/4s"))),
+        }
+    }
+}
+
+fn positive_ms(text: &str) -> Result<u64, ValueError> {
+    match text.parse()? {
+        Millis(0) => Err(ValueError::new(format!("a time of 0 in {text:?}"))),
+        Millis(time_ms) => Ok(time_ms),
+    }
+}
+
+impl FromText for Mix {
+    fn from_text(text: &str) -> Result<Self, ValueError> {
+        let mut mix = Self::default();
+        for part in text.split(',').map(str::trim) {
+            let (kind, weight) = part.split_once('=').unwrap_or((part, "1"));
+            let Ok(weight @ ..=WEIGHT_MAX) = weight.parse() else {
+                return Err(ValueError::new(format!("{weight:?} is not a weight from 0 to {WEIGHT_MAX}")));
+            };
+            let slot = match kind {
+                "put" => &mut mix.put,
+                "get" => &mut mix.get,
+                "get_serializable" => &mut mix.get_serializable,
+                "txn" => &mut mix.txn,
+                "delete" => &mut mix.delete,
+                "list" => &mut mix.list,
+                _ => {
+                    return Err(ValueError::new(format!("there is no kind {kind:?}"))
+                        .hint("the kinds are put, get, get_serializable, txn, delete, list"));
+                }
+            };
+            if std::mem::replace(slot, weight) != 0 {
+                return Err(ValueError::new(format!("{kind} is there twice")));
+            }
+        }
+        if mix == Self::default() {
+            return Err(ValueError::new("all weights are 0"));
+        }
+        Ok(mix)
+    }
+}
+
+/// The number of members of a new cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Nodes(pub u8);
+
+impl Nodes {
+    /// The sizes of the clusters that the recorder creates.
+    pub const RANGE: RangeInclusive<u8> = 3..=7;
+}
+
+impl FromStr for Nodes {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        let nodes = text.parse().ok().filter(|nodes| Self::RANGE.contains(nodes));
+        nodes.map(Self).ok_or_else(|| ValueError::new(format!("{text} is not in {:?}", Self::RANGE)))
+    }
+}
+
+/// The value of `--lock`, written as in `kubernetes ttl=15s renew=2s give-up=10s`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Lock {
+    /// The kind of its lease.
+    pub kind: LeaseKind,
+    /// Time after which it is lost unless renewed.
+    pub ttl: Millis,
+    /// Time between two renewals; by default as in etcd's client.
+    pub renew: Option<Millis>,
+    /// Time without a response after which the holder steps down; by default as in etcd's client.
+    pub give_up: Option<Millis>,
+}
+
+impl Lock {
+    /// The hint for an invalid lock.
+    pub const HINT: &str = "write it as in 'kubernetes ttl=15s renew=2s give-up=10s'";
+
+    /// Returns a lock with the usual times of its kind.
+    pub fn new(kind: LeaseKind) -> Self {
+        match kind {
+            LeaseKind::Etcd => Self { kind, ttl: Millis(60_000), renew: None, give_up: None },
+            LeaseKind::Kubernetes => {
+                Self { kind, ttl: Millis(15_000), renew: Some(Millis(2_000)), give_up: Some(Millis(10_000)) }
+            }
+        }
+    }
+}
+
+impl FromStr for Lock {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        let mut words = text.split_whitespace();
+        let kind = words.next().unwrap_or_default();
+        let Ok(mut lock) = choice(kind).map(Self::new) else {
+            return Err(ValueError::new(format!("{kind:?} is neither etcd nor kubernetes")).hint(Self::HINT));
+        };
+        for word in words {
+            match word.split_once('=') {
+                Some(("ttl", value)) => lock.ttl = parse_option("ttl", value)?,
+                Some(("renew", value)) => lock.renew = Some(parse_option("renew", value)?),
+                Some(("give-up", value)) => lock.give_up = Some(parse_option("give-up", value)?),
+                _ => {
+                    let cause = format!("{word:?} is none of ttl=TIME, renew=TIME and give-up=TIME");
+                    return Err(ValueError::new(cause).hint(Self::HINT));
+                }
+            }
+        }
+        Ok(lock)
+    }
+}
+
+/// Parses a value, and names `option` in the error.
+pub fn parse_option<T: FromText>(option: &str, text: &str) -> Result<T, OptionError> {
+    T::from_text(text).map_err(|error| error.for_option(option))
+}

@@ -1,0 +1,134 @@
+//! Turns one combination of a plan's values into a run, and finds the line that an error is about.
+
+use std::collections::BTreeSet;
+
+use run_folder::Label;
+use run_folder::spec::{FaultKind, RunSpec};
+
+use super::labels;
+use crate::cli::RunOptions;
+use crate::plan::file::{Block, PlanFile, WINDOW};
+use crate::plan::{self, etcd};
+use crate::system::error::{Error, OptionError, Result};
+use crate::system::units::Millis;
+
+/// A key of a plan with one of its values. Labels show the value as it is written.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Setting<'a> {
+    pub(super) key: &'a str,
+    pub(super) text: &'a str,
+    pub(super) line: usize,
+    /// Whether the key is a flag of etcd instead of an option.
+    pub(super) is_etcd_flag: bool,
+}
+
+impl Setting<'_> {
+    /// Returns it as a value of `--etcd-flag`, if it is a flag.
+    fn etcd_flag(&self) -> Option<String> {
+        self.is_etcd_flag.then(|| format!("{}={}", self.key, self.text))
+    }
+
+    fn is_cause_of(&self, error: &OptionError) -> bool {
+        match error.option.strip_prefix("--") {
+            Some("etcd-flag") if self.is_etcd_flag => error.value == self.etcd_flag(),
+            Some("etcd-flag") => self.key == "etcd-flag" && error.value.as_deref() == Some(self.text),
+            Some("at" | "for") if self.key == WINDOW => true,
+            option => option == Some(self.key),
+        }
+    }
+}
+
+/// The settings of one run of a block.
+#[derive(Debug)]
+pub(super) struct Combination<'a> {
+    pub(super) file: &'a PlanFile,
+    pub(super) block: &'a Block,
+    pub(super) settings: Vec<Setting<'a>>,
+}
+
+impl<'a> Combination<'a> {
+    fn get(&self, key: &str) -> Option<&Setting<'a>> {
+        self.settings.iter().find(|setting| setting.key == key && !setting.is_etcd_flag)
+    }
+
+    /// Plans the run with its fault. Its label ends with those of `etcd_keys` that the template does not name.
+    pub(super) fn experiment(&self, etcd_keys: &BTreeSet<&str>) -> Result<RunSpec> {
+        let mut options = self.options()?;
+        let mut settings = self.settings.clone();
+        let third_text;
+        if let Some(third) = self.middle_third(&options)? {
+            options.at = Some(third);
+            options.lasting = Some(third);
+            // For `{at}` and `{for}` in the label.
+            third_text = format!("{}ms", third.0);
+            let line = self.block.line;
+            settings.extend(["at", "for"].map(|key| Setting { key, text: &third_text, line, is_etcd_flag: false }));
+        }
+        self.plan(&labels::fill(self.file, &self.block.label, &settings, etcd_keys)?, &options)
+    }
+
+    /// Parses the settings, except for `window`.
+    pub(super) fn options(&self) -> Result<RunOptions> {
+        let flags: Vec<_> = self.settings.iter().map(Setting::etcd_flag).collect();
+        let values = self.settings.iter().zip(&flags).map(|(setting, flag)| match flag {
+            Some(flag) => ("etcd-flag", flag.as_str()),
+            None => (setting.key, setting.text),
+        });
+        RunOptions::from_keys(&values.collect::<Vec<_>>()).map_err(|error| self.locate(&error))
+    }
+
+    /// Checks `window`. Returns a third of the run for `mid`, which is both the start and the length of the fault.
+    fn middle_third(&self, options: &RunOptions) -> Result<Option<Millis>> {
+        let Some(window) = self.get(WINDOW) else { return Ok(None) };
+        if self.get("fault").is_none() {
+            return Err(self.file.error(window.line, format!("{WINDOW} places a fault, and there is none here")));
+        }
+        if options.fault == FaultKind::None {
+            return Ok(None);
+        }
+        if let Some(Setting { key, line, .. }) = self.get("at").or(self.get("for")) {
+            return Err(self.file.error(*line, format!("{key} and {WINDOW} both place the fault; leave one out")));
+        }
+        match (window.text, options.duration) {
+            ("full", _) => Ok(None),
+            ("mid", Some(duration)) => Ok(Some(Millis(duration.0 / 3))),
+            ("mid", None) => Err(self.file.error(window.line, "window = \"mid\" needs the duration of the run")),
+            (other, _) => Err(self.file.error(window.line, format!("{WINDOW} is \"full\" or \"mid\", not {other:?}"))),
+        }
+    }
+
+    /// Plans the run as `recorder run` would.
+    pub(super) fn plan(&self, label: &Label, options: &RunOptions) -> Result<RunSpec> {
+        let mut spec = plan::run(label, options).map_err(|error| self.locate(&error))?.spec;
+        let requested = &options.shared.places.etcd;
+        spec.cluster.etcd = etcd::spec(requested).map_err(|error| self.locate(&error))?;
+        // The program of all members belongs to the machine, unless the plan names it.
+        if let Some(program) = etcd::program_of_all(requested) {
+            spec.cluster.etcd.set_program(None, &program.to_string_lossy());
+        }
+        Ok(spec)
+    }
+
+    /// Adds the line of the error's option, or of the block if the plan does not set that option.
+    fn locate(&self, error: &OptionError) -> Error {
+        let setting = self.settings.iter().find(|setting| setting.is_cause_of(error));
+        self.file.error(setting.map_or(self.block.line, |setting| setting.line), error)
+    }
+
+    /// Returns the baseline: the settings without those of the fault, with the clients at the same members.
+    pub(super) fn without_fault(&self) -> Self {
+        let mut settings = self.settings.clone();
+        settings.retain(|setting| !RunOptions::is_fault_key(setting.key) && setting.key != WINDOW);
+        // Without a fault, the target is the follower that a fault would affect by default. With several targets, the
+        // clients use that one too.
+        if let Some(target) =
+            self.get("target").filter(|target| !["follower", "all", "all-but-leader"].contains(&target.text))
+            && let Some(attach) =
+                settings.iter_mut().find(|setting| setting.key == "attach" && setting.text == "target")
+        {
+            attach.text = target.text;
+        }
+        settings.sort_by_key(|setting| setting.key);
+        Self { settings, ..*self }
+    }
+}

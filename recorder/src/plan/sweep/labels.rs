@@ -1,0 +1,77 @@
+//! Builds the labels of a plan's runs. They must not change between releases, because resuming matches runs by them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use run_folder::Label;
+use run_folder::units::Quantity;
+
+use super::combination::Setting;
+use crate::plan::file::{Located, PlanFile};
+use crate::system::error::Result;
+
+/// Fills in a template: `{key}` is the value without characters that labels cannot have, `{key.number}` the number in
+/// it. Those of `etcd_keys` that it does not name are appended, so that an `[[etcd]]` block suffices to compare versions.
+pub(super) fn fill(
+    file: &PlanFile,
+    template: &Located,
+    settings: &[Setting<'_>],
+    etcd_keys: &BTreeSet<&str>,
+) -> Result<Label> {
+    let mut label = String::new();
+    let mut rest = template.text.as_str();
+    while let Some((before, after)) = rest.split_once('{') {
+        label += before;
+        let (name, after) =
+            after.split_once('}').ok_or_else(|| file.error(template.line, "label: a { is not closed"))?;
+        let number_key = name.strip_suffix(".number");
+        let Some(setting) = settings.iter().find(|setting| setting.key == number_key.unwrap_or(name)) else {
+            return Err(file.error(template.line, format!("label: {{{name}}} names no option of this block")));
+        };
+        let text = shown(file, setting);
+        label += &if number_key.is_some() { number_for_label(text) } else { sanitize(text) };
+        rest = after;
+    }
+    let unnamed = etcd_keys.iter().copied().filter(|key| !template.text.contains(&format!("{{{key}"))).collect();
+    Label::new(label + rest + &suffix(file, settings, &unnamed)).map_err(|error| file.error(template.line, error))
+}
+
+/// Returns the part of a label that shows the values of `keys`, as in `_rate100`.
+pub(super) fn suffix(file: &PlanFile, settings: &[Setting<'_>], keys: &BTreeSet<&str>) -> String {
+    let mut suffix = String::new();
+    for setting in settings.iter().filter(|setting| keys.contains(setting.key)) {
+        // `etcd1: 3.6` is read as `etcd1=3.6`.
+        suffix += &format!("_{}{}", setting.key, sanitize(&shown(file, setting).replace(':', "=")));
+    }
+    suffix
+}
+
+/// Returns the keys that do not have the same value in all combinations.
+pub(super) fn differing_keys<'a: 'b, 'b>(
+    combinations: impl ExactSizeIterator<Item = &'b [Setting<'a>]>,
+) -> BTreeSet<&'a str> {
+    let total = combinations.len();
+    let mut counts = BTreeMap::new();
+    for setting in combinations.flatten() {
+        *counts.entry((setting.key, setting.text)).or_insert(0) += 1;
+    }
+    counts.into_iter().filter(|(_, count)| *count < total).map(|((key, _), _)| key).collect()
+}
+
+/// Returns a value with the versions of etcd binaries instead of their paths.
+fn shown<'a>(file: &'a PlanFile, setting: &Setting<'a>) -> &'a str {
+    let version = file.etcd_label_texts.get(setting.text).filter(|_| setting.key == "etcd");
+    version.map_or(setting.text, String::as_str)
+}
+
+fn sanitize(text: &str) -> String {
+    text.chars().filter(|c| Label::may_hold(*c)).collect()
+}
+
+/// Returns the number in a value as it was typed, or 90 for `1m30s`, whose digits alone would mislead.
+fn number_for_label(text: &str) -> String {
+    let digits: String = text.chars().filter(|c| c.is_ascii_digit() || *c == '.').collect();
+    match Quantity::parse_non_negative(text).map(Quantity::number) {
+        Some(number) if digits.parse() != Ok(number) => number.to_string(),
+        _ => digits,
+    }
+}
