@@ -1,42 +1,17 @@
 //! An etcd cluster under test: its members, and their places in the network.
 
-pub mod access;
-pub mod action;
-pub mod address;
-pub mod addresses;
-pub mod agent;
-mod channel;
-pub mod client;
 pub mod consent;
 pub mod containers;
-pub mod data;
 pub mod endpoints;
-pub mod etcd;
-pub mod filled_data;
-pub mod hosts;
-pub mod http;
-mod http2_stream;
-pub mod identity;
+mod hosts;
 pub mod in_use;
 mod inspection;
-pub mod local;
-pub mod local_process;
+mod local;
 pub mod maintenance;
 pub mod member_index;
-mod member_processes;
-pub mod member_status;
-pub mod metrics;
-pub mod network;
 pub mod network_location;
-pub mod offloads;
-mod proc_net;
-pub mod process;
 pub mod quota;
 mod ready;
-pub mod sandbox;
-pub mod sockets;
-pub mod survey;
-pub mod unary;
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -49,34 +24,31 @@ use etcd_client::StatusResponse;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use run_folder::spec::Scope;
 
+use self::containers::Containers;
+use self::hosts::Hosts;
+use self::local::Local;
+use self::network_location::NetworkLocation;
+use self::ready::READY_STATUS_TIMEOUT;
+use crate::discovery::local_process::LocalProcess;
+use crate::discovery::metrics;
+use crate::discovery::query::{self, Answer};
 use crate::docker::Engine;
+use crate::etcd;
+use crate::etcd::action::{Condition, ForcedKill, MemberAction};
+use crate::etcd::filled_data::FilledData;
+use crate::etcd::quota::Quota;
 use crate::faults::Mechanism;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
 use crate::faults::protocol::{MemberProcess, ProcessKind};
+use crate::system::address::Address;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
-use crate::system::{CLIENT_PORT, PEER_PORT};
-use action::{Condition, ForcedKill, MemberAction};
-use address::Address;
-use client::Answer;
-pub use client::{client, client_with_keepalive};
-use containers::Containers;
-use filled_data::FilledData;
-use hosts::Hosts;
-use local::Local;
-use local_process::LocalProcess;
-use network_location::NetworkLocation;
-use ready::READY_STATUS_TIMEOUT;
-use sockets::Sockets;
+use crate::system::{CLIENT_PORT, PEER_PORT, terminal};
+use crate::transport::client;
+use crate::transport::sockets::Sockets;
 
 /// Time limit for a member's answer to a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
-
-/// Name of a member by index.
-pub fn member_name(index: impl std::fmt::Display) -> String {
-    format!("etcd{index}")
-}
 
 /// A running cluster. Dropping it ends the processes that were started for it.
 #[derive(Debug)]
@@ -88,7 +60,7 @@ pub struct Cluster {
     /// Where the members' metrics are; empty before [`Cluster::locate_metrics`].
     pub metrics: Vec<metrics::MetricsSource>,
     /// The storage quota; unknown before [`Cluster::read_quota`].
-    pub quota: quota::Quota,
+    pub quota: Quota,
     /// Number of voting members that an external cluster lists, which may exceed `members`.
     pub voters: Option<usize>,
     /// Where the clients are.
@@ -239,7 +211,7 @@ impl Member {
 
     /// Requests its status and its member list from its own network namespace.
     pub async fn ask(&self) -> std::result::Result<Answer, String> {
-        let answer = self.request(|sockets, address| async move { client::ask(&sockets, address).await });
+        let answer = self.request(|sockets, address| async move { query::ask(&sockets, address).await });
         answer.await.unwrap_or_else(|error| Err(error.to_string()))
     }
 
@@ -287,7 +259,7 @@ impl Cluster {
     async fn switch_users_on(&self) -> Result<()> {
         let Some(member) = self.members.first() else { return Ok(()) };
         let switched =
-            member.request(|sockets, address| async move { sockets.access().switch_users_on(&sockets, address).await });
+            member.request(|sockets, address| async move { ready::switch_users_on(&sockets, address).await });
         switched.await??;
         for member in &self.members {
             member.location.sockets().access().forget_tokens().await;
@@ -300,7 +272,7 @@ impl Cluster {
         Self {
             member_index: member_index::MemberIndex::new(&members),
             metrics: Vec::new(),
-            quota: quota::Quota::unknown(0),
+            quota: Quota::unknown(0),
             setup_notes: Vec::new(),
             voters: None,
             members,

@@ -15,11 +15,10 @@ pub mod up;
 
 use std::path::{Path, PathBuf};
 
-use crate::cluster::data;
 use crate::plan::DATA_FOLDER;
 use crate::run::requirements;
 use crate::system::error::Result;
-use crate::system::runtime;
+use crate::system::{data_dir, runtime};
 
 /// Runs a task on the current thread.
 fn block_on<T>(task: impl Future<Output = Result<T>>) -> Result<T> {
@@ -32,7 +31,7 @@ fn block_on<T>(task: impl Future<Output = Result<T>>) -> Result<T> {
 fn temporary_folder(option: &str, dir: &Path, label: &str) -> Result<(PathBuf, PathBuf)> {
     let dir = requirements::place(option, dir)?;
     let folder = dir.join(DATA_FOLDER);
-    data::remove_stale(&folder);
+    data_dir::remove_stale(&folder);
     let now = chrono::Utc::now().format("%Y%m%d_%H%M%S");
     Ok((folder.join(format!("{now}_{label}{}", std::process::id())), dir))
 }

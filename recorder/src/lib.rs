@@ -8,18 +8,32 @@
 //! - [`cli`]: the command line
 //! - [`workload`]: the load generator
 //! - [`recording`]: writes rows, and samples the members
-//! - [`cluster`]: members as processes or containers, and the network between them
+//! - [`cluster`]: a running cluster, and the backends that its members run on
+//! - [`discovery`]: what running members report about themselves: identity, status, metrics
+//! - [`transport`]: connections and requests to etcd
+//! - [`access`]: TLS and the credentials of etcd's user
+//! - [`hosts`]: other machines, reached over SSH
+//! - [`agent`]: the recorder's processes inside containers
+//! - [`etcd`]: etcd programs, their flags and their processes
+//! - [`sandbox`]: the namespaces that a run is confined to, and their network
 //! - [`faults`]: kinds of faults, and their mechanisms
 //! - [`docker`]: the Docker engine and its containers
 //! - [`system`]: clocks, signals, the terminal, errors
 
+pub mod access;
+pub mod agent;
 pub mod cli;
 pub mod cluster;
 pub mod commands;
+pub mod discovery;
 pub mod docker;
+pub mod etcd;
 pub mod faults;
+pub mod hosts;
 pub mod plan;
 pub mod recording;
 pub mod run;
+pub mod sandbox;
 pub mod system;
+pub mod transport;
 pub mod workload;

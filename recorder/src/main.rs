@@ -4,16 +4,15 @@ use std::process::ExitCode;
 
 use clap::Parser;
 use recorder::cli::{Cli, Command, HostsCommand};
-use recorder::cluster::action::MemberAction;
-use recorder::cluster::{self, access, agent};
 use recorder::commands::{
     bench, client_host, cluster_test, doctor, hosts, random_faults, reproduce, severity_search, status, sweep, tune, up,
 };
+use recorder::etcd::action::MemberAction;
 use recorder::faults::{fault_process, leftovers, seccomp};
-use recorder::plan;
 use recorder::run::invocation;
 use recorder::system::error::{Error, Result};
 use recorder::system::terminal;
+use recorder::{access, agent, plan};
 use run_folder::RunFolder;
 
 fn main() -> ExitCode {
@@ -66,7 +65,7 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Faults(typed) => up::faults::execute(typed),
         Command::Supervise => Ok(seccomp::serve::serve()),
         Command::Hold => Ok(fault_process::serve::serve()),
-        Command::Host => cluster::hosts::serve::serve(),
+        Command::Host => recorder::hosts::serve::serve(),
         Command::Agent { folder, name, keep_offloads } => agent::serve::serve(folder, name, *keep_offloads),
     }
 }

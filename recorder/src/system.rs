@@ -1,8 +1,10 @@
 //! Access to the operating system and the terminal: clocks, signals, programs, messages.
 
 pub mod access_options;
+pub mod address;
 pub mod clock;
 pub mod columns;
+pub mod data_dir;
 pub mod error;
 pub mod etcd_flags;
 pub mod host_info;

@@ -7,14 +7,16 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use recorder::cluster::action::{Condition, MemberAction};
-use recorder::cluster::{self, Cluster, etcd, http, sandbox};
+use recorder::cluster::Cluster;
+use recorder::etcd::action::{Condition, MemberAction};
 use recorder::faults::Mechanism;
 use recorder::faults::fault_process::FaultProcess;
 use recorder::faults::placement::Site;
 use recorder::faults::protocol::{Counters, HealReason, Injection, Report, Request, Subjects};
 use recorder::faults::seccomp::serve;
 use recorder::system::clock::monotonic_ns;
+use recorder::transport::http;
+use recorder::{etcd, sandbox, transport};
 use run_folder::spec::{Distribution, Effect, Shape};
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -138,7 +140,7 @@ async fn a_member_without_supervisor_ends_and_says_so(cluster: &Cluster) {
         let sockets = cluster.client.sockets().clone();
         let address = cluster.members[0].client_address;
         let put = cluster.client.run(async move {
-            let mut client = cluster::client(&sockets, address).await?;
+            let mut client = transport::client(&sockets, address).await?;
             Ok::<_, recorder::system::error::Error>(client.put("key", "value", None).await.map(drop))
         });
         // It fails after some time, like the member.
@@ -173,7 +175,7 @@ fn supervisors() -> Vec<Pid> {
 async fn put(cluster: &Cluster, member: usize) {
     let (sockets, address) = (cluster.client.sockets().clone(), cluster.members[member].client_address);
     let puts = cluster.client.run(async move {
-        let mut client = cluster::client(&sockets, address).await.expect("a client");
+        let mut client = transport::client(&sockets, address).await.expect("a client");
         for number in 0..PUTS {
             client.put(format!("key{number}"), "value", None).await.expect("the put is served");
         }

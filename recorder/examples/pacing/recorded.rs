@@ -4,10 +4,11 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recorder::cluster::{Cluster, sandbox};
+use recorder::cluster::Cluster;
 use recorder::recording::Recording;
 use recorder::recording::samplers::Samplers;
 use recorder::run::timeline::probe::Probes;
+use recorder::sandbox;
 use recorder::system::clock::RunClock;
 use recorder::system::error::{Error, Result};
 use recorder::system::{host_info, terminal};

@@ -23,9 +23,9 @@ use std::time::Duration;
 
 use clap::Parser;
 use options::{Options, Part};
-use recorder::cluster::sandbox;
 use recorder::faults::prepare;
 use recorder::faults::protocol::Counters;
+use recorder::sandbox;
 use recorder::system::error::Result;
 use recorder::system::terminal;
 use run_folder::spec::Effect;

@@ -14,9 +14,9 @@ use nix::sys::socket::{
     sockopt::{RcvBuf, RcvBufForce, ReceiveTimestampns},
 };
 use nix::sys::time::TimeSpec;
-use recorder::cluster::network::{Host, Network};
 use recorder::faults::Mechanism;
 use recorder::faults::protocol::{Hook, Injection, Selector, Subjects, Way};
+use recorder::sandbox::network::{Host, Network};
 use recorder::system::clock::{monotonic_ns, sleep_until_monotonic, unix_ns};
 use recorder::system::error::{Error, Result};
 use recorder::system::scheduling;

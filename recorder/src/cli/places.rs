@@ -9,10 +9,10 @@ use clap::{Args, ValueEnum};
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::EtcdOptions;
-use crate::cluster::addresses::{self, Endpoint};
 use crate::docker::clusters;
 use crate::system::error::{self, Error};
 use crate::system::units;
+use crate::transport::addresses::{self, Endpoint};
 
 /// Places that a run needs on this machine, and what its cluster runs in.
 #[derive(Debug, Clone, Args)]

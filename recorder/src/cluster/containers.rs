@@ -15,12 +15,10 @@ use run_folder::spec::ClientPlace;
 use self::agents::{expect, listen, spec, start_agents};
 use self::faults::{at_each_member, clear_stale_faults};
 use self::members::access_to;
-use super::access::Access;
-use super::data::DataDir;
 use super::network_location::{NetworkLocation, client_threads};
-use super::sockets::Sockets;
 use super::{Member, MemberId, Ports};
-use crate::cluster::agent::Agent;
+use crate::access::Access;
+use crate::agent::Agent;
 use crate::docker::{
     ClusterLock, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, SessionLabel, Sidecar,
     SidecarNetwork, Status, UpSpec,
@@ -28,8 +26,10 @@ use crate::docker::{
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
 use crate::faults::{Mechanism, process};
+use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
 use crate::system::{lock, terminal};
+use crate::transport::sockets::Sockets;
 
 /// Name of the clients' own location.
 const CLIENT: &str = "client";

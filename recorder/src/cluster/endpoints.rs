@@ -7,17 +7,18 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 
-use super::access::Access;
-use super::client::Answer;
-use super::identity::{self, Identity};
-use super::local_process::LocalProcess;
 use super::member_index::MemberIndex;
 use super::network_location::{NetworkLocation, client_threads};
-use super::sockets::Sockets;
-use super::{Cluster, Member, MemberId, Platform, etcd};
-use crate::cluster::addresses::Endpoint;
+use super::{Cluster, Member, MemberId, Platform};
+use crate::access::Access;
+use crate::discovery::identity::{self, Identity};
+use crate::discovery::local_process::LocalProcess;
+use crate::discovery::query::Answer;
+use crate::etcd;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
+use crate::transport::addresses::Endpoint;
+use crate::transport::sockets::Sockets;
 
 /// Time limit for members to agree on a leader: an election may be in progress.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -171,7 +172,7 @@ mod tests {
 
     #[test]
     fn only_addresses_of_this_machine_are_loaded_unasked() {
-        let endpoints = |text: &str| super::super::addresses::parse(text).expect(text);
+        let endpoints = |text: &str| crate::transport::addresses::parse(text).expect(text);
         assert!(check(&endpoints("127.0.0.1:2379,[::1]:2379"), false).is_ok());
         // An address that is reserved for documentation.
         let elsewhere = endpoints("127.0.0.1:2379,192.0.2.1:2379");

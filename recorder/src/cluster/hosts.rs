@@ -1,43 +1,31 @@
 //! Runs each member on a host of its own, reached over SSH. Clients are in the recorder's own network.
-//!
-//! On each host a process of the recorder ([`serve`]) starts the member and its faults, as in the sandbox. Requests for a
-//! member's state go through a port that SSH forwards, so that no fault delays them.
-
-pub mod clients;
-mod clock;
-mod host;
-mod protocol;
-mod route;
-pub mod serve;
-mod ssh;
 
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::join_all;
 use run_folder::manifest::MemberHost;
 
-pub use self::host::Host;
-use self::protocol::{Request, Start};
-pub use self::route::is_client_host;
-use self::ssh::Program;
-pub use self::ssh::{clean, scratch};
-use super::access::Access;
-use super::action::{ForcedKill, MemberAction};
-use super::data::DataDir;
 use super::network_location::{NetworkLocation, client_threads};
-use super::sockets::Sockets;
-use super::{Cluster, LogSource, Member, MemberId, Platform, Ports, etcd, member_name};
+use super::{Cluster, LogSource, Member, MemberId, Platform, Ports};
+use crate::access::Access;
 use crate::docker::logs;
+use crate::etcd::action::{ForcedKill, MemberAction};
+use crate::etcd::{self, member_name};
 use crate::faults::Mechanism;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
+use crate::hosts::protocol::{Request, Start};
+use crate::hosts::serve::LOG_INTERVAL;
+use crate::hosts::{Host, connect, log_of};
 use crate::system::clock::monotonic_ns;
+use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
 use crate::system::{CLIENT_PORT, PEER_PORT, host_info};
+use crate::transport::sockets::Sockets;
 
 /// Time limit for a connection of clients.
 const REACH_TIMEOUT: Duration = Duration::from_secs(5);
@@ -48,27 +36,6 @@ pub(super) struct Hosts {
     hosts: Vec<Arc<Host>>,
     /// Has copies of the members' logs.
     logs: DataDir,
-}
-
-/// Connects to hosts at once. `logs` gets what their members log, and its name is that of their data folders, which are in
-/// `data`, if that is given.
-pub async fn connect(names: &[String], etcd: &[PathBuf], logs: &Path, data: Option<&Path>) -> Result<Vec<Arc<Host>>> {
-    let (scratch, recorder) = (ssh::scratch()?, Program::at(Path::new("/proc/self/exe"))?);
-    let run = logs.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let mut programs: Vec<Program> = Vec::new();
-    for path in etcd {
-        let known = programs.iter().find(|known| known.path == *path).cloned();
-        programs.push(known.map_or_else(|| Program::at(path), Ok)?);
-    }
-    let connecting = names.iter().zip(&programs).enumerate().map(|(index, (name, etcd))| {
-        let (scratch, recorder, run, log) = (&scratch, &recorder, &run, log_of(logs, index));
-        async move { Host::connect(name, scratch, recorder, etcd, run, data, &log).await.map(Arc::new) }
-    });
-    try_join_all(connecting).await
-}
-
-fn log_of(folder: &Path, member: usize) -> PathBuf {
-    folder.join(format!("{}.log", member_name(member)))
 }
 
 impl Cluster {
@@ -174,7 +141,7 @@ impl Cluster {
     /// Waits until the copies of the members' logs have what they logged so far.
     pub async fn wait_for_logs(&self) {
         if self.is_on_hosts() {
-            tokio::time::sleep(3 * serve::LOG_INTERVAL).await;
+            tokio::time::sleep(3 * LOG_INTERVAL).await;
         }
     }
 

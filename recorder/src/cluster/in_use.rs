@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use etcd_client::ResponseHeader;
 
-use super::client;
 use super::containers::members::access_to;
-use super::proc_net::sockets_of;
-use super::sockets::Sockets;
+use crate::discovery::proc_net::sockets_of;
+use crate::discovery::query;
 use crate::docker::{FoundCluster, MemberContainer};
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
+use crate::transport::sockets::Sockets;
 
 /// How long the revision is watched for writes.
 const WATCHED: Duration = Duration::from_secs(1);
@@ -61,7 +61,7 @@ async fn revision(cluster: &FoundCluster) -> std::result::Result<i64, String> {
     let sockets = Sockets::own(access_to(cluster).map_err(|error| error.to_string())?);
     let mut last_problem = String::new();
     for member in &cluster.members {
-        let answer = client::ask_by_any(&sockets, member.client_addresses()).await;
+        let answer = query::ask_by_any(&sockets, member.client_addresses()).await;
         match answer.map(|answer| answer.status.header().map(ResponseHeader::revision)) {
             Ok(Some(revision)) => return Ok(revision),
             Ok(None) => last_problem = format!("{}: its status has no revision", member.name),

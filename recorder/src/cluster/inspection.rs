@@ -2,14 +2,15 @@
 
 use futures_util::future::{join_all, try_join_all};
 
-use super::addresses::Endpoint;
-use super::client::member_id;
-use super::metrics::{self, MetricsPage, MetricsSource, Scrape};
-use super::quota::{self, Quota};
+use super::quota::db_size;
 use super::{Cluster, STATUS_TIMEOUT};
+use crate::discovery::metrics::{self, MetricsPage, MetricsSource, Scrape};
+use crate::etcd::quota::{self, Quota};
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use crate::system::units::bytes_in_words;
+use crate::transport::addresses::Endpoint;
+use crate::transport::client::member_id;
 
 const QUOTA_METRIC: &str = "etcd_server_quota_backend_bytes";
 
@@ -39,7 +40,7 @@ impl Cluster {
 
     async fn locate_member_metrics(&self, index: usize) -> Result<Scrape> {
         let member = &self.members[index];
-        let source = MetricsSource::for_member(index, member);
+        let source = MetricsSource::for_member(index, member.id.get(), member.location.sockets(), member.own_address);
         if !self.has_responded(index) {
             return Ok((source, Err(format!("{} does not respond", member.name))));
         }
@@ -91,7 +92,7 @@ impl Cluster {
         self.quota = match smallest {
             Some(bytes) => Quota::Known(bytes),
             None if !reported.is_empty() && unreported.is_empty() => Quota::Disabled,
-            None => Quota::unknown(statuses.iter().flatten().map(quota::db_size).max().unwrap_or(0)),
+            None => Quota::unknown(statuses.iter().flatten().map(db_size).max().unwrap_or(0)),
         };
         match self.quota {
             Quota::Unknown { allowed_bytes } => self.warn(format!(

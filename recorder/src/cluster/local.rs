@@ -4,20 +4,22 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
 
-use super::access::Access;
-use super::address::Address;
-use super::data::DataDir;
-use super::etcd;
-use super::filled_data::FilledData;
-use super::member_processes::MemberProcesses;
-use super::network::Network;
 use super::network_location::{NetworkLocation, client_threads};
-use super::process::Process;
-use super::{Member, MemberId, http, member_name};
+use super::{Member, MemberId};
+use crate::access::Access;
+use crate::etcd;
+use crate::etcd::filled_data::FilledData;
+use crate::etcd::member_name;
+use crate::etcd::member_processes::MemberProcesses;
+use crate::etcd::process::Process;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
+use crate::sandbox::network::Network;
+use crate::system::address::Address;
+use crate::system::data_dir::DataDir;
 use crate::system::error::Result;
 use crate::system::{CLIENT_PORT, PEER_PORT};
+use crate::transport::http;
 
 /// Time limit for a started member to answer its peers before the next one is started anyway.
 const PEER_PORT_WAIT: Duration = Duration::from_secs(1);

@@ -6,12 +6,12 @@ use etcd_client::{Client, CompactionOptions, GetOptions, MemberAddOptions};
 use futures_util::future::join_all;
 use run_folder::spec::Maintenance;
 
-use super::action::{ForcedKill, MemberAction, shutdown_timeout};
-use super::client::{self, reason, within};
-use super::member_processes::election_timeout_flag;
 use super::{Cluster, Member, STATUS_TIMEOUT};
+use crate::etcd::action::{ForcedKill, MemberAction, shutdown_timeout};
+use crate::etcd::member_processes::election_timeout_flag;
 use crate::system::error::Result;
 use crate::system::units::bytes_in_words;
+use crate::transport::client::{self, reason, within};
 
 /// Silence after which it is checked that a member is still there; a large database takes minutes.
 const KEEPALIVE: Duration = Duration::from_secs(10);

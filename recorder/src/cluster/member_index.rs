@@ -3,9 +3,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use super::addresses::Endpoint;
 use super::{Member, MemberId};
 use crate::system::lock;
+use crate::transport::addresses::Endpoint;
 
 /// Maps etcd's ids to indices: first the members at the endpoints, then outside members in the order in which they are
 /// first seen. Clones share these.
@@ -107,7 +107,7 @@ mod tests {
         // A known member, one that was down at the start, and a load balancer.
         let members = vec![MemberId::default(), MemberId::default(), MemberId::default()];
         members[0].set(10);
-        let mut endpoints = crate::cluster::addresses::parse("127.0.0.1:1,127.0.0.1:2,127.0.0.1:3").unwrap();
+        let mut endpoints = crate::transport::addresses::parse("127.0.0.1:1,127.0.0.1:2,127.0.0.1:3").unwrap();
         endpoints[2].member_ids = vec![10, 30];
         let index = MemberIndex { members, endpoints: endpoints.into(), ..MemberIndex::default() };
         assert_eq!(index.responder(0, 10), Some(0));

@@ -8,10 +8,10 @@ use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
-use super::access::Access;
-use super::network::Host;
-use super::sockets::Sockets;
+use crate::access::Access;
+use crate::sandbox::network::Host;
 use crate::system::error::{Error, Result};
+use crate::transport::sockets::Sockets;
 
 /// A network location. Dropping the last clone ends its tasks.
 #[derive(Debug, Clone)]

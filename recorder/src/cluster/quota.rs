@@ -6,19 +6,12 @@ use std::time::Duration;
 use etcd_client::{Client, StatusResponse};
 use tokio::task::JoinSet;
 
-use super::{Cluster, client};
+use super::Cluster;
+use crate::etcd::quota::{FULL_NEXT_STEP, Quota};
 use crate::system::error::{Error, Result};
 use crate::system::units::bytes_in_words;
+use crate::transport::client;
 
-/// A member's quota where `--quota-backend-bytes` is not set.
-pub const DEFAULT_QUOTA_BYTES: u64 = 2 << 30;
-/// One part in this many of the quota is left free, for the users and for what is written between two checks.
-const LEFT_FREE: u64 = 8;
-/// While the quota is unknown, the database may grow by one part in this many, or by [`UNKNOWN_GROWTH_BYTES`].
-const UNKNOWN_GROWTH: u64 = 16;
-const UNKNOWN_GROWTH_BYTES: u64 = 8 << 20;
-/// The smallest quota that is reckoned with.
-const UNKNOWN_QUOTA_BYTES_MIN: u64 = 16 << 20;
 /// Pause between two checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
 /// The same where less than [`SMALL_BYTES`] are free, which the fastest clients fill within that pause.
@@ -27,61 +20,6 @@ const SMALL_BYTES: u64 = 256 << 20;
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 /// The alarm that members raise past the quota.
 const ALARM: &str = "alarm:NOSPACE";
-const FULL_NEXT_STEP: &str = "`etcdctl compact` and `etcdctl defrag` on each member make room, and `etcdctl alarm disarm` \
-                              takes a NOSPACE alarm back";
-pub(super) const UNKNOWN_NEXT_STEP: &str =
-    "name the members' --listen-metrics-urls with --metrics-endpoints, or their --quota-backend-bytes with --quota";
-
-/// Returns how much of a quota may be used.
-pub fn usable(quota_bytes: u64) -> u64 {
-    quota_bytes - quota_bytes / LEFT_FREE
-}
-
-/// The storage quota of a cluster.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Quota {
-    /// The smallest quota of its members, in bytes.
-    Known(u64),
-    /// No member reports one.
-    Unknown {
-        /// The size to which the database may grow all the same.
-        allowed_bytes: u64,
-    },
-    /// The members have none.
-    Disabled,
-}
-
-impl Quota {
-    /// Returns the limit for a database of this size whose quota is unknown.
-    pub(super) fn unknown(db_bytes: u64) -> Self {
-        let grown = db_bytes + UNKNOWN_GROWTH_BYTES.max(db_bytes / UNKNOWN_GROWTH);
-        // Most quotas are powers of two. Staying below the next one protects them however many runs follow each other.
-        let likely_quota = db_bytes.max(UNKNOWN_QUOTA_BYTES_MIN).next_power_of_two();
-        Self::Unknown { allowed_bytes: grown.min(usable(likely_quota)) }
-    }
-
-    fn allowed_bytes(self) -> u64 {
-        match self {
-            Self::Known(bytes) => usable(bytes),
-            Self::Unknown { allowed_bytes } => allowed_bytes,
-            Self::Disabled => u64::MAX,
-        }
-    }
-
-    /// Returns why the database may not grow further.
-    fn reason(self) -> String {
-        match self {
-            Self::Known(bytes) => {
-                format!("past its quota of {} the cluster refuses every write", bytes_in_words(bytes))
-            }
-            _ => format!("may only grow to {} while its quota is unknown", bytes_in_words(self.allowed_bytes())),
-        }
-    }
-
-    fn next_step(self) -> &'static str {
-        if matches!(self, Self::Unknown { .. }) { UNKNOWN_NEXT_STEP } else { FULL_NEXT_STEP }
-    }
-}
 
 /// Compares the members' database sizes with the quota.
 pub struct QuotaWatch(Vec<WatchedMember>);
@@ -179,20 +117,4 @@ impl WatchedMember {
 
 pub(super) fn db_size(status: &StatusResponse) -> u64 {
     status.db_size().max(0).unsigned_abs()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_eighth_stays_free() {
-        assert_eq!(Quota::Known(DEFAULT_QUOTA_BYTES).allowed_bytes(), (2 << 30) - (256 << 20));
-    }
-
-    #[test]
-    fn an_unknown_quota_allows_little_growth() {
-        let allowed_mib = [0, 9, 15, 100, 1600, 1780, 4100].map(|mib| Quota::unknown(mib << 20).allowed_bytes() >> 20);
-        assert_eq!(allowed_mib, [8, 14, 14, 108, 1700, 1792, 4356]);
-    }
 }

@@ -5,11 +5,15 @@ use std::time::{Duration, Instant};
 use etcd_client::StatusResponse;
 use futures_util::future::join_all;
 
-use super::access::refusal;
-use super::client::member_id;
-use super::{Cluster, Member, Ports, STATUS_TIMEOUT, etcd, identity};
+use super::{Cluster, Member, Ports, STATUS_TIMEOUT};
+use crate::access::{OWN_PASSWORD, OWN_USER};
+use crate::discovery::{identity, refusal};
+use crate::etcd;
+use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
+use crate::transport::client::{client, member_id, reason};
+use crate::transport::sockets::Sockets;
 
 /// Time limit for a new cluster to elect a leader that all members know.
 const READY_TIMEOUT: Duration = Duration::from_secs(30);
@@ -155,4 +159,18 @@ impl Cluster {
         });
         refused.map_or(Ok(()), |refused| Err(Error::environment(refused)))
     }
+}
+
+/// Creates the user at a new cluster, and makes its members ask for users.
+pub(super) async fn switch_users_on(sockets: &Sockets, address: Address) -> Result<()> {
+    if !sockets.access().has_user() {
+        return Ok(());
+    }
+    let failed = |error: etcd_client::Error| Error::run(format!("users cannot be switched on: {}", reason(&error)));
+    let mut client = client(sockets, address).await?.auth_client();
+    client.role_add(OWN_USER).await.map_err(failed)?;
+    client.user_add(OWN_USER, OWN_PASSWORD, None).await.map_err(failed)?;
+    client.user_grant_role(OWN_USER, OWN_USER).await.map_err(failed)?;
+    client.auth_enable().await.map_err(failed)?;
+    Ok(())
 }

@@ -3,14 +3,14 @@
 use std::path::Path;
 
 use crate::cli::Command;
-use crate::cluster::hosts::clients::RemoteCommand;
-use crate::cluster::{etcd, hosts, member_name};
-use crate::plan;
+use crate::etcd::{self, member_name};
+use crate::hosts::clients::RemoteCommand;
 use crate::plan::file::PlanFile;
 use crate::system::access_options;
 use crate::system::error::{Error, Result};
 use crate::system::shell::without;
 use crate::system::subprocess::Supervisor;
+use crate::{hosts, plan};
 
 /// Options that are not for the clients' host.
 const OF_HERE: [&str; 5] = ["--dir", "--data-dir", "--etcd", "--etcd-version", "--client-at"];

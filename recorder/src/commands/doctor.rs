@@ -11,15 +11,13 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::cli::EtcdOptions;
-use crate::cluster::etcd::installed;
-use crate::cluster::{etcd, sandbox};
 use crate::docker::Engine;
 use crate::docker::image::TOOLS_IMAGE;
+use crate::etcd::installed;
 use crate::faults::{self, Mechanism, seccomp};
-use crate::plan;
 use crate::system::error::{Result, exit_code};
-use crate::system::subprocess;
-use crate::system::{host_info, programs, terminal};
+use crate::system::{host_info, programs, subprocess, terminal};
+use crate::{etcd, plan, sandbox};
 
 /// The newest minor release of etcd that the recorder is tested with.
 const CURRENT: [u32; 2] = [3, 7];

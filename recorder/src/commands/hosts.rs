@@ -1,12 +1,11 @@
 //! `recorder doctor --hosts` and `recorder hosts clean`: what hosts can do, and removing what was copied there.
 
 use crate::cli::EtcdOptions;
-use crate::cluster::etcd;
-use crate::cluster::hosts::{self, Host};
-use crate::plan;
+use crate::hosts::{self, Host};
 use crate::system::clock::monotonic_ns;
 use crate::system::error::{Result, exit_code};
 use crate::system::terminal;
+use crate::{etcd, plan};
 
 /// Time over which clocks are compared.
 const CLOCK_TIME: std::time::Duration = std::time::Duration::from_secs(1);

@@ -14,11 +14,11 @@ use run_folder::output;
 use run_folder::spec::Backend;
 
 use crate::cli::status::{StatusCommand, StatusFormat};
-use crate::cluster::addresses;
-use crate::cluster::member_status::ClusterStatus;
 use crate::commands::up;
+use crate::discovery::member_status::ClusterStatus;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::{terminal, units};
+use crate::transport::addresses;
 use source::Source;
 
 /// Minimum interval between two updates; below it, the requests themselves are a relevant load.

@@ -13,10 +13,10 @@ use std::process::Command;
 use run_folder::spec::Backend;
 
 use super::block_on;
+use crate::access::{self, Access, OWN_PASSWORD, OWN_USER};
 use crate::cli::up::{DownCommand, ExecCommand, KeptKind, UpCommand, UpKind};
-use crate::cluster::access::{self, Access, OWN_PASSWORD, OWN_USER};
 use crate::cluster::consent::{self, Intent};
-use crate::cluster::member_status::ClusterStatus;
+use crate::discovery::member_status::ClusterStatus;
 use crate::docker::Engine;
 use crate::faults::leftovers;
 use crate::system::error::{Error, Result};

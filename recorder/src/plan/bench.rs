@@ -8,7 +8,7 @@ use run_folder::spec::{
 use super::parts::{self, CONNECTIONS_MAX, in_range};
 use super::{OPERATIONS_MAX, RATE_PER_S_MAX, RATE_PER_S_MIN, drawn_seed, value_size};
 use crate::cli::bench::BenchCommand;
-use crate::cluster::quota;
+use crate::etcd::quota;
 use crate::system::error::{Error, Result};
 use crate::system::units;
 use crate::workload::initial_keys::KEY_BYTES_MAX;

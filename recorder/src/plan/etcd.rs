@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 use run_folder::spec::{EtcdSpec, is_version};
 
 use crate::cli::EtcdOptions;
-use crate::cluster::etcd::Program;
-use crate::cluster::member_name;
+use crate::etcd::{Program, member_name};
 use crate::system::error::{Error, Result};
 use crate::system::etcd_flags;
 

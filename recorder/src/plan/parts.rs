@@ -73,7 +73,7 @@ pub(super) fn named_members(shared: &SharedOptions) -> u8 {
 }
 
 fn member(option: &str, name: &str, nodes: u8) -> Result<String> {
-    let names: Vec<_> = (0..nodes).map(crate::cluster::member_name).collect();
+    let names: Vec<_> = (0..nodes).map(crate::etcd::member_name).collect();
     if names.is_empty() || names.iter().any(|known| known == name) {
         return Ok(name.to_owned());
     }

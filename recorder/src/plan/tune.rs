@@ -6,10 +6,9 @@ use std::time::Duration;
 use clap::Parser;
 use run_folder::spec::{Direction, Distribution, Effect, FaultSpec, Scope, Shape, Target};
 
-use super::PlannedRun;
-use super::fault;
+use super::{PlannedRun, fault};
 use crate::cli::{Cli, Command, Places};
-use crate::cluster::action::request_timeout;
+use crate::etcd::action::request_timeout;
 use crate::faults::netem::FAULTS_MAX;
 use crate::faults::placement;
 use crate::system::error::{Error, Result};

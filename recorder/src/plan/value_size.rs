@@ -3,7 +3,7 @@
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, LIST_KEYS};
 
-use crate::cluster::member_name;
+use crate::etcd::member_name;
 use crate::system::error::{Error, Result};
 use crate::system::units::bytes_in_words;
 

@@ -10,14 +10,15 @@ use run_folder::spec::{
 
 use crate::cli::{ClusterKind, Places};
 use crate::cluster::consent::{self, Intent};
-use crate::cluster::etcd::installed;
-use crate::cluster::{addresses, containers, in_use};
+use crate::cluster::{containers, in_use};
 use crate::docker::{Engine, clusters};
+use crate::etcd::installed;
 use crate::faults::{Mechanism, choose_mechanism, kinds, placement};
 use crate::plan;
 use crate::run::external;
 use crate::system::error::{Error, Result};
 use crate::system::{runtime, signals, subprocess, terminal};
+use crate::transport::addresses;
 
 /// Number of members when none is given.
 const DEFAULT_NODES: u8 = 3;
@@ -237,7 +238,7 @@ impl Choice {
 
     /// Refuses names of members that do not exist.
     fn check_names(&self, spec: &RunSpec) -> Result<()> {
-        let of_new = || (0..spec.cluster.nodes).map(crate::cluster::member_name).collect();
+        let of_new = || (0..spec.cluster.nodes).map(crate::etcd::member_name).collect();
         let names: Vec<_> = self.members.clone().unwrap_or_else(of_new);
         let mut typed = Vec::new();
         for fault in spec.faults() {

@@ -3,16 +3,16 @@
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, ClientPlace, Direction, Effect, FaultSpec, Scope, Target, WorkloadSpec};
 
+use crate::access::Access;
 use crate::cli::Places;
-use crate::cluster::access::Access;
-use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::endpoints::{check, count_voters};
-use crate::cluster::etcd::common_version;
-use crate::cluster::local_process::{self, LocalProcess};
-use crate::cluster::survey::Survey;
+use crate::discovery::local_process::{self, LocalProcess};
+use crate::discovery::survey::Survey;
+use crate::etcd::common_version;
 use crate::faults::{Mechanism, kinds};
 use crate::system::error::{Error, Result};
 use crate::system::{runtime, terminal};
+use crate::transport::addresses::{self, Endpoint};
 
 /// Number of members of a cluster that is made, if no other one was typed.
 const DEFAULT_NODES: usize = 3;

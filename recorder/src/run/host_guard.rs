@@ -7,7 +7,7 @@ use std::os::unix::net::{SocketAddr, UnixListener};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
-use crate::cluster::local_process::LocalProcess;
+use crate::discovery::local_process::LocalProcess;
 use crate::faults::{self, Mechanism, leftovers};
 use crate::system::error::{Error, Result};
 use crate::system::process_stat::ProcessStat;

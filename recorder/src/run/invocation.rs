@@ -6,12 +6,11 @@ use run_folder::RunFolder;
 use run_folder::manifest::Status;
 use run_folder::spec::{Effect, Load, RunSpec, WorkloadSpec};
 
+use crate::access::Access;
 use crate::cli::Places;
-use crate::cluster::access::Access;
-use crate::cluster::addresses::Endpoint;
-use crate::cluster::etcd::Program;
-use crate::cluster::local_process::LocalProcess;
-use crate::cluster::{self, Cluster, containers, sandbox};
+use crate::cluster::{Cluster, containers};
+use crate::discovery::local_process::LocalProcess;
+use crate::etcd::Program;
 use crate::faults::process::cgroup::Groups;
 use crate::faults::{Mechanism, kinds, leftovers};
 use crate::plan::PlannedRun;
@@ -21,9 +20,11 @@ use crate::run::host_guard::{self, HostGuard};
 use crate::run::progress::{self, SweepProgress};
 use crate::run::requirements::ClusterSource;
 use crate::run::{self, report, requirements};
+use crate::sandbox;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::subprocess::{self, Supervisor};
-use crate::system::{self, signals, terminal};
+use crate::system::{self, data_dir, signals, terminal};
+use crate::transport::addresses::Endpoint;
 use crate::workload::cleanup::{self, Left};
 
 /// Time limit for removing keys after a signal.
@@ -73,7 +74,7 @@ pub fn record_batch(batch: &Batch) -> Result<u8> {
 /// has a single thread.
 pub fn record_batch_on(members: &ClusterSource, batch: &Batch) -> Result<u8> {
     let Some((first, _)) = batch.runs.first() else { return Ok(0) };
-    cluster::data::remove_stale(&first.data_folder());
+    data_dir::remove_stale(&first.data_folder());
     let limits =
         batch.runs.iter().any(|(planned, _)| planned.spec.faults().any(|fault| outlives_fault_process(fault.effect)));
     // Located before the sandbox is entered, because that may be impossible afterwards.
@@ -103,7 +104,7 @@ pub fn record_batch_on(members: &ClusterSource, batch: &Batch) -> Result<u8> {
         }),
     };
     // A killed sandbox has not cleaned up; none of its processes uses the data any more.
-    cluster::data::remove_stale(&first.data_folder());
+    data_dir::remove_stale(&first.data_folder());
     if let Some(groups) = &groups {
         // Fault processes in a killed sandbox end a moment after it, and keep their locks until then.
         let looks = if code.is_err() { LOOKS_AFTER_FORCE } else { 1 };

@@ -5,7 +5,7 @@ use run_folder::manifest::{self, Clock, Generator, Leaders, Manifest, Member, Ro
 use run_folder::spec::Attachment;
 
 use crate::cluster::Cluster;
-use crate::cluster::member_status::hexadecimal;
+use crate::discovery::member_status::hexadecimal;
 use crate::plan::PlannedRun;
 use crate::recording::Recording;
 use crate::run::timeline::Injected;

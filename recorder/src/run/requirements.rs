@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use run_folder::spec::{Backend, ClusterSpec};
 
 use crate::cli::EtcdOptions;
-use crate::cluster::{etcd, member_name};
+use crate::etcd::{self, member_name};
 use crate::faults;
 use crate::plan::{self, PlannedRun};
 use crate::run::external::{self, RunningMembers};

@@ -3,11 +3,11 @@
 use run_folder::RunFolder;
 use run_folder::spec::{ClientPlace, RunSpec, Target};
 
+use crate::cluster::Cluster;
 use crate::cluster::containers::Containers;
-use crate::cluster::etcd::Program;
-use crate::cluster::filled_data::FilledData;
 use crate::cluster::quota::QuotaWatch;
-use crate::cluster::{Cluster, member_name};
+use crate::etcd::filled_data::FilledData;
+use crate::etcd::{Program, member_name};
 use crate::faults::target;
 use crate::plan::PlannedRun;
 use crate::plan::bench::{KEY_PREFIX, bytes_to_write};

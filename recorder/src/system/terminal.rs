@@ -25,3 +25,8 @@ pub fn error(error: &Error) {
 pub fn data(text: impl std::fmt::Display) {
     let _ = writeln!(std::io::stdout(), "{text}");
 }
+
+/// Removes control characters from text of other programs, which could confuse a terminal.
+pub fn printable(text: &str) -> String {
+    text.chars().map(|letter| if letter.is_control() { '?' } else { letter }).collect()
+}

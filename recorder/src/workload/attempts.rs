@@ -13,8 +13,8 @@ use run_folder::spec::{OnTimeout, TimeoutSpec};
 
 use super::RunningWorkload;
 use super::client::Due;
-use crate::cluster::unary::UnaryClient;
 use crate::system::clock::ms_to_ns;
+use crate::transport::unary::UnaryClient;
 
 /// Pause after an attempt that failed at once, as of a member without a leader.
 const PAUSE: Duration = Duration::from_millis(25);

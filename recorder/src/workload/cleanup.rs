@@ -6,10 +6,11 @@ use etcd_client::{DeleteOptions, GetOptions};
 
 use super::failover::Failover;
 use super::initial_keys::PAGE_KEYS;
-use crate::cluster::access::Access;
-use crate::cluster::addresses::Endpoint;
-use crate::cluster::sockets::Sockets;
-use crate::cluster::{self, client};
+use crate::access::Access;
+use crate::discovery::query;
+use crate::transport;
+use crate::transport::addresses::Endpoint;
+use crate::transport::sockets::Sockets;
 
 /// Time limit for the whole removal.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -48,7 +49,7 @@ pub async fn remove(endpoints: &[Endpoint], access: &Access, prefix: &str) -> Re
 async fn serving<'a>(endpoints: &'a [Endpoint], sockets: &Sockets) -> Result<Vec<&'a Endpoint>, String> {
     let deadline = Instant::now() + LEADER_TIMEOUT;
     loop {
-        let answers = client::ask_all(sockets, endpoints.iter().map(|endpoint| endpoint.address)).await;
+        let answers = query::ask_all(sockets, endpoints.iter().map(|endpoint| endpoint.address)).await;
         let (mut serving, mut problems) = (Vec::new(), Vec::new());
         let may_change = answers.iter().any(Result::is_ok) && Instant::now() < deadline;
         for (endpoint, answer) in endpoints.iter().zip(answers) {
@@ -72,7 +73,7 @@ async fn serving<'a>(endpoints: &'a [Endpoint], sockets: &Sockets) -> Result<Vec
 async fn remove_pages(endpoints: &[&Endpoint], sockets: &Sockets, prefix: &str) -> Result<(), String> {
     let mut members = Vec::new();
     for endpoint in endpoints {
-        let client = cluster::client(sockets, endpoint.address).await.map_err(|error| error.to_string())?;
+        let client = transport::client(sockets, endpoint.address).await.map_err(|error| error.to_string())?;
         members.push(client.kv_client());
     }
     let mut asked = Failover::new(members);

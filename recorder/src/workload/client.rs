@@ -16,10 +16,10 @@ use super::operation_generator::OperationContent;
 use super::outcome::{classify, is_too_large, ran_out_of_files};
 use super::{RunningWorkload, Workload};
 use crate::cluster::Cluster;
-use crate::cluster::client::reason;
 use crate::cluster::member_index::MemberIndex;
-use crate::cluster::unary::UnaryClient;
 use crate::system::error::Result;
+use crate::transport::client::reason;
+use crate::transport::unary::UnaryClient;
 
 /// Limit on a response. A key may hold a value of the largest `--value-size` from an earlier run.
 const ANSWER_BYTES: usize = 65 << 20;

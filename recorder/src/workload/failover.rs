@@ -7,9 +7,9 @@ use etcd_client::{Error as EtcdError, KvClient};
 use futures_util::FutureExt;
 
 use super::initial_keys::ANSWER_BYTES_MAX;
-use crate::cluster::access::is_denial;
-use crate::cluster::client::{reason, within};
 use crate::system::error::{self, Error};
+use crate::transport::client::{reason, within};
+use crate::transport::login::is_denial;
 
 /// Time limit for one member's answer to one request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);

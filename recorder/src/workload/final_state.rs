@@ -16,9 +16,10 @@ use super::client::clients_of;
 use super::failover::Failover;
 use super::initial_keys::read_keys;
 use super::operation_generator::OperationGenerator;
-use crate::cluster::client::reason;
-use crate::cluster::{self, Cluster, Member};
+use crate::cluster::{Cluster, Member};
 use crate::system::error::Result;
+use crate::transport;
+use crate::transport::client::reason;
 
 /// Time limit for reading all keys; an election may take some of it.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -98,7 +99,7 @@ async fn hashes(cluster: &Cluster, revision: i64) -> Vec<MemberHash> {
 async fn hash(member: &Member, revision: i64) -> std::result::Result<MemberHash, String> {
     let (sockets, address) = (member.location.sockets().clone(), member.own_address);
     let asking = member.location.run(async move {
-        let client = cluster::client(&sockets, address).await.map_err(|error| error.to_string())?;
+        let client = transport::client(&sockets, address).await.map_err(|error| error.to_string())?;
         let mut client = client.maintenance_client();
         let deadline = Instant::now() + HASH_TIMEOUT;
         loop {

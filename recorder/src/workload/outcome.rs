@@ -5,7 +5,7 @@ use std::error::Error as _;
 use run_folder::operation::{ErrorKind, Outcome};
 use tonic::Code;
 
-use crate::cluster::unary::ConnectError;
+use crate::transport::unary::ConnectError;
 
 /// Parts of etcd's error messages (its `rpctypes`), with their classification.
 const ETCD_MESSAGES: &[(&str, Outcome, ErrorKind)] = &[

@@ -9,8 +9,8 @@ use etcd_client::{
 use rand::{Rng, RngExt};
 
 use super::failover::Failover;
-use crate::cluster::access::is_stale_token;
 use crate::system::clock::{RunClock, ms_to_ns};
+use crate::transport::login::is_stale_token;
 
 /// Time after which a request is sent to the next member.
 pub(super) const RETRY: Duration = Duration::from_millis(500);

@@ -9,7 +9,7 @@ use futures_util::future::join_all;
 use run_folder::spec::ClientPlace;
 
 use super::CLIENT;
-use crate::cluster::agent::{Agent, KEEP_OFFLOADS, Listener, SOCKET};
+use crate::agent::{Agent, KEEP_OFFLOADS, Listener, SOCKET};
 use crate::docker::image::TOOLS_IMAGE;
 use crate::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE};
 use crate::docker::{

@@ -3,10 +3,10 @@
 use std::path::Path;
 
 use super::agents::start_agents;
-use crate::cluster::agent::Agent;
-use crate::cluster::data::DataDir;
+use crate::agent::Agent;
 use crate::docker::{Engine, FoundCluster, SessionLabel};
 use crate::faults::process;
+use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
 

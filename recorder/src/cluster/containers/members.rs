@@ -2,14 +2,14 @@
 
 use futures_util::future::join_all;
 
-use crate::cluster::access::Access;
-use crate::cluster::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
-use crate::cluster::addresses::Endpoint;
-use crate::cluster::client;
-use crate::cluster::member_status::MemberStatusRow;
-use crate::cluster::sockets::Sockets;
+use crate::access::Access;
+use crate::discovery::member_status::MemberStatusRow;
+use crate::discovery::query;
 use crate::docker::{Engine, FoundCluster, MemberContainer, SessionLabel, Status};
+use crate::etcd::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
 use crate::system::error::{Error, Result};
+use crate::transport::addresses::Endpoint;
+use crate::transport::sockets::Sockets;
 
 /// Returns how the members are spoken to: as the options say, or in plain text if the recorder created them.
 pub fn access_to(cluster: &FoundCluster) -> Result<Access> {
@@ -43,7 +43,7 @@ pub async fn while_locked<T>(act: impl AsyncFnOnce(&[Endpoint], &Access) -> T) -
 pub async fn rows(cluster: &FoundCluster) -> Result<Vec<MemberStatusRow>> {
     let sockets = &Sockets::own(access_to(cluster)?);
     let row = async |member: &MemberContainer| {
-        let answer = client::ask_by_any(sockets, member.client_addresses()).await;
+        let answer = query::ask_by_any(sockets, member.client_addresses()).await;
         let listener = member.published_client.map(|address| address.to_string());
         let row = MemberStatusRow::from_answer(&member.name, member.client_address().into(), answer);
         MemberStatusRow { listener, condition: Some(Condition::Running), ..row }

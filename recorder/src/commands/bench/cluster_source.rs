@@ -11,17 +11,16 @@ use run_folder::spec::{Backend, ClientPlace};
 use crate::cli::Places;
 use crate::cli::bench::BenchCommand;
 use crate::cli::up::KeptKind;
-use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::endpoints;
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow, Role};
-use crate::cluster::sandbox::ParentDeathSignal;
-use crate::cluster::survey::Survey;
 use crate::commands::{block_on, up};
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
+use crate::discovery::survey::Survey;
 use crate::run::cluster_choice::Choice;
 use crate::run::external::RunningMembers;
+use crate::sandbox::ParentDeathSignal;
 use crate::system::error::{Error, Result};
-use crate::system::subprocess;
-use crate::system::terminal;
+use crate::system::{subprocess, terminal};
+use crate::transport::addresses::{self, Endpoint};
 
 /// Chooses the cluster and plans the specs for it. Returns the members of a running cluster, `None` for a new one, and
 /// notes on the choice, in sentences. Must be called while the process has a single thread.

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::cluster::data::DataDir;
 use crate::commands::temporary_folder;
+use crate::system::data_dir::DataDir;
 use crate::system::error::Result;
 
 /// The folder. Dropping it removes it.

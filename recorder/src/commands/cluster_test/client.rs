@@ -9,12 +9,12 @@ use etcd_client::{
 };
 
 use super::finding::{CheckError, in_words};
-use crate::cluster;
-use crate::cluster::access::rights::Request;
-use crate::cluster::address::Address;
-use crate::cluster::client::{self, reason};
-use crate::cluster::sockets::Sockets;
+use crate::access::rights::Request;
+use crate::system::address::Address;
 use crate::system::error::Result;
+use crate::transport;
+use crate::transport::client::{self, reason};
+use crate::transport::sockets::Sockets;
 
 /// Time limit for a call: about etcd's own limit for a proposal, which no check exceeds by much.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
@@ -51,7 +51,7 @@ pub(super) fn revision_of(header: Option<&ResponseHeader>) -> i64 {
 impl Member {
     /// Returns the member at this address. It connects at the first call, and again after a break.
     pub(super) async fn at(name: &str, sockets: &Sockets, address: Address) -> Result<Self> {
-        Ok(Self { name: name.to_owned(), client: cluster::client(sockets, address).await? })
+        Ok(Self { name: name.to_owned(), client: transport::client(sockets, address).await? })
     }
 
     /// Waits for a call within the time limit; `what` names the call in errors.

@@ -6,18 +6,18 @@ use run_folder::DEFAULT_RESULTS_DIR;
 use run_folder::spec::Backend;
 use serde::Serialize;
 
+use crate::access::Access;
 use crate::cli::cluster_test::{TestCommand, parse_node_count};
 use crate::cli::up::{KeptKind, UpCommand, UpKind};
-use crate::cluster::access::Access;
-use crate::cluster::address::Address;
-use crate::cluster::addresses::{self, Endpoint};
 use crate::cluster::endpoints::count_voters;
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
-use crate::cluster::survey::Survey;
 use crate::commands::{block_on, up};
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use crate::discovery::survey::Survey;
 use crate::docker::clusters;
+use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
+use crate::transport::addresses::{self, Endpoint};
 
 /// Label of the containers that a test starts, so that they and their data can be removed together.
 pub(super) const SESSION: &str = "test";

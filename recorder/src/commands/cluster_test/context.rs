@@ -13,10 +13,10 @@ use super::cluster_source::{Node, Reach, TestedCluster};
 use super::control::MemberControl;
 use super::finding::{CheckError, names};
 use crate::cli::cluster_test::CheckName;
-use crate::cluster::access::refusal;
-use crate::cluster::sockets::Sockets;
+use crate::discovery::refusal;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
+use crate::transport::sockets::Sockets;
 
 /// Time to live of the test's leases. All keys are attached to one: revoking it removes them whatever writes are still
 /// in flight, and after `kill -9` it expires. Longer than a test takes.

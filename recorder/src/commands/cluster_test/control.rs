@@ -8,8 +8,8 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 use super::client::Answered;
 use super::finding::CheckError;
 use crate::cli::up::KeptKind;
-use crate::cluster::action::{Condition, MemberAction};
 use crate::commands::up::{self, member};
+use crate::etcd::action::{Condition, MemberAction};
 use crate::system::error::{Error, Result};
 
 /// Access to the members of a running cluster.

@@ -225,7 +225,7 @@ skipped   lease             0.0 s  left out by --skip";
         let cluster = TestedCluster {
             backend: run_folder::spec::Backend::Sandbox,
             nodes: vec![Node { name: "etcd0".into(), endpoint, address: None, problem: None }],
-            access: crate::cluster::access::Access::default(),
+            access: crate::access::Access::default(),
             reach: crate::commands::cluster_test::cluster_source::Reach::All,
             kept: None,
             is_ours: true,

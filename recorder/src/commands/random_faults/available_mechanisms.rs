@@ -1,7 +1,7 @@
 //! Detects which fault mechanisms work on this machine by testing each.
 
-use crate::cluster::sandbox;
 use crate::faults::{self, Mechanism};
+use crate::sandbox;
 use crate::system::error::{Error, Result};
 use crate::system::subprocess;
 

@@ -1,7 +1,7 @@
 //! Draws a status with ASCII characters: the leader, and below it the other members with their lag.
 
 use super::table::size;
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
 
 /// Length of the bar that shows how much of the leader's log a member has.
 const BAR: u64 = 20;
@@ -83,7 +83,7 @@ fn bar(lag: u64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::member_status::tests::{rows, status};
+    use crate::discovery::member_status::tests::{rows, status};
 
     fn drawing(rows: Vec<MemberStatusRow>) -> String {
         lines(&status(rows)).into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n")

@@ -6,7 +6,7 @@ use std::time::Instant;
 use run_folder::spec::Backend;
 use serde::Serialize;
 
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
 
 /// A member counts as behind above this lag, ...
 const BEHIND: u64 = 1000;
@@ -159,8 +159,8 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::cluster::member_status::Role;
-    use crate::cluster::member_status::tests::{rows, status};
+    use crate::discovery::member_status::Role;
+    use crate::discovery::member_status::tests::{rows, status};
 
     /// Returns an observer's events for statuses that are a second apart.
     fn said(looks: Vec<Vec<MemberStatusRow>>) -> Vec<Vec<String>> {

@@ -1,7 +1,7 @@
 //! Formats a status as a graph for Mermaid and Graphviz.
 
 use super::ascii;
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow, Role};
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
 
 /// Returns a Mermaid flowchart.
 pub(super) fn mermaid(status: &ClusterStatus) -> Vec<String> {
@@ -106,7 +106,7 @@ fn graphviz_text(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::member_status::tests::{rows, status};
+    use crate::discovery::member_status::tests::{rows, status};
 
     #[test]
     fn names_cannot_break_out_of_their_quotes() {

@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, HashMap};
 use run_folder::spec::Backend;
 
 use crate::cli::up::KeptKind;
-use crate::cluster::address::Address;
-use crate::cluster::addresses::{self, Endpoint};
-use crate::cluster::client::{self, Answer};
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow, hexadecimal, printable};
-use crate::cluster::sockets::Sockets;
-use crate::cluster::survey::Survey;
 use crate::commands::up;
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, hexadecimal};
+use crate::discovery::query::{self, Answer};
+use crate::discovery::survey::Survey;
+use crate::system::address::Address;
 use crate::system::error::{Error, Result};
+use crate::system::terminal::printable;
+use crate::transport::addresses::{self, Endpoint};
+use crate::transport::sockets::Sockets;
 
 /// The cluster whose status is shown.
 pub(super) enum Source {
@@ -104,7 +105,7 @@ impl EndpointMembers {
 
     async fn request(&mut self) -> Vec<std::result::Result<Answer, String>> {
         if self.notes.is_some() {
-            return client::ask_all(&self.sockets, self.endpoints.iter().map(|endpoint| endpoint.address)).await;
+            return query::ask_all(&self.sockets, self.endpoints.iter().map(|endpoint| endpoint.address)).await;
         }
         let survey = Survey::new(self.endpoints.clone(), self.sockets.access()).await;
         self.notes = Some(survey.notes);

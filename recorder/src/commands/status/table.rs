@@ -1,6 +1,6 @@
 //! Formats a status as a table with a line for each member.
 
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
 use crate::system::columns::aligned;
 
 /// A column: its name, and its value for a member.
@@ -62,7 +62,7 @@ pub(super) fn size(bytes: i64) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::member_status::tests::{rows, status};
+    use crate::discovery::member_status::tests::{rows, status};
 
     #[test]
     fn a_table_has_a_line_for_each_member_and_a_dash_for_what_is_not_known() {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use super::changes::{Change, Observer};
 use super::source::Source;
 use crate::cli::status::{StatusCommand, StatusFormat};
-use crate::cluster::member_status::ClusterStatus;
+use crate::discovery::member_status::ClusterStatus;
 use crate::system::error::{Error, Result};
 use crate::system::{signals, terminal};
 use frame::Frame;

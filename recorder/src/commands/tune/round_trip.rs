@@ -7,7 +7,7 @@
 use run_folder::known_faults::version_numbers;
 use run_folder::sample::etcd::PEER_RTT;
 
-use crate::cluster::client::Answer;
+use crate::discovery::query::Answer;
 use crate::recording::samplers::metrics_page;
 
 const PROBE_INTERVAL_S: u32 = 4;

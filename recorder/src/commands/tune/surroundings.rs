@@ -8,17 +8,16 @@ use run_folder::sample::etcd::WAL_FSYNC;
 
 use super::round_trip::Probers;
 use crate::cli::TuneCommand;
-use crate::cluster::address::Address;
-use crate::cluster::addresses::{self, Endpoint};
-use crate::cluster::client;
-use crate::cluster::metrics::{self, MetricsSource};
-use crate::cluster::sockets::Sockets;
 use crate::commands::{block_on, doctor};
+use crate::discovery::metrics::{self, MetricsSource};
+use crate::discovery::query;
 use crate::plan::tune::Surroundings;
 use crate::recording::samplers::metrics_page;
+use crate::system::address::Address;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
-use crate::system::units;
+use crate::system::{terminal, units};
+use crate::transport::addresses::{self, Endpoint};
+use crate::transport::sockets::Sockets;
 
 /// Time limit for an answer of a member.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -119,7 +118,7 @@ fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
 
 /// Returns the round-trip time of the slowest link that the metrics pages have measured.
 async fn peer_round_trip_us(sockets: &Sockets, endpoints: &[Endpoint], pages: &[&str]) -> Option<u64> {
-    let answers = client::ask_all(sockets, endpoints.iter().map(|endpoint| endpoint.address)).await;
+    let answers = query::ask_all(sockets, endpoints.iter().map(|endpoint| endpoint.address)).await;
     let probers = Probers::from_answers(&answers.iter().flatten().collect::<Vec<_>>());
     let rtt_us = longest_us(pages.iter().flat_map(|page| probers.unwrap_or_default().round_trips_s(page)))?;
     if probers.is_none() {

@@ -6,21 +6,21 @@ use std::time::{Duration, Instant};
 use run_folder::spec::Backend;
 
 use super::Reached;
+use crate::access::Access;
+use crate::agent::Agent;
 use crate::cli::up::{FaultsAction, UpCommand};
-use crate::cluster::access::Access;
-use crate::cluster::agent::Agent;
-use crate::cluster::client;
 use crate::cluster::containers::faults::{self, clear_left_behind, clear_stale, undo_left};
 use crate::cluster::containers::members::{access_to, condition_of, rows};
 use crate::cluster::in_use;
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
-use crate::cluster::sockets::Sockets;
 use crate::commands::block_on;
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use crate::discovery::query;
 use crate::docker::{ClusterLock, Engine, FoundCluster, Listed, Naming, PublishPorts, SessionLabel, Status, UpSpec};
 use crate::faults::process;
 use crate::plan;
 use crate::system::error::{Error, Result};
 use crate::system::{CLIENT_PORT, signals, terminal};
+use crate::transport::sockets::Sockets;
 
 /// Time limit for all members to know a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
@@ -263,7 +263,7 @@ pub(super) fn endpoints(place: &str) -> Result<Option<Reached>> {
         let mut endpoints = Vec::new();
         for member in &cluster.members {
             for address in member.client_addresses() {
-                if client::ask(&sockets, address.into()).await.is_ok() {
+                if query::ask(&sockets, address.into()).await.is_ok() {
                     endpoints.push(sockets.access().url(address, address.into()));
                     break;
                 }

@@ -7,11 +7,11 @@ use run_folder::spec::Backend;
 use super::{containers, nothing_up, sandbox};
 use crate::cli::up::{KeptKind, MemberCommand};
 use crate::cluster;
-use crate::cluster::action::{Condition, MemberAction};
 use crate::cluster::consent::{self, Intent};
-use crate::cluster::member_status::{ClusterStatus, MemberStatusRow};
 use crate::commands::block_on;
+use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
 use crate::docker::Engine;
+use crate::etcd::action::{Condition, MemberAction};
 use crate::faults::target;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
@@ -120,7 +120,7 @@ fn wait_until_back(cluster: KeptKind, member: &str) -> Result<MemberStatusRow> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cluster::member_status::{self, Role};
+    use crate::discovery::member_status::{self, Role};
 
     #[test]
     fn members_are_found_by_name_or_by_role() {

@@ -1,5 +1,5 @@
 //! A sandbox that stays up. `recorder up` starts a daemon, which is the parent of the sandbox as in
-//! [`crate::cluster::sandbox`]: when it is killed, the sandbox ends. Other commands find it by its [`state`] folder,
+//! [`crate::sandbox`]: when it is killed, the sandbox ends. Other commands find it by its [`state`] folder,
 //! and send requests to [`daemon`], its part inside the sandbox, by [`protocol`].
 
 mod daemon;
@@ -18,10 +18,10 @@ use nix::sys::signal::{Signal, kill};
 use nix::sys::stat::{fstat, stat};
 use nix::unistd::Pid;
 
+use crate::access::Access;
 use crate::cli::up::FaultsAction;
-use crate::cluster::access::Access;
-use crate::cluster::action::{ForcedKill, MemberAction};
-use crate::cluster::member_status::ClusterStatus;
+use crate::discovery::member_status::ClusterStatus;
+use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::faults::leftovers;
 use crate::system::error::{Error, Result, all_done};
 use crate::system::etcd_flags::{TLS, scheme};

@@ -11,11 +11,12 @@ use run_folder::sample::metric;
 
 use super::{METRICS_INTERVAL, metrics_page, ticks};
 use crate::cluster::member_index::MemberIndex;
-use crate::cluster::metrics::{self, MetricsSource};
-use crate::cluster::{self, Cluster, Member, client};
+use crate::cluster::{Cluster, Member};
+use crate::discovery::metrics::{self, MetricsSource};
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
 use crate::system::lock;
+use crate::transport::client;
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(100);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -49,7 +50,7 @@ impl MemberSampler {
     }
 
     pub(super) async fn sample_status(self, endpoint: usize, member: Member) {
-        let mut client = match cluster::client(member.location.sockets(), member.own_address).await {
+        let mut client = match client(member.location.sockets(), member.own_address).await {
             Ok(client) => client,
             Err(error) => {
                 return lock(&self.coverage).failures.push(format!("{} was not sampled: {error}", member.name));

@@ -9,8 +9,8 @@ use run_folder::spec::{Effect, Shape};
 
 use super::Context;
 use super::window::Stretch;
-use crate::cluster::client::member_id;
 use crate::faults::evidence::StatusAnswer;
+use crate::transport::client::member_id;
 
 /// Time limit of a request, and the pause after it.
 const INTERVAL: Duration = Duration::from_millis(250);

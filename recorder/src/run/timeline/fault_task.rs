@@ -7,10 +7,9 @@ use run_folder::FaultEvent;
 use run_folder::spec::{Attachment, Effect, FaultSpec, Peer, Scope};
 
 use super::window::{self, Stretch, WindowResult};
-use super::{Context, EndSignals, Injected, PREPARE_AHEAD_NS, Run};
-use super::{maintenance, sites};
+use super::{Context, EndSignals, Injected, PREPARE_AHEAD_NS, Run, maintenance, sites};
 use crate::cluster::Cluster;
-use crate::cluster::action::MemberAction;
+use crate::etcd::action::MemberAction;
 use crate::faults::placement::resolve;
 use crate::faults::protocol::{HealReason, Injection, Request};
 use crate::faults::{Mechanism, process};

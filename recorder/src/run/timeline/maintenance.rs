@@ -5,7 +5,7 @@ use run_folder::spec::{FaultSpec, Maintenance};
 use super::fault_task::{choose_targets, conclude, wait_for_time};
 use super::window::{Stretch, asked_events};
 use super::{EndSignals, Injected, Run};
-use crate::cluster::access::rights::Request;
+use crate::access::rights::Request;
 use crate::cluster::maintenance::MaintenanceResult;
 use crate::faults::Mechanism;
 use crate::system::clock::ms_to_ns;

@@ -15,11 +15,11 @@ use tokio::time::MissedTickBehavior;
 
 use crate::cluster::Cluster;
 use crate::cluster::network_location::NetworkLocation;
-use crate::cluster::sockets::Sockets;
 use crate::faults::evidence::Probe;
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
 use crate::system::lock;
+use crate::transport::sockets::Sockets;
 
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Probes kept in memory for the evidence.

@@ -17,10 +17,11 @@ use tokio::sync::watch;
 use super::protocol::{self, Request, respond};
 use super::state::{State, StateFolder};
 use super::{listeners, start};
-use crate::cluster::action::{Condition, ForcedKill, MemberAction};
-use crate::cluster::member_status::{self, ClusterStatus, MemberStatusRow};
-use crate::cluster::{Cluster, Member, etcd};
+use crate::cluster::{Cluster, Member};
 use crate::commands::block_on;
+use crate::discovery::member_status::{self, ClusterStatus, MemberStatusRow};
+use crate::etcd;
+use crate::etcd::action::{Condition, ForcedKill, MemberAction};
 use crate::system::error::{Error, Result};
 use crate::system::messages::{self, Connection, Listener};
 use crate::system::signals::{self, first_signal};
@@ -131,7 +132,8 @@ impl Served {
                 return Err("it cannot answer".to_owned());
             }
             let (sockets, address) = (member.location.sockets().clone(), member.own_address);
-            let answer = member.location.run(async move { crate::cluster::client::ask(&sockets, address).await }).await;
+            let answer =
+                member.location.run(async move { crate::discovery::query::ask(&sockets, address).await }).await;
             answer.unwrap_or_else(|error| Err(error.to_string()))
         }));
         let answers = answers.await;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::action::{ACTION_TIMEOUT, MemberAction};
+use crate::etcd::action::{ACTION_TIMEOUT, MemberAction};
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::messages::{self, Connection};
 

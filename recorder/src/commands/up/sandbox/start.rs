@@ -19,12 +19,12 @@ use super::daemon::run_cluster;
 use super::listeners;
 use super::state::{Listener, ProcessIdentity, State, StateFolder};
 use crate::cli::up::UpCommand;
-use crate::cluster::{etcd, member_name, sandbox};
 use crate::commands::temporary_folder;
-use crate::plan;
+use crate::etcd::{self, member_name};
 use crate::run::requirements;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::{signals, terminal};
+use crate::{plan, sandbox};
 
 /// The byte that the daemon sends when the cluster is ready.
 pub(super) const READY: u8 = b'R';

@@ -17,11 +17,10 @@ use nix::sys::stat::{Mode, fstat, mkdirat};
 use nix::unistd::{UnlinkatFlags, geteuid, unlinkat};
 use serde::{Deserialize, Serialize};
 
-use crate::cluster::data;
 use crate::system::error::{Error, Result};
 use crate::system::process_stat::ProcessStat;
 use crate::system::runtime_folder::location;
-use crate::system::terminal;
+use crate::system::{data_dir, terminal};
 
 const STATE_FILE: &str = "state.json";
 const NEW_STATE_FILE: &str = "state.json.new";
@@ -232,7 +231,7 @@ impl State {
     pub(super) fn remove_data(&self) {
         let deadline = Instant::now() + CLEARING_TIMEOUT;
         while self.data.exists() {
-            self.data.parent().map(data::remove_stale);
+            self.data.parent().map(data_dir::remove_stale);
             if !self.data.exists() {
                 break;
             }

@@ -1,0 +1,194 @@
+//! TLS connections to members, with the checks that etcdctl makes.
+
+mod certificate;
+mod verifier;
+
+use std::collections::HashMap;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+use tokio_rustls::TlsConnector;
+use tokio_rustls::rustls::crypto::{CryptoProvider, aws_lc_rs};
+use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
+use tokio_rustls::rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError, InvalidMessage};
+
+use self::certificate::Certificate;
+use self::verifier::{Rejection, Trusted, Verifier};
+use super::{Protocol, Socket};
+use crate::system::access_options::AccessOptions;
+use crate::system::address::Address;
+use crate::system::error::{Error, Result};
+
+/// A secured connection.
+pub(super) type Stream = tokio_rustls::client::TlsStream<Socket>;
+
+/// Problem of a member that closes the connection before TLS begins.
+pub(super) const CLOSED: &str =
+    "it closes the connection: it is down, or speaks no TLS (then write http:// before its address)";
+/// Problem of a PEM file whose certificate cannot be parsed.
+const MALFORMED: &str = "a certificate in it is malformed";
+
+/// Settings for the members of a cluster.
+pub(super) struct Tls {
+    grpc: TlsConnector,
+    http: TlsConnector,
+    /// The host that the certificate must name, for each address at which TLS is spoken.
+    hosts: HashMap<Address, ServerName<'static>>,
+}
+
+impl std::fmt::Debug for Tls {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Tls").field("hosts", &self.hosts).finish_non_exhaustive()
+    }
+}
+
+impl Tls {
+    /// Reads the files that the options name.
+    pub(super) fn new(options: &AccessOptions, hosts: HashMap<Address, String>) -> Result<Self> {
+        let named = |(address, host): (Address, String)| {
+            let name = ServerName::try_from(host.clone());
+            name.map(|name| (address, name))
+                .map_err(|_| Error::usage(format!("{host:?}: no certificate names such a host")))
+        };
+        let config = config(options)?;
+        let for_protocol = |names: &[&[u8]]| {
+            let mut config = config.clone();
+            config.alpn_protocols = names.iter().map(|name| name.to_vec()).collect();
+            TlsConnector::from(Arc::new(config))
+        };
+        let hosts = hosts.into_iter().map(named).collect::<Result<_>>()?;
+        Ok(Self { grpc: for_protocol(&[b"h2"]), http: for_protocol(&[]), hosts })
+    }
+
+    pub(super) fn is_spoken_at(&self, address: Address) -> bool {
+        self.hosts.contains_key(&address)
+    }
+
+    /// Secures a connection to an address at which TLS is spoken.
+    pub(super) async fn connect(&self, stream: Socket, at: Address, protocol: Protocol) -> io::Result<Stream> {
+        let connector = if protocol == Protocol::Grpc { &self.grpc } else { &self.http };
+        let host = self.hosts[&at].clone();
+        // A member that speaks no TLS closes the connection without an answer.
+        connector.connect(host, stream).await.map_err(|error| match error.kind() {
+            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
+                io::Error::other(TlsError::General(CLOSED.to_owned()))
+            }
+            _ => error,
+        })
+    }
+}
+
+fn config(options: &AccessOptions) -> Result<ClientConfig> {
+    let provider = Arc::new(aws_lc_rs::default_provider());
+    let trusted = if options.insecure_skip_tls_verify { None } else { Some(trusted(options.cacert.as_deref())?) };
+    let verifier = Verifier { trusted, algorithms: provider.signature_verification_algorithms };
+    let builder = ClientConfig::builder_with_provider(provider.clone());
+    let builder = builder.with_safe_default_protocol_versions().expect("the provider has these versions");
+    let builder = builder.dangerous().with_custom_certificate_verifier(Arc::new(verifier));
+    match (&options.cert, &options.key) {
+        (None, None) => Ok(builder.with_no_client_auth()),
+        (Some(certificate), Some(key)) => {
+            let pair = SingleCertAndKey::from(client_pair(certificate, key, &provider)?);
+            Ok(builder.with_client_cert_resolver(Arc::new(pair)))
+        }
+        (Some(_), None) => Err(Error::usage("--cert needs the file of its private key: --key FILE")),
+        (None, Some(_)) => Err(Error::usage("--key needs the file of its certificate: --cert FILE")),
+    }
+}
+
+/// Returns the certificates of a file, else those that this machine trusts.
+fn trusted(file: Option<&Path>) -> Result<Vec<Trusted>> {
+    let Some(file) = file else {
+        // If the one that is needed cannot be read, the message at the first connection names the option.
+        let native = rustls_native_certs::load_native_certs().certs;
+        return Ok(native.into_iter().filter_map(|der| Trusted::new(der).ok()).collect());
+    };
+    let certificates = certificates("--cacert", file)?.into_iter();
+    certificates.map(|der| Trusted::new(der).map_err(|_| unreadable("--cacert", file, &MALFORMED))).collect()
+}
+
+/// Reads the client's certificate and key. They are compared here, because rustls does that for X.509 version 3 only.
+fn client_pair(certificate_file: &Path, key_file: &Path, provider: &CryptoProvider) -> Result<CertifiedKey> {
+    let chain = certificates("--cert", certificate_file)?;
+    let certificate = Certificate::parse(&chain[0]).map_err(|_| unreadable("--cert", certificate_file, &MALFORMED))?;
+    let key = private_key(key_file, provider)?;
+    if key.public_key().is_some_and(|public| !certificate.has_public_key(&public)) {
+        return Err(Error::usage(format!(
+            "--key {}: does not belong to the first certificate in --cert {}; name the files of one pair",
+            key_file.display(),
+            certificate_file.display()
+        )));
+    }
+    Ok(CertifiedKey::new(chain, key))
+}
+
+fn private_key(file: &Path, provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>> {
+    let refused = |problem: &str| Error::usage(format!("--key {}: {problem}", file.display()));
+    let text = std::fs::read(file).map_err(|error| unreadable("--key", file, &error))?;
+    let key = match PrivateKeyDer::from_pem_slice(&text) {
+        Ok(key) => key,
+        // The word is in the label of PKCS#8, and in a header of the older formats.
+        Err(_) if String::from_utf8_lossy(&text).contains("ENCRYPTED") => {
+            return Err(refused("the key is encrypted; decrypt it (openssl pkey -in FILE -out NEW)"));
+        }
+        Err(pem::Error::NoItemsFound) => return Err(unreadable("--key", file, &"it has no private key")),
+        Err(error) => return Err(unreadable("--key", file, &error)),
+    };
+    // As in etcdctl, the content tells the format, whatever the label says.
+    let key = PrivateKeyDer::try_from(key.secret_der().to_vec()).unwrap_or(key);
+    provider.key_provider.load_private_key(key).map_err(|_| {
+        refused("the key is damaged or of another kind; use RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
+    })
+}
+
+fn certificates(option: &str, file: &Path) -> Result<Vec<CertificateDer<'static>>> {
+    let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<std::result::Result<Vec<_>, _>>);
+    match read {
+        Ok(none) if none.is_empty() => Err(unreadable(option, file, &"it has no certificate")),
+        read => read.map_err(|error| unreadable(option, file, &error)),
+    }
+}
+
+fn unreadable(option: &str, file: &Path, problem: &dyn std::fmt::Display) -> Error {
+    Error::usage(format!("{option} {}: cannot be used: {problem}; name a PEM file", file.display()))
+}
+
+/// Returns what is wrong with a TLS connection, and the option that may mend it.
+pub(super) fn problem(error: &TlsError) -> String {
+    match error {
+        TlsError::InvalidCertificate(certificate) => match certificate {
+            CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
+                "its certificate has expired; renew it, or add --insecure-skip-tls-verify".into()
+            }
+            CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
+                "its certificate is not valid yet; check the clocks of both machines".into()
+            }
+            CertificateError::NotValidForName => "its certificate is for another host".into(),
+            CertificateError::NotValidForNameContext { expected, presented } => format!(
+                "its certificate is not for {}, only for {}; use such a name, or add --insecure-skip-tls-verify",
+                expected.to_str(),
+                presented.join(", ")
+            ),
+            CertificateError::UnknownIssuer => {
+                "its certificate is signed by an unknown authority; name the authority's certificate by --cacert FILE"
+                    .into()
+            }
+            CertificateError::Other(other) if other.0.is::<Rejection>() => other.0.to_string(),
+            other => format!("its certificate is not accepted ({other}); --insecure-skip-tls-verify accepts any"),
+        },
+        TlsError::General(closed) if closed == CLOSED => CLOSED.into(),
+        TlsError::InvalidMessage(InvalidMessage::InvalidContentType) => {
+            "it speaks no TLS; write http:// before its address, or leave out the options for TLS".into()
+        }
+        TlsError::AlertReceived(AlertDescription::CertificateRequired) => {
+            "it asks for a client's certificate; add --cert FILE and --key FILE".into()
+        }
+        TlsError::AlertReceived(alert) => {
+            format!("it refuses TLS with this client ({alert:?}); --cert and --key must be signed by its authority")
+        }
+        other => format!("TLS fails: {other}"),
+    }
+}

@@ -1,0 +1,10 @@
+//! Finds out what running members are: their identity, status, metrics and processes, or why they refuse this client.
+
+pub mod identity;
+pub mod local_process;
+pub mod member_status;
+pub mod metrics;
+pub(crate) mod proc_net;
+pub mod query;
+pub mod refusal;
+pub mod survey;

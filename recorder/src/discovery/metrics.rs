@@ -1,0 +1,160 @@
+//! Finds and fetches the members' `/metrics` pages. Each page names its member, whichever address served it.
+
+mod configured;
+
+use std::error::Error as StdError;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::access;
+use crate::system::address::Address;
+use crate::system::error::{Error, Result};
+use crate::transport::addresses::{self, Endpoint};
+use crate::transport::http;
+use crate::transport::sockets::Sockets;
+
+/// Time limit for a page before a run.
+const LOCATE_TIMEOUT: Duration = Duration::from_secs(5);
+/// The start of the line with the member's id.
+const ID_PREFIX: &str = "etcd_server_id{server_id=\"";
+
+/// What to do when metrics cannot be read.
+pub const NEXT_STEP: &str = "name the members' --listen-metrics-urls with --metrics-endpoints";
+
+/// A source with its page, or the reason why there is none.
+pub type Scrape = (MetricsSource, std::result::Result<MetricsPage, String>);
+
+/// An address that serves metrics.
+#[derive(Debug, Clone)]
+pub struct MetricsSource {
+    sockets: Sockets,
+    address: Address,
+    /// Index of the member whose client address it is, or was found by.
+    pub endpoint: Option<usize>,
+    /// Id of that member, where it is known.
+    expected_id: Option<u64>,
+}
+
+/// The metrics of one member, in Prometheus' text format.
+#[derive(Debug, Clone)]
+pub struct MetricsPage {
+    /// etcd's id of the member.
+    pub member_id: u64,
+    /// The page.
+    pub text: String,
+}
+
+impl MetricsSource {
+    /// Returns the source at an address.
+    pub fn new(sockets: &Sockets, address: Address) -> Self {
+        Self { sockets: sockets.clone(), address, endpoint: None, expected_id: None }
+    }
+
+    /// Returns the source at a member's client address.
+    pub(crate) fn for_member(index: usize, member_id: u64, sockets: &Sockets, address: Address) -> Self {
+        Self {
+            endpoint: Some(index),
+            expected_id: Some(member_id).filter(|id| *id != 0),
+            ..Self::new(sockets, address)
+        }
+    }
+
+    fn at_endpoint(endpoint: &Endpoint) -> Result<Self> {
+        Ok(Self::new(&Sockets::own(addresses::access(std::slice::from_ref(endpoint))?), endpoint.address))
+    }
+
+    /// Fetches the page. The error names the address.
+    pub async fn fetch(&self, timeout: Duration) -> std::result::Result<MetricsPage, String> {
+        let page = match tokio::time::timeout(timeout, http::get(&self.sockets, self.address, "/metrics")).await {
+            Ok(Ok(response)) if response.status().is_success() => MetricsPage::parse(response.body()),
+            Ok(Ok(response)) => Err(format!("HTTP status {}", response.status())),
+            Ok(Err(error)) => Err(describe(&*error)),
+            Err(_) => Err(format!("no response within {} s", timeout.as_secs())),
+        };
+        page.map_err(|problem| format!("{}: {problem}", self.address))
+    }
+
+    /// Fetches the page from a member's client address, or else from where its process is configured to serve it.
+    pub async fn locate(self) -> Scrape {
+        let result = self.fetch(LOCATE_TIMEOUT).await;
+        if result.is_err() {
+            // A candidate that does not work is no error: the problem with the client address is reported.
+            for candidate in configured::metrics_endpoints(self.address).iter().flat_map(Self::at_endpoint) {
+                if let Ok(page) = candidate.fetch(LOCATE_TIMEOUT).await
+                    && self.expected_id.is_none_or(|id| id == page.member_id)
+                {
+                    return (Self { endpoint: self.endpoint, ..candidate }, Ok(page));
+                }
+            }
+        }
+        (self, result)
+    }
+}
+
+/// Fetches the pages of `--metrics-endpoints`. Fails if none can be read.
+pub async fn fetch_named(endpoints: &[Endpoint]) -> Result<Vec<Scrape>> {
+    let sources = endpoints.iter().map(MetricsSource::at_endpoint).collect::<Result<Vec<_>>>()?;
+    let pages = join_all(sources.iter().map(|source| source.fetch(LOCATE_TIMEOUT))).await;
+    let scrapes: Vec<_> = sources.into_iter().zip(pages).collect();
+    if scrapes.iter().all(|(_, page)| page.is_err()) {
+        return Err(Error::environment(format!(
+            "--metrics-endpoints: none serves metrics of etcd ({}); name the members' --listen-metrics-urls",
+            problems(&scrapes).join("; ")
+        )));
+    }
+    Ok(scrapes)
+}
+
+/// Returns why pages could not be read.
+pub fn problems(scrapes: &[Scrape]) -> Vec<&str> {
+    scrapes.iter().filter_map(|(_, page)| page.as_ref().err().map(String::as_str)).collect()
+}
+
+/// Returns the warning for members without metrics.
+pub fn missing_warning(members: &[String], problems: &[&str]) -> String {
+    let reasons = if problems.is_empty() { String::new() } else { format!(" ({})", problems.join("; ")) };
+    format!("no metrics of {}{reasons}, so their disk and network times are unknown; {NEXT_STEP}", members.join(", "))
+}
+
+fn describe(error: &(dyn StdError + 'static)) -> String {
+    let mut causes = std::iter::successors(Some(error), |&error| error.source());
+    match causes.find_map(|cause| cause.downcast_ref::<std::io::Error>()) {
+        Some(error) => access::tls_problem(error).unwrap_or_else(|| error.kind().to_string()),
+        None if error.is::<hyper::Error>() => "no response in HTTP/1.1".to_owned(),
+        None => error.to_string(),
+    }
+}
+
+impl MetricsPage {
+    fn parse(body: &[u8]) -> std::result::Result<Self, String> {
+        let text = String::from_utf8_lossy(body).into_owned();
+        let ids = text.lines().filter_map(|line| line.strip_prefix(ID_PREFIX)?.split('"').next());
+        match ids.filter_map(|id| u64::from_str_radix(id, 16).ok()).collect::<Vec<_>>()[..] {
+            [member_id] => Ok(Self { member_id, text }),
+            [] => Err("the page has no metrics of an etcd member".to_owned()),
+            _ => Err("the page mixes the metrics of several members".to_owned()),
+        }
+    }
+
+    /// Returns the value of a metric without labels.
+    pub fn value(&self, metric: &str) -> Option<f64> {
+        let value = self.text.lines().find_map(|line| line.strip_prefix(metric)?.strip_prefix(' '))?;
+        value.trim().parse().ok().filter(|value: &f64| value.is_finite())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_belongs_to_exactly_one_member() {
+        let id = "etcd_server_id{server_id=\"8e9e05c52164694d\"} 1\n";
+        let page = MetricsPage::parse(format!("# TYPE a gauge\na_b 1\na 2.5e+03\nb NaN\n{id}").as_bytes()).unwrap();
+        assert_eq!(page.member_id, 0x8e9e_05c5_2164_694d);
+        assert_eq!(["a", "b", "c"].map(|metric| page.value(metric)), [Some(2500.0), None, None]);
+        assert!(MetricsPage::parse(b"go_goroutines 7\n\xff").unwrap_err().contains("no metrics"));
+        assert!(MetricsPage::parse(id.repeat(2).as_bytes()).unwrap_err().contains("several"));
+    }
+}

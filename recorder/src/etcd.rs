@@ -1,0 +1,161 @@
+//! etcd programs, the flags that their members get, and the members' processes.
+
+pub mod action;
+pub mod filled_data;
+mod flags;
+pub mod installed;
+pub(crate) mod member_processes;
+pub(crate) mod process;
+pub mod quota;
+
+use std::net::Ipv4Addr;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use run_folder::spec::is_version;
+
+use crate::system::error::{Error, Result};
+use crate::system::etcd_flags::{self, PEER_TLS, TLS, scheme};
+use crate::system::{CLIENT_PORT, PEER_PORT, programs};
+
+/// Environment variables that members inherit.
+const ENVIRONMENT_KEPT: [&str; 6] = ["PATH", "HOME", "TMPDIR", "ETCD_UNSUPPORTED_ARCH", "GOMAXPROCS", "GODEBUG"];
+
+/// Name of a member by index.
+pub fn member_name(index: impl std::fmt::Display) -> String {
+    format!("etcd{index}")
+}
+
+/// An etcd program and its version.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Program {
+    path: PathBuf,
+    /// As `etcd --version` prints it.
+    pub version: String,
+    /// Flags that the user asked for, with their dashes.
+    flags: Vec<String>,
+    /// Whether its fsync calls are supervised.
+    pub(crate) supervised: bool,
+}
+
+impl Program {
+    /// Finds an etcd: `asked` is a path, a name on PATH, or a version that is installed here; without it, the etcd on PATH
+    /// is taken, else the newest one that is installed. Fails if it is not exactly `version_asked`.
+    pub fn find(asked: Option<&Path>, version_asked: Option<&str>) -> Result<Self> {
+        let program = match asked {
+            Some(asked) => Self::asked(asked)?,
+            None => match programs::find("etcd") {
+                Some(path) => Self::at(&path)?,
+                None => installed::all().first().cloned().ok_or_else(|| {
+                    Error::environment(format!(
+                        "no etcd on PATH; install it (Debian, Ubuntu: apt install etcd-server), {}, or name it with --etcd \
+                         or $ETCD",
+                        installed::how_to()
+                    ))
+                })?,
+            },
+        };
+        match version_asked.map(|asked| asked.trim_start_matches('v')) {
+            Some(version) if version != program.version => {
+                // Without a program that was named, any of that version will do.
+                let other = installed::all().iter().find(|other| asked.is_none() && other.version == version);
+                other.cloned().ok_or_else(|| {
+                    Error::environment(format!(
+                        "{program} is etcd {}, but --etcd-version or $ETCD_VERSION asks for {version}; put that version's \
+                         binary anywhere and name it with --etcd or $ETCD",
+                        program.version
+                    ))
+                })
+            }
+            _ => Ok(program),
+        }
+    }
+
+    fn asked(asked: &Path) -> Result<Self> {
+        if let Some(version) = asked.to_str().filter(|text| is_version(text)) {
+            return installed::newest_of(version);
+        }
+        let path = asked.canonicalize().ok().or_else(|| programs::find(asked.to_str()?));
+        let asked = asked.display();
+        Self::at(&path.ok_or_else(|| {
+            Error::environment(format!("--etcd or $ETCD: there is no program {asked}; name etcd's path"))
+        })?)
+    }
+
+    /// Returns the etcd at this path, with the version that it reports.
+    fn at(path: &Path) -> Result<Self> {
+        let output = Command::new(path).arg("--version").stdin(Stdio::null()).output();
+        let output = output.map_err(|error| {
+            Error::environment(format!("{}: cannot be run: {error}; name another etcd with --etcd", path.display()))
+        })?;
+        let text = String::from_utf8_lossy(&output.stdout);
+        let version = text.lines().find_map(|line| line.strip_prefix("etcd Version: ")).ok_or_else(|| {
+            Error::environment(format!("{}: is not etcd; name etcd's path with --etcd", path.display()))
+        })?;
+        Ok(Self { path: path.to_owned(), version: version.trim().to_owned(), flags: Vec::new(), supervised: false })
+    }
+
+    /// Returns its path.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the flags that the user asked for, with their dashes.
+    pub fn flags(&self) -> &[String] {
+        &self.flags
+    }
+
+    /// Returns the same program with supervised fsync calls, so that its disk can be made slow.
+    pub fn with_supervised_disk(self) -> Self {
+        Self { supervised: true, ..self }
+    }
+
+    /// Returns the flags of member `index` of a cluster at these addresses; they are recorded in the manifest.
+    pub(crate) fn flags_of(&self, addresses: &[Ipv4Addr], index: usize, data_dir: &Path) -> Vec<String> {
+        let host = addresses[index];
+        let (clients, peers) = (scheme(&self.flags, TLS), scheme(&self.flags, PEER_TLS));
+        let peer = |(index, host)| format!("{}={peers}://{host}:{PEER_PORT}", member_name(index));
+        let initial_cluster: Vec<_> = addresses.iter().enumerate().map(peer).collect();
+        let own = vec![
+            format!("--name={}", member_name(index)),
+            format!("--data-dir={}", data_dir.display()),
+            // The samplers use the loopback, which no fault slows down.
+            format!("--listen-client-urls={clients}://{host}:{CLIENT_PORT},{clients}://127.0.0.1:{CLIENT_PORT}"),
+            format!("--advertise-client-urls={clients}://{host}:{CLIENT_PORT}"),
+            format!("--listen-peer-urls={peers}://{host}:{PEER_PORT}"),
+            format!("--initial-advertise-peer-urls={peers}://{host}:{PEER_PORT}"),
+            format!("--initial-cluster={}", initial_cluster.join(",")),
+            "--initial-cluster-token=laggard".into(),
+        ];
+        etcd_flags::joined(own, &self.flags)
+    }
+
+    /// Returns a command that runs this program in a clean environment.
+    fn command(&self) -> Command {
+        let mut command = Command::new(&self.path);
+        // Inherits only variables that are known to be harmless: `ETCD_NAME` and the like would override flags, and a
+        // proxy would be put between the members.
+        command.env_clear();
+        for name in ENVIRONMENT_KEPT {
+            if let Some(value) = std::env::var_os(name) {
+                command.env(name, value);
+            }
+        }
+        command
+    }
+}
+
+/// Returns the version of a cluster whose members report these, in their order: one if all are the same, else all.
+pub fn common_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
+    let mut versions: Vec<_> = versions.collect();
+    if versions.windows(2).all(|pair| pair[0] == pair[1]) {
+        versions.truncate(1);
+    }
+    versions.join(", ")
+}
+
+impl std::fmt::Display for Program {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}", self.path.display())
+    }
+}

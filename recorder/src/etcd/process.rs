@@ -1,0 +1,222 @@
+//! Starts, kills, signals and restarts a member's process.
+
+use std::fs::File;
+use std::io::{self, Read, Seek, SeekFrom};
+use std::os::unix::process::{CommandExt, ExitStatusExt};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::sync::Arc;
+
+use nix::sys::prctl;
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+
+use super::action::Condition;
+use super::{Program, installed};
+use crate::docker::logs;
+use crate::faults::fault_process::FaultProcess;
+use crate::faults::seccomp::slow_disk::Supervisor;
+use crate::sandbox::network::NetNamespace;
+use crate::system::error::{Error, Result};
+use crate::system::process_stat::ProcessStat;
+
+/// Number of bytes that are read from the end of a log for an error message.
+const LOG_BYTES_READ: u64 = 16 * 1024;
+
+/// Says whether a member without data belongs to a new cluster or to one that is there.
+const CLUSTER_STATE: &str = "--initial-cluster-state=";
+
+/// A member's process. Dropping the value kills it.
+#[derive(Debug)]
+pub(crate) struct Process {
+    pub(super) name: String,
+    program: Program,
+    /// Its network namespace, if it is not that of this process.
+    namespace: Option<Arc<NetNamespace>>,
+    pub(super) flags: Vec<String>,
+    /// The file with its standard output and standard error, appended to by every restart.
+    pub(super) log: PathBuf,
+    /// Offset in the log where the current process began to write.
+    log_start: u64,
+    child: Child,
+    /// Answers its fsync calls, where they are supervised. Must be dropped after the member has ended.
+    supervisor: Option<Supervisor>,
+}
+
+impl Process {
+    /// Starts a member in a network namespace, by default in that of this process.
+    pub(crate) fn start(
+        program: &Program,
+        namespace: Option<&Arc<NetNamespace>>,
+        name: &str,
+        flags: Vec<String>,
+        log: PathBuf,
+    ) -> Result<Self> {
+        let (program, namespace) = (program.clone(), namespace.cloned());
+        let supervisor = program.supervised.then(|| Supervisor::start(name)).transpose()?;
+        let child = spawn(&program, namespace.as_ref(), name, &flags, &log, supervisor.as_ref())?;
+        Ok(Self { name: name.to_owned(), program, namespace, flags, log, log_start: 0, child, supervisor })
+    }
+
+    /// Its process id, and that of the group it leads.
+    pub(super) fn id(&self) -> i32 {
+        self.child.id() as i32
+    }
+
+    /// Returns the state of the process.
+    pub(super) fn condition(&mut self) -> Condition {
+        match self.child.try_wait() {
+            Ok(Some(_)) => Condition::Ended,
+            // Read from the kernel, because other programs can stop it too.
+            _ if ProcessStat::of(self.child.id() as i32).is_some_and(ProcessStat::is_stopped) => Condition::Paused,
+            _ => Condition::Running,
+        }
+    }
+
+    /// Returns how the member or its supervisor ended, if one has.
+    pub(super) fn ended(&mut self) -> Option<String> {
+        if let Some(end) = self.supervisor_ended() {
+            return Some(format!("{}: {end}{}", self.name, self.last_log_lines()));
+        }
+        let status = self.child.try_wait().ok().flatten()?;
+        Some(format!("{} ended ({status}){}", self.name, self.last_log_lines()))
+    }
+
+    /// Returns how its supervisor ended, if it has.
+    fn supervisor_ended(&mut self) -> Option<String> {
+        let status = self.supervisor.as_mut()?.ended()?;
+        Some(format!(
+            "the supervisor of its fsync calls ended ({status}); the kernel refuses them now, and etcd ends at the next one"
+        ))
+    }
+
+    /// Returns a connection to the supervisor of its fsync calls.
+    pub(super) fn fault_process(&self) -> Result<FaultProcess> {
+        let missing = || Error::run(format!("{} was started without a supervisor of its fsync calls", self.name));
+        self.supervisor.as_ref().ok_or_else(missing)?.fault_process()
+    }
+
+    /// Returns the state of the process and, where that keeps the member from answering, its cause.
+    pub(super) fn state(&mut self) -> (Condition, Option<String>) {
+        let condition = self.condition();
+        let problem = match (condition, self.child.try_wait()) {
+            (Condition::Running, _) => None,
+            (Condition::Paused, _) => Some("its process is paused".into()),
+            // It was killed on purpose, so its log shows no cause.
+            (Condition::Ended, Ok(Some(status))) if status.signal() == Some(Signal::SIGKILL as i32) => {
+                Some("its process has ended (killed by SIGKILL)".into())
+            }
+            (Condition::Ended, Ok(Some(status))) => {
+                let supervisor = self.supervisor_ended().map(|end| format!("; {end}")).unwrap_or_default();
+                Some(format!("its process has ended ({status}){supervisor}{}", self.last_log_lines()))
+            }
+            (Condition::Ended, _) => Some("its process has ended".into()),
+        };
+        (condition, problem)
+    }
+
+    /// Kills the process with `SIGKILL`, and waits until it is gone.
+    pub(super) fn kill(&mut self) -> io::Result<()> {
+        self.child.kill()?;
+        self.child.wait().map(drop)
+    }
+
+    /// Sends a signal to the process and its children.
+    pub(super) fn signal(&self, signal: Signal) -> io::Result<()> {
+        // It leads its own process group and is not reaped yet, so the id cannot belong to another process.
+        Ok(killpg(Pid::from_raw(self.child.id() as i32), signal)?)
+    }
+
+    /// Starts the member again with the same flags and its existing data.
+    pub(super) fn start_again(&mut self) -> Result<()> {
+        self.log_start = std::fs::metadata(&self.log).map_or(0, |log| log.len());
+        if self.supervisor.as_mut().is_some_and(|supervisor| supervisor.ended().is_some()) {
+            self.supervisor = Some(Supervisor::start(&self.name)?);
+        }
+        let namespace = self.namespace.as_ref();
+        self.child = spawn(&self.program, namespace, &self.name, &self.flags, &self.log, self.supervisor.as_ref())?;
+        Ok(())
+    }
+
+    /// Makes the next start run another version of etcd, with the same flags.
+    pub(super) fn set_version(&mut self, version: &str) -> Result<()> {
+        let asked = self.program.flags().iter().filter_map(|flag| flag.trim_start_matches('-').split_once('='));
+        let program = installed::newest_of(version)?.with_flags(&asked.collect())?;
+        self.flags.retain(|flag| !self.program.flags().contains(flag));
+        self.flags.extend_from_slice(program.flags());
+        self.program = if self.program.supervised { program.with_supervised_disk() } else { program };
+        Ok(())
+    }
+
+    /// Makes the next start that of a new member, which copies the data from the others.
+    pub(super) fn forget_data(&mut self) -> io::Result<()> {
+        let data = self.flags.iter().find_map(|flag| flag.strip_prefix("--data-dir="));
+        data.map_or(Ok(()), std::fs::remove_dir_all)?;
+        self.flags.retain(|flag| !flag.starts_with(CLUSTER_STATE));
+        self.flags.push(format!("{CLUSTER_STATE}existing"));
+        Ok(())
+    }
+
+    /// Returns the last log lines of the member, for an error message.
+    pub(super) fn last_log_lines(&self) -> String {
+        logs::quoted(&self.end_of_log().unwrap_or_default())
+    }
+
+    /// Returns the last bytes that the current process has logged.
+    fn end_of_log(&self) -> io::Result<String> {
+        let mut log = File::open(&self.log)?;
+        let length = log.metadata()?.len();
+        log.seek(SeekFrom::Start(length.saturating_sub(LOG_BYTES_READ).max(self.log_start)))?;
+        let mut bytes = Vec::new();
+        log.read_to_end(&mut bytes)?;
+        Ok(String::from_utf8_lossy(&bytes).into_owned())
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // Its data are deleted, so a clean shutdown is not needed.
+        let _ = self.kill();
+    }
+}
+
+fn spawn(
+    program: &Program,
+    namespace: Option<&Arc<NetNamespace>>,
+    name: &str,
+    flags: &[String],
+    log: &Path,
+    supervisor: Option<&Supervisor>,
+) -> Result<Child> {
+    let open = || -> io::Result<(File, File)> {
+        let file = File::options().create(true).append(true).open(log)?;
+        Ok((file.try_clone()?, file))
+    };
+    let (out, err) =
+        open().map_err(|error| Error::run(format!("{}: cannot write the member's log: {error}", log.display())))?;
+    let mut command = program.command();
+    command.args(flags).stdin(Stdio::null()).stdout(out).stderr(err).process_group(0);
+    match namespace {
+        Some(namespace) => namespace.enter_on_exec(&mut command),
+        None => end_with_this_thread(&mut command),
+    }
+    if let Some(supervisor) = supervisor {
+        supervisor.supervise(&mut command);
+    }
+    command.spawn().map_err(|error| Error::run(format!("{name}: {program} cannot be started: {error}")))
+}
+
+/// Makes a program that no sandbox ends end with the thread that starts it, and run as the user who logged in.
+fn end_with_this_thread(command: &mut Command) {
+    if let Some((user, group)) = login_user() {
+        command.uid(user).gid(group);
+    }
+    // SAFETY: a bare system call; it neither allocates nor locks.
+    unsafe { command.pre_exec(|| Ok(prctl::set_pdeathsig(Signal::SIGKILL)?)) };
+}
+
+/// Returns the user and the group that this process had before sudo made it root.
+pub(crate) fn login_user() -> Option<(u32, u32)> {
+    let id = |name: &str| std::env::var(name).ok()?.parse().ok();
+    Some((id("SUDO_UID")?, id("SUDO_GID")?))
+}

@@ -1,0 +1,99 @@
+//! Messages between the recorder and its process on a member's host: lines of JSON over SSH.
+//!
+//! Times are readings of the host's CLOCK_MONOTONIC, which [`super::clock`] converts.
+
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+
+use run_folder::manifest;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::etcd::action::MemberAction;
+
+/// One message of a conversation. The recorder begins each with a [`Request`] and a new number. Most end with one answer;
+/// that with a fault process goes on until both ends have sent a line without a message. In conversation 0 the recorder sends
+/// [`Begin`], the host answers with [`HostFacts`], and then sends what the member logs.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Line {
+    pub(super) number: u32,
+    pub(super) message: Option<Value>,
+}
+
+/// An answer, or the reason of a failure.
+pub(super) type Answer<T> = Result<T, String>;
+
+/// What the recorder asks of a host first.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Begin {
+    /// Folder for the member's data.
+    pub(super) data: PathBuf,
+    /// The host's address for other members.
+    pub(super) address: Ipv4Addr,
+}
+
+/// Facts about a host.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct HostFacts {
+    /// The machine.
+    pub machine: manifest::Host,
+    /// File system of the member's data.
+    pub data_file_system: String,
+    /// Whether the process runs as root.
+    pub is_root: bool,
+    /// Fault mechanisms that do not work there, with the reason.
+    pub refused: BTreeMap<String, String>,
+}
+
+/// A request of the recorder.
+#[derive(Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Request {
+    /// The host's clocks, and the state of its member: [`HostState`].
+    State,
+    /// Start the member. The answer is its process id.
+    Start(Start),
+    /// Act on the member. The answer is its process id afterwards, and why a restart had to kill it, if it had to.
+    Act(MemberAction),
+    /// Connect to an address, and say how long that took: [`Connected`].
+    Connect {
+        /// Where to.
+        address: SocketAddr,
+        /// Time limit.
+        timeout_ms: u64,
+    },
+    /// The TCP connections of the host, with the time after listing them.
+    Connections,
+    /// Start a fault process. Its requests and reports follow.
+    FaultProcess,
+    /// The same with the supervisor of the member's fsync calls.
+    Disk,
+}
+
+/// A member to start.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct Start {
+    pub(crate) name: String,
+    pub(crate) program: PathBuf,
+    pub(crate) flags: Vec<String>,
+    /// Whether its disk can be made slow.
+    pub(crate) is_supervised: bool,
+}
+
+/// The state of a host at one time.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct HostState {
+    pub(super) monotonic_ns: i64,
+    pub(super) unix_ns: i64,
+    /// How the member ended, if it has.
+    pub(super) ended: Option<String>,
+}
+
+/// An attempt to connect.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Connected {
+    pub(super) start_ns: i64,
+    /// Absent when there was no connection within the time limit.
+    pub(super) took_us: Option<f64>,
+}

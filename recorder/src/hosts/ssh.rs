@@ -1,0 +1,291 @@
+//! Reaches hosts by the system's OpenSSH, so that the user's configuration, keys and jump hosts apply, and copies the
+//! programs there.
+
+use std::fmt::Display;
+use std::fs::File;
+use std::io::{self, Read};
+use std::net::{Ipv4Addr, TcpListener};
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+
+use openssh::{Child, ControlPersist, KnownHosts, Session, SessionBuilder, Stdio};
+use rand::RngExt;
+use sha2::{Digest, Sha256};
+use tokio::sync::Mutex;
+
+use super::route::Route;
+use crate::system::data_dir::{self, DataDir};
+use crate::system::error::{Error, Result};
+use crate::system::{CLIENT_PORT, runtime_folder};
+
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+const ALIVE_INTERVAL: Duration = Duration::from_secs(4);
+/// How long the connection outlives a recorder that was killed, in seconds.
+const IDLE_S: std::num::NonZeroUsize = std::num::NonZeroUsize::new(10).unwrap();
+
+/// Comes before what a script prints: a login shell may print something too.
+pub(super) const BEGINNING: &str = "laggard begins\n";
+/// Prints the folder, the kind of machine, the right to be root, the addresses of the connection, and the programs that are
+/// missing. `$1` has the folder for data, if one was asked for; the hashes of the programs follow. Hosts may share a home, so
+/// each has a folder of its name for data.
+const LOOK: &str = r#"set -e
+programs="${XDG_CACHE_HOME:-$HOME/.cache}/laggard"
+data="${1:-$programs}/.laggard-data/$(uname -n)"
+shift
+mkdir -p "$programs" "$data"
+echo "$programs"
+echo "$data"
+uname -m
+if [ "$(id -u)" = 0 ]; then echo root; elif sudo -n true 2>/dev/null; then echo sudo; else echo user; fi
+echo "$SSH_CONNECTION"
+for sum in "$@"; do
+    echo "$sum  $programs/$sum" | sha256sum -c >/dev/null 2>&1 || echo "$sum"
+done"#;
+/// Receives the program with the hash `$2` into the folder `$1`, unless another host that shares the home has just done so.
+const RECEIVE: &str = r#"set -e
+new=$(mktemp "$1/$2.XXXXXX")
+trap 'rm -f "$new"' EXIT
+cat >"$new"
+echo "$2  $new" | sha256sum -c >/dev/null
+chmod 755 "$new"
+echo "$2  $1/$2" | sha256sum -c >/dev/null 2>&1 || mv "$new" "$1/$2""#;
+/// Removes everything, unless one of the programs runs.
+const CLEAN: &str = r#"folder="${XDG_CACHE_HOME:-$HOME/.cache}/laggard"
+[ -d "$folder" ] || { echo "nothing was there"; exit; }
+for program in /proc/[0-9]*/exe; do
+    case "$(readlink "$program" 2>/dev/null)" in
+        "$folder"/*) echo "a recorder uses it; try again when it has ended" >&2; exit 1 ;;
+    esac
+done
+rm -rf "$folder" 2>/dev/null || sudo -n rm -rf "$folder"
+echo "removed $folder""#;
+
+/// A program that hosts get a copy of.
+#[derive(Debug, Clone)]
+pub(super) struct Program {
+    pub(super) path: PathBuf,
+    pub(super) sha256: String,
+}
+
+impl Program {
+    pub(super) fn at(path: &Path) -> Result<Self> {
+        let hash = || -> io::Result<String> {
+            let (mut file, mut hasher, mut part) = (File::open(path)?, Sha256::new(), vec![0; 1 << 20]);
+            loop {
+                match file.read(&mut part)? {
+                    0 => return Ok(hasher.finalize().iter().map(|byte| format!("{byte:02x}")).collect()),
+                    length => hasher.update(&part[..length]),
+                }
+            }
+        };
+        let failed = |error| Error::run(format!("{}: cannot be read: {error}", path.display()));
+        Ok(Self { path: path.to_owned(), sha256: hash().map_err(failed)? })
+    }
+}
+
+/// What a host has.
+#[derive(Debug)]
+pub(super) struct Prepared {
+    pub(super) address: Ipv4Addr,
+    /// Folder for the data of all runs.
+    data: PathBuf,
+    pub(super) etcd: PathBuf,
+    pub(super) recorder: PathBuf,
+    needs_sudo: bool,
+}
+
+/// A connection to a host, which several processes there share.
+#[derive(Debug, Clone)]
+pub(super) struct Ssh {
+    host: String,
+    /// The address for other members, if it was typed.
+    address: Option<Ipv4Addr>,
+    pub(super) session: Arc<Session>,
+    /// Has the sockets of the connections.
+    _scratch: Arc<DataDir>,
+}
+
+/// Creates a folder for sockets, whose paths must be short. That of a killed recorder is removed by the next one.
+pub fn scratch() -> Result<Arc<DataDir>> {
+    let folder = runtime_folder::beside("ssh");
+    data_dir::remove_stale(&folder);
+    runtime_folder::open(&folder, "sockets of SSH connections")?;
+    let name = format!("{}_{:08x}", chrono::Utc::now().format("%Y%m%d_%H%M%S"), rand::rng().random::<u32>());
+    DataDir::create_for("sockets", "$XDG_RUNTIME_DIR", &folder.join(name)).map(Arc::new)
+}
+
+impl Ssh {
+    /// Connects to a host, typed as `[USER@]HOST[=ADDRESS]`.
+    pub(super) async fn open(typed: &str, scratch: &Arc<DataDir>) -> Result<Self> {
+        let (host, address) = typed.split_once('=').map_or((typed, None), |(host, address)| (host, Some(address)));
+        let address = address.map(str::parse).transpose();
+        let address = address.map_err(|_| Error::usage(format!("--hosts {typed}: after = stands an IPv4 address")))?;
+        let mut builder = SessionBuilder::default();
+        builder.known_hosts_check(known_hosts(host)).connect_timeout(CONNECT_TIMEOUT);
+        // The connection ends when three questions have had no answer.
+        builder.server_alive_interval(ALIVE_INTERVAL);
+        builder.control_persist(ControlPersist::IdleFor(IDLE_S)).control_directory(scratch.path());
+        let session = builder.connect(host).await.map_err(|error| cannot_connect(host, &error))?;
+        Ok(Self { host: host.to_owned(), address, session: Arc::new(session), _scratch: scratch.clone() })
+    }
+
+    /// Keeps the connection open until the value is dropped. Forwarded sockets alone do not.
+    pub(super) async fn keep(&self) -> Result<Child<Arc<Session>>> {
+        let mut command = self.session.clone().arc_command("cat");
+        let waiting = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().await;
+        waiting.map_err(|error| self.failed(&in_words(&error)))
+    }
+
+    /// Runs a script on the host, and returns what it prints.
+    pub(super) async fn run(&self, script: &str, arguments: &[&str], input: Stdio) -> Result<String> {
+        let mut command = self.session.shell(format!("printf '{}'\n{script}", BEGINNING.escape_default()));
+        let output = command.arg("sh").args(arguments).stdin(input).output().await;
+        let output = output.map_err(|error| self.failed(&in_words(&error)))?;
+        match output.status.success() {
+            true => {
+                let text = String::from_utf8_lossy(&output.stdout);
+                Ok(text.split_once(BEGINNING).map_or(&*text, |(_, printed)| printed).to_owned())
+            }
+            false => Err(self.failed(String::from_utf8_lossy(&output.stderr).trim())),
+        }
+    }
+
+    /// Copies the programs that the host does not have yet.
+    pub(super) async fn prepare(&self, recorder: &Program, etcd: &Program, data: Option<&Path>) -> Result<Prepared> {
+        let data = data.map(|data| data.display().to_string()).unwrap_or_default();
+        let text = self.run(LOOK, &[&data, &recorder.sha256, &etcd.sha256], Stdio::null()).await?;
+        let mut lines = text.lines();
+        let mut next = || lines.next().unwrap_or_default().to_owned();
+        let (folder, data, machine, user, connection) = (next(), next(), next(), next(), next());
+        if machine != std::env::consts::ARCH {
+            return Err(self.failed(&format!(
+                "is a machine of another kind ({machine}) than this one ({}), so this recorder does not run there",
+                std::env::consts::ARCH
+            )));
+        }
+        let missing: Vec<_> = lines.collect();
+        for program in [recorder, etcd] {
+            if missing.contains(&program.sha256.as_str()) {
+                let file = File::open(&program.path).map_err(|error| self.failed(&error.to_string()))?;
+                let copied = self.run(RECEIVE, &[&folder, &program.sha256], file.into()).await;
+                copied.map_err(|error| Error::environment(format!("{error}; programs are copied to {folder}")))?;
+            }
+        }
+        let reached = connection.split(' ').nth(2).unwrap_or_default();
+        let address = self.address.or_else(|| reached.parse().ok()).ok_or_else(|| {
+            let host = &self.host;
+            self.failed(&format!(
+                "SSH reaches it at {reached:?}, and members need an IPv4 address; add it as in {host}=192.0.2.7"
+            ))
+        })?;
+        let at = |program: &Program| Path::new(&folder).join(&program.sha256);
+        Ok(Prepared { address, data: data.into(), etcd: at(etcd), recorder: at(recorder), needs_sudo: user == "sudo" })
+    }
+
+    /// Forwards a port of this machine to the member, and returns how it is reached.
+    pub(super) fn route(&self, prepared: &Prepared) -> Result<Route> {
+        let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
+        let forwarded = listener.map_err(|error| self.failed(&error.to_string()))?;
+        self.forward("-L", forwarded, format_args!("127.0.0.1:{CLIENT_PORT}"))?;
+        let Prepared { address, data, etcd, .. } = prepared;
+        Ok(Route { address: *address, forwarded, data: data.clone(), etcd: etcd.clone(), socket: None })
+    }
+
+    /// Forwards connections from one socket to another: `-L` from this machine, `-R` from the host. Returns the port, if that
+    /// of the host is 0, which lets its sshd choose one.
+    pub(super) fn forward(&self, way: &str, listening: impl Display, connected: impl Display) -> Result<Option<u16>> {
+        let mut command = Command::new("ssh");
+        command.arg("-S").arg(self.session.control_socket());
+        command.args(["-O", "forward", way, &format!("{listening}:{connected}"), &self.host]);
+        let output = command.output().map_err(|error| self.failed(&error.to_string()))?;
+        match output.status.success() {
+            true => Ok(String::from_utf8_lossy(&output.stdout).trim().parse().ok()),
+            false => Err(self.failed(&format!(
+                "SSH forwards no connection ({}); its sshd may forbid that (AllowTcpForwarding)",
+                String::from_utf8_lossy(&output.stderr).trim()
+            ))),
+        }
+    }
+
+    /// Starts the recorder's process, as root where that is possible.
+    pub(super) async fn start(&self, prepared: &Prepared, connection: OwnedFd, log: File) -> Result<RemoteProcess> {
+        let recorder = prepared.recorder.display().to_string();
+        let mut command = match prepared.needs_sudo {
+            true => self.session.clone().arc_command("sudo"),
+            false => self.session.clone().arc_command(recorder.clone()),
+        };
+        if prepared.needs_sudo {
+            command.args(["-n", &recorder]);
+        }
+        let input = connection.try_clone().map_err(|error| self.failed(&error.to_string()))?;
+        command.arg("host").stdin(input).stdout(connection).stderr(log);
+        let child = command.spawn().await.map_err(|error| self.failed(&in_words(&error)))?;
+        Ok(RemoteProcess { child: Mutex::new(Some(child)), _ssh: self.clone() })
+    }
+
+    fn failed(&self, problem: &str) -> Error {
+        Error::environment(format!("{}: {problem}", self.host))
+    }
+}
+
+/// The recorder's process on a host.
+#[derive(Debug)]
+pub(super) struct RemoteProcess {
+    child: Mutex<Option<Child<Arc<Session>>>>,
+    _ssh: Ssh,
+}
+
+impl RemoteProcess {
+    /// Returns why it ended without a word.
+    pub(super) async fn why_it_ended(&self) -> String {
+        let ended = match self.child.lock().await.take() {
+            Some(child) => child.wait().await,
+            None => return "it has ended".into(),
+        };
+        match ended {
+            Ok(status) => format!("the recorder does not run there ({status})"),
+            Err(error) => in_words(&error),
+        }
+    }
+}
+
+/// Returns the user's choice for keys of unknown hosts.
+fn known_hosts(host: &str) -> KnownHosts {
+    let output = Command::new("ssh").args(["-G", host]).output();
+    let settings = output.map_or_else(|_| String::new(), |output| String::from_utf8_lossy(&output.stdout).into_owned());
+    let choice = settings.lines().find_map(|line| line.strip_prefix("stricthostkeychecking "));
+    match choice {
+        Some("accept-new") => KnownHosts::Add,
+        Some("false" | "no" | "off") => KnownHosts::Accept,
+        _ => KnownHosts::Strict,
+    }
+}
+
+fn cannot_connect(host: &str, error: &openssh::Error) -> Error {
+    let problem = in_words(error);
+    let advice = if problem.contains("Host key verification failed") {
+        format!("; run `ssh {host} true` once, and compare the key that it shows")
+    } else if problem.contains("Permission denied") {
+        "; the recorder asks for no password, so add a key to your ssh-agent or to the host (ssh-copy-id)".to_owned()
+    } else if problem.contains("os error 2") {
+        "; install OpenSSH's client (apt install openssh-client)".to_owned()
+    } else {
+        format!("; `ssh {host} true` has to work without a question")
+    };
+    Error::environment(format!("{host}: no connection by SSH: {problem}{advice}"))
+}
+
+/// Returns an error with its cause.
+fn in_words(error: &openssh::Error) -> String {
+    let text = std::error::Error::source(error).map_or_else(|| error.to_string(), ToString::to_string);
+    text.trim_end_matches('.').replace("\r\n", " ")
+}
+
+/// Removes everything of the recorder from a host, and returns what was done.
+pub async fn clean(host: &str) -> Result<String> {
+    let ssh = Ssh::open(host, &scratch()?).await?;
+    ssh.run(CLEAN, &[], Stdio::null()).await.map(|text| text.trim().to_owned())
+}

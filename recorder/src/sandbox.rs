@@ -1,0 +1,182 @@
+//! Runs the recorder in a sandbox of user, mount, pid and network namespaces, so that nothing outlives a run.
+//!
+//! The recorder forks before any thread starts. The parent stays outside of the pid namespace, forwards signals and
+//! waits. The child is pid 1 inside: when it ends, by whatever cause, the kernel ends every process in the sandbox, and
+//! with the last one removes every link, rule and mount. When the parent is killed, the kernel kills the child.
+
+pub mod network;
+pub mod offloads;
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::os::fd::{AsFd, AsRawFd, OwnedFd};
+use std::path::{Path, PathBuf};
+
+use nix::errno::Errno;
+use nix::mount::{MsFlags, mount};
+use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use nix::sched::{CloneFlags, unshare};
+use nix::sys::prctl;
+use nix::sys::signal::Signal;
+use nix::unistd::{ForkResult, Pid, fork, getegid, geteuid, getppid, setpgid};
+
+use crate::system::error::{Error, Result};
+use crate::system::subprocess::Supervisor;
+
+/// Runs `inside` as pid 1 of new namespaces and returns its exit code.
+///
+/// Must be called while the process has a single thread. `inside` starts with signals blocked, so that none is lost before
+/// it has handlers. The second signal kills the sandbox.
+pub fn run_inside(inside: impl FnOnce() -> u8) -> Result<u8> {
+    let mut supervisor = Supervisor::killing_at_second_signal()?;
+    let death_signal = ParentDeathSignal::of_this_process();
+    enter_namespaces()?;
+    death_signal.restore()?;
+    let (parent_alive, parent_end) = nix::unistd::pipe().map_err(|errno| refused("a pipe", errno))?;
+    // SAFETY: the process has a single thread, so the child may go on using the heap and locks.
+    match unsafe { fork() }.map_err(|errno| refused("fork into the pid namespace", errno))? {
+        ForkResult::Child => {
+            drop(parent_end);
+            let code = match become_init(parent_alive) {
+                Ok(()) => inside(),
+                Err(error) => {
+                    crate::system::terminal::error(&error);
+                    crate::system::error::exit_code::ENVIRONMENT
+                }
+            };
+            std::process::exit(i32::from(code));
+        }
+        ForkResult::Parent { child } => {
+            drop(parent_alive);
+            let code = supervisor.wait(child);
+            drop(parent_end);
+            code
+        }
+    }
+}
+
+/// The process whose death ends this one (`PR_SET_PDEATHSIG`), if any. Entering a user namespace silently clears that
+/// setting.
+#[derive(Debug)]
+pub struct ParentDeathSignal {
+    signal: Option<Signal>,
+    parent: Pid,
+}
+
+impl ParentDeathSignal {
+    /// Reads the current setting.
+    pub fn of_this_process() -> Self {
+        Self { signal: prctl::get_pdeathsig().ok().flatten(), parent: getppid() }
+    }
+
+    /// Restores the setting.
+    pub fn restore(self) -> Result<()> {
+        let Some(signal) = self.signal else { return Ok(()) };
+        prctl::set_pdeathsig(signal).map_err(|errno| refused("the parent-death signal", errno))?;
+        if getppid() == self.parent {
+            Ok(())
+        } else {
+            Err(Error::run("the recorder was killed while it started a run"))
+        }
+    }
+}
+
+/// Moves this process into new namespaces; only its children enter the pid namespace.
+fn enter_namespaces() -> Result<()> {
+    let needed = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNET;
+    let (uid, gid) = (geteuid(), getegid());
+    // Root needs no user namespace. Root without `CAP_SYS_ADMIN`, as in many containers, creates one like any other
+    // user.
+    if uid.is_root() && unshare(needed).is_ok() {
+        return Ok(());
+    }
+    unshare(CloneFlags::CLONE_NEWUSER | needed).map_err(|errno| namespaces_refused(&errno.to_string()))?;
+    // AppArmor may allow an ordinary user to create a namespace, and then forbid every action in it.
+    let write = |file: &str, text: String| {
+        std::fs::write(file, text).map_err(|error| namespaces_refused(&format!("{file}: {error}")))
+    };
+    write("/proc/self/setgroups", "deny".into())?;
+    write("/proc/self/uid_map", format!("0 {uid} 1"))?;
+    write("/proc/self/gid_map", format!("0 {gid} 1"))
+}
+
+/// The child's part: binds its life to the parent's, and mounts its own file systems.
+fn become_init(parent_alive: OwnedFd) -> Result<()> {
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(|errno| refused("the parent-death signal", errno))?;
+    // The parent may have died before the line above. Its pid does not show that (it is 0 in here); a closed pipe does.
+    let mut parent = [PollFd::new(parent_alive.as_fd(), PollFlags::POLLIN)];
+    let hung_up = poll(&mut parent, PollTimeout::ZERO).map_err(|errno| refused("a poll", errno))? > 0;
+    if hung_up {
+        return Err(Error::run("the recorder was killed while it started"));
+    }
+    // In its own process group, so that Ctrl-C reaches only the parent, which forwards it exactly once.
+    setpgid(Pid::from_raw(0), Pid::from_raw(0)).map_err(|errno| refused("a process group", errno))?;
+    let none: Option<&Path> = None;
+    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)
+        .map_err(|errno| refused("making mounts private", errno))?;
+    let safe = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
+    // Without its own /proc, pids in here would name processes of the host.
+    mount(Some("proc"), "/proc", Some("proc"), safe, none).map_err(|errno| match errno {
+        Errno::EPERM => Error::environment(
+            "the sandbox cannot be set up: mounting /proc is refused, because parts of the one that is there are hidden, as in \
+             containers; start the container with --security-opt systempaths=unconfined --security-opt seccomp=unconfined",
+        ),
+        errno => refused("mounting /proc", errno),
+    })?;
+    // iptables keeps its lock in `/run`; the host's is not writable without root, and must not be locked from here.
+    let programs = Kept::below_run();
+    mount(Some("tmpfs"), "/run", Some("tmpfs"), safe, Some("mode=0755,size=16m"))
+        .map_err(|errno| refused("mounting a tmpfs on /run", errno))?;
+    programs.into_iter().try_for_each(Kept::put_back).map_err(|error| {
+        Error::environment(format!("the sandbox cannot be set up: programs below /run cannot be kept in it: {error}"))
+    })
+}
+
+/// An entry directly below `/run` that PATH leads through, as on NixOS.
+#[derive(Debug)]
+enum Kept {
+    /// A symbolic link and its target.
+    Link(PathBuf, PathBuf),
+    /// A folder, kept open.
+    Folder(PathBuf, File),
+}
+
+impl Kept {
+    fn below_run() -> Vec<Self> {
+        let path = std::env::var_os("PATH").unwrap_or_default();
+        let top =
+            |folder: PathBuf| Some(Path::new("/run").join(folder.strip_prefix("/run").ok()?.components().next()?));
+        let tops: BTreeSet<PathBuf> = std::env::split_paths(&path).filter_map(top).collect();
+        let kept = |top: PathBuf| match std::fs::read_link(&top) {
+            Ok(target) => Some(Self::Link(top, target)),
+            Err(_) => File::open(&top).ok().map(|open| Self::Folder(top, open)),
+        };
+        tops.into_iter().filter_map(kept).collect()
+    }
+
+    fn put_back(self) -> std::io::Result<()> {
+        match self {
+            Self::Link(at, target) => std::os::unix::fs::symlink(target, at),
+            Self::Folder(at, open) => {
+                std::fs::create_dir(&at)?;
+                let source = format!("/proc/self/fd/{}", open.as_raw_fd());
+                Ok(mount(Some(source.as_str()), &at, None::<&str>, MsFlags::MS_BIND | MsFlags::MS_REC, None::<&str>)?)
+            }
+        }
+    }
+}
+
+fn namespaces_refused(problem: &str) -> Error {
+    Error::environment(format!(
+        "this machine refuses user namespaces ({problem}), which the sandbox needs. Either run as root, or allow them: \
+         `sysctl -w kernel.apparmor_restrict_unprivileged_userns=0` (Ubuntu 23.10 and later), \
+         `sysctl -w kernel.unprivileged_userns_clone=1` (older Debian), `sysctl -w user.max_user_namespaces=10000`; \
+         in a container, allow unshare and mount in its seccomp profile"
+    ))
+}
+
+fn refused(what: &str, errno: Errno) -> Error {
+    Error::environment(format!(
+        "the sandbox cannot be set up: {what} failed ({errno}); in a container, its seccomp profile may forbid it"
+    ))
+}
