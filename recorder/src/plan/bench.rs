@@ -8,7 +8,7 @@ use run_folder::spec::{
 use super::parts::{self, CONNECTIONS_MAX, in_range};
 use super::{check_operations, check_rate, drawn_seed, value_size};
 use crate::cli::bench::BenchCommand;
-use crate::cluster::quota;
+use crate::etcd::quota;
 use crate::system::error::{OptionError, Result};
 use crate::system::units::TIME_MS_MAX;
 use crate::workload::initial_keys::KEY_BYTES_MAX;

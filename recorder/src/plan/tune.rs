@@ -8,9 +8,11 @@ use run_folder::spec::{Direction, Distribution, Effect, FaultSpec, Scope, Shape,
 
 use super::PlannedRun;
 use super::fault;
+use super::{PlannedRun, fault};
 use crate::cli::values::Nodes;
+use crate::cli::{Cli, Command, Places};
 use crate::cli::{Places, RunOptions};
-use crate::cluster::action::request_timeout;
+use crate::etcd::action::request_timeout;
 use crate::faults::netem::FAULTS_MAX;
 use crate::faults::placement;
 use crate::system::error::{OptionError, Result};
