@@ -69,7 +69,9 @@ impl FaultArgs {
     pub fn spec(&self) -> Result<Option<FaultSpec>, OptionError> {
         let Some(effect) = self.effect()? else { return Ok(None) };
         self.check_options(effect)?;
-        self.check_mechanism(effect)?;
+        if let Some(mechanism) = self.mechanism {
+            kinds::check_supported(effect, mechanism)?;
+        }
         let default_direction = if effect == Effect::Partition { Direction::Both } else { Direction::Egress };
         Ok(Some(FaultSpec {
             scope: self.scope,
@@ -135,14 +137,6 @@ impl FaultArgs {
             return Ok(());
         };
         Err(error)
-    }
-
-    fn check_mechanism(&self, effect: Effect) -> Result<(), OptionError> {
-        let able = kinds::mechanisms(effect);
-        let Some(mechanism) = self.mechanism.filter(|mechanism| !able.contains(mechanism)) else { return Ok(()) };
-        Err(OptionError::new(&self.option("mechanism"), format!("cannot do a fault of kind {}", effect.kind()))
-            .value(mechanism.as_str())
-            .hint(format!("what can: {}", able.iter().map(|able| able.as_str()).join(", "))))
     }
 }
 

@@ -8,12 +8,14 @@ mod random;
 #[cfg(test)]
 mod tests;
 
+use itertools::Itertools;
 use run_folder::FaultEvent;
 use run_folder::spec::Effect;
 
 pub use self::parse::parse;
 pub use self::random::random_effect;
 use super::Mechanism;
+use crate::system::error::OptionError;
 
 /// Returns the mechanisms that support an effect, the best one first.
 pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {
@@ -33,6 +35,17 @@ pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {
         Effect::Fsync { .. } => &[Mechanism::Seccomp],
         Effect::Maintain { .. } => &[Mechanism::Request],
     }
+}
+
+/// Refuses a mechanism that does not support an effect, and names those that do.
+pub fn check_supported(effect: Effect, mechanism: Mechanism) -> Result<(), OptionError> {
+    let able = mechanisms(effect);
+    if able.contains(&mechanism) {
+        return Ok(());
+    }
+    Err(OptionError::new("--mechanism", format!("cannot do a fault of kind {}", effect.kind()))
+        .value(mechanism.as_str())
+        .hint(format!("what can: {}", able.iter().map(|able| able.as_str()).join(", "))))
 }
 
 /// Writes the requested values into the fault's row.

@@ -8,6 +8,8 @@ mod combination;
 mod expansion;
 mod labels;
 #[cfg(test)]
+mod properties;
+#[cfg(test)]
 mod tests;
 
 use std::collections::{BTreeSet, HashSet};

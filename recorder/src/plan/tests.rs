@@ -2,15 +2,15 @@
 
 use clap::Parser;
 
-use super::parts::mix;
 use super::*;
+use crate::cli::values::FromText;
 use crate::cli::{Cli, Command};
 use run_folder::spec::{Direction, Effect, Mix};
 
 fn plan(line: &str) -> RunSpec {
     let typed = Cli::try_parse_from(line.split(' ')).unwrap_or_else(|error| panic!("{line}: {error}"));
     let planned = match &typed.command {
-        Command::Run(typed) => run(typed),
+        Command::Run(typed) => run(&typed.label, &typed.options),
         Command::SlowLeader(typed) => slow_leader(typed),
         Command::SlowFollower(typed) => slow_follower(typed),
         _ => panic!("{line} records nothing"),
@@ -78,10 +78,24 @@ fn a_run_is_thirty_seconds_unless_something_limits_it() {
 }
 
 #[test]
+fn additional_faults_are_separated_by_semicolons_or_repeated() {
+    let spec = plan("recorder run x --fault null --also pause;partition --do compact --do snapshot --target leader");
+    let kinds: Vec<_> = spec.faults().map(|fault| fault.effect.kind()).collect();
+    assert_eq!(kinds, ["null", "pause", "partition", "compact", "snapshot"]);
+}
+
+#[test]
+fn profiles_set_only_missing_options() {
+    let workload = plan("recorder run x --profile kubernetes --leases 7 --mix put").workload;
+    let leases = workload.leases.unwrap();
+    assert_eq!((leases.count, leases.ttl_s, workload.watchers, workload.mix), (7, 40, 10, Mix::PUTS));
+}
+
+#[test]
 fn mixes_are_weights() {
-    assert_eq!(mix("put").unwrap(), Mix::PUTS);
-    assert_eq!(mix("put=60, get=30,txn=10").unwrap(), Mix { put: 60, get: 30, txn: 10, ..Mix::default() });
+    assert_eq!(Mix::from_text("put").unwrap(), Mix::PUTS);
+    assert_eq!(Mix::from_text("put=60, get=30,txn=10").unwrap(), Mix { put: 60, get: 30, txn: 10, ..Mix::default() });
     for text in ["", "put=-1", "put=x", "get=0"] {
-        assert!(mix(text).is_err(), "{text}");
+        assert!(Mix::from_text(text).is_err(), "{text}");
     }
 }

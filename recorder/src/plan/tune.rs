@@ -8,9 +8,7 @@ use run_folder::spec::{Direction, Distribution, Effect, FaultSpec, Scope, Shape,
 
 use super::PlannedRun;
 use super::fault;
-use super::{PlannedRun, fault};
 use crate::cli::values::Nodes;
-use crate::cli::{Cli, Command, Places};
 use crate::cli::{Places, RunOptions};
 use crate::etcd::action::request_timeout;
 use crate::faults::netem::FAULTS_MAX;

@@ -2,78 +2,93 @@
 //! files.
 
 use end_to_end::{Workplace, run};
+use insta::assert_snapshot;
 
 const USAGE: i32 = 2;
 const ENVIRONMENT: i32 = 3;
 
-fn check(arguments: &str, code: i32, parts: &[&str]) {
+/// Runs the recorder, checks that it fails without output or files, and returns its message.
+fn refused(arguments: &str, code: i32) -> String {
     let place = Workplace::new();
     let finished = run(&mut place.recorder(arguments)).expect_code(code);
-    for part in parts {
-        assert!(finished.stderr.contains(part), "{arguments}: no {part:?} in: {}", finished.stderr);
-    }
     assert!(finished.stdout.is_empty(), "{arguments}: {}", finished.stdout);
     let left: Vec<_> = std::fs::read_dir(place.results()).into_iter().flatten().collect();
     assert!(left.is_empty(), "{arguments} left {left:?}");
+    finished.stderr
+}
+
+/// Returns each command with its message.
+fn usage_errors(commands: &[&str]) -> String {
+    commands.iter().map(|arguments| format!("$ recorder {arguments}\n{}\n", refused(arguments, USAGE))).collect()
+}
+
+/// For messages that depend on the machine.
+fn check(arguments: &str, code: i32, parts: &[&str]) {
+    let message = refused(arguments, code);
+    for part in parts {
+        assert!(message.contains(part), "{arguments}: no {part:?} in: {message}");
+    }
 }
 
 #[test]
 fn strengths() {
-    check("slow-follower 120% 10 x loss 0", USAGE, &["fault_value", "120%", "between 0% and 100%"]);
-    check("slow-follower 100 10 x delay 0", USAGE, &["fault_value", "no unit", "100ms"]);
-    check("slow-follower 20ms 10 x loss 0", USAGE, &["fault_value", "percentage"]);
-    check("slow-leader fast 10 x delay 0", USAGE, &["delay_value", "\"fast\""]);
-    check("run x --fault delay", USAGE, &["--value", "missing"]);
-    check("run x --value 100ms", USAGE, &["--value", "--fault"]);
-    check("run x --fault delay --value 500ms --for 0.3", USAGE, &["--for", "no longer than the delay"]);
-    check("run x --fault delay --value 0.4us", USAGE, &["--value", "microsecond"]);
-    check("run x --fault delay --value 10ms --jitter 20ms", USAGE, &["--jitter"]);
-    check("run x --fault loss --value 10% --jitter 2ms", USAGE, &["--jitter"]);
+    assert_snapshot!(usage_errors(&[
+        "slow-follower 120% 10 x loss 0",
+        "slow-follower 100 10 x delay 0",
+        "slow-follower 20ms 10 x loss 0",
+        "slow-leader fast 10 x delay 0",
+        "run x --fault delay",
+        "run x --value 100ms",
+        "run x --fault delay --value 500ms --for 0.3",
+        "run x --fault delay --value 0.4us",
+        "run x --fault delay --value 10ms --jitter 20ms",
+        "run x --fault loss --value 10% --jitter 2ms"
+    ]));
 }
 
 #[test]
 fn times() {
-    check("slow-follower 20ms 10 x delay 10", USAGE, &["inject_at_s", "past the end"]);
-    check("slow-follower 20ms 0 x delay 0", USAGE, &["duration_s"]);
-    check("slow-leader 20ms 0 x delay 30", USAGE, &["duration_seconds", "lifted at once"]);
-    check("run x --duration 10 --at 11 --fault delay --value 1ms", USAGE, &["--at", "past the end"]);
-    check("run x --duration 10 --at 5 --for 6 --fault delay --value 1ms", USAGE, &["--for", "past the end"]);
-    check("run x --duration 10 --at 5", USAGE, &["--fault"]);
-    check("run x --duration soon", USAGE, &["--duration", "\"soon\""]);
+    assert_snapshot!(usage_errors(&[
+        "slow-follower 20ms 10 x delay 10",
+        "slow-follower 20ms 0 x delay 0",
+        "slow-leader 20ms 0 x delay 30",
+        "run x --duration 10 --at 11 --fault delay --value 1ms",
+        "run x --duration 10 --at 5 --for 6 --fault delay --value 1ms",
+        "run x --duration 10 --at 5",
+        "run x --duration soon"
+    ]));
 }
 
 #[test]
 fn kinds_and_names() {
-    check("slow-follower 20ms 10 x lag 0", USAGE, &["lag", "delay", "loss"]);
-    check("run x --fault loss --value 1% --target etcd9", USAGE, &["--target", "etcd9", "etcd0, etcd1, etcd2"]);
-    check("run x --attach etcd3", USAGE, &["--attach", "etcd3"]);
-    check("run x --mix put=1,post=2", USAGE, &["--mix", "post"]);
-    check("run x --mix put=0", USAGE, &["--mix", "0"]);
-    check("run x --nodes 2", USAGE, &["--nodes", "2"]);
-    check("run x --concurrency 0", USAGE, &["--concurrency"]);
-    check("run x --key-size 2", USAGE, &["--key-size"]);
-    check("run x --value-size 99999999", USAGE, &["--value-size"]);
-    check("run x --pacing even", USAGE, &["--pacing even", "--operations"]);
-    check("run x --pacing even --operations 9000000000 --duration 1", USAGE, &["--operations", "a second"]);
-    check("run x --operations 9000000000000000000", USAGE, &["--operations"]);
-    check("run x --pacing poisson", USAGE, &["--rate"]);
-    check("run x --rate 0", USAGE, &["--rate"]);
-    check("run x --rate 100 --pacing even --operations 5", USAGE, &["--rate", "--pacing"]);
-    check("run x --rate 100 --operations 5", USAGE, &["--operations"]);
-    check("run x --mix put=1,put=2", USAGE, &["--mix", "twice"]);
-    check("run x --attach target --target leader", USAGE, &["--attach target"]);
-    check(
+    assert_snapshot!(usage_errors(&[
+        "slow-follower 20ms 10 x lag 0",
+        "run x --fault loss --value 1% --target etcd9",
+        "run x --attach etcd3",
+        "run x --mix put=1,post=2",
+        "run x --mix put=0",
+        "run x --nodes 2",
+        "run x --concurrency 0",
+        "run x --key-size 2",
+        "run x --value-size 99999999",
+        "run x --pacing even",
+        "run x --pacing even --operations 9000000000 --duration 1",
+        "run x --operations 9000000000000000000",
+        "run x --pacing poisson",
+        "run x --rate 0",
+        "run x --rate 100 --pacing even --operations 5",
+        "run x --rate 100 --operations 5",
+        "run x --mix put=1,put=2",
+        "run x --attach target --target leader",
         "run x --fault loss --value 1% --target all --attach healthy-follower",
-        USAGE,
-        &["--attach healthy-follower"],
-    );
+        "run x --rate 5 --load 5%",
+        "run x --db-history 5%"
+    ]));
 }
 
 #[test]
 fn labels() {
-    for label in ["a/b", "a:b", "..", "../up", "."] {
-        check(&format!("run {label} --duration 1"), USAGE, &["label", label]);
-    }
+    assert_snapshot!(usage_errors(&["run a/b", "run a:b", "run ..", "run ../up", "run ."]));
     let place = Workplace::new();
     let finished = run(place.recorder("run").arg("").args(["--duration", "1"])).expect_code(USAGE);
     assert!(finished.stderr.contains("is empty"), "{}", finished.stderr);
@@ -117,9 +132,16 @@ fn folders_that_others_own() {
 
 #[test]
 fn timeouts_to_tune() {
-    check("tune --rtt 10ms", USAGE, &["--survive"]);
-    check("tune --survive pause", USAGE, &["--rtt"]);
-    check("tune --rtt 10ms --survive pause", USAGE, &["--survive", "how long it lasts"]);
-    check("tune --rtt 10ms --jitter 20ms --survive pause", USAGE, &["--jitter"]);
-    check("tune --rtt 10ms --survive pause --cluster docker", USAGE, &["--cluster docker", "leave it out"]);
+    assert_snapshot!(usage_errors(&[
+        "tune --rtt 10ms",
+        "tune --survive pause",
+        "tune --rtt 10ms --survive pause",
+        "tune --rtt 10ms --jitter 20ms --survive pause",
+        "tune --rtt 10ms --survive pause --cluster docker"
+    ]));
+}
+
+#[test]
+fn endless_plan_file() {
+    assert_snapshot!(usage_errors(&["sweep /dev/zero"]));
 }

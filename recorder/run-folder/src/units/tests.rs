@@ -1,8 +1,8 @@
 use std::time::Duration;
 
-use rand::seq::IndexedRandom;
-use rand::{RngExt, SeedableRng};
-use rand_xoshiro::Xoshiro256PlusPlus;
+use proptest::prelude::*;
+use proptest::sample::select;
+use proptest::test_runner::RngSeed;
 
 use super::*;
 
@@ -47,57 +47,56 @@ fn ambiguous_and_malformed_texts_are_refused() {
     assert_eq!(Quantity::parse_non_negative("-1ms"), None);
 }
 
-#[test]
-fn times_in_several_units_are_the_sum_of_their_parts() {
-    let mut random = Xoshiro256PlusPlus::seed_from_u64(1);
-    let parts = [
-        ("h", Duration::from_secs(3600)),
-        ("m", Duration::from_secs(60)),
-        ("s", Duration::from_secs(1)),
-        ("ms", Duration::from_millis(1)),
-        ("us", Duration::from_micros(1)),
-    ];
-    for _ in 0..2000 {
+const TIME_UNITS: [(&str, Duration); 5] = [
+    ("h", Duration::from_secs(3600)),
+    ("m", Duration::from_secs(60)),
+    ("s", Duration::from_secs(1)),
+    ("ms", Duration::from_millis(1)),
+    ("us", Duration::from_micros(1)),
+];
+
+proptest! {
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(41), failure_persistence: None, cases: 2000, ..Default::default() })]
+
+    #[test]
+    fn times_in_several_units_are_the_sum_of_their_parts(
+        parts in proptest::array::uniform5(proptest::option::of((0..1000_u32, select(&["", " "][..])))),
+    ) {
         let mut text = String::new();
         let mut expected = Duration::ZERO;
-        for (name, length) in parts {
-            if random.random() {
-                let count = random.random_range(0..1000);
-                let space = if random.random() { " " } else { "" };
+        for (part, (name, length)) in parts.into_iter().zip(TIME_UNITS) {
+            if let Some((count, space)) = part {
                 text += &format!("{count}{space}{name}{space}");
                 expected += length * count;
             }
         }
         let expected = (!text.is_empty()).then_some(expected.as_micros() as f64);
-        assert_eq!(parse_in(&text, Unit::MICROSECOND).ok(), expected, "{text}");
+        prop_assert_eq!(parse_in(&text, Unit::MICROSECOND).ok(), expected);
     }
-}
 
-#[test]
-fn sizes_are_powers_of_1000_or_with_an_i_of_1024() {
-    let mut random = Xoshiro256PlusPlus::seed_from_u64(2);
-    for _ in 0..2000 {
-        let count: u64 = random.random_range(0..100_000);
-        let (prefix, power) = *[("k", 1), ("K", 1), ("M", 2), ("G", 3), ("g", 3)].choose(&mut random).unwrap();
-        let (infix, base) = *[("", 1000_u64), ("i", 1024)].choose(&mut random).unwrap();
-        let text = format!("{count}{prefix}{infix}{}", ["", "B", "b"].choose(&mut random).unwrap());
-        assert_eq!(parse_in(&text, Unit::BYTE), Ok((count * base.pow(power)) as f64), "{text}");
+    #[test]
+    fn sizes_are_powers_of_1000_or_with_an_i_of_1024(
+        count in 0..100_000_u64,
+        (prefix, power) in select(&[("k", 1), ("K", 1), ("M", 2), ("G", 3), ("g", 3)][..]),
+        (infix, base) in select(&[("", 1000_u64), ("i", 1024)][..]),
+        suffix in select(&["", "B", "b"][..]),
+    ) {
+        let text = format!("{count}{prefix}{infix}{suffix}");
+        prop_assert_eq!(parse_in(&text, Unit::BYTE), Ok((count * base.pow(power)) as f64));
     }
-}
 
-#[test]
-fn any_text_is_refused_or_survives_formatting() {
-    let mut random = Xoshiro256PlusPlus::seed_from_u64(3);
-    let pieces = ["0", "1", "30", "999", ".", "-", "+", "e", " ", "m", "s", "h", "µ", "G", "i", "B", "%", "/", "inf"];
-    let mut accepted = 0;
-    for _ in 0..20_000 {
-        let length = random.random_range(0..6);
-        let text: String = (0..length).map(|_| *pieces.choose(&mut random).unwrap()).collect();
-        let Ok(quantity) = text.parse::<Quantity>() else { continue };
-        let again: Quantity = quantity.to_string().parse().unwrap();
-        assert!(quantity.size().is_finite(), "{text}");
-        assert_eq!((again.number, again.unit), (quantity.number, quantity.unit), "{text}");
-        accepted += 1;
+    #[test]
+    fn quantities_survive_formatting(number in -1e15..1e15, unit in select(UNITS)) {
+        let parsed: Quantity = Quantity { number, unit, is_whole: false }.to_string().parse().unwrap();
+        prop_assert_eq!((parsed.number, parsed.unit), (number, unit));
     }
-    assert!(accepted > 1000, "{accepted}");
+
+    #[test]
+    fn any_text_is_refused_or_survives_formatting(text in "(0|1|30|999|[-+.e mshµGiB%/]|inf|\\PC){0,6}|[0-9]{1,3}e-?[0-9]{1,3}(h|G|)") {
+        if let Ok(quantity) = text.parse::<Quantity>() {
+            let again: Quantity = quantity.to_string().parse().unwrap();
+            prop_assert!(quantity.size().is_finite());
+            prop_assert_eq!((again.number, again.unit), (quantity.number, quantity.unit));
+        }
+    }
 }

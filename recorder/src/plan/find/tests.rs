@@ -4,22 +4,27 @@ use clap::Parser;
 use run_folder::spec::Effect;
 
 use super::*;
-use crate::cli::{Cli, Command};
+use crate::cli::{Cli, Command, RunCommand};
 
-fn typed(options: &str) -> RunCommand {
+fn parse_args(options: &str) -> Result<RunCommand> {
     let line = format!("recorder run slow {options}");
-    match Cli::try_parse_from(line.split_whitespace()).unwrap_or_else(|error| panic!("{error}")).command {
-        Command::Run(typed) => *typed,
+    match Cli::try_parse_from(line.split_whitespace()).map_err(|error| Error::usage(error.to_string()))?.command {
+        Command::Run(args) => Ok(*args),
         other => panic!("{other:?}"),
     }
 }
 
+fn search(options: &str) -> Result<SearchPlan> {
+    let RunCommand { label, options } = parse_args(options)?;
+    SearchPlan::new(&label, options.find.unwrap(), &options)
+}
+
 fn plan(options: &str) -> SearchPlan {
-    SearchPlan::new(&typed(options)).unwrap_or_else(|error| panic!("{options}: {error}"))
+    search(options).unwrap_or_else(|error| panic!("{options}: {error}"))
 }
 
 fn refused(options: &str, parts: &[&str]) {
-    let problem = SearchPlan::new(&typed(options)).expect_err(options).to_string();
+    let problem = search(options).expect_err(options).to_string();
     assert!(parts.iter().all(|part| problem.contains(part)), "{problem}");
 }
 
@@ -88,7 +93,8 @@ fn searches_that_cannot_be_are_refused() {
     for aim in ["100%", "0%", "half", "p99", "p98=5ms", "p99=5", "p99=0ms"] {
         refused(&format!("--fault delay --value 1ms..5ms --find {aim}"), &["--find"]);
     }
-    let problem = super::super::run(&typed("--fault delay --value 1ms..5ms")).expect_err("a range").to_string();
+    let single = parse_args("--fault delay --value 1ms..5ms").unwrap();
+    let problem = super::super::run(&single.label, &single.options).expect_err("a range").to_string();
     assert!(problem.contains("--find"), "{problem}");
     let alone = "recorder run slow --fault delay --value 5ms --repeat 3";
     assert!(Cli::try_parse_from(alone.split_whitespace()).is_err(), "--repeat is a search's");

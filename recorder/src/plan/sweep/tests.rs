@@ -1,9 +1,10 @@
 //! Plans as written against the runs that they make.
 
+use clap::Parser;
 use run_folder::spec::{Attachment, Effect, Pacing, Peer, Scope, Target};
 
 use super::*;
-use crate::cli::Preset;
+use crate::cli::{Cli, Command, Preset};
 
 fn plan_with(text: &str, overrides: &Asked) -> Result<SweepPlan> {
     SweepPlan::new(&PlanFile::parse("plan.toml", text)?, overrides)
@@ -83,7 +84,7 @@ fn every_run_is_what_recorder_run_would_make_of_the_same_options() {
                  --peer leader --target etcd2 --at 5 --for 2s --connections 3 --rate 10.5 --nodes 5 --attach leader";
     let Command::Run(typed) = Cli::try_parse_from(typed.split_whitespace()).unwrap().command else { panic!() };
     let run = &sweep.runs[0];
-    let expected = RunSpec { seed: run.spec.seed, ..super::super::run(&typed).unwrap().spec };
+    let expected = RunSpec { seed: run.spec.seed, ..super::super::run(&typed.label, &typed.options).unwrap().spec };
     assert_eq!(run.spec, expected);
     assert_eq!(run.role, Role::Control);
 }
@@ -315,52 +316,84 @@ fn the_placement_preset_crosses_the_fault_with_the_clients() {
 
 #[test]
 fn errors_name_the_line_and_what_is_known() {
-    let experiment = "[[experiment]]\nlabel = \"x\"\nfault = \"delay\"\nvalue = \"1ms\"\n";
-    for (text, parts) in [
-        ("repeat = 3\nbaselinse = 2\n", ["plan.toml:2:", "did you mean \"baselines\""]),
-        ("[run]\nduraton = \"3s\"\n", ["plan.toml:2:", "did you mean \"duration\""]),
-        ("[[experiment]]\nlabel = \"x\"\nfualt = \"delay\"\n", ["plan.toml:3:", "did you mean \"fault\""]),
-        ("[[experiment]]\nlabel = \"x\"\n\nfault = \"lag\"\n", ["plan.toml:4:", "delay"]),
-        (
-            "[[experiment]]\nlabel = \"x\"\nfault = \"delay\"\nvalue = [\n\"1ms\",\n\"fast\",\n]\n",
-            ["plan.toml:6:", "\"fast\""],
-        ),
-        ("[[experiment]]\nfault = \"delay\"\n", ["plan.toml:1:", "label is missing"]),
-        ("[[experiment]]\nlabel = \"{speed}\"\nfault = \"delay\"\nvalue = \"1ms\"\n", ["plan.toml:2:", "{speed}"]),
-        (
-            "[[experiment]]\nlabel = \"x\"\nfault = \"delay\"\nvalue = [\"1ms\", \"2ms\"]\n",
-            ["plan.toml:2:", "two different runs"],
-        ),
-        ("[[experiment]]\nlabel = \"baseline\"\nfault = \"delay\"\nvalue = \"1ms\"\n", ["plan.toml:2:", "adds itself"]),
-        ("[run\n", ["plan.toml:1:", ""]),
-        ("repeat = 0\n", ["plan.toml:1:", "from 1 to"]),
-        ("", ["plan.toml", "no [[experiment]]"]),
-        ("[run]\nkeys = [1, 2]\n", ["plan.toml:2:", "[[experiment]]"]),
-        ("[run]\ndir = \"/tmp\"\n", ["plan.toml:2:", "\"dir\""]),
-        ("[experiment]\nlabel = \"x\"\n", ["plan.toml:1:", "[[experiment]]"]),
-        ("[run]\nseed = 3\n", ["plan.toml:2:", "at the top"]),
-        ("[[experiment]]\nfault = \"delay\"\nlabel = [\"x\", \"y\"]\n", ["plan.toml:3:", "one text"]),
-        ("[[experiment]]\nfault = \"null\"\nlabel = \"a b\"\n", ["plan.toml:3:", "may hold only"]),
-        ("[[experiment]]\nlabel = \"x\"\nwindow = \"full\"\n", ["plan.toml:3:", "there is none"]),
-    ] {
-        let message = refused(text);
-        assert!(parts.iter().all(|part| message.contains(part)), "{text}\n{message}");
-    }
-    for (more, parts) in [
-        ("window = \"mid\"\n", ["plan.toml:5:", "duration"]),
-        ("window = \"middle\"\nduration = 5\n", ["plan.toml:5:", "\"middle\""]),
-        ("window = \"full\"\nat = 3\n", ["plan.toml:6:", "leave one out"]),
-        ("combine = \"both\"\n", ["plan.toml:5:", "cross"]),
-        ("combine = \"zip\"\nkeys = [1, 2]\nnodes = [3, 5, 7]\n", ["plan.toml:6:", "3"]),
-        ("for = \"40s\"\nduration = \"30s\"\n", ["plan.toml:5:", "past the end"]),
-        ("nodes = 2\n", ["plan.toml:5:", "3..=7"]),
-        ("keys = []\n", ["plan.toml:5:", "empty list"]),
-        ("keys = 1979-05-27\n", ["plan.toml:5:", "a text, a plain number"]),
-        ("keys = true\n", ["plan.toml:5:", "invalid digit"]),
-    ] {
-        let message = refused(&format!("{experiment}{more}"));
-        assert!(parts.iter().all(|part| message.contains(part)), "{more}\n{message}");
-    }
+    let plans = [
+        "repeat = 3\nbaselinse = 2\n",
+        "[run]\nduraton = \"3s\"\n",
+        "[[experiment]]\nlabel = \"x\"\nfualt = \"delay\"\n",
+        "[[experiment]]\nlabel = \"x\"\n\nfault = \"lag\"\n",
+        "[[experiment]]\nlabel = \"x\"\nfault = \"delay\"\nvalue = [\n\"1ms\",\n\"fast\",\n]\n",
+        "[[experiment]]\nfault = \"delay\"\n",
+        "[[experiment]]\nlabel = \"{speed}\"\nfault = \"delay\"\nvalue = \"1ms\"\n",
+        "[[experiment]]\nlabel = \"x\"\nfault = \"delay\"\nvalue = [\"1ms\", \"2ms\"]\n",
+        "[[experiment]]\nlabel = \"baseline\"\nfault = \"delay\"\nvalue = \"1ms\"\n",
+        "[run\n",
+        "repeat = 0\n",
+        "",
+        "[run]\nkeys = [1, 2]\n",
+        "[run]\ndir = \"/tmp\"\n",
+        "[experiment]\nlabel = \"x\"\n",
+        "[run]\nseed = 3\n",
+        "[[experiment]]\nfault = \"delay\"\nlabel = [\"x\", \"y\"]\n",
+        "[[experiment]]\nfault = \"null\"\nlabel = \"a b\"\n",
+        "[[experiment]]\nlabel = \"x\"\nwindow = \"full\"\n",
+    ];
+    insta::assert_snapshot!(plans.map(|text| format!("{text:?}\n{}\n", refused(text))).join("\n"));
+}
+
+#[test]
+fn errors_about_options_name_the_line_of_the_option() {
+    let four_lines = "[[experiment]]\nlabel = \"x\"\nfault = \"delay\"\nvalue = \"1ms\"\n";
+    let endings = [
+        "window = \"mid\"\n",
+        "window = \"middle\"\nduration = 5\n",
+        "window = \"full\"\nat = 3\n",
+        "combine = \"both\"\n",
+        "combine = \"zip\"\nkeys = [1, 2]\nnodes = [3, 5, 7]\n",
+        "for = \"40s\"\nduration = \"30s\"\n",
+        "nodes = 2\n",
+        "keys = []\n",
+        "keys = 1979-05-27\n",
+        "keys = true\n",
+        "rate = 5\nload = \"5%\"\n",
+        "keys = 5\ndb-history = \"5%\"\n",
+        "duration = 3\nwindow = \"mid\"\njitter = \"2ms\"\n",
+        "duration = 9\nalso = \"pause; kill at=10s\"\n",
+        "do = \"defrag target=etcd9\"\n",
+        "mechanism = \"seccomp\"\n",
+        "[[etcd]]\nmax-wals = 3\ndata-dir = \"/\"\n",
+    ];
+    insta::assert_snapshot!(
+        endings.map(|text| format!("{text:?}\n{}\n", refused(&format!("{four_lines}{text}")))).join("\n")
+    );
+}
+
+/// Most of these plans would exhaust memory if they were expanded first.
+#[test]
+fn oversized_plans_are_refused_before_they_are_expanded() {
+    let list = format!("{:?}", (1..=3000).collect::<Vec<_>>());
+    let block = "[[experiment]]\nlabel = \"k{keys}\"\n";
+    let thousand = "{ from = 1, to = 1000, count = 1000 }";
+    let flags = |count| (0..count).map(|flag| format!("flag{flag} = {thousand}\n")).collect::<String>();
+    let plans = [
+        format!("{block}keys = {list}\nrate = {list}\nconcurrency = {list}\n"),
+        format!("{block}keys = {list}\n[[etcd]]\nmax-wals = {list}\n"),
+        format!("{block}keys = {list}\n").repeat(34),
+        format!("repeat = 10000\n{block}keys = {list}\n"),
+        format!("baselines = 1000\n{block}keys = {list}\n"),
+        // The product is more than 2^64.
+        format!("{block}[[etcd]]\n{}", flags(7)),
+        format!("{block}[[etcd]]\n{}", flags(101)),
+        format!("[[experiment]]\nlabel = \"{}\"\nkeys = 1\n", "{keys}".repeat(200)),
+    ];
+    insta::assert_snapshot!(plans.map(|text| refused(&text)).join("\n"));
+}
+
+#[test]
+fn a_sweep_may_have_exactly_the_largest_number_of_runs() {
+    let text = "repeat = 10000\nbaselines = 1\n[[experiment]]\nlabel = \"d{value}\"\nfault = \"delay\"\n\
+                value = { from = \"1ms\", to = \"9ms\", count = 9 }";
+    assert_eq!(plan(text).runs.len(), RUNS_MAX);
+    assert!(plan_with(&text.replace("count = 9", "count = 10"), &Asked::default()).is_err());
 }
 
 #[test]

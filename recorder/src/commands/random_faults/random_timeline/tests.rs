@@ -1,8 +1,9 @@
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+
+use clap::Parser;
 
 use super::*;
-use crate::cli::{ClusterKind, EtcdOptions, Places};
+use crate::cli::{Cli, ClusterKind, Command, Places};
 use crate::commands::random_faults::command_line;
 
 const LENGTH_MS: u64 = 12_000;
@@ -30,21 +31,14 @@ fn a_seed_makes_the_same_timelines_however_many() {
 
 #[test]
 fn what_is_typed_is_what_was_drawn() {
-    let places = Places {
-        dir: PathBuf::from("results"),
-        etcd: EtcdOptions::default(),
-        data_dir: None,
-        cluster: ClusterKind::Sandbox,
-        endpoints: None,
-        hosts: Vec::new(),
-        allow_remote: false,
-        external: crate::cli::ExternalOptions::default(),
-    };
+    let places = Places { cluster: ClusterKind::Sandbox, ..Places::default() };
     for timeline in many() {
         let planned = command_line::plan(&timeline, &places);
         let planned = planned.unwrap_or_else(|error| panic!("{timeline:?}: {error}"));
         assert_eq!(planned.spec.faults().cloned().collect::<Vec<_>>(), timeline.faults);
         assert_eq!((planned.spec.seed, planned.spec.label.as_str()), (timeline.seed, timeline.label.as_str()));
+        let Command::Run(args) = Cli::parse_from(command_line::words(&timeline, &places)).command else { panic!() };
+        assert_eq!(crate::plan::run(&args.label, &args.options).unwrap().spec, planned.spec);
         let line = command_line::command_line(&timeline, &places);
         assert!(line.starts_with(&format!("recorder run {} --fault ", timeline.label)), "{line}");
         assert!(line.ends_with("--dir results --cluster sandbox"), "{line}");
