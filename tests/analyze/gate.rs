@@ -36,7 +36,8 @@ fn gate_fails_on_an_election() {
 fn gate_and_causes_find_a_stalled_disk() {
     let _turn = beside_one();
     let place = Workplace::new();
-    let fault = "--fault fsync --value 3s --at 3 --for 4 --duration 10 --rate 50";
+    // If the backend has nothing to commit when the first fsync stalls, its next commit starts 3 s later and lasts 2 s.
+    let fault = "--fault fsync --value 3s --at 3 --for 5 --duration 10 --rate 50";
     run(&mut place.recorder(&format!("run stall {fault} {WORKLOAD}"))).expect_code(0);
 
     let causes = place.table("causes");
