@@ -15,6 +15,7 @@ WHEELS := $(TARGET)/wheels
 MATURIN := $(TARGET)/python/maturin
 TESTED := $(TARGET)/python/tested
 OLDER := $(TARGET)/python/older
+LINTERS := $(TARGET)/python/linters
 
 # The etcd of tests and images. Once built, it comes before any other on PATH.
 CURRENT_ETCD := 3.7.4
@@ -23,14 +24,12 @@ export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 # program=package pairs for .ci/need.
 BUILD_NEEDS := cc=gcc protoc=protobuf-compiler /usr/include/google/protobuf/descriptor.proto=libprotobuf-dev
 RUN_NEEDS := etcd=etcd-server ip=iproute2 iptables-restore=iptables
-TEST_NEEDS := /usr/bin/etcd=etcd-server jq=jq script=bsdutils setpriv=util-linux unshare=util-linux python3=python3 /usr/lib/python3/dist-packages/pandas=python3-pandas \
-	openssl=openssl dot=graphviz rsvg-convert=librsvg2-bin node=nodejs npm=npm chromium=chromium \
+TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl rsvg-convert=librsvg2-bin \
+	/usr/lib/python3/dist-packages/pandas=python3-pandas
+INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
-
-# More threads than CPUs, because most tests wait: for a cluster, or for the locks in tests/support/src/lib.rs.
-TOGETHER := --test-threads=20
 
 # Profile of wheels. dev builds in half the time of release, which pip uses.
 PROFILE ?= dev
@@ -38,9 +37,9 @@ NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
 # Folder of the distributed files. Those of other profiles than release-lto are only for tests.
 DIST = $(TARGET)/dist$(if $(filter-out release-lto,$(PROFILE)),-$(PROFILE))
 
-.PHONY: help demo test test-all test-python test-python-older python-env wheel dist test-dist notebooks needs-python test-netem lint check-packages lint-workflows build images needs-demo needs-etcd needs-test needs-images needs-bench-analyze bench-recording bench-client bench-fsync bench-pacing bench-shaper bench-sweep bench-analyze pictures bench-python
+.PHONY: help demo test test-integration test-all test-python test-python-older python-env wheel dist test-dist notebooks needs-python test-netem lint check-packages lint-workflows build images needs-demo needs-etcd needs-test needs-integration needs-images needs-bench-analyze bench-recording bench-client bench-fsync bench-pacing bench-shaper bench-sweep bench-analyze pictures bench-python
 
-help: ## Say what there is
+help: ## List targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
 
 # Both shorten the first build: nothing is edited yet, and huge pages spare rustc page faults.
@@ -61,17 +60,20 @@ demo: needs-demo build ## Record a quick sweep (baseline, slow follower, control
 	@echo "  $(RECORDER) run disk --fault fsync --value 20ms --target leader --at 10 --for 10 --cluster sandbox --dir $(RESULTS)"
 	@echo "  $(ANALYZE) verdict --pattern disk --dir $(RESULTS)"
 
-test: needs-test ## Install what the tests need and run them (TEST=name: only those whose names contain it, whatever they are)
+test: needs-test build ## Run the tests that need no daemons, in 10 minutes (TEST=name: any tests whose names contain it)
 ifdef TEST
 	.ci/test '$(TEST)'
 else
-	$(MAKE) lint check-packages
-	.ci/all-tests $(TOGETHER)
-	$(MAKE) test-python
+	.ci/nextest --tests
 endif
 
-test-all: needs-test ## Run all tests, those too that repeat what `make test` shows with other faults, backends, numbers and versions of etcd
-	.ci/all-tests $(TOGETHER) --include-ignored --skip netem::
+test-integration: needs-integration images ## Run the other tests of CI: long recordings, Docker, SSH, Slurm, Chromium, Python, netem
+	.ci/nextest --tests --ignore-default-filter --filterset 'not default()'
+	$(MAKE) test-python
+	$(MAKE) test-netem GRID=short
+
+test-all: needs-integration images ## Run all tests, also the variants with other faults, backends and versions of etcd
+	.ci/nextest --tests --ignore-default-filter --run-ignored all --filterset 'not test(::netem::) | not package(end-to-end)'
 	$(MAKE) test-python test-python-older test-netem test-dist
 
 # Created again only when its requirements change. Without byte code, since most of it is never imported.
@@ -84,15 +86,14 @@ $(TESTED)/made: pybindings/tests/requirements.txt
 python-env: wheel $(TESTED)/made ## Make an environment with the wheel and all that its tests need
 	$(TESTED)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps $(NEWEST_WHEEL)
 
-test-python: python-env ## Test `import laggard`: lints, types, pytest, notebooks
+test-python: python-env ## Test `import laggard`: types, pytest, notebooks
 	cargo build --workspace --bins --example generate-runs
 ifdef TEST
 	$(TESTED)/bin/python -m pytest -q pybindings/tests -k '$(TEST)'
 else
-	$(TESTED)/bin/ruff check --no-cache --select E4,E7,E9,F pybindings tests/benches/{*.py,bindings,client,compare}
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy --package laggard
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
-	$(TESTED)/bin/python -m pytest -q --numprocesses 2 --dist loadfile pybindings/tests
+	$(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests
 endif
 
 test-python-older: wheel ## Test tables with the older pandas
@@ -118,12 +119,20 @@ test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a
 	$(MAKE) dist PROFILE=$(PROFILE)
 	tests/support/dist $(DIST)
 
-test-netem: needs-test ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
+# Not through nextest, because these tests share one virtual machine, which has its own timeout.
+test-netem: needs-integration ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
 	GRID=$(GRID) cargo test --workspace --test end_to_end -- netem:: --ignored --nocapture $(if $(filter short,$(GRID)),--skip timelines)
 
-lint: ## Formatting and lints
+lint: needs-python $(LINTERS)/made ## Check formatting and lints of Rust, Python and shell scripts
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets -- --deny warnings
+	@.ci/need shellcheck=shellcheck
+	.ci/lint-scripts $(LINTERS)/bin
+
+$(LINTERS)/made:
+	python3 -m venv $(LINTERS)
+	$(LINTERS)/bin/pip install --quiet --no-compile --disable-pip-version-check 'ruff>=0.8' 'mypy>=1.13'
+	touch $@
 
 # A build of the whole workspace hides a feature that one package uses and only another one enables.
 check-packages: ## Check that each program compiles alone, as `cargo install` builds it
@@ -154,7 +163,10 @@ needs-etcd: needs-python
 	@.ci/need etcd=etcd-server etcdctl=etcd-client
 
 needs-test: needs-etcd
-	@.ci/need $(RUN_NEEDS) $(TEST_NEEDS) $(VM_NEEDS)
+	@.ci/need $(RUN_NEEDS) $(TEST_NEEDS)
+
+needs-integration: needs-test
+	@.ci/need $(INTEGRATION_NEEDS) $(VM_NEEDS)
 	@.ci/mermaid >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 
 bench-recording: ## Bytes and CPU time a recorded row, and memory, from 1 M to 60 M rows

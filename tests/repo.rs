@@ -3,3 +3,4 @@
 pub(crate) mod docs;
 mod edges;
 mod interface;
+mod schedule;

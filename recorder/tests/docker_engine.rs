@@ -1,6 +1,7 @@
 //! Tests clusters and sidecars on a real Docker engine.
 //!
-//! Each test has its own container names, so that tests and users do not disturb each other. Without an engine, tests
+//! Each test has its own container names, so that tests and users do not disturb each other. They run one at a time
+//! (`.config/nextest.toml`), because some leave objects that others would remove. Without an engine, tests
 //! are skipped with a message, or fail if `LAGGARD_REQUIRE_ALL` is set, as in CI.
 
 use std::collections::BTreeSet;
@@ -11,7 +12,7 @@ use std::os::unix::net::{UnixListener, UnixStream};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use recorder::docker::{
@@ -35,9 +36,6 @@ fn skip(why: &str) {
 
 /// Runs a test on the engine, and removes everything that is left of its cluster, also after a failure.
 fn on_engine<F: Future<Output = ()>>(prefix: &str, test: impl FnOnce(Engine, Naming) -> F) {
-    // One test at a time: some leave objects as a killed recorder would, which other tests would remove.
-    static ONE: Mutex<()> = Mutex::new(());
-    let _one = ONE.lock().unwrap_or_else(PoisonError::into_inner);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
         let engine = match Engine::connect().await {

@@ -30,10 +30,14 @@ fn main() -> ExitCode {
         // The recorder's own program starts the supervisor with the same arguments.
         ["supervise"] => ExitCode::from(serve::serve()),
         ["inside", place] => ExitCode::from(sandbox::run_inside(|| in_sandbox(Path::new(place))).expect("a sandbox")),
-        // For a list of the tests, or a filter that excludes this one.
-        [first, ..] if first.starts_with("--list") || !(first.starts_with('-') || "slow_disk".contains(first)) => {
+        // nextest lists tests before it runs them.
+        ["--list", .., "--ignored"] => ExitCode::SUCCESS,
+        ["--list", ..] => {
+            println!("slow_disk: test");
             ExitCode::SUCCESS
         }
+        // A filter that excludes this test.
+        [first, ..] if !(first.starts_with('-') || "slow_disk".contains(first)) => ExitCode::SUCCESS,
         _ => outside(),
     }
 }

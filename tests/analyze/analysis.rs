@@ -5,11 +5,10 @@
 use std::process::Command;
 
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, beside_one, run, skip, workspace};
+use end_to_end::{Workplace, run, skip, workspace};
 
 #[test]
 fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
-    let _turn = beside_one();
     let place = Workplace::new();
     run(&mut place.recorder("slow-follower 30ms 6 delay30_mid delay 3 --warm-up 1")).expect_code(0);
     let recorded = Recorded::only_one_in(&place.results());
@@ -34,7 +33,6 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
 
 #[test]
 fn recorder_and_verdict_measure_the_same_time_of_several_faults() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let mut record =
         place.recorder("run two --fault delay --value 30ms --target leader --at 2 --for 1 --duration 6 --rate 200");

@@ -9,7 +9,7 @@ use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::{FIXTURE, Recorded};
 use end_to_end::user_home::etcdctl;
-use end_to_end::{Finished, Workplace, beside_others, run};
+use end_to_end::{Finished, Workplace, run};
 use run_folder::operation::{Kind, Outcome};
 use run_folder::{FinalKey, Manifest, Operation, OperationsWriter, RunFolder, final_state, reader};
 use serde_json::Value;
@@ -223,7 +223,6 @@ fn a_damaged_run_does_not_stop_the_others() {
 #[test]
 #[ignore = "the recorded run `killed` shows the same of `analyze check`; this test needs a live cluster"]
 fn a_killed_leader_loses_nothing_that_was_acknowledged() {
-    let _turn = beside_others();
     let (place, mut foreign) = (Workplace::new(), Foreign::start(3, ""));
     let options = format!("bench --endpoints {} --duration 5 --deadline 2s --record", foreign.typed());
     let bench = place.recorder(&options).stdout(Stdio::null()).stderr(Stdio::piped()).spawn().expect("it starts");

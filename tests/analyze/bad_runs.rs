@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::{Duration, UNIX_EPOCH};
 
-use end_to_end::{Finished, Workplace, run, with_full_load, wrapped};
+use end_to_end::{Finished, Workplace, run, wrapped};
 use run_folder::operation::{ErrorKind, Outcome};
 use run_folder::spec::Effect;
 use run_folder::synthetic::{self, Fault, Shape};
@@ -102,7 +102,6 @@ fn assert_code(command: &str, finished: &Finished, expected: &[i32]) {
 
 #[test]
 fn unfinished_and_failed_runs_are_left_out_and_named_by_every_command() {
-    let _turn = with_full_load();
     let place = good();
     let killed = write(&place, "killed", mid());
     edit(&killed, |manifest| manifest.status = Status::Running);
@@ -125,7 +124,6 @@ fn unfinished_and_failed_runs_are_left_out_and_named_by_every_command() {
 
 #[test]
 fn bad_files_are_named_and_do_not_stop_the_others() {
-    let _turn = with_full_load();
     let place = good();
     let newer = "{\"format_version\": 99}";
     // What is damaged, how, and what is said of it.
@@ -206,7 +204,6 @@ fn odd_runs() -> (Workplace, Vec<RunFolder>) {
 
 #[test]
 fn runs_with_little_in_them_have_no_nan() {
-    let _turn = with_full_load();
     let (place, _) = odd_runs();
     assert_tables_and_plots_have_no_nan(&place, "*", &["json", "csv", "table"]);
 }
@@ -214,7 +211,6 @@ fn runs_with_little_in_them_have_no_nan() {
 #[test]
 #[ignore = "make test-all"]
 fn each_run_with_little_in_it_has_no_nan_by_itself() {
-    let _turn = with_full_load();
     let (place, odd) = odd_runs();
     for run in odd {
         assert_tables_and_plots_have_no_nan(&place, run.label().as_str(), &["csv"]);
@@ -312,14 +308,12 @@ fn copy(from: &Path, to: &Path) {
 
 #[test]
 fn time_grows_with_the_number_of_runs_and_not_with_its_square() {
-    let _turn = with_full_load();
     assert_time_grows_with_runs(30);
 }
 
 #[test]
 #[ignore = "make test-all"]
 fn time_of_two_thousand_runs_grows_with_their_number() {
-    let _turn = with_full_load();
     assert_time_grows_with_runs(200);
 }
 

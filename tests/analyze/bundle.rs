@@ -1,11 +1,10 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
 use end_to_end::recorded::{FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_6, NOTEBOOKS};
-use end_to_end::{Workplace, run, with_full_load};
+use end_to_end::{Workplace, run};
 
 #[test]
 fn recorded_sweeps_give_the_same_tables_from_a_bundle() {
-    let _turn = with_full_load();
     let place = Workplace::with_runs(NOTEBOOKS, &["baseline", "delay20_full", "delay20_mid"]);
     let bundled = run(&mut place.analyze("bundle --no-report -o paper.tar.zst")).expect_code(0);
     assert_eq!(bundled.stdout, "paper.tar.zst\n");

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use end_to_end::recorded::{FIXTURE, Recorded};
-use end_to_end::{Workplace, graphviz, mermaid, run, with_full_load};
+use end_to_end::{Workplace, graphviz, mermaid, run};
 use run_folder::RunFolder;
 
 /// Types of diagrams, and what mermaid calls that which is drawn.
@@ -53,7 +53,6 @@ fn says(text: &str, sentence: &str) {
 
 #[test]
 fn every_diagram_is_accepted_by_the_judge_of_its_language() {
-    let _turn = with_full_load();
     let place = Workplace::with_runs(FIXTURE, &["baseline", "election", "killed"]);
     let of_run = |label: &str| Recorded::labelled(&place.results(), label).folder;
     give_members_names_that_are_not_nice(&of_run("killed"));
@@ -139,7 +138,6 @@ fn written(dir: &Path, name: &str, text: &str) -> PathBuf {
 
 #[test]
 fn the_judges_tell_a_broken_diagram_from_a_whole_one() {
-    let _turn = with_full_load();
     let place = Workplace::new();
     let good = written(place.path(), "good.mmd", "stateDiagram-v2\n    follower --> candidate : election timeout\n");
     let bad = written(place.path(), "bad.mmd", "stateDiagram-v2\n    follower --> --> candidate\n");

@@ -1,12 +1,11 @@
 //! The rules on which chaos jobs usually fail, on real etcd.
 
-use end_to_end::{Workplace, beside_one, run};
+use end_to_end::{Workplace, run};
 
 const WORKLOAD: &str = "--cluster sandbox --warm-up 1 --target leader";
 
 #[test]
 fn gate_fails_on_an_election() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let fault = "--fault pause --at 1 --for 4 --duration 7 --rate 20";
     let clients = "--leases 3 --ttl 60s --renew 1s --candidates 2 --watchers 3";
@@ -34,7 +33,6 @@ fn gate_fails_on_an_election() {
 
 #[test]
 fn gate_and_causes_find_a_stalled_disk() {
-    let _turn = beside_one();
     let place = Workplace::new();
     // If the backend has nothing to commit when the first fsync stalls, its next commit starts 3 s later and lasts 2 s.
     let fault = "--fault fsync --value 3s --at 3 --for 5 --duration 10 --rate 50";

@@ -1,6 +1,6 @@
 //! Grouped tables and SQL on real recordings.
 
-use end_to_end::{Workplace, beside_others, run, with_full_load, workspace};
+use end_to_end::{Workplace, run, workspace};
 use serde_json::Value;
 
 /// Runs `analyze` with arguments that may contain spaces.
@@ -24,7 +24,6 @@ fn assert_same_numbers(single_pass: &[Value], polars: &[Value], context: &str) {
 
 #[test]
 fn polars_and_the_single_pass_agree_on_all_fixtures() {
-    let _turn = with_full_load();
     let place = Workplace::new();
     let older_runs = workspace().join("tests/fixtures/older_runs");
     let imported = place.path().join("imported");
@@ -47,7 +46,6 @@ fn polars_and_the_single_pass_agree_on_all_fixtures() {
 
 #[test]
 fn a_slow_follower_stands_out_among_round_robin_clients() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let options = "--attach round-robin --rate 60 --duration 6 --warm-up 0.5";
     run(&mut place
@@ -78,7 +76,6 @@ fn a_slow_follower_stands_out_among_round_robin_clients() {
 
 #[test]
 fn the_queries_of_the_manual_return_rows() {
-    let _turn = with_full_load();
     let place = Workplace::with_runs("notebooks/data/recorded.tar.zst", &["delay50_mid", "loss5_mid"]);
     let commands = crate::repo::docs::commands(&workspace().join("docs/analysis.md"));
     let queries: Vec<_> = commands.iter().filter(|words| words[1] == "query").collect();

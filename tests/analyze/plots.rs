@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use end_to_end::recorded::{FIXTURE, Recorded};
-use end_to_end::{Workplace, run, skip, with_full_load};
+use end_to_end::{Workplace, run, skip};
 use run_folder::operation::Outcome;
 
 /// Every kind of plot, as the program lists them.
@@ -18,7 +18,6 @@ fn kinds(place: &Workplace) -> Vec<String> {
 
 #[test]
 fn recorded_runs_are_drawn_in_every_kind_with_their_data() {
-    let _turn = with_full_load();
     let place = Workplace::with_runs(FIXTURE, &["baseline", "delay60_mid"]);
     for kind in kinds(&place) {
         let drawn = run(&mut place.analyze(&format!("plot --kind {kind} --with-data"))).expect_code(0);
@@ -88,6 +87,6 @@ fn is_picture(svg: &Path) {
     let png = svg.with_extension("png");
     match Command::new("rsvg-convert").arg(svg).arg("--output").arg(&png).status() {
         Ok(status) => assert!(status.success() && png.metadata().is_ok_and(|file| file.len() > 5_000), "{png:?}"),
-        Err(_) => skip("rsvg-convert (librsvg2-bin) draws the pictures"),
+        Err(_) => skip("rsvg-convert is missing (apt install librsvg2-bin)"),
     }
 }

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, NO_ENGINE, Workplace, beside_others, binaries, run, with_full_load, workspace};
+use end_to_end::{Finished, NO_ENGINE, Workplace, binaries, run, workspace};
 use pulldown_cmark::{Event, Options, Parser, Tag, TagEnd};
 
 /// A step of the recipe: its name, and its script.
@@ -47,7 +47,6 @@ fn run_script(home: &Home, script: &str) -> Finished {
 
 #[test]
 fn the_recipe_for_ci_works_as_it_stands() {
-    let _turn = beside_others();
     let home = Home::new();
     let steps = steps();
     let step = |word: &str| {
@@ -172,7 +171,6 @@ pub(crate) fn commands(page: &Path) -> Vec<Vec<String>> {
 
 #[test]
 fn commands_have_the_names_options_and_values_that_pages_give_them() {
-    let _turn = with_full_load();
     let place = Workplace::new();
     let (mut typed, mut refused) = (0, Vec::new());
     // Its drawing of modules begins with the name of a program.

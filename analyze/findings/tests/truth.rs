@@ -194,7 +194,21 @@ fn share(hits: impl Iterator<Item = bool>) -> f64 {
     hits.iter().filter(|hit| **hit).count() as f64 / hits.len() as f64
 }
 
+/// One test, because every test is a process and the experiments take half a minute.
 #[test]
+fn findings_agree_with_the_experiments() {
+    a_true_change_is_never_called_unchanged();
+    the_headline_names_the_harm();
+    a_small_change_is_found_or_left_open_with_the_repeats_that_it_needs();
+    harmless_faults_rarely_raise_an_alarm_and_are_often_shown_harmless();
+    missing_samples_are_unknown_and_not_none();
+    intervals_cover_at_their_stated_rate();
+    an_interval_is_no_wider_than_the_spread_of_its_runs_requires();
+    identical_variants_rarely_differ();
+    three_repeats_name_the_worse_variant_and_the_reason();
+    harm_is_ranked_from_wrong_answers_to_the_median();
+}
+
 fn a_true_change_is_never_called_unchanged() {
     for experiment in EXPERIMENTS.iter() {
         for &quantity in experiment.effect.changes() {
@@ -204,7 +218,6 @@ fn a_true_change_is_never_called_unchanged() {
     }
 }
 
-#[test]
 fn the_headline_names_the_harm() {
     for experiment in EXPERIMENTS.iter() {
         let (quantity, words) = match experiment.effect {
@@ -221,7 +234,6 @@ fn the_headline_names_the_harm() {
     }
 }
 
-#[test]
 fn a_small_change_is_found_or_left_open_with_the_repeats_that_it_needs() {
     let small = || EXPERIMENTS.iter().filter(|experiment| experiment.effect == Effect::Median(1.5));
     for experiment in small() {
@@ -243,7 +255,6 @@ fn a_small_change_is_found_or_left_open_with_the_repeats_that_it_needs() {
     assert!(share(found) >= 0.8);
 }
 
-#[test]
 fn harmless_faults_rarely_raise_an_alarm_and_are_often_shown_harmless() {
     let harmless = || EXPERIMENTS.iter().filter(|experiment| experiment.effect.changes().is_empty());
     let alarms = share(harmless().map(|experiment| experiment.findings[0].is_harm()));
@@ -255,7 +266,6 @@ fn harmless_faults_rarely_raise_an_alarm_and_are_often_shown_harmless() {
     assert!(unchanged >= 0.8, "{unchanged}");
 }
 
-#[test]
 fn missing_samples_are_unknown_and_not_none() {
     for experiment in EXPERIMENTS.iter() {
         for quantity in [Quantity::LeaderChanges, Quantity::Fsync] {
@@ -273,7 +283,6 @@ fn missing_samples_are_unknown_and_not_none() {
     assert_eq!(elections.answer.certainty(), None, "one run of two did not measure it");
 }
 
-#[test]
 fn intervals_cover_at_their_stated_rate() {
     let covers =
         |interval: Option<(f64, f64)>, truth: f64| interval.is_some_and(|(low, high)| (low..=high).contains(&truth));
@@ -303,7 +312,6 @@ fn quiet_runs_except(except: Effect) -> impl Iterator<Item = &'static Run> {
     experiments.flat_map(|experiment| &experiment.runs)
 }
 
-#[test]
 fn an_interval_is_no_wider_than_the_spread_of_its_runs_requires() {
     // Student's 97.5 % quantiles for 2 to 5 runs, from the NIST/SEMATECH e-Handbook of Statistical Methods.
     const T: [f64; 4] = [12.706, 4.303, 3.182, 2.776];
@@ -327,7 +335,6 @@ fn both_ways(one: &[Observations], other: &[Observations]) -> [Variants; 2] {
     })
 }
 
-#[test]
 fn identical_variants_rarely_differ() {
     let mut random = Random::seed_from_u64(1);
     for is_noisy in [false, true] {
@@ -342,7 +349,6 @@ fn identical_variants_rarely_differ() {
     }
 }
 
-#[test]
 fn three_repeats_name_the_worse_variant_and_the_reason() {
     let mut random = Random::seed_from_u64(2);
     for (effect, reason) in [
@@ -375,7 +381,6 @@ fn two_runs_with_a_large_effect_each_are_reported_with_their_range() {
     );
 }
 
-#[test]
 fn harm_is_ranked_from_wrong_answers_to_the_median() {
     let experiment =
         EXPERIMENTS.iter().find(|experiment| experiment.effect == Effect::Median(6.0) && !experiment.is_noisy).unwrap();

@@ -9,7 +9,7 @@ use end_to_end::external_cluster::Foreign;
 use end_to_end::proxies::forward;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, beside_one, beside_others, run, skip};
+use end_to_end::{Finished, run, skip};
 
 /// A password that appears nowhere by chance.
 const PASSWORD: &str = "thicket-41";
@@ -32,9 +32,8 @@ fn assert_no_password(home: &Home) {
 #[test]
 fn a_slow_leader_of_others_is_recorded_and_nothing_is_left() {
     let _processes = PROCESSES.lock().unwrap_or_else(PoisonError::into_inner);
-    let _turn = beside_one();
     if !nix::unistd::geteuid().is_root() {
-        return skip("packets of processes on this machine can be held by root alone");
+        return skip("only root can hold the packets of processes on this machine");
     }
     let (home, made) = (Home::new(), Certificates::create());
     let mut members = Foreign::with_tls(3, &made, "member", "");
@@ -62,7 +61,6 @@ fn a_slow_leader_of_others_is_recorded_and_nothing_is_left() {
 
 #[test]
 fn members_with_certificates_and_users_are_tested_and_measured() {
-    let _turn = beside_others();
     let (home, made) = (Home::new(), Certificates::create());
     let [ca, certificate, key] =
         ["ca.pem", "member.pem", "member.key"].map(|name| made.file(name).display().to_string());
@@ -82,7 +80,6 @@ fn members_with_certificates_and_users_are_tested_and_measured() {
 
 #[test]
 fn every_refusal_names_the_member_and_what_to_do() {
-    let _turn = beside_others();
     let (home, made) = (Home::new(), Certificates::create());
     made.authority("other");
     made.sign("elsewhere", "DNS:node1.example", 1);
@@ -130,7 +127,6 @@ fn every_refusal_names_the_member_and_what_to_do() {
 
 #[test]
 fn a_user_without_rights_is_told_which_are_needed() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut members = Foreign::start(1, "");
     members.ask_for_users(PASSWORD);
@@ -151,7 +147,6 @@ fn a_user_without_rights_is_told_which_are_needed() {
 
 #[test]
 fn members_behind_a_forwarder_are_recorded_and_not_slowed() {
-    let _turn = beside_others();
     let (home, members) = (Home::new(), Foreign::start(1, ""));
     // As `kubectl port-forward` does.
     let forwarder = forward(&members.endpoints, b"");
@@ -167,7 +162,6 @@ fn members_behind_a_forwarder_are_recorded_and_not_slowed() {
 #[test]
 fn what_cannot_be_done_to_members_of_others_is_refused_with_what_can() {
     let _processes = PROCESSES.lock().unwrap_or_else(PoisonError::into_inner);
-    let _turn = beside_others();
     let (home, members) = (Home::new(), Foreign::start(1, ""));
     for (options, expected) in [
         ("--fault kill --target leader", "--fault pause"),
@@ -189,7 +183,6 @@ fn what_cannot_be_done_to_members_of_others_is_refused_with_what_can() {
 
 #[test]
 fn an_own_cluster_has_certificates_and_users() {
-    let _turn = beside_others();
     let home = Home::new();
     let finished = run(&mut home.up_command("--tls --users")).expect_code(0);
     assert!(finished.stdout.contains("https://") && finished.stderr.contains("--user=root:laggard"), "{finished:?}");

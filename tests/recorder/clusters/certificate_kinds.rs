@@ -5,8 +5,8 @@ use std::process::Command;
 
 use end_to_end::certificates::Certificates;
 use end_to_end::external_cluster::Foreign;
+use end_to_end::run;
 use end_to_end::user_home::Home;
-use end_to_end::{beside_others, run};
 
 const P256: &str = "-newkey ec -pkeyopt ec_paramgen_curve:P-256";
 const HOST: &str = "subjectAltName=IP:127.0.0.1";
@@ -79,7 +79,6 @@ fn sign(files: &Certificates, name: &str, issuer: &str, days: i32, extensions: &
 
 #[test]
 fn client_certificates_and_keys_are_accepted_like_etcdctl() {
-    let _turn = beside_others();
     let files = Certificates::create();
     issue(&files, "version1", "ca", 1, &[]);
     issue(&files, "intermediate", "ca", 1, &[CA]);
@@ -130,7 +129,6 @@ fn client_certificates_and_keys_are_accepted_like_etcdctl() {
 
 #[test]
 fn server_certificates_are_accepted_like_etcdctl() {
-    let _turn = beside_others();
     let files = Certificates::create();
     let elsewhere = "subjectAltName=DNS:node1.example";
     let certificates: &[(&str, &str, i32, &[&str])] = &[

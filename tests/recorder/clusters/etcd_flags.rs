@@ -6,7 +6,7 @@ use std::process::Command;
 
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, Workplace, beside_others, run};
+use end_to_end::{Finished, Workplace, run};
 
 const SHORT_RUN: &str = "run typed --cluster sandbox --rate 20 --duration 1 --warm-up 0";
 
@@ -24,7 +24,6 @@ fn dry_run(place: &Workplace, etcd_block: &str) -> Finished {
 
 #[test]
 fn flags_reach_etcd_in_every_spelling() {
-    let _turn = beside_others();
     let home = Home::new();
     let flags = [
         "--election-timeout=2s",
@@ -47,7 +46,6 @@ fn flags_reach_etcd_in_every_spelling() {
 
 #[test]
 fn plans_take_variables_and_units() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let plan = "baselines = 0\n[run]\nrate = 20\nduration = \"0m1s\"\nwarm-up = 0\nvalue-size = \"1KiB\"\n\
                 [[etcd]]\nETCD_ELECTION_TIMEOUT = \"1.5s\"\n--max-wals = 3\n\
@@ -119,7 +117,6 @@ fn an_installed_etcd_that_does_not_work_is_named() {
 /// In containers and on other hosts, the reason can only come from the log of a member that has exited.
 #[test]
 fn the_reason_is_found_in_a_members_log() {
-    let _turn = beside_others();
     for (flag, reason) in [
         ("--quota-backend-bytes=8G", "its log says: invalid value \"8G\" for flag -quota-backend-bytes"),
         ("--heartbeat-interval=1000", "its log says: --election-timeout[1000ms] should be at least"),

@@ -7,8 +7,8 @@ use std::sync::PoisonError;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::proxies::{EtcdProcess, forward, free_port};
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{beside_others, run};
 use run_folder::operation::Outcome;
 use run_folder::sample::{etcd, metric};
 use serde_json::Value;
@@ -35,7 +35,6 @@ fn served_puts(endpoint: &str) -> usize {
 }
 
 fn attributes_by_id_behind(kind: &str) {
-    let _turn = beside_others();
     let home = Home::new();
     let cluster = Foreign::start(3, "");
     let proxy = EtcdProcess::proxy(kind, &cluster.endpoints);
@@ -100,7 +99,6 @@ fn responses_behind_a_grpc_proxy_are_attributed_by_id() {
 
 #[test]
 fn a_proxy_of_one_member_gets_no_fault() {
-    let _turn = beside_others();
     let home = Home::new();
     let cluster = Foreign::start(1, "");
     for kind in ["gateway", "grpc-proxy"] {
@@ -113,7 +111,6 @@ fn a_proxy_of_one_member_gets_no_fault() {
 
 #[test]
 fn an_endpoint_that_fails_over_is_not_taken_for_its_first_member() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut cluster = Foreign::start(3, "");
     let backup_id = member_id(&cluster.endpoints[1]);
@@ -134,7 +131,6 @@ fn an_endpoint_that_fails_over_is_not_taken_for_its_first_member() {
 #[test]
 fn a_member_with_a_unix_socket_and_a_port_is_one_member() {
     let _processes = PROCESSES.lock().unwrap_or_else(PoisonError::into_inner);
-    let _turn = beside_others();
     let home = Home::new();
     let folder = home.place.path().display();
     let socket = format!("unix://{folder}/clients.sock");

@@ -3,7 +3,7 @@
 use end_to_end::external_cluster::Foreign;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{Workplace, beside_others, run, with_full_load};
+use end_to_end::{Workplace, run};
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 
 /// Larger than the 4 MiB that gRPC clients receive by default.
@@ -12,7 +12,6 @@ const PATIENT: &str = "--warm-up 0 --deadline 1m --concurrency 1";
 
 #[test]
 fn values_below_a_raised_limit_are_written_read_listed_and_watched() {
-    let _turn = with_full_load();
     let foreign = Foreign::start(1, "--max-request-bytes=10485760");
     let place = Workplace::new();
     let cluster = format!("--endpoints {} --keys 2 {PATIENT}", foreign.typed());
@@ -36,7 +35,6 @@ fn values_below_a_raised_limit_are_written_read_listed_and_watched() {
 
 #[test]
 fn the_suggested_limit_works_in_a_sandbox() {
-    let _turn = with_full_load();
     let home = Home::new();
     for command in ["run raised --cluster sandbox --keys 2", "bench"] {
         let command = format!("{command} --operations 3 --value-size 1900000 {PATIENT}");
@@ -49,7 +47,6 @@ fn the_suggested_limit_works_in_a_sandbox() {
 
 #[test]
 fn requests_above_the_limit_fail_with_etcds_reason() {
-    let _turn = beside_others();
     let foreign = Foreign::start(1, "--max-request-bytes=32768");
     // More than 512 KiB above the limit, gRPC refuses a request before etcd sees it.
     for (size, reason) in [("100kB", "request is too large"), ("8MiB", "larger than max")] {

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use end_to_end::processes::{mentioning, signal, wait_until};
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{Finished, beside_others, engine, graphviz, mermaid, run, with_containers};
+use end_to_end::{Finished, engine, graphviz, mermaid, run};
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
@@ -36,7 +36,6 @@ fn row<'a>(status: &'a Value, member: &str) -> &'a Value {
 
 #[test]
 fn two_restarts_at_once_leave_one_member() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     let restarts: Vec<_> =
@@ -52,7 +51,6 @@ fn two_restarts_at_once_leave_one_member() {
 
 #[test]
 fn members_are_killed_and_come_back_with_what_they_missed() {
-    let _turn = beside_others();
     for nodes in [3, 5] {
         let home = Home::new();
         let listeners = home.up(&format!("--nodes {nodes}"));
@@ -98,7 +96,6 @@ fn members_are_killed_and_come_back_with_what_they_missed() {
 
 #[test]
 fn a_paused_member_is_shown_as_such_and_goes_on() {
-    let _turn = beside_others();
     let home = Home::of_nobody();
     home.up("");
     let leader = home.status(0)["leader"].as_str().expect("a leader").to_owned();
@@ -129,7 +126,6 @@ fn a_paused_member_is_shown_as_such_and_goes_on() {
 
 #[test]
 fn a_member_whose_data_were_wiped_does_not_come_back_and_its_log_says_why() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     home.recorder("kill etcd2").expect_code(0);
@@ -148,7 +144,6 @@ fn a_member_whose_data_were_wiped_does_not_come_back_and_its_log_says_why() {
 
 #[test]
 fn every_format_shows_every_member_and_real_parsers_take_the_graphs() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("--nodes 5");
     home.recorder("kill etcd3").expect_code(0);
@@ -181,7 +176,6 @@ fn every_format_shows_every_member_and_real_parsers_take_the_graphs() {
 
 #[test]
 fn endpoints_are_asked_and_those_that_refuse_are_named() {
-    let _turn = beside_others();
     let home = Home::new();
     let listeners = home.up("");
     let all = listeners.join(",").replace("127.0.0.1", "localhost");
@@ -248,7 +242,6 @@ fn raise_no_space(listener: &str, member_id: &str) {
 
 #[test]
 fn an_alarm_is_shown_at_the_member_that_raises_it() {
-    let _turn = beside_others();
     let home = Home::new();
     let listeners = home.up("");
     assert!(!home.recorder("status").expect_code(0).stdout.contains("alarms"));
@@ -320,7 +313,6 @@ impl Watching {
 
 #[test]
 fn watching_tells_an_election_and_a_recovery_as_they_happen() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     let leader = home.status(0)["leader"].as_str().expect("a leader").to_owned();
@@ -378,7 +370,6 @@ fn watching_tells_an_election_and_a_recovery_as_they_happen() {
 #[test]
 #[ignore = "make test-all"]
 fn members_in_containers_are_treated_alike() {
-    let _turn = with_containers();
     let Some(place) = engine::ready() else { return };
     let recorder = |arguments: &str| run(&mut place.recorder_beside_engine(arguments));
     let status = || -> Value {

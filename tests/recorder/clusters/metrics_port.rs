@@ -5,8 +5,8 @@ use std::path::Path;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::proxies::{forward, free_port};
 use end_to_end::recorded::Recorded;
+use end_to_end::skip;
 use end_to_end::user_home::Home;
-use end_to_end::{beside_others, skip};
 use run_folder::sample::etcd;
 
 /// Before version 3.6, etcd reports its quota only in its metrics.
@@ -30,7 +30,6 @@ fn assert_own_metrics(recorded: &Recorded, members: &[i8]) {
 
 #[test]
 fn metrics_at_another_port_are_found_or_reported_missing() {
-    let _turn = beside_others();
     let home = Home::new();
     let port = free_port();
     let cluster = Foreign::start(3, &format!("--listen-client-http-urls=http://127.0.0.1@N:{port}"));
@@ -63,7 +62,6 @@ fn metrics_at_another_port_are_found_or_reported_missing() {
 }
 
 fn protects_a_small_quota(program: &str, is_in_status: bool) {
-    let _turn = beside_others();
     let home = Home::new();
     let metrics = format!("127.0.0.1:{}", free_port());
     let flags = format!("--quota-backend-bytes=16777216 --listen-metrics-urls=http://{metrics}");
@@ -99,7 +97,7 @@ fn a_quota_in_the_status_is_not_filled() {
 #[test]
 fn an_unknown_quota_is_not_filled() {
     if !Path::new(OLD_ETCD).exists() {
-        return skip("the distribution's etcd is not installed");
+        return skip("the distribution's etcd is missing (apt install etcd-server)");
     }
     protects_a_small_quota(OLD_ETCD, false);
 }

@@ -3,7 +3,6 @@
 use std::process::Stdio;
 use std::time::Duration;
 
-use end_to_end::beside_others;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
@@ -30,7 +29,6 @@ pub(crate) fn record_with(home: &Home, label: &str, endpoint: &str, action: impl
 
 #[test]
 fn a_leader_outside_the_endpoints_is_a_leader() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut cluster = Foreign::start(3, "");
     let endpoints = cluster.endpoints.clone();

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, mentioning, signal, wait_until};
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{Finished, NOBODY, beside_others, binaries, run, wrapped};
+use end_to_end::{Finished, NOBODY, binaries, run, wrapped};
 use nix::errno::Errno;
 use nix::sys::signal::Signal;
 use nix::sys::socket::{AddressFamily, MsgFlags, SockFlag, SockType, UnixAddr, connect, recv, send, socket};
@@ -110,7 +110,6 @@ fn status_now(home: &Home, earlier: &Value) -> Value {
 
 #[test]
 fn a_cluster_stays_up_until_it_is_ended() {
-    let _turn = beside_others();
     let home = Home::new();
     goes_through_its_life(&home);
     assert!(!home.place.results().exists(), "a folder is left that was made for the data alone");
@@ -118,7 +117,6 @@ fn a_cluster_stays_up_until_it_is_ended() {
 
 #[test]
 fn an_unprivileged_user_can_do_all_of_it() {
-    let _turn = beside_others();
     let home = Home::of_nobody();
     goes_through_its_life(&home);
     if !nix::unistd::geteuid().is_root() {
@@ -138,7 +136,6 @@ fn an_unprivileged_user_can_do_all_of_it() {
 
 #[test]
 fn ports_in_use_are_passed_over_and_open_files_are_not_kept() {
-    let _turn = beside_others();
     let home = Home::new();
     // The first ones that no other test has.
     let bind = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
@@ -168,7 +165,6 @@ fn ports_in_use_are_passed_over_and_open_files_are_not_kept() {
 
 #[test]
 fn kill_9_of_the_daemon_ends_everything_and_the_next_command_clears_up() {
-    let _turn = beside_others();
     for home in [Home::new(), Home::of_nobody()] {
         is_cleared_by_the_next_command(&home);
     }
@@ -197,7 +193,6 @@ fn is_cleared_by_the_next_command(home: &Home) {
 
 #[test]
 fn a_member_that_is_gone_is_shown_as_such() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     let member = mentioning(home.place.path(), "--name=etcd1")[0];
@@ -220,7 +215,6 @@ fn a_member_that_is_gone_is_shown_as_such() {
 
 #[test]
 fn faults_that_people_left_are_shown_and_cleared_wherever_that_can_be() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     assert_eq!(home.recorder("faults show").expect_code(0).stdout.matches(": no fault").count(), 4, "members, clients");
@@ -253,7 +247,6 @@ fn faults_that_people_left_are_shown_and_cleared_wherever_that_can_be() {
 
 #[test]
 fn a_run_beside_it_leaves_it_alone() {
-    let _turn = beside_others();
     let home = Home::new();
     // What another version of the recorder may have left.
     std::fs::create_dir(home.state_folder()).unwrap();
@@ -272,7 +265,6 @@ fn a_run_beside_it_leaves_it_alone() {
 
 #[test]
 fn a_daemon_that_hangs_is_ended_all_the_same() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     let daemon = home.daemon();
@@ -296,7 +288,6 @@ fn half_started(home: &Home) -> Child {
 
 #[test]
 fn a_start_that_is_interrupted_leaves_nothing() {
-    let _turn = beside_others();
     for ending in [Signal::SIGINT, Signal::SIGTERM] {
         let home = Home::new();
         let up = half_started(&home);
@@ -318,7 +309,6 @@ fn a_start_that_is_interrupted_leaves_nothing() {
 
 #[test]
 fn a_start_that_fails_is_the_commands_own_failure() {
-    let _turn = beside_others();
     let home = Home::new();
     let etcd = home.place.path().join("etcd");
     let script = "#!/bin/sh\n[ \"$1\" = --version ] && exec etcd --version\necho this member is broken\nexit 7\n";

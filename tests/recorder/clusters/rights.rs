@@ -3,14 +3,13 @@
 use std::process::Command;
 
 use end_to_end::external_cluster::Foreign;
+use end_to_end::run;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{beside_others, run};
 
 const GUEST: &str = "--user guest:secret";
 
 #[test]
 fn denied_requests_name_the_role_root() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut members = Foreign::start(3, "");
     members.ask_for_users("secret");

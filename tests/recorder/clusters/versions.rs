@@ -6,7 +6,7 @@ use std::process::Command;
 
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{beside_one, run, skip, workspace};
+use end_to_end::{run, skip, workspace};
 use run_folder::sample::{etcd, metric};
 
 /// Builds an etcd, and tests it; [`skip`]s the test if it cannot be built.
@@ -19,7 +19,6 @@ fn works_when_built(version: &str) {
 }
 
 fn works(program: &str) {
-    let _turn = beside_one();
     let home = Home::new();
     let version = run(Command::new(program).arg("--version")).expect_code(0).stdout;
     let version = version.lines().next().and_then(|line| line.strip_prefix("etcd Version: ")).expect("a version");
@@ -67,7 +66,11 @@ fn works(program: &str) {
 #[ignore = "make test-all"]
 fn the_distributions_etcd_works() {
     let program = "/usr/bin/etcd";
-    if Path::new(program).exists() { works(program) } else { skip("the distribution's etcd is missing") }
+    if Path::new(program).exists() {
+        works(program)
+    } else {
+        skip("the distribution's etcd is missing (apt install etcd-server)")
+    }
 }
 
 #[test]
@@ -91,7 +94,6 @@ fn the_current_etcd_works() {
 #[test]
 #[ignore = "make test-all"]
 fn a_cluster_is_upgraded_member_by_member() {
-    let _turn = beside_one();
     let built = run(Command::new(workspace().join("tests/support/etcd/build")).arg("3.6.17"));
     if built.code != Some(0) {
         return skip(&format!("etcd 3.6.17 cannot be built: {}", built.stderr));

@@ -11,7 +11,7 @@ use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::{assert_nothing_left, mentioning, signal, wait_until};
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{Finished, run, skip, with_containers, with_full_load, workspace};
+use end_to_end::{Finished, run, skip, workspace};
 use nix::sys::signal::Signal;
 use run_folder::{RunFolder, Status};
 use serde_json::Value;
@@ -142,7 +142,6 @@ fn assert_tidy(home: &Home) {
 
 #[test]
 fn a_cluster_of_its_own_is_measured_and_removed() {
-    let _turn = with_full_load();
     for (home, nodes) in [(Home::new(), 3), (Home::of_nobody(), 5)] {
         let options = format!("bench --nodes {nodes} --operations 200 --warm-up 0 --json --seed 7");
         // What an ordinary user may make is in the results folder, which is theirs.
@@ -167,7 +166,6 @@ fn a_cluster_of_its_own_is_measured_and_removed() {
 
 #[test]
 fn people_read_a_table_with_typical_ranges() {
-    let _turn = with_full_load();
     let home = Home::new();
     let finished = home.recorder("bench --operations 100 --concurrency 16 --rate 50").expect_code(0);
     let table = &finished.stdout;
@@ -202,7 +200,6 @@ fn people_read_a_table_with_typical_ranges() {
 
 #[test]
 fn the_cluster_that_is_up_is_measured_from_inside_and_keeps_its_keys() {
-    let _turn = with_full_load();
     let home = Home::new();
     let listeners = home.up("--nodes 5");
     put_users_keys(&listeners[0]);
@@ -246,7 +243,6 @@ fn the_cluster_that_is_up_is_measured_from_inside_and_keeps_its_keys() {
 
 #[test]
 fn a_member_killed_in_the_middle_shows_in_the_counts() {
-    let _turn = with_full_load();
     for (home, nodes) in [(Home::new(), 3), (Home::of_nobody(), 5)] {
         let listeners = home.up(&format!("--nodes {nodes}"));
         put_users_keys(&listeners[0]);
@@ -273,7 +269,6 @@ fn a_member_killed_in_the_middle_shows_in_the_counts() {
 
 #[test]
 fn endpoints_are_measured_with_a_dead_one_among_them_and_recorded() {
-    let _turn = with_full_load();
     let (home, mut foreign) = (Home::new(), Foreign::start(3, ""));
     put_users_keys(&foreign.endpoints[0]);
     foreign.kill(2);
@@ -379,7 +374,6 @@ fn endpoints_that_do_not_answer_are_named() {
 
 #[test]
 fn a_learner_is_named_and_left_out() {
-    let _turn = with_full_load();
     let home = Home::new();
     let (cluster, learner) = Foreign::start(3, "").with_learner();
     let all = format!("{},{learner}", cluster.typed());
@@ -394,7 +388,6 @@ fn a_learner_is_named_and_left_out() {
 
 #[test]
 fn members_that_know_nothing_of_each_other_are_refused() {
-    let _turn = with_full_load();
     let home = Home::new();
     let clusters = [Foreign::start(1, ""), Foreign::start(1, "")];
     let lone = clusters.each_ref().map(Foreign::typed);
@@ -406,7 +399,6 @@ fn members_that_know_nothing_of_each_other_are_refused() {
 
 #[test]
 fn a_cluster_without_a_leader_and_two_clusters_are_refused() {
-    let _turn = with_full_load();
     let home = Home::new();
     let (mut one, other) = (Foreign::start(3, ""), Foreign::start(1, ""));
     let both = home.recorder(&format!("bench --endpoints {},{}", one.endpoints[0], other.typed())).expect_code(2);
@@ -422,7 +414,6 @@ fn a_cluster_without_a_leader_and_two_clusters_are_refused() {
 
 #[test]
 fn requests_beyond_the_members_own_limit_are_a_clear_error() {
-    let _turn = with_full_load();
     let (home, foreign) = (Home::new(), Foreign::start(1, "--max-request-bytes=10000"));
     let options = format!("bench --endpoints {} --operations 40 --value-size 20000 --json", foreign.typed());
     let finished = home.recorder(&options).expect_code(1);
@@ -441,7 +432,6 @@ fn requests_beyond_the_members_own_limit_are_a_clear_error() {
 
 #[test]
 fn values_up_to_the_limit_are_measured() {
-    let _turn = with_full_load();
     let home = Home::new();
     let options =
         "bench --operations 20 --value-size 1500000 --key-size 4096 --concurrency 2 --warm-up 0 --deadline 60s --json";
@@ -452,7 +442,6 @@ fn values_up_to_the_limit_are_measured() {
 
 #[test]
 fn ctrl_c_leaves_no_keys_no_cluster_and_nothing_half_written() {
-    let _turn = with_full_load();
     let home = Home::new();
     let hdr = home.place.path().join("latency.hlog");
     let interrupted = |mut command: Command, begun: &dyn Fn()| {
@@ -487,7 +476,6 @@ fn ctrl_c_leaves_no_keys_no_cluster_and_nothing_half_written() {
 
 #[test]
 fn ctrl_c_while_keys_are_filled_ends_that_and_removes_them() {
-    let _turn = with_full_load();
     let (home, foreign) = (Home::new(), Foreign::start(1, ""));
     let listener = &foreign.endpoints[0];
     put_users_keys(listener);
@@ -506,7 +494,6 @@ fn ctrl_c_while_keys_are_filled_ends_that_and_removes_them() {
 
 #[test]
 fn the_next_benchmark_removes_what_a_killed_one_left() {
-    let _turn = with_full_load();
     let (home, foreign) = (Home::new(), Foreign::start(1, ""));
     put_users_keys(&foreign.endpoints[0]);
     let bench = started(home.command(&format!("bench --duration 60 --endpoints {}", foreign.typed())));
@@ -527,7 +514,6 @@ fn the_next_benchmark_removes_what_a_killed_one_left() {
 
 #[test]
 fn the_longest_keys_are_removed_too_and_no_others() {
-    let _turn = with_full_load();
     let home = Home::new();
     let listeners = home.up("");
     put_users_keys(&listeners[0]);
@@ -550,7 +536,6 @@ fn the_longest_keys_are_removed_too_and_no_others() {
 
 #[test]
 fn a_cluster_of_other_users_is_not_filled_up() {
-    let _turn = with_full_load();
     let (home, foreign) = (Home::new(), Foreign::start(1, "--quota-backend-bytes=33554432"));
     let listener = &foreign.endpoints[0];
     put_users_keys(listener);
@@ -573,7 +558,6 @@ fn a_cluster_of_other_users_is_not_filled_up() {
 
 #[test]
 fn a_cluster_that_is_full_is_told_how_to_go_on() {
-    let _turn = with_full_load();
     // So small that a moment fills it up.
     let (home, foreign) = (Home::new(), Foreign::start(1, "--quota-backend-bytes=4194304"));
     let listener = &foreign.endpoints[0];
@@ -628,7 +612,6 @@ fn wrong_arguments_are_named_before_anything_is_done() {
 #[test]
 #[ignore = "make test-all"]
 fn containers_are_measured_those_that_are_up_at_their_addresses() {
-    let _turn = with_containers();
     if !answers() {
         return;
     }

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, signal, wait_until};
-use end_to_end::{Workplace, beside_one, run};
+use end_to_end::{Workplace, run};
 use nix::sys::signal::Signal;
 use run_folder::manifest::Role;
 use run_folder::{RunFolder, Status, SweepManifest};
@@ -39,7 +39,6 @@ fn ratios(why: &str) -> Vec<f64> {
 
 #[test]
 fn a_search_ends_with_a_bracket_and_its_runs_are_a_sweep() {
-    let _turn = beside_one();
     let place = Workplace::new();
     // A delay of 2 ms leaves more than 30 % wherever a put takes longer than 0.9 ms, and one of 500 ms less wherever it takes
     // less than 200 ms.
@@ -75,7 +74,6 @@ fn a_search_ends_with_a_bracket_and_its_runs_are_a_sweep() {
 
 #[test]
 fn what_is_not_within_the_bounds_is_said_and_both_are_kept() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let found = run(&mut place.recorder(&format!("run slow {RUNS} --value 0..20ms --find 1%"))).expect_code(4);
     let (answer_is, why) = answer(&found.stdout);
@@ -88,7 +86,6 @@ fn what_is_not_within_the_bounds_is_said_and_both_are_kept() {
 
 #[test]
 fn an_interrupted_search_shows_what_it_has() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let mut command = place.recorder(&format!("run slow {RUNS} --value 20ms..200ms --find p99=100ms"));
     let recorder = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the recorder starts");

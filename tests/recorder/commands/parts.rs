@@ -6,7 +6,7 @@ use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use end_to_end::processes::{signal, wait_until};
-use end_to_end::{Workplace, alone, run, wrapped};
+use end_to_end::{Workplace, run, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::{RunFolder, Status, SweepManifest};
 use serde_json::Value;
@@ -64,7 +64,6 @@ fn copy(from: &Path, to: &Path) {
 
 #[test]
 fn parts_made_anywhere_are_one_sweep() {
-    let _turn = alone();
     let (one, other) = (machine(), machine());
     // Two at once in one folder, as on a network file system; one of them is killed, and goes on on another machine.
     let mut first = one.recorder("sweep plan.toml --part 1/3");

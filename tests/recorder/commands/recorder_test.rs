@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use end_to_end::engine::{docker, lines_of, ready};
 use end_to_end::processes::{mentioning, signal, wait_until};
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{Finished, Workplace, beside_others, run, with_containers};
+use end_to_end::{Finished, Workplace, run};
 use nix::sys::signal::Signal;
 use serde_json::Value;
 
@@ -126,21 +126,18 @@ fn goes_through_its_life(home: &Home) {
 
 #[test]
 fn a_cluster_is_brought_up_tested_left_up_and_removed() {
-    let _turn = beside_others();
     let home = Home::new();
     goes_through_its_life(&home);
 }
 
 #[test]
 fn an_unprivileged_user_can_do_all_of_it() {
-    let _turn = beside_others();
     let home = Home::of_nobody();
     goes_through_its_life(&home);
 }
 
 #[test]
 fn five_members_are_tested_once_and_removed() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut command = test_command(&home, "--once --json");
     let finished = run(command.env("NODES", "5").env("ETCD_VERSION", etcd_version())).expect_code(0);
@@ -159,7 +156,6 @@ fn five_members_are_tested_once_and_removed() {
 
 #[test]
 fn what_cannot_be_tested_is_said_and_nothing_is_brought_up() {
-    let _turn = beside_others();
     let home = Home::new();
     let refused = |mut command: Command, code: i32, parts: &[&str]| {
         let finished = run(&mut command).expect_code(code);
@@ -196,7 +192,6 @@ fn what_cannot_be_tested_is_said_and_nothing_is_brought_up() {
 
 #[test]
 fn a_cluster_that_is_not_what_was_asked_for_is_left_alone() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     for (options, parts) in
@@ -226,7 +221,6 @@ fn only_failure<'a>(tested: &'a Value, name: &str, members: &[&str]) -> &'a str 
 
 #[test]
 fn a_paused_member_is_named_and_nothing_hangs() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     home.recorder("pause etcd1").expect_code(0);
@@ -284,7 +278,6 @@ fn data_of(home: &Home, member: &str) -> PathBuf {
 
 #[test]
 fn a_member_whose_data_were_wiped_is_named_with_what_it_said() {
-    let _turn = beside_others();
     let home = Home::new();
     let listeners = home.up("");
     etcdctl(&listeners[0], "put before wipe").expect_code(0);
@@ -301,7 +294,6 @@ fn a_member_whose_data_were_wiped_is_named_with_what_it_said() {
 
 #[test]
 fn a_member_that_holds_something_else_is_named_with_both_hashes() {
-    let _turn = beside_others();
     let home = Home::new();
     let listeners = home.up("");
     // Long enough to be found in the file, where it stands as it is.
@@ -351,7 +343,6 @@ fn members_running(home: &Home) -> usize {
 
 #[test]
 fn a_signal_while_a_member_is_down_starts_it_again() {
-    let _turn = beside_others();
     let home = Home::new();
     let listeners = home.up("");
     for ending in [Signal::SIGINT, Signal::SIGTERM] {
@@ -375,7 +366,6 @@ fn a_signal_while_a_member_is_down_starts_it_again() {
 
 #[test]
 fn a_test_that_is_interrupted_removes_what_it_brought_up() {
-    let _turn = beside_others();
     let home = Home::new();
     // While the members start.
     let under_way = started(test_command(&home, "--once --nodes 7"));
@@ -398,7 +388,6 @@ fn a_test_that_is_interrupted_removes_what_it_brought_up() {
 
 #[test]
 fn the_second_signal_ends_it_at_once() {
-    let _turn = beside_others();
     let home = Home::new();
     home.up("");
     let mut under_way = started(test_command(&home, ""));
@@ -421,7 +410,6 @@ fn the_second_signal_ends_it_at_once() {
 
 #[test]
 fn endpoints_are_tested_as_far_as_they_answer() {
-    let _turn = beside_others();
     let home = Home::new();
     let listeners = home.up("");
     let all = listeners.join(",");
@@ -484,7 +472,6 @@ fn all_left() -> Vec<String> {
 #[test]
 #[ignore = "make test-all"]
 fn containers_are_tested_once_and_removed_with_their_data() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _removed = Removed(&place);
     let tested = parsed(&recorder(&place, "test --cluster docker --once --json").expect_code(0));
@@ -502,7 +489,6 @@ fn containers_are_tested_once_and_removed_with_their_data() {
 #[test]
 #[ignore = "make test-all"]
 fn a_paused_container_is_named_and_data_of_others_stay() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _removed = Removed(&place);
     recorder(&place, "up --cluster docker").expect_code(0);

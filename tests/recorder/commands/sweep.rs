@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, signal, wait_until};
-use end_to_end::{Finished, Workplace, beside_one, beside_others, run, skip, with_full_load, workspace, wrapped};
+use end_to_end::{Finished, Workplace, run, skip, workspace, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::manifest::Role;
 use run_folder::{Manifest, RunFolder, Status, SweepManifest};
@@ -61,7 +61,6 @@ fn finished_labels(place: &Workplace) -> Vec<String> {
 
 #[test]
 fn a_sweep_ties_its_runs_together_and_old_plotting_code_reads_them() {
-    let _turn = beside_one();
     let place = place_with(
         "baselines = 2\nseed = 5\n[run]\nduration = \"3s\"\nwarm-up = \"0.5s\"\nattach = \"target\"\n\
          [[experiment]]\nlabel = \"loss{value.number}_{window}\"\nfault = \"loss\"\nvalue = [\"5%\", \"20%\"]\nwindow = \"full\"\n\
@@ -137,7 +136,6 @@ fn old_plotting_code(place: &Workplace) {
 
 #[test]
 fn kill_9_between_and_within_runs_then_resume_gives_the_same_plan() {
-    let _turn = beside_one();
     let place = place_with(&delays("\"50ms\", \"60ms\", \"70ms\""));
     // At the end of a run, as soon as its manifest says so.
     let recorder = start(&place, "");
@@ -189,7 +187,6 @@ fn kill_9_between_and_within_runs_then_resume_gives_the_same_plan() {
 
 #[test]
 fn a_failed_run_does_not_end_the_sweep_and_a_changed_plan_is_listed() {
-    let _turn = beside_one();
     let experiment = |loss: &str| {
         short(&format!(
             "[[experiment]]\nlabel = \"rare\"\nfault = \"loss\"\nvalue = \"{loss}\"\nwindow = \"full\"\n\
@@ -230,7 +227,6 @@ fn processes(place: &Workplace) -> Vec<i32> {
 
 #[test]
 fn a_run_whose_process_is_killed_does_not_end_the_sweep_nor_does_one_that_cannot_be_recovered() {
-    let _turn = beside_one();
     let place = place_with(&delays("\"50ms\", \"60ms\"").replace("1s", "2s"));
     let recorder = start(&place, "");
     wait_until("rows of the first run", Duration::from_secs(40), || {
@@ -264,7 +260,6 @@ fn a_run_whose_process_is_killed_does_not_end_the_sweep_nor_does_one_that_cannot
 
 #[test]
 fn a_closed_terminal_does_not_end_what_nohup_started() {
-    let _turn = beside_one();
     let place = place_with(&delays("\"50ms\""));
     let mut command = wrapped(Command::new("nohup"), &place.recorder("sweep plan.toml"));
     let child = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("nohup runs");
@@ -276,7 +271,6 @@ fn a_closed_terminal_does_not_end_what_nohup_started() {
 
 #[test]
 fn two_sweeps_into_one_folder_are_refused_and_an_interrupt_can_be_resumed() {
-    let _turn = beside_one();
     let place = place_with(&delays("\"50ms\", \"60ms\"").replace("1s", "4s"));
     let recorder = start(&place, "");
     wait_until("the first run", Duration::from_secs(40), || {
@@ -303,7 +297,6 @@ fn two_sweeps_into_one_folder_are_refused_and_an_interrupt_can_be_resumed() {
 
 #[test]
 fn runs_share_a_cluster_and_a_load_is_a_share_of_its_measured_capacity() {
-    let _turn = with_full_load();
     let place = place_with(&short(
         "[[experiment]]\nlabel = \"load{load}\"\nload = [\"10%\", \"20%\"]\nfault = \"delay\"\nvalue = \"50ms\"\nwindow = \"full\"\n",
     ));
@@ -326,7 +319,6 @@ fn runs_share_a_cluster_and_a_load_is_a_share_of_its_measured_capacity() {
 
 #[test]
 fn a_failed_run_on_a_shared_cluster_costs_the_others_nothing_but_a_fresh_one() {
-    let _turn = beside_one();
     let place = place_with(&short(
         "[[experiment]]\nlabel = \"rare\"\nfault = \"loss\"\nvalue = \"0.001%\"\nwindow = \"full\"\n\
          [[experiment]]\nlabel = \"delay50_full\"\nfault = \"delay\"\nvalue = \"50ms\"\nwindow = \"full\"\n\
@@ -343,7 +335,6 @@ fn a_failed_run_on_a_shared_cluster_costs_the_others_nothing_but_a_fresh_one() {
 
 #[test]
 fn a_single_run_measures_the_capacity_that_its_load_is_a_share_of() {
-    let _turn = with_full_load();
     let place = Workplace::new();
     let made =
         run(&mut place.recorder("run half --load 10% --duration 2 --warm-up 0.5 --pacing poisson")).expect_code(0);
@@ -358,7 +349,6 @@ fn a_single_run_measures_the_capacity_that_its_load_is_a_share_of() {
 
 #[test]
 fn plans_that_cannot_be_made_are_refused_before_anything_is_recorded() {
-    let _turn = beside_one();
     let refused = |plan: &str, options: &str, parts: &[&str]| {
         let place = place_with(plan);
         let finished = sweep(&place, options).expect_code(2);
@@ -404,7 +394,6 @@ fn a_preset_can_be_printed_changed_and_run_as_a_plan() {
 
 #[test]
 fn runs_with_their_clients_elsewhere_do_not_share_a_cluster() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let plan = "baselines = 0\nshuffle = false\n[run]\nduration = \"1s\"\nwarm-up = \"0s\"\nrate = 50\n\
                 [[experiment]]\nlabel = \"at_{client-at}\"\nclient-at = [\"own\", \"etcd1\"]\n";
@@ -419,7 +408,6 @@ fn runs_with_their_clients_elsewhere_do_not_share_a_cluster() {
 
 #[test]
 fn versions_and_flags_of_etcd_are_factors_and_members_may_differ() {
-    let _turn = beside_one();
     let place = place_with(
         "baselines = 0\n[run]\nduration = \"5s\"\nwarm-up = \"0.3s\"\nrate = 50\n\
          [[experiment]]\nlabel = \"pause\"\nfault = \"pause\"\ntarget = \"leader\"\nat = 1\nfor = 2\n\
@@ -449,7 +437,6 @@ fn versions_and_flags_of_etcd_are_factors_and_members_may_differ() {
 
 #[test]
 fn labels_have_versions_instead_of_paths_and_older_labels_are_resumed() {
-    let _turn = beside_others();
     let place = place_with(
         "baselines = 0\nshuffle = false\n[run]\nduration = \"1s\"\nwarm-up = \"0.3s\"\nrate = 20\n\
          [[experiment]]\nlabel = \"idle\"\n[[etcd]]\netcd = [\"a/etcd\", \"b/etcd\"]\n",

@@ -4,7 +4,7 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, signal, wait_until};
-use end_to_end::{Workplace, beside_others, run};
+use end_to_end::{Workplace, run};
 use nix::sys::signal::Signal;
 use run_folder::{RunFolder, Status, SweepManifest};
 
@@ -15,7 +15,6 @@ fn newest_sweep(place: &Workplace) -> SweepManifest {
 #[test]
 #[ignore = "make test-all"]
 fn drawn_timelines_end_well_and_no_answer_was_wrong() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let drawn = "torture --seed 1 --timelines 2 --length 10s";
     let shown = run(&mut place.recorder(&format!("{drawn} --dry-run"))).expect_code(0);
@@ -42,7 +41,6 @@ fn drawn_timelines_end_well_and_no_answer_was_wrong() {
 
 #[test]
 fn interrupted_timelines_are_kept_and_leave_nothing() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let mut command = place.recorder("torture --seed 2 --timelines 3 --length 10s");
     let recorder = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the recorder starts");

@@ -2,12 +2,11 @@
 
 use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::assert_nothing_left;
-use end_to_end::{Workplace, beside_one, run};
+use end_to_end::{Workplace, run};
 use run_folder::SweepManifest;
 
 #[test]
 fn timeouts_are_tried_and_the_analyzer_counts_as_the_recorder_does() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let members = Foreign::start(3, "");
     let endpoints = members.endpoints.join(",");

@@ -7,8 +7,8 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use end_to_end::Workplace;
 use end_to_end::processes::{signal, wait_until};
-use end_to_end::{Workplace, beside_one};
 use nix::sys::signal::Signal;
 
 const ROUND_TRIP: Duration = Duration::from_millis(200);
@@ -99,7 +99,6 @@ fn observations(endpoint: SocketAddr) -> Option<u32> {
 
 /// Checks the round-trip time that `tune` announces once both probers have this many observations.
 fn check_round_trip(scheme: &str, rounds: u32) {
-    let _turn = beside_one();
     let place = Workplace::new();
     let members = start_members(&place, scheme);
     let endpoint = members[0].endpoint;

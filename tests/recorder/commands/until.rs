@@ -1,7 +1,7 @@
 //! Sweeps that are repeated until their effects are known exactly enough, by the real recorder on real etcd.
 
 use end_to_end::processes::assert_nothing_left;
-use end_to_end::{Workplace, beside_one, run};
+use end_to_end::{Workplace, run};
 use run_folder::SweepManifest;
 
 /// Short runs that are compared with themselves before the fault, and with baselines. The fault does nothing, so that a
@@ -23,7 +23,6 @@ fn widths(place: &Workplace, metric: &str) -> Vec<(String, f64)> {
 
 #[test]
 fn a_sweep_goes_on_until_its_intervals_are_those_asked_for() {
-    let _turn = beside_one();
     let place = Workplace::new();
     std::fs::write(place.path().join("plan.toml"), PLAN).expect("the plan can be written");
     let sweep = |options: &str| run(&mut place.recorder(&format!("sweep plan.toml {options}")));

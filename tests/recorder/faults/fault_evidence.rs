@@ -3,13 +3,12 @@
 use end_to_end::external_cluster::Foreign;
 use end_to_end::namespace::{in_own_network, shell};
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::Home;
-use end_to_end::{beside_others, run};
 
 /// Delays the traffic between a member and clients that send less than the probes, and checks that both the clients and
 /// the evidence show it.
 fn assert_long_delay_is_confirmed(delay_s: u32, direction: &str, seconds: u32) {
-    let _turn = beside_others();
     let home = Home::new();
     home.recorder(&format!(
         "run slow --cluster sandbox --rate 5 --warm-up 0 --duration {} --deadline 20s --attach target \
@@ -37,7 +36,6 @@ fn long_delay_is_confirmed_in_every_direction() {
 
 #[test]
 fn delay_that_only_probes_felt_is_not_confirmed() {
-    let _turn = beside_others();
     in_own_network(|| {
         let home = Home::new();
         let members = Foreign::start(1, "");
@@ -56,7 +54,6 @@ fn delay_that_only_probes_felt_is_not_confirmed() {
 
 #[test]
 fn pause_of_a_wrapper_is_not_confirmed_while_etcd_answers() {
-    let _turn = beside_others();
     let home = Home::new();
     // Like `sudo` or `docker run`, it starts etcd outside its own process group.
     let wrapper = home.place.path().join("etcd-wrapper");

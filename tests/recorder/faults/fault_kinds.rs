@@ -5,7 +5,7 @@ use std::process::Command;
 
 use end_to_end::processes::{CpuTime, assert_nothing_left, cpu_percent, mentioning};
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, beside_one, run, skip};
+use end_to_end::{Workplace, run, skip};
 use run_folder::Status;
 use run_folder::sample::metric;
 
@@ -111,7 +111,6 @@ fn slow_fsyncs(run: &Recorded, member: i8, from_s: f64, to_s: f64) -> (f64, f64)
 
 #[test]
 fn delay_with_jitter_rate_and_loss_follow_each_other_in_one_run() {
-    let _turn = beside_one();
     let (_place, run) = record(
         as_caller,
         "run links --warm-up 1 --duration 16 --attach etcd1 --target etcd1 --fault delay --value 50ms --jitter 20ms --at 2 \
@@ -126,7 +125,6 @@ fn delay_with_jitter_rate_and_loss_follow_each_other_in_one_run() {
 
 #[test]
 fn reordering_and_bursts_of_loss() {
-    let _turn = beside_one();
     let (_place, run) = record(
         as_caller,
         "run bursts --warm-up 1 --duration 12 --attach etcd1 --target etcd1 --fault reorder --value 25%,40ms --at 2 --for 2",
@@ -139,7 +137,6 @@ fn reordering_and_bursts_of_loss() {
 
 #[test]
 fn a_cut_member_answers_only_reads_that_may_be_old() {
-    let _turn = beside_one();
     let (_place, run) = record(
         as_caller,
         "run cut --warm-up 1 --duration 20 --rate 60 --mix put=1,get=1,get_serializable=1 --deadline 1s --attach etcd1 \
@@ -160,7 +157,6 @@ fn a_cut_member_answers_only_reads_that_may_be_old() {
 
 #[test]
 fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
-    let _turn = beside_one();
     let (_place, run) = record(
         as_caller,
         "run oneway --warm-up 1 --duration 17 --rate 100 --deadline 1s --attach etcd1 --target etcd1 --fault partition --scope \
@@ -216,7 +212,6 @@ const STILL_AND_DEAD_ALSO: [&str; 2] = ["pause target=etcd1 at=7s for=2s", "kill
 
 #[test]
 fn a_member_that_stands_still_or_dies_comes_back() {
-    let _turn = beside_one();
     let (_place, run) = record(as_caller, STILL_AND_DEAD, &STILL_AND_DEAD_ALSO);
     assert_stood_still_and_died(&run);
 }
@@ -224,7 +219,6 @@ fn a_member_that_stands_still_or_dies_comes_back() {
 #[test]
 #[ignore = "make test-all"]
 fn an_unprivileged_user_stops_and_kills_members_too() {
-    let _turn = beside_one();
     let (_place, run) = record(unprivileged, STILL_AND_DEAD, &STILL_AND_DEAD_ALSO);
     assert_stood_still_and_died(&run);
 }
@@ -249,7 +243,6 @@ fn assert_starved(run: &Recorded, cpu_time: &[(f64, f64)], at_s: f64) {
 
 #[test]
 fn cpu_time_is_kept_from_a_member_by_the_scheduler_and_by_signals() {
-    let _turn = beside_one();
     let arguments =
         "run starved --warm-up 2 --duration 15 --attach etcd1 --target etcd1 --fault cpu --value 5% --at 2 --for 4";
     let also = ["cpu 5% target=etcd1 mechanism=signals at=9s for=4s"];
@@ -258,7 +251,7 @@ fn cpu_time_is_kept_from_a_member_by_the_scheduler_and_by_signals() {
     assert_starved(&run, &cpu_time, 2.0);
     assert_starved(&run, &cpu_time, 9.0);
     if run.faults[0].mechanism != "cgroup" {
-        skip("no control group can be limited here");
+        skip("no control group can be limited here; run as root");
     }
 }
 
@@ -271,7 +264,6 @@ fn assert_slow_disk(run: &Recorded, member: i8, at_s: f64) {
 
 #[test]
 fn a_slow_disk_shows_in_etcds_own_histogram() {
-    let _turn = beside_one();
     let arguments = "run disk --warm-up 1 --duration 8 --target etcd1 --fault fsync --value 30ms --at 2 --for 3";
     let (_place, run) = record(as_caller, arguments, &[]);
     assert_all_confirmed(&run);
@@ -282,7 +274,6 @@ fn a_slow_disk_shows_in_etcds_own_histogram() {
 
 #[test]
 fn an_unprivileged_user_starves_a_member_and_slows_its_disk() {
-    let _turn = beside_one();
     let arguments =
         "run poor --warm-up 2 --duration 15 --attach etcd1 --target etcd1 --fault cpu --value 5% --at 2 --for 4";
     let (_place, run, cpu_time) = record_cpu_time(unprivileged, arguments, &["fsync 30ms target=etcd1 at=9s for=3s"]);
@@ -295,7 +286,6 @@ fn an_unprivileged_user_starves_a_member_and_slows_its_disk() {
 
 #[test]
 fn a_ramp_rises_and_all_but_the_leader_are_hit() {
-    let _turn = beside_one();
     let (_place, run) = record(
         as_caller,
         "run ramp --warm-up 1 --duration 13 --attach etcd1 --target etcd1 --fault delay --value 200ms --shape ramp:4s --at 2 \
@@ -313,7 +303,6 @@ fn a_ramp_rises_and_all_but_the_leader_are_hit() {
 
 #[test]
 fn a_fault_on_the_leader_follows_the_leadership() {
-    let _turn = beside_one();
     let arguments = "run chase --warm-up 1 --duration 14 --target leader --follow-leader --fault delay --value 2500ms --at 2 \
                      --for 8";
     let (_place, run) = record(as_caller, arguments, &[]);
@@ -335,7 +324,6 @@ fn a_fault_on_the_leader_follows_the_leadership() {
 #[test]
 #[ignore = "make test-all"]
 fn a_member_that_stands_still_makes_no_other_fault_late() {
-    let _turn = beside_one();
     let arguments = "run still --warm-up 1 --duration 11 --target etcd2 --fault pause --at 1 --for 8";
     let also = ["delay 40ms target=etcd1 at=3s for=3s shape=pulse:500ms/500ms", "pass target=leader at=7s for=1s"];
     let (_place, run) = record(as_caller, arguments, &also);
@@ -348,7 +336,6 @@ fn a_member_that_stands_still_makes_no_other_fault_late() {
 
 #[test]
 fn faults_on_two_members_at_once() {
-    let _turn = beside_one();
     let arguments =
         "run both --warm-up 1 --duration 8 --deadline 2s --target etcd1 --fault delay --value 40ms --at 2 --for 3";
     let (_place, run) = record(as_caller, arguments, &["pause target=etcd2 at=3s for=1s"]);

@@ -7,8 +7,8 @@ use end_to_end::certificates::Certificates;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::namespace::{in_own_network, shell};
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::Home;
-use end_to_end::{beside_one, beside_others, run};
 
 const IPV4: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
 const IPV6: IpAddr = IpAddr::V6(Ipv6Addr::LOCALHOST);
@@ -36,7 +36,6 @@ fn assert_delayed(home: &Home) {
 
 #[test]
 fn ipv6_only_members_are_tested_paused_and_delayed() {
-    let _turn = beside_one();
     in_own_network(|| {
         let home = Home::new();
         let certificates = Certificates::create();
@@ -57,7 +56,6 @@ fn ipv6_only_members_are_tested_paused_and_delayed() {
 
 #[test]
 fn peers_on_ipv6_are_delayed_with_clients_on_ipv4_and_leftovers_are_removed() {
-    let _turn = beside_one();
     in_own_network(|| {
         let home = Home::new();
         let members = Foreign::start_at([IPV4, IPV6], "http", 3, "", "");
@@ -74,7 +72,6 @@ fn peers_on_ipv6_are_delayed_with_clients_on_ipv4_and_leftovers_are_removed() {
 
 #[test]
 fn without_rules_for_ipv6_only_ipv6_members_are_refused() {
-    let _turn = beside_others();
     in_own_network(|| {
         let home = Home::new();
         for program in ["ip6tables-legacy-restore", "ip6tables-restore", "nft"] {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, mentioning, signal, wait_until};
 use end_to_end::recorded::{Recorded, only_folder_in};
-use end_to_end::{Finished, Workplace, beside_others, run, skip};
+use end_to_end::{Finished, Workplace, run, skip};
 use nix::sys::signal::Signal;
 use run_folder::{RunFolder, Status};
 
@@ -106,10 +106,9 @@ fn recover(place: &Workplace, what: &str) -> Recorded {
 
 /// The faults that can be tried here.
 fn each(mut attempt: impl FnMut(&str, &str, &str)) {
-    let _turn = beside_others();
     for (mechanism, fault, fault_process) in FAULTS {
         if mechanism == "cgroup" && !nix::unistd::geteuid().is_root() {
-            skip("control groups are root's to limit");
+            skip("only root can limit control groups");
             continue;
         }
         eprintln!("{mechanism}: {fault}");

@@ -6,8 +6,8 @@ use std::time::Duration;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{beside_others, run};
 use run_folder::RunFolder;
 use run_folder::sample::metric;
 use serde_json::Value;
@@ -20,7 +20,6 @@ fn status(endpoint: &str) -> Value {
 
 #[test]
 fn maintenance_is_done_and_recorded_with_the_time_that_it_took() {
-    let _turn = beside_others();
     let (home, members) = (Home::new(), Foreign::start(3, ""));
     let tasks = "compact at=1s; defrag target=m0 at=2s; snapshot target=m1 at=3s; move-leader target=m2 at=4s";
     // Another one leads, so that the leadership has to move.
@@ -65,7 +64,6 @@ fn is_logged(home: &Home, words: &[&str]) -> bool {
 
 #[test]
 fn a_member_is_replaced_by_a_new_one_that_copies_the_data() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut command = home.command("run new --cluster sandbox --rate 50 --duration 20 --warm-up 0.5 --db-size 10MB");
     command.args(["--do", "replace target=leader at=1s"]).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -89,7 +87,6 @@ fn a_member_is_replaced_by_a_new_one_that_copies_the_data() {
 
 #[test]
 fn a_member_is_restarted_in_the_sandbox_alone() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut command = home.command("run again --cluster sandbox --rate 50 --duration 15 --warm-up 0.5");
     run(command.args(["--do", "restart target=all at=1s; move-leader at=12s"])).expect_code(0);
@@ -115,7 +112,6 @@ fn a_member_is_restarted_in_the_sandbox_alone() {
 
 #[test]
 fn a_sweep_fills_its_database_once() {
-    let _turn = beside_others();
     let home = Home::new();
     let plan = "baselines = 0\n[run]\nrate = 50\nduration = \"4s\"\nwarm-up = \"500ms\"\ndb-size = \"20MB\"\n\
                 [[experiment]]\nlabel = \"care\"\ndo = \"defrag at=2s\"\n";
@@ -133,7 +129,6 @@ fn a_sweep_fills_its_database_once() {
 
 #[test]
 fn db_value_size_sets_the_number_of_revisions() {
-    let _turn = beside_others();
     let home = Home::new();
     let plan = "baselines = 0\n[run]\nrate = 20\nduration = \"1s\"\nwarm-up = \"500ms\"\ndb-size = \"4MB\"\n\
                 [[experiment]]\nlabel = \"v{db-value-size}\"\ndb-value-size = [\"1kB\", \"100kB\"]\n";

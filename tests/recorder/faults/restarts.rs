@@ -8,7 +8,7 @@ use std::time::Duration;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{beside_others, run, skip};
+use end_to_end::{run, skip};
 use run_folder::operation::{Kind, Outcome};
 
 /// Returns the longest time between two acknowledged puts.
@@ -23,7 +23,6 @@ fn longest_write_gap(recorded: &Recorded) -> Duration {
 
 #[test]
 fn leader_with_long_election_timeout_hands_over_before_it_restarts() {
-    let _turn = beside_others();
     let home = Home::new();
     // With watchers, the shutdown takes 13 s.
     let mut command = home.command(
@@ -39,7 +38,6 @@ fn leader_with_long_election_timeout_hands_over_before_it_restarts() {
 
 #[test]
 fn member_that_does_not_shut_down_is_killed_with_a_warning() {
-    let _turn = beside_others();
     let home = Home::new();
     // Real etcd, in a process that outlives SIGTERM.
     let program = home.place.path().join("stuck-etcd");
@@ -57,7 +55,6 @@ fn member_that_does_not_shut_down_is_killed_with_a_warning() {
 
 #[test]
 fn restart_command_waits_for_open_watches_and_reports_a_kill() {
-    let _turn = beside_others();
     let home = Home::new();
     let listeners = home.up("");
     let events = home.place.path().join("events");
@@ -85,7 +82,6 @@ fn member_of_an_old_version_with_users_is_replaced() {
     if !Path::new(program).exists() {
         return skip(&format!("there is no {program}; the package etcd-server has it"));
     }
-    let _turn = beside_others();
     let home = Home::new();
     // Cheap password hashes, so that logins do not time out on a busy machine.
     let options = "--cluster sandbox --users --etcd-flag bcrypt-cost=4 --rate 10 --duration 5 --warm-up 0.5";

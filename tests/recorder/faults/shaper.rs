@@ -3,7 +3,7 @@
 
 use std::process::{Command, Stdio};
 
-use end_to_end::{alone, cargo, workspace};
+use end_to_end::{cargo, workspace};
 
 /// The benchmark's Markdown.
 fn measured(arguments: &[&str]) -> String {
@@ -44,7 +44,6 @@ fn number(row: &[(&str, &str)], heading: &str) -> f64 {
 
 #[test]
 fn no_packet_is_lost_early_or_overtaken() {
-    let _turn = alone();
     let said = measured(&["--quick", "--only", "delay,jitter,loss,rate,edges,cost"]);
     let delays = rows(&said, "Delay");
     assert_eq!(delays.len(), 3);

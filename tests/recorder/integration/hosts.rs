@@ -3,7 +3,7 @@
 
 use std::process::Command;
 
-use end_to_end::{Finished, Workplace, alone, run, skip, workspace};
+use end_to_end::{Finished, Workplace, run, skip, workspace};
 use run_folder::{FaultEvent, Manifest, RunFolder, Status, reader};
 
 use super::schedulers::{has, path};
@@ -51,7 +51,6 @@ print(int(stopped[0] * 1e9), int(stopped[-1] * 1e9))
 
 #[test]
 fn faults_are_placed_although_clocks_are_weeks_apart() {
-    let _turn = alone();
     let place = Workplace::new();
     std::fs::write(place.path().join("watch.py"), WATCH).expect("it can be written");
     let script = "python3 watch.py >seen & \
@@ -81,7 +80,6 @@ fn faults_are_placed_although_clocks_are_weeks_apart() {
 
 #[test]
 fn a_host_that_is_lost_keeps_nothing() {
-    let _turn = alone();
     let place = Workplace::new();
     // Waits until the member at node2 is gone, with its data and the rules of the fault.
     let script = "
@@ -107,7 +105,6 @@ fn a_host_that_is_lost_keeps_nothing() {
 
 #[test]
 fn what_hosts_lack_is_named_with_the_next_step() {
-    let _turn = alone();
     let place = Workplace::new();
     let script = "
         try() { recorder run x $OPTIONS --duration 1 2>$1 && exit 1; true; }
@@ -130,7 +127,6 @@ fn what_hosts_lack_is_named_with_the_next_step() {
 #[test]
 #[ignore = "make test-all"]
 fn restart_waits_for_a_long_shutdown() {
-    let _turn = alone();
     let place = Workplace::new();
     // With watchers, the shutdown takes 35 s, longer than any other request to a host may.
     let script = "recorder run patient $OPTIONS --duration 45 --watchers 3 --do 'restart target=etcd1 at=1s' \

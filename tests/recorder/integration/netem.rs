@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use end_to_end::grid::{self, Case, DELAY_MS, LOSS_PERCENT};
 use end_to_end::recorded::Recorded;
-use end_to_end::{Finished, alone, binaries, engine, run, skip, vm};
+use end_to_end::{Finished, binaries, engine, run, skip, vm};
 use run_folder::{FaultEvent, RunFolder, Status};
 
 const MECHANISMS: [&str; 2] = ["netem", "queue"];
@@ -96,7 +96,6 @@ fn outcome() -> Option<&'static Outcome> {
 }
 
 fn run_machine() -> Result<Outcome, String> {
-    let _turn = alone();
     let grid = std::env::var("GRID").unwrap_or_default();
     let cases = match &*grid {
         "short" => grid::short(),

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::process::{Child, Command};
 
-use end_to_end::{Workplace, alone, binaries, run, skip, with_full_load, workspace};
+use end_to_end::{Workplace, binaries, run, skip, workspace};
 use run_folder::{RunFolder, Status};
 use serde_json::Value;
 
@@ -61,7 +61,6 @@ fn a_sweep_on_slurm_loses_no_run_and_shows_what_one_machine_shows() {
     if !has("slurmctld slurmd munged sbatch", "slurmctld slurmd slurm-client munge") {
         return;
     }
-    let _turn = alone();
     let place = place_for("slurm");
     let mut submitted = Command::new(workspace().join("tests/support/schedulers/slurm"));
     run(submitted.args(["bash", "-c", SUBMIT]).env("PATH", path()).current_dir(place.path())).expect_code(0);
@@ -89,7 +88,6 @@ fn parallel_makes_the_parts_over_ssh() {
     if !has("parallel sshd ssh-keygen rsync", "parallel openssh-server rsync") {
         return;
     }
-    let _turn = alone();
     let place = place_for("parallel");
     let at = place.path().display();
     let prepare = "mkdir -p home /run/sshd; for key in own host; do ssh-keygen -q -t ed25519 -N '' -f $key; done";
@@ -123,7 +121,6 @@ fn kubernetes_accepts_the_job_and_its_pods_make_all_parts() {
     if installed.code != Some(0) {
         return skip(&format!("there is no API server of Kubernetes: {}", installed.stderr.trim()));
     }
-    let _turn = with_full_load();
     let place = place_for("kubernetes");
     let mut apply = Command::new(workspace().join("tests/support/schedulers/kubernetes"));
     apply.args("kubectl apply --dry-run=server --validate=strict --output json --filename job".split(' '));

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, mentioning, signal, wait_until};
 use end_to_end::recorded::Recorded;
-use end_to_end::{Finished, Workplace, alone};
+use end_to_end::{Finished, Workplace};
 use nix::sys::signal::Signal;
 use run_folder::RunFolder;
 
@@ -15,7 +15,6 @@ const PAUSE: Duration = Duration::from_secs(3);
 /// the two apart is tested with planted readings beside the watch itself.
 #[test]
 fn a_recorder_that_is_suspended_fails_its_run_and_says_when() {
-    let _turn = alone();
     let place = Workplace::new();
     let mut command = place.recorder("run suspended --duration 60 --fault delay --value 20ms --at 0 --warm-up 1");
     let recorder = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("the recorder starts");

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, mentioning, signal, wait_until};
 use end_to_end::recorded::{Recorded, only_folder_in};
-use end_to_end::{Finished, Workplace, beside_others, run, skip, wrapped};
+use end_to_end::{Finished, Workplace, run, skip, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::{RunFolder, Status};
 
@@ -51,7 +51,6 @@ fn kill_and_recover(place: &Workplace, recorder: Child) -> Recorded {
 
 #[test]
 fn kill_9_during_the_fault_leaves_the_host_clean_and_loses_at_most_a_second() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let recorder = start(&place, "run killed --duration 60 --fault delay --value 20ms --warm-up 1 --attach leader");
     wait_for_rows(&place);
@@ -71,7 +70,6 @@ fn kill_9_during_the_fault_leaves_the_host_clean_and_loses_at_most_a_second() {
 
 #[test]
 fn kill_9_at_any_moment_leaves_no_process() {
-    let _turn = beside_others();
     for delay_ms in [30, 150, 400, 900, 1800] {
         let place = Workplace::new();
         let recorder = start(&place, "run killed --duration 60 --rate 100 --fault loss --value 10% --warm-up 0.2");
@@ -89,7 +87,6 @@ fn kill_9_at_any_moment_leaves_no_process() {
 
 #[test]
 fn kill_9_of_the_inner_process_is_reported() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let recorder = start(&place, "run killed --duration 60 --rate 100 --warm-up 0.2");
     wait_for_rows(&place);
@@ -103,7 +100,6 @@ fn kill_9_of_the_inner_process_is_reported() {
 
 #[test]
 fn the_first_interrupt_ends_a_run_cleanly() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let recorder = start(&place, "run interrupted --duration 60 --rate 100 --fault delay --value 20ms --warm-up 0.5");
     wait_for_rows(&place);
@@ -122,7 +118,6 @@ fn the_first_interrupt_ends_a_run_cleanly() {
 
 #[test]
 fn a_second_interrupt_ends_it_at_once() {
-    let _turn = beside_others();
     let place = Workplace::new();
     // A total loss keeps operations waiting for their deadline, so a clean end takes its time.
     let recorder =
@@ -140,7 +135,6 @@ fn a_second_interrupt_ends_it_at_once() {
 
 #[test]
 fn a_run_that_cannot_begin_leaves_nothing() {
-    let _turn = beside_others();
     let place = Workplace::new();
     // 0 bytes are left after a few pages, so not even the reserve fits.
     let script = r#"
@@ -151,7 +145,7 @@ fn a_run_that_cannot_begin_leaves_nothing() {
     "#;
     let finished = in_own_mounts(&place, script);
     if finished.code == Some(99) {
-        return skip("no file system can be mounted here");
+        return skip("no file system can be mounted here; allow user namespaces, or run as root");
     }
     assert_eq!(finished.stdout, "exit code 1\n", "{}", finished.stderr);
     assert!(finished.stderr.contains("No space left on device"), "{}", finished.stderr);
@@ -159,7 +153,6 @@ fn a_run_that_cannot_begin_leaves_nothing() {
 
 #[test]
 fn data_of_others_is_never_removed() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let precious = place.path().join("data/precious");
     std::fs::create_dir_all(&precious).unwrap();
@@ -171,7 +164,6 @@ fn data_of_others_is_never_removed() {
 
 #[test]
 fn a_member_that_dies_fails_the_run_and_is_named() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let recorder = start(&place, "run dying --duration 60 --rate 100 --warm-up 0.5");
     wait_for_rows(&place);
@@ -195,7 +187,6 @@ fn in_own_mounts(place: &Workplace, script: &str) -> Finished {
 
 #[test]
 fn a_disk_that_fills_up_fails_the_run_and_keeps_what_fits() {
-    let _turn = beside_others();
     let place = Workplace::new();
     std::fs::create_dir(place.results()).unwrap();
     // The file system is gone with the namespace, so the whole story is told inside.
@@ -213,7 +204,7 @@ fn a_disk_that_fills_up_fails_the_run_and_keeps_what_fits() {
     "#;
     let finished = in_own_mounts(&place, script);
     if finished.code == Some(99) {
-        return skip("no file system can be mounted here");
+        return skip("no file system can be mounted here; allow user namespaces, or run as root");
     }
     let all = format!("{}\n{}", finished.stdout, finished.stderr);
     assert!(finished.stdout.contains("\nexit code 1\n") || finished.stdout.starts_with("exit code 1\n"), "{all}");
@@ -237,7 +228,7 @@ fn refused_namespaces_are_an_error_that_says_what_to_allow() {
     unshare.args(["-Ur", "sh", "-c", script, "sh"]);
     let finished = run(&mut wrapped(unshare, &place.recorder("")));
     if finished.code == Some(99) {
-        return skip("the limit of user namespaces cannot be set in one");
+        return skip("the limit of user namespaces cannot be set in one; allow user namespaces, or run as root");
     }
     let finished = finished.expect_code(3);
     for part in ["refuses user namespaces", "run as root", "max_user_namespaces"] {
@@ -248,7 +239,6 @@ fn refused_namespaces_are_an_error_that_says_what_to_allow() {
 
 #[test]
 fn a_user_namespace_in_which_nothing_may_be_done_is_refused_like_none() {
-    let _turn = beside_others();
     let place = Workplace::new();
     // As AppArmor does on Ubuntu: the namespace is made, and the next write fails.
     let script = r#"
@@ -263,7 +253,6 @@ fn a_user_namespace_in_which_nothing_may_be_done_is_refused_like_none() {
 
 #[test]
 fn programs_below_run_are_there_in_the_sandbox_too() {
-    let _turn = beside_others();
     let place = Workplace::new();
     // Where NixOS has all of them.
     let script = r#"
@@ -276,7 +265,6 @@ fn programs_below_run_are_there_in_the_sandbox_too() {
 
 #[test]
 fn a_recorder_that_falls_silent_loses_its_fault() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let recorder = start(&place, "run silent --duration 60 --rate 100 --fault delay --value 20ms --warm-up 0.5");
     wait_for_rows(&place);
@@ -300,7 +288,6 @@ fn a_recorder_that_falls_silent_loses_its_fault() {
 
 #[test]
 fn a_fault_process_that_dies_fails_the_run_and_its_fault_has_an_end() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let recorder = start(&place, "run held --duration 60 --rate 100 --fault delay --value 20ms --warm-up 0.5");
     wait_for_rows(&place);
@@ -317,7 +304,6 @@ fn a_fault_process_that_dies_fails_the_run_and_its_fault_has_an_end() {
 
 #[test]
 fn the_doctor_says_what_works_and_what_is_missing() {
-    let _turn = beside_others();
     let place = Workplace::new();
     for mut doctor in [place.recorder("doctor"), place.recorder_unprivileged("doctor")] {
         let finished = run(&mut doctor).expect_code(0);

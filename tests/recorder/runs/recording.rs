@@ -2,7 +2,7 @@
 
 use end_to_end::processes::assert_nothing_left;
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, alone, beside_one, run};
+use end_to_end::{Workplace, run};
 use run_folder::{FaultEvent, RunFolder, Status};
 
 /// The window's edges may be this far from what was asked. Measured: 2 ms; a busy CI machine gets room.
@@ -45,7 +45,6 @@ fn assert_window(fault: &FaultEvent, from_s: i64, to_s: i64) {
 
 #[test]
 fn slow_follower_mid_delay() {
-    let _turn = beside_one();
     let (_place, run) = record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7");
     let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
     assert_window(fault, 4, 8);
@@ -64,7 +63,6 @@ fn slow_follower_mid_delay() {
 
 #[test]
 fn slow_follower_full_loss_as_an_unprivileged_user() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let arguments = "slow-follower 20% 5 loss20_full loss 0 --warm-up 1 --attach round-robin";
     run(&mut place.recorder_unprivileged(arguments)).expect_code(0);
@@ -81,7 +79,6 @@ fn slow_follower_full_loss_as_an_unprivileged_user() {
 
 #[test]
 fn slow_leader_paces_ten_thousand_puts_evenly_and_lifts_the_fault() {
-    let _turn = alone();
     let (_place, run) = record("slow-leader 20ms 6 slowleader_mid20ms delay 3 --warm-up 1");
     let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
     assert_window(fault, 3, 9);
@@ -96,7 +93,6 @@ fn slow_leader_paces_ten_thousand_puts_evenly_and_lifts_the_fault() {
 
 #[test]
 fn mixed_kinds_record_what_reads_saw_and_transactions_decided() {
-    let _turn = beside_one();
     let (_place, run) = record(
         "run mixed --mix put=4,get=2,get_serializable=1,txn=2,delete=1 --operations 3000 --keys 50 --warm-up 0.5 --nodes 5",
     );
@@ -119,7 +115,6 @@ fn mixed_kinds_record_what_reads_saw_and_transactions_decided() {
 /// One short run for each factor of a fault that the other tests leave at its default; the evidence must fit each.
 #[test]
 fn every_factor_of_a_fault_is_placed_and_shown() {
-    let _turn = beside_one();
     let cases = [
         ("--fault delay --value 20ms --target all --for 2", 3, 40_000.0),
         ("--fault delay --value 20ms --direction both --for 2", 1, 40_000.0),
@@ -142,14 +137,12 @@ fn every_factor_of_a_fault_is_placed_and_shown() {
 
 #[test]
 fn a_fault_shorter_than_a_second_is_shown_by_its_packets() {
-    let _turn = alone();
     let (_place, run) = record("run short --fault delay --value 1ms --at 0.5 --for 0.3 --duration 1 --warm-up 0");
     assert_eq!(run.faults[0].confirmed, Some(true), "{}", run.faults[0].evidence);
 }
 
 #[test]
 fn a_loss_that_its_packets_cannot_show_fails_the_run_and_keeps_the_facts() {
-    let _turn = alone();
     let place = Workplace::new();
     let arguments = "run rare --fault loss --value 0.01% --at 1 --for 0.2 --duration 2 --warm-up 0.5 --concurrency 1";
     let finished = run(&mut place.recorder(arguments)).expect_code(1);
@@ -164,7 +157,6 @@ fn a_loss_that_its_packets_cannot_show_fails_the_run_and_keeps_the_facts() {
 
 #[test]
 fn an_open_window_under_even_pacing_lasts_to_the_end_of_the_schedule() {
-    let _turn = beside_one();
     let (_place, run) =
         record("run sparse --pacing even --operations 4 --duration 6 --at 1 --fault delay --value 5ms --warm-up 0");
     assert_window(&run.faults[0], 1, 6);
@@ -172,7 +164,6 @@ fn an_open_window_under_even_pacing_lasts_to_the_end_of_the_schedule() {
 
 #[test]
 fn transactions_go_on_succeeding_beside_deletions() {
-    let _turn = beside_one();
     let (_place, run) = record("run cas --mix txn=5,delete=1 --keys 20 --operations 3000 --concurrency 4 --warm-up 0");
     let decided = run.operations.column_by_name("txn_succeeded").unwrap();
     let decided = arrow::array::AsArray::as_boolean(decided);
@@ -181,7 +172,6 @@ fn transactions_go_on_succeeding_beside_deletions() {
 
 #[test]
 fn an_open_loop_never_waits_and_what_it_could_not_send_in_time_are_rows() {
-    let _turn = alone();
     // One operation at a time, each at least 50 ms, and 200 a second due: most are never sent.
     let arguments = "run overload --rate 200 --duration 4 --concurrency 1 --deadline 500ms --warm-up 0 --attach target \
                      --fault delay --value 50ms --at 1 --for 3";
@@ -203,7 +193,6 @@ fn an_open_loop_never_waits_and_what_it_could_not_send_in_time_are_rows() {
 
 #[test]
 fn poisson_arrivals_and_zipfian_keys() {
-    let _turn = beside_one();
     let (_place, run) = record(
         "run poisson --rate 300 --pacing poisson --key-distribution zipfian --keys 100 --duration 4 --warm-up 0 --seed 5",
     );
@@ -216,7 +205,6 @@ fn poisson_arrivals_and_zipfian_keys() {
 
 #[test]
 fn a_run_is_reproduced_from_its_manifest() {
-    let _turn = beside_one();
     let place = Workplace::new();
     let original = "run original --fault delay --value 50ms --at 1 --for 1 --duration 3 --warm-up 0.5 --rate 200 \
                     --target leader --connections 2";

@@ -1,8 +1,8 @@
 //! Clients that send a request again when its answer takes too long.
 
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::Home;
-use end_to_end::{beside_one, run};
 use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 
 /// Records puts while a follower stands still for 4 seconds. Returns the puts that were due then, and their attempts.
@@ -29,7 +29,6 @@ fn longest_s(puts: &[Operation]) -> f64 {
 
 #[test]
 fn the_next_member_answers_in_place_of_one_that_stands_still() {
-    let _turn = beside_one();
     for (then, error) in [("next-member", ErrorKind::Deadline), ("hedge", ErrorKind::Cancelled)] {
         let (puts, attempts) = record(then);
         assert!(puts.iter().all(|put| put.outcome == Outcome::Ok), "{then}");
@@ -43,7 +42,6 @@ fn the_next_member_answers_in_place_of_one_that_stands_still() {
 
 #[test]
 fn the_same_member_does_not_answer_either() {
-    let _turn = beside_one();
     let (puts, attempts) = record("retry");
     assert!(longest_s(&puts) > 2.5, "{} s", longest_s(&puts));
     assert!(attempts.len() > 500, "five a second for each: {}", attempts.len());
@@ -51,7 +49,6 @@ fn the_same_member_does_not_answer_either() {
 
 #[test]
 fn operations_have_one_row_whatever_became_of_their_attempts() {
-    let _turn = beside_one();
     let home = Home::new();
     let clients = "--on-timeout retry --attempt-timeout 100ms --deadline 500ms --rate 200 --warm-up 1 --duration 6";
     run(&mut home.command(&format!("run gone --fault kill --at 1 --for 3 {clients} --cluster sandbox"))).expect_code(0);

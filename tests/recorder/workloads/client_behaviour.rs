@@ -8,7 +8,7 @@ use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, beside_one, beside_others, run, wrapped};
+use end_to_end::{Finished, run, wrapped};
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::sample::metric;
 
@@ -47,7 +47,6 @@ fn with_ulimit(home: &Home, ulimit: &str, arguments: &str) -> Command {
 
 #[test]
 fn late_responses_cause_no_disconnections() {
-    let _turn = beside_one();
     let home = Home::new();
     let fault = "--fault delay --value 1500ms --scope clients --at 1 --for 7";
     let load =
@@ -62,7 +61,6 @@ fn late_responses_cause_no_disconnections() {
 /// etcd checks the token of each renewal from 3.5.28 and 3.6.9 on.
 #[test]
 fn leases_survive_tokens_that_expire_while_their_stream_is_open() {
-    let _turn = beside_one();
     let home = Home::new();
     let load = "--rate 20 --attach target --leases 9 --ttl 4s --warm-up 1 --duration 12";
     let fault = "--fault pause --target follower --at 5 --for 6";
@@ -77,7 +75,6 @@ fn leases_survive_tokens_that_expire_while_their_stream_is_open() {
 
 #[test]
 fn streams_log_in_at_the_next_member() {
-    let _turn = beside_one();
     let home = Home::new();
     let load = "--rate 20 --attach target --leases 3 --ttl 6s --watchers 3 --candidates 3 --warm-up 1 --duration 10";
     let fault = "--fault kill --target follower --at 4 --for 1";
@@ -97,7 +94,6 @@ fn streams_log_in_at_the_next_member() {
 /// A login takes two round trips between members, which is longer than the time limit for a status.
 #[test]
 fn status_is_sampled_although_logins_are_slow() {
-    let _turn = beside_one();
     let home = Home::new();
     let patient = "--etcd-flag heartbeat-interval=200 --etcd-flag election-timeout=2000";
     let fault = "--fault delay --value 350ms --scope peers --target all --at 1 --for 9";
@@ -113,7 +109,6 @@ fn status_is_sampled_although_logins_are_slow() {
 
 #[test]
 fn losing_access_fails_the_run_and_loses_no_lease_or_lock() {
-    let _turn = beside_others();
     let home = Home::new();
     let mut members = Foreign::start(1, "--bcrypt-cost=4");
     members.ask_for_users("secret");
@@ -135,7 +130,6 @@ fn losing_access_fails_the_run_and_loses_no_lease_or_lock() {
 
 #[test]
 fn each_client_has_a_connection_if_the_hard_limit_of_open_files_allows() {
-    let _turn = beside_others();
     let members = Foreign::start(1, "");
     let load = "--rate 5 --leases 100 --renew 1s --candidates 10 --watchers 10 --warm-up 0";
     let arguments = format!("run many {load} --endpoints {}", members.typed());
@@ -158,7 +152,6 @@ fn each_client_has_a_connection_if_the_hard_limit_of_open_files_allows() {
 
 #[test]
 fn candidates_of_kubernetes_poll_with_the_jitter_of_client_go() {
-    let _turn = beside_others();
     let home = Home::new();
     let members = Foreign::start(1, "");
     let load = "--rate 5 --candidates 11 --warm-up 0 --duration 4";

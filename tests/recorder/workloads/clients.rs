@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use end_to_end::processes::{mentioning, wait_until};
 use end_to_end::recorded::Recorded;
-use end_to_end::{Finished, Workplace, alone, beside_one, run};
+use end_to_end::{Finished, Workplace, run};
 use run_folder::{Operation, reader};
 
 /// Port 2379 as `/proc/net/tcp` has it, and the state of a connection that is up.
@@ -28,7 +28,6 @@ fn connections_of_clients(place: &Workplace, recorder: &Child) -> usize {
 
 #[test]
 fn operations_share_as_many_connections_as_were_asked_for() {
-    let _turn = beside_one();
     for (pacing, connections, expected) in [("", 1, 3), ("", 4, 12), ("--rate 500", 4, 12)] {
         let place = Workplace::new();
         let arguments = format!("run connected --duration 4 --warm-up 0 {pacing} --connections {connections}");
@@ -50,7 +49,6 @@ fn operations_share_as_many_connections_as_were_asked_for() {
 
 #[test]
 fn an_open_loop_has_as_many_workers_as_its_limit_allows_each_with_one_operation_at_a_time() {
-    let _turn = alone();
     let place = Workplace::new();
     // Far more is due than three workers can do.
     let arguments = "run limited --rate 500 --concurrency 3 --duration 2 --deadline 500ms --warm-up 0 --attach target \
@@ -68,7 +66,6 @@ fn an_open_loop_has_as_many_workers_as_its_limit_allows_each_with_one_operation_
 
 #[test]
 fn a_run_says_how_well_its_generator_kept_up() {
-    let _turn = alone();
     for (arguments, is_open) in [("--concurrency 2", false), ("--rate 200", true)] {
         let place = Workplace::new();
         run(&mut place.recorder(&format!("run healthy --duration 2 --warm-up 0.5 {arguments}"))).expect_code(0);

@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 use end_to_end::processes::{family, wait_until};
 use end_to_end::recorded::{Recorded, only_folder_in};
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, beside_one, run};
+use end_to_end::{Finished, run};
 use run_folder::manifest::Manifest;
 use run_folder::operation::{ErrorKind, Kind};
 
@@ -181,7 +181,6 @@ fn recorder_outcomes(recorded: &Recorded) -> Outcomes {
 
 /// Checks that both kinds of clients have the same outcomes under a fault, and whether leases and locks are lost.
 fn compare(fault: &str, expect_losses: bool) {
-    let _turn = beside_one();
     let home = Home::new();
     let mut command = home.command(&format!(
         "run compared --cluster sandbox --rate 10 --attach etcd0 --warm-up 0 --duration {} --leases 4 --ttl {TTL_S}s \

@@ -7,8 +7,8 @@ use std::time::Duration;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{beside_one, run};
 use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 
 /// The ids of all leases that the cluster has.
@@ -27,7 +27,6 @@ fn lost(renewals: &[Operation]) -> BTreeSet<i32> {
 
 #[test]
 fn leases_are_renewed_and_those_that_etcd_ends_are_lost() {
-    let _turn = beside_one();
     let (home, members) = (Home::new(), Foreign::start(3, ""));
     let endpoint = &members.endpoints[0];
     let keep = "run keep --leases 6 --ttl 4s --renew 500ms --rate 50 --warm-up 1 --duration 8";
@@ -63,7 +62,6 @@ fn leases_are_renewed_and_those_that_etcd_ends_are_lost() {
 
 #[test]
 fn leases_are_lost_through_a_member_that_stands_still() {
-    let _turn = beside_one();
     let home = Home::new();
     let fault = "--fault pause --target follower --at 2 --for 5";
     let keep = "--leases 6 --ttl 2s --renew 500ms --rate 50 --warm-up 1 --duration 10 --cluster sandbox";
@@ -92,7 +90,6 @@ fn leases_are_lost_through_a_member_that_stands_still() {
 
 #[test]
 fn a_lease_of_kubernetes_is_a_key_that_is_updated() {
-    let _turn = beside_one();
     let (home, members) = (Home::new(), Foreign::start(3, ""));
     let endpoint = &members.endpoints[0];
     let keep = "run nodes --leases 3 --lease-kind kubernetes --ttl 4s --renew 500ms --rate 50 --warm-up 1 --duration 8";

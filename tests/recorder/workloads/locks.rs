@@ -6,8 +6,8 @@ use std::time::Duration;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::{Home, etcdctl};
-use end_to_end::{beside_one, run};
 use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 
 const LOCK: &str = "laggard/run/lock";
@@ -61,7 +61,6 @@ fn holder(endpoint: &str) -> String {
 
 #[test]
 fn a_lock_with_leases_is_that_of_etcds_own_package() {
-    let _turn = beside_one();
     let (home, recorded, said) = record("etcd ttl=4s renew=500ms", 3, |endpoint| {
         let first = holder(endpoint);
         let lease = first.strip_prefix(&format!("{LOCK}/")).unwrap_or_else(|| panic!("{first:?} has the lock"));
@@ -79,7 +78,6 @@ fn a_lock_with_leases_is_that_of_etcds_own_package() {
 
 #[test]
 fn a_lock_of_kubernetes_goes_to_the_next_when_it_has_not_changed_for_its_time() {
-    let _turn = beside_one();
     let (home, recorded, _) = record("kubernetes ttl=3s renew=500ms give-up=2s", 1, |endpoint| {
         etcdctl(endpoint, &format!("put {LOCK}/holder another")).expect_code(0);
     });

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use end_to_end::recorded::Recorded;
+use end_to_end::run;
 use end_to_end::user_home::Home;
-use end_to_end::{beside_one, run};
 use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 use run_folder::reader;
 
@@ -19,7 +19,6 @@ fn events(recorded: &Recorded) -> BTreeMap<i32, Vec<Operation>> {
 
 #[test]
 fn each_watcher_is_told_of_every_write_and_late_through_a_slow_member() {
-    let _turn = beside_one();
     let home = Home::new();
     let fault = "--fault pause --target follower --at 2 --for 3";
     run(&mut home.command(&format!(
@@ -54,7 +53,6 @@ fn each_watcher_is_told_of_every_write_and_late_through_a_slow_member() {
 
 #[test]
 fn a_watcher_that_comes_back_after_a_compaction_has_missed_writes() {
-    let _turn = beside_one();
     let home = Home::new();
     // Its connection is given up 7 s after it was cut.
     let fault = "--fault partition --scope clients --target follower --at 1 --for 11 --keepalive 1s";
@@ -77,7 +75,6 @@ fn a_watcher_that_comes_back_after_a_compaction_has_missed_writes() {
 
 #[test]
 fn the_traffic_of_kubernetes_has_all_its_parts() {
-    let _turn = beside_one();
     let home = Home::new();
     run(&mut home
         .command("run api --profile kubernetes --renew 2s --rate 100 --duration 6 --warm-up 1 --cluster sandbox"))

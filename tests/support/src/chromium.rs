@@ -23,7 +23,7 @@ pub struct Seen {
 pub fn is_there() -> bool {
     let is_there = Command::new("chromium").arg("--version").stdin(Stdio::null()).output().is_ok();
     if !is_there {
-        skip("chromium is missing; `make needs-test` installs it");
+        skip("chromium is missing; `make needs-integration` installs it");
     }
     is_there
 }

@@ -13,7 +13,7 @@ use crate::{Finished, run, skip};
 pub fn parse(files: &[PathBuf]) -> Option<Finished> {
     let is_there = Command::new("dot").arg("-V").stdin(Stdio::null()).output().is_ok();
     if !is_there {
-        skip("dot is missing; `make needs-test` installs Graphviz");
+        skip("dot is missing; `make needs-integration` installs Graphviz");
         return None;
     }
     Some(run(Command::new("dot").arg("-Tsvg").args(files).stdin(Stdio::null())))

@@ -20,7 +20,7 @@ pub mod vm;
 use std::os::unix::process::CommandExt as _;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::{Condvar, Mutex, MutexGuard, OnceLock, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::OnceLock;
 
 use nix::sys::signal::{SigHandler, Signal};
 
@@ -33,31 +33,22 @@ pub struct Binaries {
     pub analyze: PathBuf,
 }
 
-/// Builds the binaries and returns their paths. Cargo rebuilds stale ones.
+/// Returns the paths of the programs.
+///
+/// Under nextest, where every test is a process, `make` has built them. Otherwise cargo rebuilds stale ones here.
 ///
 /// # Panics
 /// When the build fails.
 pub fn binaries() -> &'static Binaries {
     static BUILT: OnceLock<Binaries> = OnceLock::new();
     BUILT.get_or_init(|| {
-        let output = cargo()
-            // Builds the whole workspace, as everywhere else: another selection of packages has other features, and
-            // would compile polars again.
-            .args(["build", "--workspace", "--bins", "--message-format=json"])
-            .current_dir(workspace())
-            .stderr(Stdio::inherit())
-            .output()
-            .expect("cargo runs");
-        assert!(output.status.success(), "the binaries do not build");
-        let messages = String::from_utf8(output.stdout).expect("cargo speaks UTF-8");
-        let executable = |name: &str| {
-            let is_it =
-                |message: &serde_json::Value| message["target"]["name"] == name && message["executable"].is_string();
-            let messages = messages.lines().filter_map(|line| serde_json::from_str(line).ok());
-            let message: serde_json::Value = messages.into_iter().find(is_it).unwrap_or_else(|| panic!("no {name}"));
-            PathBuf::from(message["executable"].as_str().expect("checked above"))
-        };
-        Binaries { recorder: executable("recorder"), analyze: executable("analyze") }
+        if std::env::var_os("NEXTEST").is_none() {
+            // Another selection of packages has other features, and would compile polars again.
+            run(cargo().args(["build", "--workspace", "--bins"]).current_dir(workspace())).expect_code(0);
+        }
+        let test = std::env::current_exe().expect("the test has a path");
+        let folder = test.ancestors().nth(2).expect("tests are in target/debug/deps");
+        Binaries { recorder: folder.join("recorder"), analyze: folder.join("analyze") }
     })
 }
 
@@ -76,161 +67,7 @@ pub fn cargo() -> Command {
     Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-/// Locked for reading by tests that start clusters, and for writing by those that must run alone.
-static MACHINE: RwLock<()> = RwLock::new(());
-/// Limit on tests that run at the same time and start clusters or use all CPUs. There are more threads, since some tests
-/// wait for other locks.
-static CLUSTERS: Places = Places::new(3);
-/// Limit on concurrent tests of large effects: each leaves most of the machine idle.
-static MEASURING: Places = Places::new(2);
-/// Locked by tests of containers, whose names and ports are fixed.
-static CONTAINERS: Mutex<()> = Mutex::new(());
-/// Separates tests that measure from tests with full load: the two kinds never run at the same time.
-static KINDS: Kinds = Kinds { tests: Mutex::new([0, 0]), changed: Condvar::new() };
-
-#[derive(Debug, Clone, Copy)]
-enum Kind {
-    Measuring,
-    Loading,
-}
-
-#[derive(Debug)]
-struct Kinds {
-    /// Running tests of each kind, and all loading ones that wait: those go first.
-    tests: Mutex<[usize; 2]>,
-    changed: Condvar,
-}
-
-/// A test of a kind, until the value is dropped.
-#[derive(Debug)]
-struct OfKind(Kind);
-
-impl OfKind {
-    fn enter(kind: Kind) -> Self {
-        let mut tests = KINDS.tests.lock().unwrap_or_else(PoisonError::into_inner);
-        match kind {
-            Kind::Loading => {
-                tests[Kind::Loading as usize] += 1;
-                let is_measured = |tests: &mut [usize; 2]| tests[Kind::Measuring as usize] > 0;
-                drop(KINDS.changed.wait_while(tests, is_measured));
-            }
-            Kind::Measuring => {
-                let is_loaded = |tests: &mut [usize; 2]| tests[Kind::Loading as usize] > 0;
-                let tests = KINDS.changed.wait_while(tests, is_loaded);
-                tests.unwrap_or_else(PoisonError::into_inner)[Kind::Measuring as usize] += 1;
-            }
-        }
-        Self(kind)
-    }
-}
-
-impl Drop for OfKind {
-    fn drop(&mut self) {
-        KINDS.tests.lock().unwrap_or_else(PoisonError::into_inner)[self.0 as usize] -= 1;
-        KINDS.changed.notify_all();
-    }
-}
-
-/// A semaphore: a number of places, each for one test.
-#[derive(Debug)]
-struct Places {
-    state: Mutex<State>,
-    changed: Condvar,
-}
-
-#[derive(Debug)]
-struct State {
-    free: usize,
-    /// Number of waiting tests that get the next place before all others.
-    first: usize,
-}
-
-/// A place that is occupied until the value is dropped.
-#[derive(Debug)]
-struct Taken(&'static Places);
-
-impl Places {
-    const fn new(free: usize) -> Self {
-        Self { state: Mutex::new(State { free, first: 0 }), changed: Condvar::new() }
-    }
-
-    fn take(&'static self) -> Taken {
-        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_full = |state: &mut State| state.free == 0 || state.first > 0;
-        let mut state = self.changed.wait_while(state, is_full).unwrap_or_else(PoisonError::into_inner);
-        state.free -= 1;
-        Taken(self)
-    }
-
-    fn take_first(&'static self) -> Taken {
-        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
-        state.first += 1;
-        let mut state = self.changed.wait_while(state, |state| state.free == 0).unwrap_or_else(PoisonError::into_inner);
-        state.first -= 1;
-        state.free -= 1;
-        self.changed.notify_all();
-        Taken(self)
-    }
-}
-
-impl Drop for Taken {
-    fn drop(&mut self) {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner).free += 1;
-        self.0.changed.notify_all();
-    }
-}
-
-/// Permission for a test to use the machine, until it is dropped.
-#[derive(Debug)]
-#[must_use = "the turn ends when it is dropped"]
-pub struct Turn {
-    _machine: RwLockReadGuard<'static, ()>,
-    _places: Vec<Taken>,
-    _containers: Option<MutexGuard<'static, ()>>,
-    _kind: Option<OfKind>,
-}
-
-fn turn(kind: Option<OfKind>, places: Vec<Taken>, containers: Option<MutexGuard<'static, ()>>) -> Turn {
-    let machine = MACHINE.read().unwrap_or_else(PoisonError::into_inner);
-    Turn { _machine: machine, _places: places, _containers: containers, _kind: kind }
-}
-
-/// Waits until a test that starts clusters may run, in parallel with others.
-pub fn beside_others() -> Turn {
-    turn(None, vec![CLUSTERS.take()], None)
-}
-
-/// Waits until a test with full load may run, while no test measures.
-pub fn with_full_load() -> Turn {
-    turn(Some(OfKind::enter(Kind::Loading)), vec![CLUSTERS.take()], None)
-}
-
-/// Waits until a test of large effects may run, in parallel with one other of them.
-pub fn beside_one() -> Turn {
-    turn(Some(OfKind::enter(Kind::Measuring)), vec![MEASURING.take(), CLUSTERS.take()], None)
-}
-
-/// Waits until a test of containers may run, while no other does. These tests have priority, because one after the
-/// other they take the longest.
-pub fn with_containers() -> Turn {
-    let containers = CONTAINERS.lock().unwrap_or_else(PoisonError::into_inner);
-    turn(None, vec![CLUSTERS.take_first()], Some(containers))
-}
-
-/// Waits until a test of containers that measures large effects may run, in parallel with one other test of large
-/// effects.
-pub fn measuring_containers() -> Turn {
-    let kind = OfKind::enter(Kind::Measuring);
-    let containers = CONTAINERS.lock().unwrap_or_else(PoisonError::into_inner);
-    turn(Some(kind), vec![MEASURING.take_first(), CLUSTERS.take_first()], Some(containers))
-}
-
-/// Waits until a test that measures time may run, without any other cluster.
-pub fn alone() -> RwLockWriteGuard<'static, ()> {
-    MACHINE.write().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// Prints why a test does not run on this machine.
+/// Prints why a test does not run on this machine, and what to install. `.ci/skipped` lists these lines.
 ///
 /// # Panics
 /// When `LAGGARD_REQUIRE_ALL` is set.

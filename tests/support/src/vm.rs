@@ -31,7 +31,9 @@ pub fn obstacle() -> Option<String> {
     }
     let needed = ["qemu-system-x86_64", "apt-get", "dpkg-deb", "mkfs.ext4", "depmod", "setpriv", "flock", "etcd"];
     let missing = needed.iter().find(|name| program(name).is_none())?;
-    Some(format!("{missing} is missing, without which there is no virtual machine; `make needs-test` installs it"))
+    Some(format!(
+        "{missing} is missing, without which there is no virtual machine; `make needs-integration` installs it"
+    ))
 }
 
 /// Finds a program on PATH, or where those of root are.

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 use end_to_end::engine::{docker, lines_of, ready, recorder};
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
-use end_to_end::{Finished, Workplace, measuring_containers, run, with_containers, workspace};
+use end_to_end::{Finished, Workplace, run, workspace};
 
 /// Time limit for a refusal, including the containers that are started to find its reason.
 const AT_ONCE: Duration = Duration::from_secs(15);
@@ -49,7 +49,6 @@ fn refuses(place: &Workplace, arguments: &str, code: i32, parts: &[&str]) {
 #[test]
 #[ignore = "make test-all"]
 fn members_numbered_from_1_are_found_too() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let _up = Project::up("numbered-from-1");
     let options = "run probe --fault delay --value 20ms --target etcd3 --cluster docker --duration 5 --at 2 --for 2 --warm-up 1 --rate 200";
@@ -59,7 +58,6 @@ fn members_numbered_from_1_are_found_too() {
 
 #[test]
 fn members_are_found_whatever_their_names_ports_and_networks() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let _up = Project::up("two-networks");
     let options = "run apart --cluster docker:two-networks --fault delay --value 40ms --scope peers --target leader --attach leader \
@@ -102,7 +100,6 @@ fn members_are_found_whatever_their_names_ports_and_networks() {
 
 #[test]
 fn a_fault_that_passes_by_the_traffic_is_not_confirmed_whatever_its_kind() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     // Members talk through ports of this machine, which hide who sends: what the shaper looks for are probes alone.
     let _up = Project::up("peers-by-host-address");
@@ -124,7 +121,6 @@ fn a_fault_that_passes_by_the_traffic_is_not_confirmed_whatever_its_kind() {
 
 #[test]
 fn of_several_clusters_one_is_chosen_and_what_cannot_be_used_is_refused_at_once() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let names = ["three-lone-members", "tls", "users", "one-member"];
     let _up =

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use end_to_end::engine::{answers, build_images, docker, images, lines_of};
 use end_to_end::processes::wait_until;
-use end_to_end::{Finished, Workplace, binaries, run, skip, with_containers, workspace};
+use end_to_end::{Finished, Workplace, binaries, run, skip, workspace};
 
 /// Kinds of docker-compose: the older program, and the plugin of docker.
 const KINDS: [&str; 2] = ["docker-compose", "docker compose"];
@@ -99,13 +99,12 @@ fn kinds() -> Vec<&'static str> {
     let runs = |kind: &&str| command(kind).arg("version").output().is_ok_and(|output| output.status.success());
     let kinds: Vec<_> = KINDS.into_iter().filter(runs).collect();
     if kinds.is_empty() {
-        skip("there is neither docker-compose nor docker's plugin for it");
+        skip("Docker Compose is missing (apt install docker-compose)");
     }
     kinds
 }
 
 fn check(file: &str, members: usize) {
-    let _turn = with_containers();
     if !answers() || !names_are_free() {
         return;
     }
@@ -191,7 +190,6 @@ fn tool(arguments: &str) -> Finished {
 
 #[test]
 fn the_tools_image_has_what_faults_need() {
-    let _turn = with_containers();
     if !answers() {
         return;
     }
@@ -225,7 +223,6 @@ fn the_tools_image_has_what_faults_need() {
 #[test]
 #[ignore = "make test-all"]
 fn images_that_are_up_to_date_are_left_alone() {
-    let _turn = with_containers();
     if !answers() {
         return;
     }

@@ -10,7 +10,7 @@ use end_to_end::engine::{Kept, docker, lines_of, ready};
 use end_to_end::processes::wait_until;
 use end_to_end::recorded::Recorded;
 use end_to_end::user_home::Home;
-use end_to_end::{Finished, binaries, run, with_containers};
+use end_to_end::{Finished, binaries, run};
 use run_folder::RunFolder;
 use run_folder::spec::Backend;
 
@@ -119,7 +119,6 @@ fn backend(home: &Home, label: &str) -> Backend {
 
 #[test]
 fn declined_containers_are_left_alone() {
-    let _turn = with_containers();
     let Some(_) = ready() else { return };
     let home = Home::new();
     let member = LoneMember::start("");
@@ -154,7 +153,6 @@ fn declined_containers_are_left_alone() {
 
 #[test]
 fn containers_are_used_after_yes_without_an_answer_and_without_a_terminal() {
-    let _turn = with_containers();
     let Some(_) = ready() else { return };
     let home = Home::new();
     let member = LoneMember::start("");
@@ -188,7 +186,6 @@ fn containers_are_used_after_yes_without_an_answer_and_without_a_terminal() {
 
 #[test]
 fn containers_of_laggard_and_its_compose_file_need_no_consent() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let home = Home::new();
     let kept = Kept::up(&place);
@@ -204,7 +201,6 @@ fn containers_of_laggard_and_its_compose_file_need_no_consent() {
 #[test]
 #[ignore = "make test-all"]
 fn container_restart_waits_for_the_shutdown_and_reports_a_kill() {
-    let _turn = with_containers();
     let Some(_) = ready() else { return };
     let home = Home::new();
     // With an open watch, the shutdown takes 13 s.

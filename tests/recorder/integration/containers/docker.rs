@@ -7,7 +7,7 @@ use std::time::Duration;
 use end_to_end::engine::{Kept, all_left, docker, helpers_left, lines_of, ready, recorder, started};
 use end_to_end::processes::{signal, wait_until};
 use end_to_end::recorded::Recorded;
-use end_to_end::{Finished, NO_ENGINE, Workplace, measuring_containers, run, with_containers};
+use end_to_end::{Finished, NO_ENGINE, Workplace, run};
 use nix::sys::signal::Signal;
 use run_folder::Status;
 use run_folder::spec::{Backend, ClientPlace};
@@ -20,7 +20,6 @@ fn faults(place: &Workplace) -> Vec<String> {
 
 #[test]
 fn a_run_makes_its_own_containers_and_removes_them() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let options = "run delay30_mid --cluster docker --mechanism queue --fault delay --value 30ms --direction both \
                    --at 2 --for 3 --duration 6 --warm-up 1 --rate 200 --attach target";
@@ -49,7 +48,6 @@ fn a_run_makes_its_own_containers_and_removes_them() {
 
 #[test]
 fn a_kept_cluster_is_shown_used_and_ended() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let kept = Kept::up(&place);
     let ids = kept.ids();
@@ -121,7 +119,6 @@ fn segments_are_offloaded(member: &str) -> bool {
 #[test]
 #[ignore = "make test-all"]
 fn a_sidecar_that_is_paused_fails_the_run_and_its_fault_is_cleared() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     assert!(segments_are_offloaded("etcd1"));
@@ -147,7 +144,6 @@ fn a_sidecar_that_is_paused_fails_the_run_and_its_fault_is_cleared() {
 #[test]
 #[ignore = "make test-all"]
 fn members_that_never_agree_are_shown_with_their_logs_and_nothing_is_left() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     // Two of three that hear nothing of each other: no leader.
@@ -171,7 +167,6 @@ fn members_that_never_agree_are_shown_with_their_logs_and_nothing_is_left() {
 #[test]
 #[ignore = "make test-all"]
 fn a_run_leaves_the_members_links_as_they_were() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     assert!(segments_are_offloaded("etcd0"));
@@ -181,7 +176,6 @@ fn a_run_leaves_the_members_links_as_they_were() {
 
 #[test]
 fn a_killed_recorder_leaves_members_healed_and_nothing_else() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let options = "run killed --fault delay --value 200ms --scope peers --duration 60 --warm-up 1 --rate 50 \
@@ -208,7 +202,6 @@ fn a_killed_recorder_leaves_members_healed_and_nothing_else() {
 #[test]
 #[ignore = "make test-all"]
 fn a_member_that_restarts_under_a_fault_fails_the_run() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let options = "run restarted --fault delay --value 50ms --target etcd1 --scope peers --duration 60 --warm-up 1 \
@@ -228,7 +221,6 @@ fn a_member_that_restarts_under_a_fault_fails_the_run() {
 #[test]
 #[ignore = "make test-all"]
 fn faults_that_people_left_are_shown_refused_and_cleared() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     // A qdisc that every kernel has, put there as people put netem there.
@@ -249,7 +241,6 @@ fn faults_that_people_left_are_shown_refused_and_cleared() {
 #[test]
 #[ignore = "make test-all"]
 fn what_cannot_be_is_said_and_nothing_is_recorded() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let without_engine = |arguments: &str| run(place.recorder_beside_engine(arguments).env("DOCKER_HOST", NO_ENGINE));
     let no_engine = without_engine("run x --cluster docker --duration 2").expect_code(3);

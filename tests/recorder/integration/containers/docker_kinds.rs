@@ -10,7 +10,7 @@ use std::time::Duration;
 use end_to_end::engine::{Kept, all_left, helpers_left, lines_of, ready, recorder, started};
 use end_to_end::processes::{CpuTime, cpu_percent, family, signal, wait_until};
 use end_to_end::recorded::Recorded;
-use end_to_end::{Finished, Workplace, measuring_containers, run, with_containers};
+use end_to_end::{Finished, Workplace, run};
 use nix::sys::signal::Signal;
 use run_folder::sample::{metric, sign};
 use run_folder::{FaultEvent, RunFolder, Status};
@@ -86,7 +86,6 @@ fn seen(recorded: &Recorded, metric: &str, member: u8) -> Vec<(f64, f64)> {
 #[test]
 #[ignore = "make test-all"]
 fn a_leader_paused_by_its_engine_is_replaced_as_the_others_logs_say() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let led = leader(&place);
@@ -122,7 +121,6 @@ fn a_leader_paused_by_its_engine_is_replaced_as_the_others_logs_say() {
 
 #[test]
 fn pulses_of_a_pause_and_little_cpu_time_come_from_the_engine_and_go() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let pulses = recorded(
@@ -157,7 +155,6 @@ fn pulses_of_a_pause_and_little_cpu_time_come_from_the_engine_and_go() {
 #[test]
 #[ignore = "make test-all"]
 fn packets_of_containers_are_cut_off_lost_in_bursts_overtaken_and_slowed_down() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let window = "--target etcd1 --at 2 --for 3 --duration 6 --warm-up 1 --rate 100 --mechanism queue";
@@ -184,7 +181,6 @@ fn packets_of_containers_are_cut_off_lost_in_bursts_overtaken_and_slowed_down() 
 #[test]
 #[ignore = "make test-all"]
 fn two_faults_at_once_hit_each_its_own_member() {
-    let _turn = measuring_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let options = "run two --fault delay --value 40ms --mechanism queue --target etcd1 --at 1 --for 4 --duration 7 --warm-up 1 \
@@ -209,7 +205,6 @@ fn two_faults_at_once_hit_each_its_own_member() {
 
 #[test]
 fn members_in_containers_are_defragmented_and_lead() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let options = "run care --cluster docker --db-size 20MB --rate 50 --duration 5 --warm-up 1";
     let mut command = place.recorder_beside_engine(options);
@@ -223,7 +218,6 @@ fn members_in_containers_are_defragmented_and_lead() {
 
 #[test]
 fn what_containers_cannot_have_is_refused_by_name() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     for (fault, code, parts) in [
         ("kill", 3, ["fault of kind kill", "another network", "--cluster sandbox"]),
@@ -270,7 +264,6 @@ fn kill(mut recorder: Child) {
 #[test]
 #[ignore = "make test-all"]
 fn kill_9_of_the_recorder_lets_its_containers_go() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let limited = || quota_us("etcd1") > 0;
@@ -287,7 +280,6 @@ fn kill_9_of_the_recorder_lets_its_containers_go() {
 #[test]
 #[ignore = "make test-all"]
 fn kill_9_of_recorder_and_fault_process_is_undone_by_the_next_recorder() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let kept = Kept::up(&place);
     let limited = || quota_us("etcd1") > 0;
@@ -333,7 +325,6 @@ fn kill_9_of_recorder_and_fault_process_is_undone_by_the_next_recorder() {
 #[test]
 #[ignore = "make test-all"]
 fn kill_9_of_the_fault_process_alone_fails_the_run_which_lets_the_container_go() {
-    let _turn = with_containers();
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
     let (under_way, fault_process) = in_force(&place, "pause", || is_paused("etcd1"));
