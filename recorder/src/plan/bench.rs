@@ -166,8 +166,8 @@ impl Length {
         check_rate(rate, duration_ms)?;
         match (operations, duration_ms) {
             (Some(_), Some(_)) => {
-                Err(OptionError::invalid("--rate", "a rate, --operations and --duration do not go together")
-                    .hint("any two of them say what the third is"))
+                Err(OptionError::invalid("--rate", "a rate, a number of operations and a duration do not go together")
+                    .hint("leave out --rate, --operations or --duration"))
             }
             (_, Some(duration_ms)) => {
                 let expected = Some(rate * duration_ms as f64 / 1000.0);

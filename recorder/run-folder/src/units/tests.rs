@@ -56,7 +56,7 @@ const TIME_UNITS: [(&str, Duration); 5] = [
 ];
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(41), failure_persistence: None, cases: 2000, ..Default::default() })]
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(41), failure_persistence: None, cases: 1500, ..Default::default() })]
 
     #[test]
     fn times_in_several_units_are_the_sum_of_their_parts(

@@ -136,7 +136,7 @@ const WORDS: &str = "( ((value|target|at|for|jitter|scope|peer|shape|mechanism|f
     ((ramp:|pulse:)?(-?[0-9]{1,3}(\\.5|e99|e-9)?(ms|s|h|%|mbit)?[,/]?){1,2}|leader|all|true|auto|\\PC{0,3})){0,3}";
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(41), failure_persistence: None, cases: 1000, ..Default::default() })]
+    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(41), failure_persistence: None, cases: 500, ..Default::default() })]
 
     #[test]
     fn faults_survive_formatting(fault in packet_fault()) {

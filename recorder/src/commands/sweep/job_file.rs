@@ -10,7 +10,7 @@ use super::BETWEEN_RUNS_MS;
 use crate::cli::{Scheduler, SweepCommand};
 use crate::plan::sweep::{SweepPlan, length_ms};
 use crate::system::access_options;
-use crate::system::error::{Error, Result};
+use crate::system::error::{OptionError, Result};
 use crate::system::shell::{quoted, without};
 
 /// Options that concern the file, not the parts; both have a value.
@@ -29,9 +29,9 @@ pub(super) fn text(
 ) -> Result<String> {
     if let Some(folder) = typed.plan.as_deref().and_then(Path::parent).filter(|folder| !folder.as_os_str().is_empty()) {
         let folder = folder.display();
-        return Err(Error::usage(format!(
-            "--print: the parts look for the plan where they are started; go to {folder} and name the plan without its folder"
-        )));
+        return Err(OptionError::invalid("--print", "the parts look for the plan where they are started")
+            .hint(format!("go to {folder} and name the plan without its folder"))
+            .into());
     }
     let words = words(access_options::arguments());
     let command = words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");

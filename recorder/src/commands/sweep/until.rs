@@ -17,7 +17,7 @@ use run_folder::{Label, SweepManifest};
 use self::effects::{Effects, EffectsReader};
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
-use crate::system::error::{Error, Result, exit_code};
+use crate::system::error::{OptionError, Result, exit_code};
 use crate::system::{terminal, units};
 
 /// Number of repeats in the first stage.
@@ -28,9 +28,11 @@ const MOST: u32 = 30;
 /// Returns the largest number of repeats.
 pub(super) fn most(asked: Option<u32>) -> Result<u32> {
     match asked {
-        Some(repeat) if repeat < FIRST => Err(Error::usage(format!(
-            "--repeat {repeat}: with --until it is the most repeats, and {FIRST} are needed to judge how many more are"
-        ))),
+        Some(repeat) if repeat < FIRST => {
+            let cause =
+                format!("with --until it is the most repeats, and {FIRST} are needed to judge how many more are");
+            Err(OptionError::invalid("--repeat", cause).value(repeat).into())
+        }
         asked => Ok(asked.unwrap_or(MOST)),
     }
 }

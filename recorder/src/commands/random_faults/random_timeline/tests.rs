@@ -31,7 +31,7 @@ fn a_seed_makes_the_same_timelines_however_many() {
 
 #[test]
 fn what_is_typed_is_what_was_drawn() {
-    let places = Places { cluster: ClusterKind::Sandbox, ..Places::default() };
+    let places = Places { dir: "results".into(), cluster: ClusterKind::Sandbox, ..Places::default() };
     for timeline in many() {
         let planned = command_line::plan(&timeline, &places);
         let planned = planned.unwrap_or_else(|error| panic!("{timeline:?}: {error}"));
