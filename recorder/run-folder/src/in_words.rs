@@ -33,16 +33,9 @@ impl Condition {
             Target::AllButLeader => "every follower",
         };
         let names: Vec<&str> = manifest.fault_targets.iter().map(|&member| manifest.member_name(member)).collect();
-        let by_role = fault.effect.condition(role);
-        let by_name = match &names[..] {
-            [] => by_role.clone(),
-            _ if fault.follow_leader => by_role.clone(),
-            [name] => fault.effect.condition(name),
-            [first @ .., last] => {
-                let names = format!("{} and {last}", first.join(", "));
-                fault.effect.condition(&names).replacen(&format!("{names} was "), &format!("{names} were "), 1)
-            }
-        };
+        let by_role = fault.effect.condition(&[role]);
+        let by_name =
+            if names.is_empty() || fault.follow_leader { by_role.clone() } else { fault.effect.condition(&names) };
         Self { by_name, by_role }
     }
 }

@@ -95,8 +95,9 @@ pub struct SweepPlace {
 }
 
 /// The purpose of a run in a sweep.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Role {
     /// A fault whose effect is measured.
     Experiment,
@@ -111,24 +112,21 @@ pub enum Role {
 impl Role {
     /// The name in tables.
     pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Experiment => "experiment",
-            Self::Baseline => "baseline",
-            Self::Control => "control",
-            Self::Capacity => "capacity",
-        }
+        self.into()
     }
 }
 
 /// Whether a run is finished.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case", tag = "state")]
+#[strum(serialize_all = "snake_case")]
 pub enum Status {
     /// The recorder is running, or it was killed. Then `recorder recover` completes the folder.
     Running,
     /// Complete and valid.
     Finished,
     /// Ended, but not valid as an experiment.
+    #[strum(to_string = "failed: {reason}")]
     Failed {
         /// Why.
         reason: String,
@@ -136,16 +134,6 @@ pub enum Status {
         #[serde(default)]
         recovered: bool,
     },
-}
-
-impl std::fmt::Display for Status {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Running => f.write_str("running"),
-            Self::Finished => f.write_str("finished"),
-            Self::Failed { reason, .. } => write!(f, "failed: {reason}"),
-        }
-    }
 }
 
 /// How the times in the tables relate to the wall clock.

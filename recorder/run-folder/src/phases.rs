@@ -31,7 +31,8 @@ const NS_PER_S: f64 = 1e9;
 pub const GUARD_NS: i64 = 5_000_000;
 
 /// A part of a run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
 pub enum Phase {
     /// Before the run's time 0.
     WarmUp,
@@ -53,15 +54,8 @@ impl Phase {
     pub const ALL: [Self; 6] = [Self::WarmUp, Self::Before, Self::During, Self::After, Self::Edge, Self::All];
 
     /// The name in tables.
-    pub const fn as_str(self) -> &'static str {
-        match self {
-            Self::WarmUp => "warm_up",
-            Self::Before => "before",
-            Self::During => "during",
-            Self::After => "after",
-            Self::Edge => "edge",
-            Self::All => "all",
-        }
+    pub fn as_str(self) -> &'static str {
+        self.into()
     }
 }
 

@@ -1,8 +1,6 @@
 //! Defines a run by one value, [`RunSpec`]. The recorder runs it, the manifest contains it exactly as run, and
 //! `analyze` groups runs by its fields. Units are at the end of names.
 
-#[macro_use]
-mod as_typed;
 mod effect;
 mod etcd;
 mod fault;
@@ -12,6 +10,7 @@ use std::collections::BTreeSet;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
+use strum::{Display, IntoStaticStr};
 
 pub use self::effect::{Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
@@ -115,15 +114,6 @@ impl RunSpec {
     }
 }
 
-name_as_typed! {
-    Backend { Sandbox: "sandbox", Docker: "docker", Endpoints: "endpoints", Hosts: "hosts" }
-}
-
-display_as_typed! {
-    ClientPlace { Auto: "auto", Own: "own", Host: "host", Target: "target" }
-    Attachment { RoundRobin: "round-robin", Leader: "leader", Target: "target", HealthyFollower: "healthy-follower" }
-}
-
 /// The cluster of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ClusterSpec {
@@ -164,8 +154,9 @@ impl DatabaseSpec {
 }
 
 /// How the cluster's members are run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Backend {
     /// etcd processes in namespaces created by the recorder; needs neither Docker nor root.
     Sandbox,
@@ -177,9 +168,17 @@ pub enum Backend {
     Hosts,
 }
 
+impl Backend {
+    /// The name in options, manifests and tables.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
+}
+
 /// The place in the network where the clients' connections start.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum ClientPlace {
     /// The backend's default; resolved before a run begins, so never in a manifest.
     Auto,
@@ -192,6 +191,7 @@ pub enum ClientPlace {
     /// would be hit by default.
     Target,
     /// The network namespace of the member with this name.
+    #[strum(transparent)]
     Member(String),
 }
 
@@ -368,8 +368,9 @@ impl Default for Mix {
 }
 
 /// The members that the clients send requests to. Results differ up to seven-fold by it, so it is always recorded.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Attachment {
     /// Each operation goes to the next member.
     RoundRobin,
@@ -381,5 +382,6 @@ pub enum Attachment {
     /// The first follower that is not the fault's target.
     HealthyFollower,
     /// A member by name.
+    #[strum(transparent)]
     Member(String),
 }

@@ -4,6 +4,7 @@ mod checkpoint;
 mod cut_short;
 mod final_state;
 mod kill;
+mod names;
 mod older_files;
 mod recovery;
 mod round_trip;

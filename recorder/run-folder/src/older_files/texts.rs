@@ -84,13 +84,7 @@ fn metadata(folder: &RunFolder, manifest: &Manifest, totals: &Totals) -> String 
     let inject_at = seconds(fault.map(|fault| fault.at_ms));
     let duration = seconds(spec.workload.duration_ms);
     let concurrency = spec.workload.concurrency.to_string();
-    // Without the kind: `100ms`, `10%`.
-    let value = fault.and_then(|fault| {
-        let effect = fault.effect.to_string();
-        let (_, value) = effect.split_once(' ')?;
-        value.starts_with(|c: char| c.is_ascii_digit()).then(|| value.to_owned())
-    });
-    let value = value.unwrap_or_else(|| "none".to_owned());
+    let value = fault.and_then(|fault| fault.effect.describe_strength()).unwrap_or_else(|| "none".to_owned());
     let client_at = spec.workload.client_at.to_string();
     let ended = chrono::DateTime::from_timestamp_nanos(manifest.clock.ended_unix_ns);
     let lines = [

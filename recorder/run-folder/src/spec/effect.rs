@@ -5,6 +5,7 @@ use std::mem::take;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use super::etcd::Version;
 
@@ -174,7 +175,7 @@ impl Effect {
         Self::Delay { delay_us, jitter_us: 0, distribution: Distribution::Uniform }
     }
 
-    /// Returns the kind's name, whether it acts on packets, and what is wrong with a member `X` meanwhile.
+    /// Returns the kind's name, whether it acts on packets, and a template for [`Effect::condition`].
     fn description(self) -> (&'static str, bool, &'static str) {
         const PACKETS: bool = true;
         const MEMBER: bool = false;
@@ -183,25 +184,25 @@ impl Effect {
             Self::Loss { .. } => ("loss", PACKETS, "X's network lost packets"),
             Self::Gemodel { .. } => ("gemodel", PACKETS, "X's network lost packets"),
             Self::Rate { .. } => ("rate", PACKETS, "X had little bandwidth"),
-            Self::Partition => ("partition", PACKETS, "X was cut off"),
+            Self::Partition => ("partition", PACKETS, "X {was} cut off"),
             Self::Duplicate { .. } => ("duplicate", PACKETS, "X's network duplicated packets"),
             Self::Reorder { .. } => ("reorder", PACKETS, "X's network reordered packets"),
             Self::Corrupt { .. } => ("corrupt", PACKETS, "X's network corrupted packets"),
-            Self::Pause => ("pause", MEMBER, "X was paused"),
-            Self::Kill => ("kill", MEMBER, "X was down"),
+            Self::Pause => ("pause", MEMBER, "X {was} paused"),
+            Self::Kill => ("kill", MEMBER, "X {was} down"),
             Self::Cpu { .. } => ("cpu", MEMBER, "X had little CPU time"),
             Self::Fsync { .. } => ("fsync", MEMBER, "X's disk was slow"),
             Self::Pass => ("pass", PACKETS, "a control was on X"),
             Self::Null => ("null", PACKETS, "a control was on X"),
             Self::Maintain { task } => {
                 let (kind, condition) = match task {
-                    Maintenance::Defrag => ("defrag", "X was defragmented"),
+                    Maintenance::Defrag => ("defrag", "X {was} defragmented"),
                     Maintenance::Compact => ("compact", "the history was deleted through X"),
                     Maintenance::Snapshot => ("snapshot", "a backup was taken through X"),
                     Maintenance::MoveLeader => ("move-leader", "the leadership moved to X"),
                     Maintenance::Restart => ("restart", "X restarted"),
-                    Maintenance::Upgrade { .. } => ("upgrade", "X was upgraded"),
-                    Maintenance::Replace => ("replace", "X was replaced"),
+                    Maintenance::Upgrade { .. } => ("upgrade", "X {was} upgraded"),
+                    Maintenance::Replace => ("replace", "X {was} replaced"),
                 };
                 (kind, MEMBER, condition)
             }
@@ -231,10 +232,32 @@ impl Effect {
         matches!(self, Self::Maintain { task: Restart | Upgrade { .. } | Replace })
     }
 
-    /// What is wrong with a member while the fault is in force, as in `etcd1's disk was slow`.
-    pub fn condition(self, member: &str) -> String {
-        let (_, _, condition) = self.description();
-        condition.replacen('X', member, 1)
+    /// What is wrong with these members while the fault is in force, as in `etcd1's disk was slow`.
+    pub fn condition(self, members: &[&str]) -> String {
+        let (names, verb) = match members {
+            [first @ .., last] if !first.is_empty() => (format!("{} and {last}", first.join(", ")), "were"),
+            _ => (members.concat(), "was"),
+        };
+        let (_, _, template) = self.description();
+        template.replace("{was}", verb).replacen('X', &names, 1)
+    }
+
+    /// Describes its strength, as in `20ms ± 5ms`; `None` for kinds without one.
+    pub(crate) fn describe_strength(self) -> Option<String> {
+        let value = self.typed_value()?;
+        Some(match self {
+            Self::Rate { bit_per_s } => format!("{}mbit", bit_per_s as f64 / 1e6),
+            Self::Delay { jitter_us, distribution, .. } | Self::Fsync { jitter_us, distribution, .. }
+                if jitter_us > 0 =>
+            {
+                match distribution {
+                    Distribution::Uniform => format!("{value} ± {}", us_as_typed(jitter_us)),
+                    other => format!("{value} ± {} ({})", us_as_typed(jitter_us), other.as_str()),
+                }
+            }
+            Self::Gemodel { .. } => format!("{value} ({:.3}% lost)", self.severity()?),
+            _ => value,
+        })
     }
 
     /// Its strength as it is typed after `--value`; `None` of kinds without one.
@@ -298,34 +321,19 @@ pub fn us_as_typed(us: u64) -> String {
 
 impl std::fmt::Display for Effect {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match *self {
-            Self::Rate { bit_per_s } => return write!(f, "rate {}mbit", bit_per_s as f64 / 1e6),
-            Self::Pass => return f.write_str("pass-through"),
-            Self::Null => return f.write_str("null fault"),
-            _ => f.write_str(self.kind())?,
-        }
-        if let Some(value) = self.typed_value() {
-            write!(f, " {value}")?;
-        }
-        match *self {
-            Self::Delay { jitter_us, distribution, .. } | Self::Fsync { jitter_us, distribution, .. }
-                if jitter_us > 0 =>
-            {
-                write!(f, " ± {}", us_as_typed(jitter_us))?;
-                match distribution {
-                    Distribution::Uniform => Ok(()),
-                    other => write!(f, " ({})", other.as_str()),
-                }
-            }
-            Self::Gemodel { .. } => write!(f, " ({:.3}% lost)", self.severity().unwrap_or(0.0)),
-            _ => Ok(()),
+        match (self, self.describe_strength()) {
+            (Self::Pass, _) => f.write_str("pass-through"),
+            (Self::Null, _) => f.write_str("null fault"),
+            (_, Some(strength)) => write!(f, "{} {strength}", self.kind()),
+            (_, None) => f.write_str(self.kind()),
         }
     }
 }
 
 /// The distribution of a delay's jitter, with netem's meaning of these names.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum, IntoStaticStr)]
 #[serde(rename_all = "lowercase")]
+#[strum(serialize_all = "lowercase")]
 pub enum Distribution {
     /// Each deviation up to the jitter with the same probability.
     #[default]
@@ -337,6 +345,13 @@ pub enum Distribution {
     /// A quarter normal, three quarters Pareto.
     #[value(name = "paretonormal")]
     ParetoNormal,
+}
+
+impl Distribution {
+    /// The name in options, manifests and tables.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
 }
 
 /// The unit of the severity of a kind of fault, and which direction is worse.
@@ -393,6 +408,8 @@ mod tests {
             (Effect::delay(1500).severity(), Effect::delay(1500).without_severity()),
             (Some(1.5), Effect::delay(0))
         );
-        assert_eq!(Effect::Kill.condition("etcd1"), "etcd1 was down");
+        assert_eq!(Effect::Kill.condition(&["etcd1"]), "etcd1 was down");
+        assert_eq!(Effect::Kill.condition(&["a", "b", "c"]), "a, b and c were down");
+        assert_eq!(Effect::Null.condition(&["a", "b"]), "a control was on a and b");
     }
 }

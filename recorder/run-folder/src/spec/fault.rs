@@ -2,20 +2,9 @@
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
+use strum::{Display, IntoStaticStr};
 
-use super::effect::{Distribution, Effect};
-
-name_as_typed! {
-    Mechanism {
-        Queue: "queue", Netem: "netem", Signals: "signals", Cgroup: "cgroup", Seccomp: "seccomp", Engine: "engine", Request: "request"
-    }
-    Distribution { Uniform: "uniform", Normal: "normal", Pareto: "pareto", ParetoNormal: "paretonormal" }
-}
-
-display_as_typed! {
-    Target { Leader: "leader", Follower: "follower", All: "all", AllButLeader: "all-but-leader" }
-    Peer { Leader: "leader", OtherFollower: "other-follower" }
-}
+use super::effect::Effect;
 
 /// A slow fault and its window, `[at_ms, at_ms + for_ms)`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -158,14 +147,16 @@ impl std::fmt::Display for Shape {
 }
 
 /// The members that a fault hits; resolved when it is injected, not at the start of the run.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Target {
     /// The member that leads when the fault is injected.
     Leader,
     /// The second member unless it leads, then the next one.
     Follower,
     /// A member by name.
+    #[strum(transparent)]
     Member(String),
     /// Every member.
     All,
@@ -174,8 +165,9 @@ pub enum Target {
 }
 
 /// The other member of a fault that hits one link between members; resolved when the fault is injected.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "kebab-case")]
 pub enum Peer {
     /// The member that leads.
     Leader,
@@ -183,6 +175,7 @@ pub enum Peer {
     /// member the clients use, so this link serves as a control.
     OtherFollower,
     /// A member by name.
+    #[strum(transparent)]
     Member(String),
 }
 
@@ -211,8 +204,9 @@ pub enum Direction {
 }
 
 /// How a fault is produced.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum, IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Mechanism {
     /// The user-space queue shaper: works on every kernel, with netem's meaning of delay and loss.
     Queue,
@@ -228,6 +222,13 @@ pub enum Mechanism {
     Engine,
     /// Requests to etcd, and restarts (maintenance).
     Request,
+}
+
+impl Mechanism {
+    /// The name in options, manifests and tables.
+    pub fn as_str(self) -> &'static str {
+        self.into()
+    }
 }
 
 mod mechanism_or_auto {
