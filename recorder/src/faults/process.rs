@@ -14,6 +14,7 @@ mod signals;
 mod tests;
 mod watch;
 
+use itertools::Itertools;
 use run_folder::spec::Effect;
 
 use self::proc::Proc;
@@ -131,7 +132,7 @@ impl Fault for ProcessFaults {
     }
 
     fn commands(&self) -> String {
-        self.faults.iter().map(|fault| fault.commands()).collect::<Vec<_>>().join("\n")
+        self.faults.iter().map(|fault| fault.commands()).join("\n")
     }
 
     fn set_strength(&mut self, strength: f64) -> Result<()> {

@@ -7,6 +7,8 @@ use std::io::{Read as _, Write as _};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
+use itertools::Itertools;
+
 use crate::system::error::{Error, Result};
 use crate::system::programs;
 
@@ -74,8 +76,8 @@ impl StartedTool {
         let status = self.child.wait().map_err(|error| self.tool.failed(error))?;
         if !status.success() {
             // The last line of `tc` only counts the errors.
-            let lines: Vec<_> = message.trim().lines().filter(|line| !line.starts_with("Command failed")).collect();
-            return Err(self.tool.failed(lines.join("; ")));
+            let problem = message.trim().lines().filter(|line| !line.starts_with("Command failed")).join("; ");
+            return Err(self.tool.failed(problem));
         }
         written.and(read.map(drop)).map_err(|error| self.tool.failed(error))
     }

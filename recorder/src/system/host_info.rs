@@ -3,6 +3,7 @@
 use std::fs;
 use std::path::Path;
 
+use procfs::process::Process;
 use run_folder::manifest::Host;
 use sha2::{Digest, Sha256};
 
@@ -31,6 +32,7 @@ fn id() -> String {
 
 /// Returns the one-minute load average.
 pub fn load_average() -> f64 {
+    // procfs parses it as an f32, which would put 0.52 into the manifest as 0.5199999809.
     let text = fs::read_to_string("/proc/loadavg").unwrap_or_default();
     text.split(' ').next().and_then(|first| first.parse().ok()).unwrap_or(0.0)
 }
@@ -69,10 +71,8 @@ pub fn file_system(path: &Path) -> String {
 pub fn own_usage() -> (u64, u64) {
     let time = nix::time::clock_gettime(nix::time::ClockId::CLOCK_PROCESS_CPUTIME_ID);
     let cpu_ns = time.map_or(0, |time| (time.tv_sec() * 1_000_000_000 + time.tv_nsec()).unsigned_abs());
-    let statm = fs::read_to_string("/proc/self/statm").unwrap_or_default();
-    let pages: u64 = statm.split(' ').nth(1).and_then(|pages| pages.parse().ok()).unwrap_or(0);
-    let page_bytes = nix::unistd::sysconf(nix::unistd::SysconfVar::PAGE_SIZE).ok().flatten().unwrap_or(4096);
-    (cpu_ns, pages * page_bytes.unsigned_abs())
+    let pages = Process::myself().and_then(|process| process.statm()).map_or(0, |statm| statm.resident);
+    (cpu_ns, pages * procfs::page_size())
 }
 
 /// CPU use of all threads with one name since their start.
@@ -86,23 +86,15 @@ pub struct ThreadTimes {
 
 /// Returns the CPU use of this process's threads named `name`; `None` without any, or without scheduler statistics.
 pub fn thread_times(name: &str) -> Option<ThreadTimes> {
-    let tasks = fs::read_dir("/proc/self/task").ok()?.filter_map(std::result::Result::ok);
     let mut times = ThreadTimes { threads: 0, wanted_ns: 0 };
-    for task in tasks {
-        let read = |file| fs::read_to_string(task.path().join(file)).unwrap_or_default();
-        if read("comm").trim_end() == name {
+    for task in Process::myself().ok()?.tasks().ok()?.flatten() {
+        if task.stat().is_ok_and(|stat| stat.comm == name) {
+            let schedstat = task.schedstat().ok()?;
             times.threads += 1;
-            times.wanted_ns += wanted_ns(&read("schedstat"))?;
+            times.wanted_ns += schedstat.sum_exec_runtime + schedstat.run_delay;
         }
     }
     (times.threads > 0).then_some(times)
-}
-
-/// Returns the time in which a thread ran or waited for a CPU, from its `schedstat`: nanoseconds on a CPU, nanoseconds
-/// of waiting for one, and number of time slices (Documentation/scheduler/sched-stats.rst).
-fn wanted_ns(schedstat: &str) -> Option<u64> {
-    let mut fields = schedstat.split_whitespace().map(|field| field.parse::<u64>().ok());
-    Some(fields.next()?? + fields.next()??)
 }
 
 fn field(file: &str, name: &str) -> String {
@@ -114,13 +106,6 @@ fn field(file: &str, name: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn schedstat_is_running_and_waiting() {
-        assert_eq!(wanted_ns("1500 500 7\n"), Some(2_000));
-        assert_eq!(wanted_ns(""), None);
-        assert_eq!(wanted_ns("1500\n"), None);
-    }
 
     #[test]
     fn a_thread_that_works_shows_and_one_that_sleeps_does_not() {

@@ -1,5 +1,8 @@
 //! Reads the state and the start time of a process from `/proc`.
 
+use procfs::FromRead;
+use procfs::process::Stat;
+
 /// A process at the moment of the call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ProcessStat {
@@ -12,11 +15,8 @@ pub struct ProcessStat {
 impl ProcessStat {
     /// Returns `None` without such a process.
     pub fn of(pid: i32) -> Option<Self> {
-        let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-        // The second field is the program's name in parentheses, which may contain anything; the start time is the 22nd.
-        let mut fields = stat.rsplit_once(')')?.1.split_whitespace();
-        let state = fields.next()?.chars().next()?;
-        Some(Self { state, start_ticks: fields.nth(18)?.parse().ok()? })
+        let stat = Stat::from_file(format!("/proc/{pid}/stat")).ok()?;
+        Some(Self { state: stat.state, start_ticks: stat.starttime })
     }
 
     /// Whether it has ended, and its parent has not asked for its exit code yet.

@@ -4,6 +4,9 @@ use std::fs::OpenOptions;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
+use procfs::process::{MountInfo, Process};
+use procfs::{FromRead, ProcessCGroups};
+
 use crate::system::error::{Error, Result};
 
 /// Search depth for groups; systemd nests them five deep, containers in containers a few more.
@@ -25,25 +28,21 @@ pub(super) struct Hierarchy {
 impl Hierarchy {
     /// Finds this machine's hierarchy.
     pub(super) fn find() -> Result<Self> {
-        let mounts = std::fs::read_to_string("/proc/self/mountinfo")
+        let mounts = Process::myself()
+            .and_then(|process| process.mountinfo())
             .map_err(|error| Error::environment(format!("/proc/self/mountinfo: {error}")))?;
         // A controller is in one hierarchy only; later mounts hide earlier ones.
         let has_cpu = |found: &Self| !found.is_unified || lists(&found.mount.join("cgroup.controllers"), "cpu");
-        mounts.lines().rev().filter_map(Self::of_mount).find(has_cpu).ok_or_else(|| {
+        mounts.into_iter().rev().filter_map(Self::from_mount).find(has_cpu).ok_or_else(|| {
             Error::environment("no control groups that divide CPU time (controller cpu) are mounted here")
         })
     }
 
-    /// Parses a line of `/proc/self/mountinfo`; `None` for other mounts.
-    fn of_mount(line: &str) -> Option<Self> {
-        let (mount, system) = line.split_once(" - ")?;
-        let (mount, system): (Vec<_>, Vec<_>) = (mount.split(' ').collect(), system.split(' ').collect());
-        let is_unified = match *system.first()? {
-            "cgroup2" => true,
-            "cgroup" if system.get(2)?.split(',').any(|option| option == "cpu") => false,
-            _ => return None,
-        };
-        Some(Self { is_unified, mount: PathBuf::from(mount.get(4)?), root: (*mount.get(3)?).to_owned() })
+    /// Returns `None` for other mounts.
+    fn from_mount(mount: MountInfo) -> Option<Self> {
+        let is_unified = mount.fs_type == "cgroup2";
+        let is_version_1 = mount.fs_type == "cgroup" && mount.super_options.contains_key("cpu");
+        (is_unified || is_version_1).then_some(Self { is_unified, mount: mount.mount_point, root: mount.root })
     }
 
     /// Returns the folder of the group that a process is in.
@@ -52,23 +51,24 @@ impl Hierarchy {
     /// [`Error::Environment`] when the group is outside of the mounted part.
     pub(super) fn folder_of(&self, pid: i32) -> Result<PathBuf> {
         let file = format!("/proc/{pid}/cgroup");
-        let groups = std::fs::read_to_string(&file).map_err(|error| Error::environment(format!("{file}: {error}")))?;
+        let groups =
+            ProcessCGroups::from_file(&file).map_err(|error| Error::environment(format!("{file}: {error}")))?;
         let path = self.path_in(&groups);
         path.filter(|folder| folder.is_dir()).ok_or_else(|| {
             Error::environment(format!("{file}: its control group cannot be seen in {}", self.mount.display()))
         })
     }
 
-    /// Returns the folder for this hierarchy's line in the text of `/proc/PID/cgroup`.
-    fn path_in(&self, groups: &str) -> Option<PathBuf> {
-        let path = groups.lines().find_map(|line| {
-            let mut fields = line.splitn(3, ':').skip(1);
-            let (controllers, path) = (fields.next()?, fields.next()?);
-            let is_this =
-                if self.is_unified { controllers.is_empty() } else { controllers.split(',').any(|it| it == "cpu") };
-            is_this.then_some(path)
+    /// Returns the folder for this hierarchy's entry in `/proc/PID/cgroup`.
+    fn path_in(&self, groups: &ProcessCGroups) -> Option<PathBuf> {
+        let group = groups.into_iter().find(|group| {
+            if self.is_unified {
+                group.controllers.is_empty()
+            } else {
+                group.controllers.iter().any(|name| name == "cpu")
+            }
         })?;
-        let below = Path::new(path).strip_prefix(&self.root).ok()?;
+        let below = Path::new(&group.pathname).strip_prefix(&self.root).ok()?;
         // `..` would be outside of the namespace.
         below.components().all(|part| matches!(part, std::path::Component::Normal(_))).then(|| self.mount.join(below))
     }
@@ -146,15 +146,22 @@ fn lists(file: &Path, word: &str) -> bool {
 mod tests {
     use super::*;
 
+    fn parse_mount(line: &str) -> Option<Hierarchy> {
+        Hierarchy::from_mount(MountInfo::from_line(line).unwrap())
+    }
+
+    fn parse_groups(text: &str) -> ProcessCGroups {
+        ProcessCGroups::from_read(text.as_bytes()).unwrap()
+    }
+
     #[test]
     fn hierarchies_are_told_by_their_mounts() {
-        let older = Hierarchy::of_mount(
-            "33 25 0:29 / /sys/fs/cgroup/cpu,cpuacct rw,nosuid shared:9 - cgroup cgroup rw,cpu,cpuacct",
-        );
+        let older =
+            parse_mount("33 25 0:29 / /sys/fs/cgroup/cpu,cpuacct rw,nosuid shared:9 - cgroup cgroup rw,cpu,cpuacct");
         let mount = PathBuf::from("/sys/fs/cgroup/cpu,cpuacct");
         assert_eq!(older, Some(Hierarchy { is_unified: false, mount, root: "/".into() }));
-        assert_eq!(Hierarchy::of_mount("34 25 0:30 / /sys/fs/cgroup/cpuset rw - cgroup cgroup rw,cpuset"), None);
-        let unified = Hierarchy::of_mount("26 25 0:23 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw,nsdelegate");
+        assert_eq!(parse_mount("34 25 0:30 / /sys/fs/cgroup/cpuset rw - cgroup cgroup rw,cpuset"), None);
+        let unified = parse_mount("26 25 0:23 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw,nsdelegate");
         let mount = PathBuf::from("/sys/fs/cgroup");
         assert_eq!(unified, Some(Hierarchy { is_unified: true, mount, root: "/".into() }));
     }
@@ -163,14 +170,17 @@ mod tests {
     fn a_process_is_found_in_what_is_mounted() {
         let (mount, root) = (PathBuf::from("/sys/fs/cgroup/cpu"), "/docker/abc".to_owned());
         let older = Hierarchy { is_unified: false, mount, root };
-        let path = |groups| older.path_in(groups).map(|path| path.display().to_string());
+        let path = |groups| older.path_in(&parse_groups(groups)).map(|path| path.display().to_string());
         assert_eq!(path("5:cpuset:/x\n4:cpuacct,cpu:/docker/abc/m\n0::/u"), Some("/sys/fs/cgroup/cpu/m".into()));
         assert_eq!(path("4:cpu:/docker/abc"), Some("/sys/fs/cgroup/cpu/".into()));
         assert_eq!(path("4:cpu:/docker/other"), None, "outside of what is mounted");
         assert_eq!(path("4:cpu:/docker/abc/../other"), None, "outside of the namespace");
         assert_eq!(path("5:cpuset:/x"), None);
         let unified = Hierarchy { is_unified: true, mount: "/sys/fs/cgroup".into(), root: "/".into() };
-        assert_eq!(unified.path_in("4:cpu:/a\n0::/user.slice/s"), Some("/sys/fs/cgroup/user.slice/s".into()));
+        assert_eq!(
+            unified.path_in(&parse_groups("4:cpu:/a\n0::/user.slice/s")),
+            Some("/sys/fs/cgroup/user.slice/s".into())
+        );
     }
 
     #[test]

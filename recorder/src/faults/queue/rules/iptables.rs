@@ -1,5 +1,7 @@
 //! Writes rules for `iptables-restore` and `ip6tables-restore`, in the mangle table.
 
+use itertools::Itertools;
+
 use super::{CHAIN_PREFIX, Chains, Family, Syntax};
 use crate::faults::protocol::{Hook, Way};
 
@@ -50,7 +52,7 @@ fn remove(chains: &Chains) -> String {
 fn commands(chains: &Chains) -> String {
     let rules =
         chains.lines(|number| rule(chains, number)) + &chains.lines(|number| format!("-A {}", place(chains, number)));
-    rules.lines().map(|line| format!("{} -t mangle {line}", program(chains.family))).collect::<Vec<_>>().join("\n")
+    rules.lines().map(|line| format!("{} -t mangle {line}", program(chains.family))).join("\n")
 }
 
 fn rule(chains: &Chains, number: usize) -> String {
@@ -60,7 +62,7 @@ fn rule(chains: &Chains, number: usize) -> String {
         Way::Ingress => ("-d", "-s"),
     };
     let peer = selector.peer.map_or_else(String::new, |peer| format!(" {others} {peer}"));
-    let ports = selector.ports.iter().map(u16::to_string).collect::<Vec<_>>().join(",");
+    let ports = selector.ports.iter().join(",");
     let packets = match (selector.hook, selector.way) {
         (Hook::Loopback, Way::Egress) => format!("-p tcp -m multiport --sports {ports}"),
         (Hook::Loopback, Way::Ingress) => format!("-p tcp -m multiport --dports {ports}"),

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools;
+
 use super::{Chains, Family, Syntax};
 use crate::faults::protocol::{Hook, Way};
 
@@ -55,7 +57,7 @@ fn rules(chains: &Chains, number: usize) -> Vec<String> {
         true => format!("counter queue flags bypass to {}", chains.queue(number)),
         false => "counter return".to_owned(),
     };
-    let ports = selector.ports.iter().map(u16::to_string).collect::<Vec<_>>().join(", ");
+    let ports = selector.ports.iter().join(", ");
     let ends: &[&str] = match (selector.hook, selector.way) {
         (Hook::Loopback, Way::Egress) => &["sport"],
         (Hook::Loopback, Way::Ingress) => &["dport"],
@@ -107,7 +109,7 @@ fn remove(chains: &Chains) -> String {
 
 fn commands(chains: &Chains) -> String {
     let all = create(chains) + &hook(chains);
-    all.lines().map(|line| format!("nft {line}")).collect::<Vec<_>>().join("\n")
+    all.lines().map(|line| format!("nft {line}")).join("\n")
 }
 
 /// Returns the rules of the recorder's tables in the output of `nft list ruleset`: table, chain and rule.
