@@ -36,7 +36,7 @@ use crate::system::error::{Error, Result};
 use crate::system::signals::{Signals, first_signal, unless_interrupted};
 use crate::system::stall_detector::StallDetector;
 use crate::system::terminal;
-use crate::workload::{Workload, final_state};
+use crate::workload::{Workloads, final_state};
 
 /// Time to set everything up between the start of the clock and the first operation.
 const SETUP_TIME: Duration = Duration::from_millis(100);
@@ -167,7 +167,7 @@ async fn execute(
     let route = Arc::new(start::route(spec, cluster, reachable_leader.unwrap_or(0)));
     let sink = recording.sink();
     // If a signal interrupts these, dropping the cluster's clients ends their requests.
-    let preparing = Workload::prepare(spec, cluster, route.clone(), sink.clone());
+    let preparing = Workloads::prepare(spec, cluster, route.clone(), sink.clone());
     let workload = unless_interrupted(&setting.signals, preparing).await?;
     manifest.warnings.extend_from_slice(workload.notes());
     let revision_before = unless_interrupted(&setting.signals, final_state::revision(spec, cluster)).await?;

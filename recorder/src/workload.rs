@@ -1,17 +1,17 @@
-//! Generates the load: operations become due ([`closed`], [`open`]), get a kind, key and value
-//! ([`operation_generator`]) and a member ([`route`]), are sent, again if need be ([`attempts`]), and classified
-//! ([`client`], [`outcome`]).
-//! [`saturation`] detects whether the generator itself was the limit. Before the load, keys are read and filled
-//! ([`initial_keys`]), and the database may be filled ([`database`]). Beside it, other clients keep [`leases`] alive
-//! ([`renewed`]), compete for a lock ([`locks`]) and watch the keys ([`watches`]), each with dedicated [`connections`].
-//! After it, the keys' final values are read ([`final_state`]), and they are removed from external clusters
-//! ([`cleanup`]).
+//! Generates the load. Each kind of load is a [`Workload`]: the mix of [`requests`], and concurrently with it clients
+//! that keep [`leases`] alive ([`renewed`]), compete for a lock ([`locks`]) and watch the keys ([`watches`]), each with
+//! dedicated [`connections`].
+//!
+//! Before the load, the database may be filled ([`database`]). [`saturation`] detects whether the generator itself was
+//! the limit. After the load, the keys' final values are read ([`final_state`]), and they are removed from external
+//! clusters ([`cleanup`]).
 
 mod attempts;
 pub mod cleanup;
 pub mod client;
 mod closed;
 mod connections;
+mod context;
 pub mod database;
 mod failover;
 pub mod final_state;
@@ -24,199 +24,128 @@ pub mod operation_generator;
 mod outcome;
 mod pacer;
 mod renewed;
+mod requests;
 pub mod route;
 pub mod saturation;
 mod schedule;
 mod watches;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicI64, Ordering};
 
-use futures_util::future::OptionFuture;
-use run_folder::operation::Kind;
-use run_folder::spec::{Pacing, WorkloadSpec};
-use run_folder::{Operation, RunSpec};
+use futures_util::future::{LocalBoxFuture, join_all};
+use run_folder::RunSpec;
 use tokio::sync::watch;
+use tracing::debug;
 
 use crate::cluster::Cluster;
 use crate::recording::RowSink;
-use crate::system::clock::{RunClock, ms_to_ns};
-use crate::system::error::{Error, Result};
+use crate::system::clock::RunClock;
+use crate::system::error::Result;
 use crate::system::terminal;
-use client::{Clients, Due};
 use connections::ConnectionPool;
-use known_revisions::KnownRevisions;
+use context::Context;
 use leases::Leases;
 use locks::Candidates;
 use operation_generator::OperationGenerator;
+use requests::Requests;
 use route::Route;
 use saturation::Effort;
 use watches::{Watchers, Writes};
 
-/// A prepared workload. Everything slow is done before time is measured.
-pub struct Workload {
-    spec: WorkloadSpec,
-    seed: u64,
-    draws: OperationGenerator,
+/// One kind of load on the cluster. To add one, implement this trait and add a line to [`Workloads::prepare`].
+trait Workload {
+    /// Does everything slow before the run's clock starts. Returns `None` if the run has no such load. The result is
+    /// dropped without being run if the run fails or is interrupted before its start.
+    async fn prepare(setup: &mut Setup<'_>) -> Result<Option<Self>>
+    where
+        Self: Sized;
+
+    /// Runs until the end of the run or [`Context::stopping`], writes its rows, and cleans up.
+    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>>;
+}
+
+/// What workloads share while they are prepared.
+struct Setup<'a> {
+    spec: &'a RunSpec,
+    cluster: &'a Cluster,
     route: Arc<Route>,
-    clients: Clients,
-    seen: KnownRevisions,
-    others: OtherClients,
-    writes: Writes,
-    sink: RowSink,
-    /// Notes on its preparation, in sentences.
+    pool: ConnectionPool,
+    draws: Arc<OperationGenerator>,
+    writes: Arc<Writes>,
+    /// Warnings for the terminal and the manifest.
     notes: Vec<String>,
 }
 
-/// Clients beside those of the mix.
-#[derive(Default)]
-struct OtherClients {
-    leases: Option<Leases>,
-    candidates: Option<Candidates>,
-    watchers: Option<Watchers>,
+impl Setup<'_> {
+    async fn prepare<W: Workload + 'static>(&mut self) -> Result<Option<Box<dyn Workload>>> {
+        let Some(workload) = W::prepare(self).await? else { return Ok(None) };
+        debug!(workload = std::any::type_name::<W>(), "prepared");
+        Ok(Some(Box::new(workload)))
+    }
 }
 
-/// State shared by all operations of a running workload.
-struct RunningWorkload {
-    workload: Workload,
-    clock: RunClock,
-    stop: watch::Receiver<bool>,
-    next_op_id: AtomicI64,
-    /// The same for operations of the mix alone.
-    next_number: AtomicI64,
+/// The prepared workloads of a run.
+pub struct Workloads {
+    workloads: Vec<Box<dyn Workload>>,
+    spec: RunSpec,
+    sink: RowSink,
+    notes: Vec<String>,
 }
 
-impl Workload {
-    /// Prepares the workload of `spec` against `cluster`.
+impl Workloads {
+    /// Prepares the workloads of `spec` against `cluster`.
     pub async fn prepare(spec: &RunSpec, cluster: &Cluster, route: Arc<Route>, sink: RowSink) -> Result<Self> {
-        let mut pool = ConnectionPool::new(cluster, &spec.workload).await?;
-        let others = OtherClients {
-            leases: Leases::prepare(cluster, &spec.workload, &mut pool).await?,
-            candidates: Candidates::prepare(cluster, &spec.workload, &mut pool).await?,
-            watchers: Watchers::prepare(cluster, spec, &mut pool).await?,
-        };
-        let (seed, spec) = (spec.seed, spec.workload.clone());
-        let looks_at_keys = spec.filled || spec.mix.txn > 0;
-        let workload = Arc::new(Self {
-            draws: OperationGenerator::new(seed, &spec),
-            route,
-            clients: Clients::of(cluster, &spec).await?,
-            seen: KnownRevisions::new(&spec),
-            others,
-            writes: Writes::new(spec.watchers),
-            sink,
-            notes: Vec::new(),
-            seed,
+        let mut setup = Setup {
             spec,
-        });
-        let mut notes = match looks_at_keys {
-            true => {
-                cluster.client.run(initial_keys::take(workload.clone(), workload.clients.kv_clients().await?)).await?
-            }
-            false => Vec::new(),
+            cluster,
+            route,
+            pool: ConnectionPool::new(cluster, &spec.workload).await?,
+            draws: Arc::new(OperationGenerator::new(spec.seed, &spec.workload)),
+            writes: Arc::new(Writes::new(spec.workload.watchers)),
+            notes: Vec::new(),
         };
-        notes.extend(pool.warning);
-        notes.extend(connections::keepalive_warning(&workload.spec));
+        let others = [
+            setup.prepare::<Leases>().await?,
+            setup.prepare::<Candidates>().await?,
+            setup.prepare::<Watchers>().await?,
+        ];
+        // Prepared last, so that no key is filled for a run that is refused. Started first, so that they do not wait
+        // behind thousands of other clients.
+        let requests = setup.prepare::<Requests>().await?;
+        let workloads = std::iter::once(requests).chain(others).flatten().collect();
+        let mut notes = setup.notes;
+        notes.extend(setup.pool.warning);
+        notes.extend(connections::keepalive_warning(&spec.workload));
         for note in &notes {
             terminal::line(format_args!("warning: {note}"));
         }
-        let workload = Arc::into_inner(workload).ok_or_else(|| Error::run("a task that fills keys does not end"))?;
-        Ok(Self { notes, ..workload })
+        Ok(Self { workloads, spec: spec.clone(), sink, notes })
     }
 
-    /// Returns notes on its preparation, in sentences.
+    /// Returns notes on their preparation, in sentences.
     pub fn notes(&self) -> &[String] {
         &self.notes
     }
 
-    /// Runs the workload from the clients' location, warm-up first, until every operation that became due has its row;
-    /// `stop` turning true ends it early. Returns the time after which no operation could become due, in nanoseconds after
+    /// Runs the workloads from the clients' location, warm-up first, until every operation that became due has its row;
+    /// `stop` turning true ends them early. Returns the time after which no request could become due, in nanoseconds after
     /// time 0.
-    pub async fn execute(mut self, cluster: &Cluster, clock: RunClock, stop: watch::Receiver<bool>) -> Result<i64> {
-        let (pacing, sink, others) = (self.spec.pacing, self.sink.clone(), std::mem::take(&mut self.others));
-        let (next_op_id, next_number) = (AtomicI64::new(0), AtomicI64::new(0));
-        let course = Arc::new(RunningWorkload { workload: self, clock, stop, next_op_id, next_number });
-        let (end_operations, operations_ended) = watch::channel(false);
-        let others = others.run(cluster, &course, &operations_ended);
-        let operations = async {
-            let ended = match pacing {
-                Pacing::Closed => closed::execute(course.clone(), &cluster.client).await,
-                Pacing::Even | Pacing::Constant | Pacing::Poisson => {
-                    open::execute(course.clone(), &cluster.client).await
-                }
-            };
-            end_operations.send_replace(true);
-            ended
-        };
+    pub async fn execute(self, cluster: &Cluster, clock: RunClock, stop: watch::Receiver<bool>) -> Result<i64> {
+        let context = Arc::new(Context::new(self.spec, clock, self.sink, stop));
         let mut work = std::pin::pin!(async {
-            let (end_ns, others) = tokio::join!(operations, others);
-            others.and(end_ns)
+            let results = join_all(self.workloads.into_iter().map(|workload| workload.run(cluster, &context))).await;
+            debug!(?results, stopped = context.stopped(), "the workloads have ended");
+            results.into_iter().collect::<Result<()>>()?;
+            Ok(context.requests_ended().await)
         });
         tokio::select! {
             ended = &mut work => return ended,
-            () = clock.sleep_until(0) => {}
+            () = clock.sleep_until(0) => debug!("the warm-up is over"),
         }
-        // The warm-up is over. The CPU use is read on the caller's thread, not on the measured ones.
+        // The CPU use is read on the caller's thread, not on the measured ones.
         let at_zero = Effort::now(clock);
         let ended = work.await;
-        sink.live().set_busy_percent(Effort::now(clock).busy_percent_since(&at_zero));
+        context.sink.live().set_busy_percent(Effort::now(clock).busy_percent_since(&at_zero));
         ended
-    }
-}
-
-impl OtherClients {
-    /// Runs them until the workload is over.
-    async fn run(
-        self,
-        cluster: &Cluster,
-        workload: &Arc<RunningWorkload>,
-        operations_ended: &watch::Receiver<bool>,
-    ) -> Result<()> {
-        let leases = self.leases.map(|leases| leases.keep(cluster, workload));
-        let lock = self.candidates.map(|candidates| candidates.compete(cluster, workload));
-        let watches = self.watchers.map(|watchers| watchers.watch(cluster, workload, operations_ended));
-        let (leases, lock, watches) =
-            tokio::join!(OptionFuture::from(leases), OptionFuture::from(lock), OptionFuture::from(watches));
-        [leases, lock, watches].into_iter().flatten().collect()
-    }
-}
-
-impl RunningWorkload {
-    fn spec(&self) -> &WorkloadSpec {
-        &self.workload.spec
-    }
-
-    fn deadline_ns(&self) -> i64 {
-        ms_to_ns(self.spec().deadline_ms)
-    }
-
-    /// Returns the end of the workload's duration, which every run with leases or a lock has.
-    fn end_ns(&self) -> i64 {
-        ms_to_ns(self.spec().duration_ms.unwrap_or(0))
-    }
-
-    /// Returns a row that is not of the mix, to be completed.
-    fn row_of_other(&self, kind: Kind, worker: u32, endpoint: u8, intended_ns: i64) -> Operation {
-        Operation::due(self.next_op_id(), worker as i32, kind, intended_ns, endpoint)
-    }
-
-    /// Returns the next operation, due at `intended_ns`.
-    fn due(&self, worker: i32, intended_ns: i64) -> Due {
-        let (op_id, number) = (self.next_op_id(), self.next_number.fetch_add(1, Ordering::Relaxed));
-        Due { op_id, number, worker, intended_ns, endpoint: self.workload.route.endpoint(number) }
-    }
-
-    fn next_op_id(&self) -> i64 {
-        self.next_op_id.fetch_add(1, Ordering::Relaxed)
-    }
-
-    fn stopped(&self) -> bool {
-        *self.stop.borrow()
-    }
-
-    /// Returns when the workload has to stop.
-    async fn stopping(&self) {
-        // An error means that the run has ended already.
-        let _ = self.stop.clone().wait_for(|stop| *stop).await;
     }
 }

@@ -11,7 +11,7 @@ use recorder::run::timeline::probe::Probes;
 use recorder::system::clock::RunClock;
 use recorder::system::error::{Error, Result};
 use recorder::system::{host_info, terminal};
-use recorder::workload::Workload;
+use recorder::workload::Workloads;
 use recorder::workload::route::Route;
 use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, Scope, WorkloadSpec,
@@ -94,7 +94,7 @@ pub(crate) async fn record(cluster: &Cluster, place: &Path, workload: WorkloadSp
     let folder = RunFolder::create(place, &spec.label, chrono::Utc::now())?;
     let recording = Recording::start(&folder)?;
     let route = Arc::new(Route::RoundRobin(cluster.members.len()));
-    let workload = Workload::prepare(&spec, cluster, route, recording.sink().clone()).await?;
+    let workload = Workloads::prepare(&spec, cluster, route, recording.sink().clone()).await?;
     let clock = RunClock::starting_in(lead);
     let (_stop, stopped) = watch::channel(false);
     let probes = Probes::start(cluster, &[Scope::All], &[], clock, recording.sink());

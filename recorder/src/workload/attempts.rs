@@ -11,18 +11,18 @@ use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Outcome};
 use run_folder::spec::{OnTimeout, TimeoutSpec};
 
-use super::RunningWorkload;
 use super::client::Due;
+use super::requests::RunningRequests;
 use crate::cluster::unary::UnaryClient;
 use crate::system::clock::ms_to_ns;
 
 /// Pause after an attempt that failed at once, as of a member without a leader.
 const PAUSE: Duration = Duration::from_millis(25);
 
-impl RunningWorkload {
+impl RunningRequests {
     /// Performs an operation and returns its row.
     pub(super) async fn operate(&self, due: Due, client: &UnaryClient) -> Operation {
-        let deadline_ns = due.intended_ns + self.deadline_ns();
+        let deadline_ns = due.intended_ns + self.context.deadline_ns();
         match self.spec().on_timeout {
             None => self.attempt(due, client, deadline_ns).await,
             // Boxed, because it would make every operation's task larger.
@@ -37,9 +37,9 @@ impl RunningWorkload {
     async fn repeat(&self, due: Due, deadline_ns: i64, TimeoutSpec { then, after_ms }: TimeoutSpec) -> Operation {
         let (mut endpoint, mut attempts) = (due.endpoint, Vec::new());
         loop {
-            let until_ns = deadline_ns.min(self.clock.now_ns() + ms_to_ns(after_ms));
+            let until_ns = deadline_ns.min(self.context.clock.now_ns() + ms_to_ns(after_ms));
             let attempt = self.attempt_at(due, endpoint, until_ns).await;
-            let is_last = is_final(&attempt) || self.clock.now_ns() + PAUSE.as_nanos() as i64 >= deadline_ns;
+            let is_last = is_final(&attempt) || self.context.clock.now_ns() + PAUSE.as_nanos() as i64 >= deadline_ns;
             if !is_last || !attempts.is_empty() {
                 self.record_attempt(&attempt);
             }
@@ -58,13 +58,13 @@ impl RunningWorkload {
 
     /// Sends the operation to the next member too when the first one takes too long, and takes the first answer.
     async fn hedge(&self, due: Due, deadline_ns: i64, after: Duration) -> Operation {
-        let first_ns = self.clock.now_ns();
+        let first_ns = self.context.clock.now_ns();
         let mut first = pin!(self.attempt_at(due, due.endpoint, deadline_ns));
         let early = tokio::time::timeout(after, &mut first).await.ok();
         if let Some(first) = early.filter(is_final) {
             return first;
         }
-        let (endpoint, second_ns) = (self.next_member(due.endpoint), self.clock.now_ns());
+        let (endpoint, second_ns) = (self.next_member(due.endpoint), self.context.clock.now_ns());
         if second_ns >= deadline_ns {
             return early.unwrap_or_else(|| self.cut_short(due, first_ns, ErrorKind::Deadline));
         }
@@ -84,18 +84,18 @@ impl RunningWorkload {
     }
 
     async fn attempt_at(&self, due: Due, endpoint: usize, until_ns: i64) -> Operation {
-        let client = self.workload.clients.of_operation(due.number, endpoint);
+        let client = self.requests.clients.of_operation(due.number, endpoint);
         self.attempt(Due { endpoint, ..due }, client, until_ns).await
     }
 
     fn next_member(&self, endpoint: usize) -> usize {
-        (endpoint + 1) % self.workload.clients.members()
+        (endpoint + 1) % self.requests.clients.members()
     }
 
     /// Records an attempt, which was due when it was sent.
     fn record_attempt(&self, attempt: &Operation) {
-        self.workload.sink.operation(Operation {
-            op_id: self.next_op_id(),
+        self.context.sink.operation(Operation {
+            op_id: self.context.next_op_id(),
             kind: attempt.kind.attempt(),
             intended_ns: attempt.start_ns.unwrap_or(attempt.intended_ns),
             ..*attempt

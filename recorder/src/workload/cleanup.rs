@@ -38,6 +38,7 @@ pub async fn remove(endpoints: &[Endpoint], access: &Access, prefix: &str) -> Re
     let sockets = &Sockets::own(access.clone());
     let removed = async {
         let serving = serving(endpoints, sockets).await.map_err(Left::Unserved)?;
+        tracing::debug!(prefix, members = serving.len(), "removing the keys");
         remove_pages(&serving, sockets, prefix).await.map_err(Left::Unremoved)
     };
     let removed = tokio::time::timeout(TIMEOUT, removed).await;

@@ -11,10 +11,11 @@ use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::{LIST_KEYS, WorkloadSpec};
 use tonic::Status;
+use tracing::trace;
 
 use super::operation_generator::OperationContent;
 use super::outcome::{classify, is_too_large, ran_out_of_files};
-use super::{RunningWorkload, Workload};
+use super::requests::{Requests, RunningRequests};
 use crate::cluster::Cluster;
 use crate::cluster::client::reason;
 use crate::cluster::member_index::MemberIndex;
@@ -109,20 +110,20 @@ impl Clients {
     pub(super) fn members(&self) -> usize {
         self.members
     }
-
-    /// Returns the index of the member that responded with `id` at `endpoint`.
-    pub(super) fn responder(&self, endpoint: u8, id: u64) -> Option<u8> {
-        let index = self.member_index.responder(endpoint.into(), id)?;
-        // Rows store it in a signed byte.
-        i8::try_from(index).ok().map(i8::cast_unsigned)
-    }
 }
 
-impl RunningWorkload {
+/// Returns the index of the member that responded with `id` at `endpoint`.
+pub(super) fn responder(member_index: &MemberIndex, endpoint: u8, id: u64) -> Option<u8> {
+    let index = member_index.responder(endpoint.into(), id)?;
+    // Rows store it in a signed byte.
+    i8::try_from(index).ok().map(i8::cast_unsigned)
+}
+
+impl RunningRequests {
     /// Sends an operation once, waits for the answer until a deadline, and returns its row.
     pub(super) async fn attempt(&self, due: Due, client: &UnaryClient, deadline_ns: i64) -> Operation {
-        let draw = self.workload.draws.draw(due.number);
-        let start_ns = self.clock.now_ns();
+        let draw = self.requests.draws.draw(due.number);
+        let start_ns = self.context.clock.now_ns();
         let left_ns = deadline_ns - start_ns;
         if left_ns <= 0 {
             return self.unsent(due, ErrorKind::Deadline);
@@ -131,7 +132,7 @@ impl RunningWorkload {
         // Pinned here, because `timeout` would copy the whole future.
         let asking = std::pin::pin!(self.ask(client, draw, row));
         let answer = tokio::time::timeout(Duration::from_nanos(left_ns.unsigned_abs()), asking).await;
-        let end_ns = self.clock.now_ns();
+        let end_ns = self.context.clock.now_ns();
         let row = match answer {
             Ok(Ok(row)) => {
                 let revision = row.revision.unwrap_or(0);
@@ -144,14 +145,15 @@ impl RunningWorkload {
                 };
                 // A list does not say which of its keys changed when.
                 if row.kind != Kind::List {
-                    self.workload.seen.observe(row.key, revision, mod_revision);
+                    self.requests.seen.observe(row.key, revision, mod_revision);
                 }
                 row
             }
             Ok(Err(status)) => {
                 let (outcome, kind) = classify(&status);
+                trace!(op_id = due.op_id, endpoint = due.endpoint, error = status.message(), "a request failed");
                 if ran_out_of_files(&status) {
-                    self.workload.sink.note_error(
+                    self.context.sink.note_error(
                         "operations failed with `connect` because the recorder ran out of open files; lower \
                          --connections, or raise the hard limit (`ulimit -Hn`)",
                     );
@@ -159,9 +161,9 @@ impl RunningWorkload {
                 let advice = if is_too_large(&status) { TOO_LARGE_ADVICE } else { "" };
                 let error = etcd_client::Error::from(status);
                 match kind {
-                    ErrorKind::Other => self.workload.sink.note_error(&format!("an unclassified error: {error}")),
+                    ErrorKind::Other => self.context.sink.note_error(&format!("an unclassified error: {error}")),
                     ErrorKind::Refused => {
-                        self.workload.sink.note_error(&format!("an operation was refused: {}{advice}", reason(&error)));
+                        self.context.sink.note_error(&format!("an operation was refused: {}{advice}", reason(&error)));
                     }
                     _ => {}
                 }
@@ -174,8 +176,8 @@ impl RunningWorkload {
 
     /// Returns the row of an operation that was never sent and ends now.
     pub(super) fn unsent(&self, due: Due, error: ErrorKind) -> Operation {
-        let row = self.row(due, self.workload.draws.draw(due.number));
-        Operation { end_ns: self.clock.now_ns(), outcome: Outcome::Unsent, error: Some(error), ..row }
+        let row = self.row(due, self.requests.draws.draw(due.number));
+        Operation { end_ns: self.context.clock.now_ns(), outcome: Outcome::Unsent, error: Some(error), ..row }
     }
 
     /// Returns the row of an operation that was sent at `start_ns` and abandoned before its answer.
@@ -200,11 +202,11 @@ impl RunningWorkload {
         draw: OperationContent,
         row: Operation,
     ) -> std::result::Result<Operation, Status> {
-        let Workload { draws, seen, clients, writes, .. } = &self.workload;
+        let Requests { draws, seen, clients, writes, .. } = &self.requests;
         let (key, bytes_max) = (draws.key(draw.key), clients.answer_bytes_max);
         let acknowledged = |header: Option<PbResponseHeader>| Operation {
             outcome: Outcome::Ok,
-            member: header.and_then(|header| clients.responder(row.endpoint, header.member_id)),
+            member: header.and_then(|header| responder(&clients.member_index, row.endpoint, header.member_id)),
             raft_term: header.map(|header| header.raft_term as i64),
             revision: header.map(|header| header.revision),
             ..row
@@ -216,7 +218,7 @@ impl RunningWorkload {
         };
         let wrote = |header: Option<PbResponseHeader>| {
             if let Some(header) = header {
-                writes.acknowledged(draw.key, header.revision, || self.clock.now_ns());
+                writes.acknowledged(draw.key, header.revision, || self.context.clock.now_ns());
             }
         };
         Ok(match draw.kind {

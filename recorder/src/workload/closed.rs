@@ -5,14 +5,14 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use run_folder::operation::ErrorKind;
 
-use super::RunningWorkload;
+use super::requests::RunningRequests;
 use crate::cluster::network_location::NetworkLocation;
 use crate::system::clock::ms_to_ns;
 use crate::system::error::{Error, Result};
 
-pub(super) async fn execute(workload: Arc<RunningWorkload>, place: &NetworkLocation) -> Result<i64> {
+pub(super) async fn execute(workload: Arc<RunningRequests>, place: &NetworkLocation) -> Result<i64> {
     let claimed = Arc::new(AtomicU64::new(0));
-    let workers: Vec<_> = (0..workload.spec().concurrency)
+    let workers: Vec<_> = (0..requests.spec().concurrency)
         .map(|worker| place.spawn(work(workload.clone(), worker as i32, claimed.clone())))
         .collect();
     let mut end_ns = 0;
@@ -24,16 +24,16 @@ pub(super) async fn execute(workload: Arc<RunningWorkload>, place: &NetworkLocat
 }
 
 /// Runs one worker, from the warm-up to the end. Returns the time at which it stopped.
-async fn work(workload: Arc<RunningWorkload>, worker: i32, claimed: Arc<AtomicU64>) -> i64 {
+async fn work(workload: Arc<RunningRequests>, worker: i32, claimed: Arc<AtomicU64>) -> i64 {
     let duration_ns = workload.spec().duration_ms.map_or(i64::MAX, ms_to_ns);
     let operations = workload.spec().operations.unwrap_or(u64::MAX);
     // Reused: creating it for each operation would cost time in each.
-    let mut stopping = std::pin::pin!(workload.stopping());
-    let clients = workload.workload.clients.of_worker(worker);
-    workload.clock.sleep_until(-ms_to_ns(workload.spec().warm_up_ms)).await;
+    let mut stopping = std::pin::pin!(workload.context.stopping());
+    let clients = workload.requests.clients.of_worker(worker);
+    workload.context.clock.sleep_until(-ms_to_ns(workload.spec().warm_up_ms)).await;
     loop {
-        let now_ns = workload.clock.now_ns();
-        if workload.stopped() || now_ns >= duration_ns {
+        let now_ns = workload.context.clock.now_ns();
+        if workload.context.stopped() || now_ns >= duration_ns {
             return now_ns.min(duration_ns);
         }
         // Operations of the warm-up are not counted against the limit.
@@ -46,6 +46,6 @@ async fn work(workload: Arc<RunningWorkload>, worker: i32, claimed: Arc<AtomicU6
             row = workload.operate(due, &clients[due.endpoint]) => row,
             () = &mut stopping => workload.cut_short(due, now_ns, ErrorKind::Interrupted),
         };
-        workload.workload.sink.operation(row);
+        workload.context.sink.operation(row);
     }
 }

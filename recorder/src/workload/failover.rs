@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use etcd_client::{Error as EtcdError, KvClient};
 use futures_util::FutureExt;
+use tracing::trace;
 
 use super::initial_keys::ANSWER_BYTES_MAX;
 use crate::cluster::access::is_denial;
@@ -100,6 +101,7 @@ impl<C: Clone> Failover<C> {
                 Ok(answer) => return Ok(answer),
                 Err(error) => problem = error,
             }
+            trace!(member = self.asked, problem, "failing over");
             self.turn_to_next();
         }
         Err(problem)

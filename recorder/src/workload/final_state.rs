@@ -49,6 +49,7 @@ pub async fn record(spec: &RunSpec, cluster: &Cluster, folder: &RunFolder, store
     match read(spec, cluster).await {
         Ok((revision, keys)) => match final_state::write(folder, &keys) {
             Ok(rows) => {
+                tracing::debug!(revision, keys = rows, "read the final state");
                 (store.revision_after, store.keys) = (Some(revision), rows);
                 // A hash covers the whole store, which is too much load for a cluster with other users.
                 if !cluster.is_endpoints() && !cluster.adopted {

@@ -6,9 +6,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 
 use etcd_client::{GetOptions, KeyValue, KvClient, ResponseHeader};
 
-use super::Workload;
 use super::failover::Failover;
 use super::operation_generator::OperationGenerator;
+use super::requests::Requests;
 
 /// Number of keys read by one request.
 pub(super) const PAGE_KEYS: i64 = 2_000;
@@ -24,7 +24,7 @@ const FILLERS: usize = 32;
 
 /// Reads the keys, and fills those without a value if the workload requires one. Returns notes, in sentences. Must be
 /// called from a task at the clients' location.
-pub(super) async fn take(workload: Arc<Workload>, members: Vec<KvClient>) -> Vec<String> {
+pub(super) async fn take(workload: Arc<Requests>, members: Vec<KvClient>) -> Vec<String> {
     let mut asked = Failover::new(members);
     let has_value = match look(&workload, &mut asked).await {
         Ok(has_value) => has_value,
@@ -41,6 +41,7 @@ pub(super) async fn take(workload: Arc<Workload>, members: Vec<KvClient>) -> Vec
     let lacking: Vec<i32> =
         (0..).zip(has_value).filter(|(_, has_value)| !has_value).map(|(number, _)| number).collect();
     let all = lacking.len();
+    tracing::debug!(keys = all, "filling the keys that have no value");
     match fill(workload, asked, lacking).await {
         (filled, _) if filled == all => Vec::new(),
         (filled, problem) => {
@@ -50,7 +51,7 @@ pub(super) async fn take(workload: Arc<Workload>, members: Vec<KvClient>) -> Vec
 }
 
 /// Stores the revision of each key; returns which of them have a value.
-async fn look(workload: &Workload, asked: &mut Failover) -> Result<Vec<bool>, String> {
+async fn look(workload: &Requests, asked: &mut Failover) -> Result<Vec<bool>, String> {
     let mut has_value = vec![false; workload.spec.keys as usize];
     read_keys(&workload.draws, asked, false, |number, at_revision, kv| {
         has_value[number as usize] = true;
@@ -96,7 +97,7 @@ pub(super) async fn read_keys(
 }
 
 /// Puts a value at each of these keys; returns how many succeeded, and the error that stopped the others.
-async fn fill(workload: Arc<Workload>, asked: Failover, lacking: Vec<i32>) -> (usize, String) {
+async fn fill(workload: Arc<Requests>, asked: Failover, lacking: Vec<i32>) -> (usize, String) {
     let (lacking, claimed) = (Arc::new(lacking), Arc::new(AtomicUsize::new(0)));
     let filler = || {
         let (workload, mut asked) = (workload.clone(), asked.clone());

@@ -6,16 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::Client;
-use futures_util::future::join_all;
+use futures_util::future::{LocalBoxFuture, join_all};
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
-use run_folder::spec::{LeaseKind, LeaseSpec, WorkloadSpec};
+use run_folder::spec::{LeaseKind, LeaseSpec};
 
-use super::RunningWorkload;
 use super::client::members_of;
-use super::connections::ConnectionPool;
 use super::failover::Failover;
 use super::renewed::{self, Renewed};
+use super::{Context, Setup, Workload};
 use crate::cluster::Cluster;
 use crate::system::clock::ms_to_ns;
 use crate::system::error::{Error, Result};
@@ -27,38 +26,35 @@ pub(super) struct Leases {
     key_prefix: String,
 }
 
-impl Leases {
-    /// Prepares the leases of a workload; `None` if it has none.
-    pub(super) async fn prepare(
-        cluster: &Cluster,
-        workload: &WorkloadSpec,
-        pool: &mut ConnectionPool,
-    ) -> Result<Option<Self>> {
+impl Workload for Leases {
+    async fn prepare(setup: &mut Setup<'_>) -> Result<Option<Self>> {
+        let workload = &setup.spec.workload;
         let Some(spec) = workload.leases else { return Ok(None) };
         if spec.kind == LeaseKind::Etcd {
-            check_ttl(cluster, "--ttl", spec.ttl_s).await?;
+            check_ttl(setup.cluster, "--ttl", spec.ttl_s).await?;
         }
-        Ok(Some(Self { spec, clients: pool.take(spec.count), key_prefix: workload.key_prefix.clone() }))
+        Ok(Some(Self { spec, clients: setup.pool.take(spec.count), key_prefix: workload.key_prefix.clone() }))
     }
 
-    /// Keeps the leases alive until the workload is over.
-    pub(super) async fn keep(self, cluster: &Cluster, workload: &Arc<RunningWorkload>) -> Result<()> {
-        let tasks = (0..).zip(self.clients).map(|(number, members)| {
-            let renewed = match self.spec.kind {
-                LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
-                LeaseKind::Kubernetes => {
-                    let key = format!("{}lease/{number}", self.key_prefix);
-                    let timeout = Duration::from_millis(self.spec.renew_ms);
-                    Renewed::Key(renewed::Key::new(members, key, number, [timeout, renewed::RETRY]))
-                }
-            };
-            let lease = KeptLease { number, spec: self.spec, renewed, is_there: false, lost_ns: 0 };
-            cluster.client.spawn(lease.keep(workload.clone()))
-        });
-        for ended in join_all(tasks).await {
-            ended.map_err(|error| Error::run(format!("a task that renews a lease failed: {error}")))??;
-        }
-        Ok(())
+    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let tasks = (0..).zip(self.clients).map(|(number, members)| {
+                let renewed = match self.spec.kind {
+                    LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
+                    LeaseKind::Kubernetes => {
+                        let key = format!("{}lease/{number}", self.key_prefix);
+                        let timeout = Duration::from_millis(self.spec.renew_ms);
+                        Renewed::Key(renewed::Key::new(members, key, number, [timeout, renewed::RETRY]))
+                    }
+                };
+                let lease = KeptLease { number, spec: self.spec, renewed, is_there: false, lost_ns: 0 };
+                cluster.client.spawn(lease.keep(context.clone()))
+            });
+            for ended in join_all(tasks).await {
+                ended.map_err(|error| Error::run(format!("a task that renews a lease failed: {error}")))??;
+            }
+            Ok(())
+        })
     }
 }
 
@@ -92,9 +88,9 @@ struct KeptLease {
 }
 
 impl KeptLease {
-    async fn keep(mut self, workload: Arc<RunningWorkload>) -> Result<()> {
-        let (clock, renew_ns) = (workload.clock, ms_to_ns(self.spec.renew_ms));
-        let end_ns = workload.end_ns();
+    async fn keep(mut self, context: Arc<Context>) -> Result<()> {
+        let (clock, renew_ns) = (context.clock, ms_to_ns(self.spec.renew_ms));
+        let end_ns = context.end_ns();
         // All leases are there before time 0, and their renewals are spread evenly.
         let mut wait_ns = renew_ns / i64::from(self.spec.count) * i64::from(self.number + 1);
         loop {
@@ -102,7 +98,7 @@ impl KeptLease {
                 tokio::select! {
                     () = self.renewed.get() => {}
                     () = clock.sleep_until(end_ns) => return self.renewed.members().check_access("--leases"),
-                    () = workload.stopping() => return Ok(()),
+                    () = context.stopping() => return Ok(()),
                 }
                 self.is_there = true;
                 self.lost_ns = clock.now_ns() + self.ttl_ns();
@@ -113,17 +109,17 @@ impl KeptLease {
             }
             tokio::select! {
                 () = clock.sleep_until(due_ns) => {}
-                () = workload.stopping() => break,
+                () = context.stopping() => break,
             }
-            let row = self.renewal(due_ns, end_ns + workload.deadline_ns(), &workload).await;
+            let row = self.renewal(due_ns, end_ns + context.deadline_ns(), &context).await;
             if row.outcome != Outcome::Ok
                 && let Err(denied) = self.renewed.members().check_access("--leases")
             {
                 let row = Operation { outcome: Outcome::Failed, error: Some(ErrorKind::Refused), ..row };
-                workload.workload.sink.operation(row);
+                context.sink.operation(row);
                 return Err(denied);
             }
-            workload.workload.sink.operation(row);
+            context.sink.operation(row);
         }
         self.renewed.end().await;
         Ok(())
@@ -134,16 +130,16 @@ impl KeptLease {
     }
 
     /// Renews the lease, and returns the row about it. At `over_ns` it is given up.
-    async fn renewal(&mut self, due_ns: i64, over_ns: i64, workload: &RunningWorkload) -> Operation {
+    async fn renewal(&mut self, due_ns: i64, over_ns: i64, context: &Context) -> Operation {
         const LOST: (Outcome, Option<ErrorKind>) = (Outcome::Failed, Some(ErrorKind::LeaseLost));
-        let (clock, lost_ns) = (workload.clock, self.lost_ns);
+        let (clock, lost_ns) = (context.clock, self.lost_ns);
         let start_ns = clock.now_ns().max(due_ns);
         let (outcome, error) = tokio::select! {
             biased;
             is_there = self.renewed.renew() => if is_there { (Outcome::Ok, None) } else { LOST },
             () = clock.sleep_until(lost_ns) => LOST,
             () = clock.sleep_until(over_ns) => (Outcome::Unknown, Some(ErrorKind::Deadline)),
-            () = workload.stopping() => (Outcome::Unknown, Some(ErrorKind::Interrupted)),
+            () = context.stopping() => (Outcome::Unknown, Some(ErrorKind::Interrupted)),
         };
         let end_ns = clock.now_ns().max(start_ns);
         let endpoint = self.renewed.members().member();
@@ -162,7 +158,7 @@ impl KeptLease {
             outcome,
             error,
             revision: self.renewed.revision().filter(|_| outcome == Outcome::Ok),
-            ..workload.row_of_other(Kind::Lease, self.number, endpoint, due_ns)
+            ..context.new_row(Kind::Lease, self.number, endpoint, due_ns)
         }
     }
 }

@@ -12,18 +12,18 @@ use etcd_client::{
     Client, Compare, CompareOp, Error as EtcdError, EventType, GetOptions, PutOptions, ResponseHeader, SortOrder,
     SortTarget, Txn, TxnOp, TxnOpResponse, WatchOptions,
 };
-use futures_util::future::join_all;
+use futures_util::future::{LocalBoxFuture, join_all};
 use rand::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
-use run_folder::spec::{LeaseKind, LockSpec, WorkloadSpec};
+use run_folder::spec::{LeaseKind, LockSpec};
+use tracing::debug;
 
-use super::RunningWorkload;
-use super::connections::ConnectionPool;
 use super::failover::Failover;
 use super::leases::check_ttl;
 use super::renewed::{self, Renewed};
+use super::{Context, Setup, Workload};
 use crate::cluster::Cluster;
 use crate::system::clock::RunClock;
 use crate::system::error::{Error, Result};
@@ -37,53 +37,55 @@ pub(super) struct Candidates {
     prefix: String,
 }
 
-impl Candidates {
-    /// Prepares the candidates of a workload; `None` if it has none.
-    pub(super) async fn prepare(
-        cluster: &Cluster,
-        workload: &WorkloadSpec,
-        pool: &mut ConnectionPool,
-    ) -> Result<Option<Self>> {
+impl Workload for Candidates {
+    async fn prepare(setup: &mut Setup<'_>) -> Result<Option<Self>> {
+        let workload = &setup.spec.workload;
         let Some(spec) = workload.lock else { return Ok(None) };
         if spec.kind == LeaseKind::Etcd {
-            check_ttl(cluster, "--lock: ttl", spec.ttl_s).await?;
+            check_ttl(setup.cluster, "--lock: ttl", spec.ttl_s).await?;
         }
-        Ok(Some(Self { spec, clients: pool.take(spec.candidates), prefix: format!("{}lock/", workload.key_prefix) }))
+        Ok(Some(Self {
+            spec,
+            clients: setup.pool.take(spec.candidates),
+            prefix: format!("{}lock/", workload.key_prefix),
+        }))
     }
 
-    /// Lets them compete until the workload is over.
-    pub(super) async fn compete(self, cluster: &Cluster, workload: &Arc<RunningWorkload>) -> Result<()> {
-        let holders = Arc::new(Holders { state: Mutex::new((0, workload.clock.now_ns())) });
-        let tasks = (0..).zip(self.clients).map(|(number, members)| {
-            let renewed = match self.spec.kind {
-                LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
-                LeaseKind::Kubernetes => {
-                    // As client-go chooses them.
-                    let (timeout_ms, retry_ms) = ((self.spec.give_up_ms / 2).max(1000), self.spec.renew_ms);
-                    let times = [timeout_ms, retry_ms].map(Duration::from_millis);
-                    // A controller uses the API server on its machine, and that the member beside it.
-                    let members = members.staying();
-                    Renewed::Key(renewed::Key::new(members, format!("{}holder", self.prefix), number, times))
-                }
-            };
-            let random = Xoshiro256PlusPlus::seed_from_u64(workload.workload.seed.wrapping_add(number.into()));
-            let candidate = Candidate { number, spec: self.spec, prefix: self.prefix.clone(), renewed, random };
-            cluster.client.spawn(candidate.compete_until_end(workload.clone(), holders.clone()))
-        });
-        for ended in join_all(tasks).await {
-            ended.map_err(|error| Error::run(format!("a candidate failed: {error}")))??;
-        }
-        let (end_ns, (count, free_since_ns)) = (workload.clock.now_ns().min(workload.end_ns()), *lock(&holders.state));
-        if count == 0 && free_since_ns < end_ns {
-            workload.workload.sink.operation(Operation {
-                start_ns: Some(free_since_ns),
-                end_ns,
-                outcome: Outcome::Unknown,
-                error: Some(if workload.stopped() { ErrorKind::Interrupted } else { ErrorKind::Deadline }),
-                ..workload.row_of_other(Kind::Lock, 0, 0, free_since_ns)
+    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let holders = Arc::new(Holders { state: Mutex::new((0, context.clock.now_ns())) });
+            let tasks = (0..).zip(self.clients).map(|(number, members)| {
+                let renewed = match self.spec.kind {
+                    LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
+                    LeaseKind::Kubernetes => {
+                        // As client-go chooses them.
+                        let (timeout_ms, retry_ms) = ((self.spec.give_up_ms / 2).max(1000), self.spec.renew_ms);
+                        let times = [timeout_ms, retry_ms].map(Duration::from_millis);
+                        // A controller uses the API server on its machine, and that the member beside it.
+                        let members = members.staying();
+                        Renewed::Key(renewed::Key::new(members, format!("{}holder", self.prefix), number, times))
+                    }
+                };
+                let random = Xoshiro256PlusPlus::seed_from_u64(context.seed.wrapping_add(number.into()));
+                let candidate = Candidate { number, spec: self.spec, prefix: self.prefix.clone(), renewed, random };
+                cluster.client.spawn(candidate.compete_until_end(context.clone(), holders.clone()))
             });
-        }
-        Ok(())
+            for ended in join_all(tasks).await {
+                ended.map_err(|error| Error::run(format!("a candidate failed: {error}")))??;
+            }
+            let (end_ns, (count, free_since_ns)) =
+                (context.clock.now_ns().min(context.end_ns()), *lock(&holders.state));
+            if count == 0 && free_since_ns < end_ns {
+                context.sink.operation(Operation {
+                    start_ns: Some(free_since_ns),
+                    end_ns,
+                    outcome: Outcome::Unknown,
+                    error: Some(if context.stopped() { ErrorKind::Interrupted } else { ErrorKind::Deadline }),
+                    ..context.new_row(Kind::Lock, 0, 0, free_since_ns)
+                });
+            }
+            Ok(())
+        })
     }
 }
 
@@ -116,12 +118,12 @@ struct Candidate {
 }
 
 impl Candidate {
-    async fn compete_until_end(mut self, workload: Arc<RunningWorkload>, holders: Arc<Holders>) -> Result<()> {
+    async fn compete_until_end(mut self, context: Arc<Context>, holders: Arc<Holders>) -> Result<()> {
         tokio::select! {
             biased;
-            () = workload.clock.sleep_until(workload.end_ns()) => {}
-            () = workload.stopping() => {}
-            Err(denied) = self.compete(&workload, &holders) => return Err(denied),
+            () = context.clock.sleep_until(context.end_ns()) => {}
+            () = context.stopping() => {}
+            Err(denied) = self.compete(&context, &holders) => return Err(denied),
         }
         self.renewed.members().check_access("--candidates")?;
         self.renewed.end().await;
@@ -129,30 +131,32 @@ impl Candidate {
     }
 
     /// Gets the lock, holds it until it is lost, and begins again, unless it was lost because etcd denies access.
-    async fn compete(&mut self, workload: &RunningWorkload, holders: &Holders) -> Result<Infallible> {
-        let (clock, LockSpec { renew_ms, give_up_ms, .. }) = (workload.clock, self.spec);
+    async fn compete(&mut self, context: &Context, holders: &Holders) -> Result<Infallible> {
+        let (clock, LockSpec { renew_ms, give_up_ms, .. }) = (context.clock, self.spec);
         loop {
             let revision = self.get(clock).await;
             let got_ns = clock.now_ns();
             let free_since_ns = holders.add(got_ns);
-            let row = workload.row_of_other(Kind::Lock, self.number, self.renewed.members().member(), free_since_ns);
-            workload.workload.sink.operation(Operation {
+            let row = context.new_row(Kind::Lock, self.number, self.renewed.members().member(), free_since_ns);
+            context.sink.operation(Operation {
                 start_ns: Some(free_since_ns),
                 end_ns: got_ns,
                 outcome: Outcome::Ok,
                 revision: Some(revision),
                 ..row
             });
+            debug!(candidate = self.number, revision, "acquired the lock");
             let due_ns = self.renewed.keep(clock, renew_ms, give_up_ms).await;
             self.renewed.members().check_access("--candidates")?;
             let lost_ns = clock.now_ns();
             holders.remove(lost_ns);
-            workload.workload.sink.operation(Operation {
+            debug!(candidate = self.number, "lost the lock");
+            context.sink.operation(Operation {
                 start_ns: Some(due_ns),
                 end_ns: lost_ns,
                 outcome: Outcome::Failed,
                 error: Some(ErrorKind::LockLost),
-                ..workload.row_of_other(Kind::Lock, self.number, self.renewed.members().member(), due_ns)
+                ..context.new_row(Kind::Lock, self.number, self.renewed.members().member(), due_ns)
             });
         }
     }

@@ -9,28 +9,28 @@ use futures_util::future::maybe_done;
 use run_folder::operation::ErrorKind;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
-use super::RunningWorkload;
 use super::client::Due;
 use super::pacer::Pacer;
+use super::requests::RunningRequests;
 use super::schedule::Schedule;
 use crate::cluster::network_location::NetworkLocation;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 
 /// Runs the schedule. Returns its end, or the time at which it was stopped.
-pub(super) async fn execute(workload: Arc<RunningWorkload>, place: &NetworkLocation) -> Result<i64> {
-    let schedule = Schedule::of(workload.spec(), workload.workload.seed);
+pub(super) async fn execute(workload: Arc<RunningRequests>, place: &NetworkLocation) -> Result<i64> {
+    let schedule = Schedule::of(workload.spec(), workload.context.seed);
     let ended = place.run(dispatch(workload, schedule)).await?;
     ended.map_err(|error| Error::run(format!("the timer that paces operations failed: {error}")))
 }
 
 /// Starts each operation when it is due, or as soon as the limit allows, and waits until all have their rows and the
 /// schedule has ended.
-async fn dispatch(workload: Arc<RunningWorkload>, schedule: Schedule) -> std::io::Result<i64> {
-    let (mut pacer, over_ns) = (Pacer::new(workload.clock)?, schedule.over_ns());
+async fn dispatch(workload: Arc<RunningRequests>, schedule: Schedule) -> std::io::Result<i64> {
+    let (mut pacer, over_ns) = (Pacer::new(workload.context.clock)?, schedule.over_ns());
     let limit = Arc::new(Semaphore::new(workload.spec().concurrency as usize));
     let mut workers = Workers::default();
-    let mut stopping = std::pin::pin!(workload.stopping());
+    let mut stopping = std::pin::pin!(workload.context.stopping());
     // Operations due before this time were delayed by the limit, directly or behind another one.
     let mut held_until_ns = i64::MIN;
     let mut times_ns = schedule.times().peekable();
@@ -45,29 +45,29 @@ async fn dispatch(workload: Arc<RunningWorkload>, schedule: Schedule) -> std::io
         let permit = match limit.clone().try_acquire_owned() {
             Ok(permit) => Some(permit),
             Err(_) => {
-                let left_ns = due.intended_ns + workload.deadline_ns() - workload.clock.now_ns();
+                let left_ns = due.intended_ns + workload.context.deadline_ns() - workload.context.clock.now_ns();
                 let wait = Duration::from_nanos(left_ns.max(0).unsigned_abs());
                 let permit = tokio::time::timeout(wait, limit.clone().acquire_owned()).await;
-                held_until_ns = workload.clock.now_ns();
+                held_until_ns = workload.context.clock.now_ns();
                 permit.ok().and_then(|permit| permit.ok())
             }
         };
         match permit {
             Some(permit) => workers.start(&workload, Job { due, held_back: intended_ns < held_until_ns, permit }),
-            None => workload.workload.sink.operation(workload.unsent(due, ErrorKind::Deadline)),
+            None => workload.context.sink.operation(workload.unsent(due, ErrorKind::Deadline)),
         }
     }
     // Operations that were due but not started when the run was stopped get a row too.
-    let stopped_ns = workload.clock.now_ns();
+    let stopped_ns = workload.context.clock.now_ns();
     for intended_ns in times_ns.take_while(|due_ns| *due_ns <= stopped_ns) {
         let due = workload.due(0, intended_ns);
-        workload.workload.sink.operation(workload.unsent(due, ErrorKind::Interrupted));
+        workload.context.sink.operation(workload.unsent(due, ErrorKind::Interrupted));
     }
     let _all_ended = limit.acquire_many(workload.spec().concurrency).await;
-    if !workload.stopped() {
-        tokio::select! { () = workload.clock.sleep_until(over_ns) => {}, () = &mut stopping => {} }
+    if !workload.context.stopped() {
+        tokio::select! { () = workload.context.clock.sleep_until(over_ns) => {}, () = &mut stopping => {} }
     }
-    Ok(workload.clock.now_ns().min(over_ns))
+    Ok(workload.context.clock.now_ns().min(over_ns))
 }
 
 /// An operation for a worker.
@@ -91,7 +91,7 @@ struct Workers {
 type Idle = Mutex<Vec<oneshot::Sender<Job>>>;
 
 impl Workers {
-    fn start(&mut self, workload: &Arc<RunningWorkload>, job: Job) {
+    fn start(&mut self, workload: &Arc<RunningRequests>, job: Job) {
         let idle = lock(&self.idle).pop();
         if let Some(worker) = idle {
             // An idle worker ends only with its runtime, as this task does.
@@ -104,21 +104,21 @@ impl Workers {
 }
 
 /// Runs one worker, beginning with `job`.
-async fn work(workload: Arc<RunningWorkload>, worker: i32, mut job: Job, idle: Weak<Idle>) {
+async fn work(workload: Arc<RunningRequests>, worker: i32, mut job: Job, idle: Weak<Idle>) {
     // Can be awaited again when it is done: a job may come after the stop.
-    let mut stopping = std::pin::pin!(maybe_done(workload.stopping()));
+    let mut stopping = std::pin::pin!(maybe_done(workload.context.stopping()));
     loop {
-        let (due, start_ns) = (Due { worker, ..job.due }, workload.clock.now_ns());
-        let client = workload.workload.clients.of_operation(due.number, due.endpoint);
+        let (due, start_ns) = (Due { worker, ..job.due }, workload.context.clock.now_ns());
+        let client = workload.requests.clients.of_operation(due.number, due.endpoint);
         let row = tokio::select! {
             biased;
             row = workload.operate(due, client) => row,
             () = &mut stopping => workload.cut_short(due, start_ns, ErrorKind::Interrupted),
         };
         if let (false, 0.., Some(start_ns)) = (job.held_back, due.intended_ns, row.start_ns) {
-            workload.workload.sink.live().note_own_lag(start_ns - due.intended_ns);
+            workload.context.sink.live().note_own_lag(start_ns - due.intended_ns);
         }
-        workload.workload.sink.operation(row);
+        workload.context.sink.operation(row);
         let (to_this, next) = oneshot::channel();
         match idle.upgrade() {
             Some(idle) => lock(&idle).push(to_this),

@@ -8,18 +8,19 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use etcd_client::{Client, Error as EtcdError, WatchOptions, WatchResponse};
-use futures_util::future::join_all;
+use futures_util::future::{LocalBoxFuture, join_all};
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
-use run_folder::spec::RunSpec;
-use tokio::sync::watch;
 use tonic::Status;
+use tracing::trace;
 
-use super::connections::ConnectionPool;
+use super::client::responder;
 use super::failover::Failover;
 use super::final_state::revision;
-use super::{RunningWorkload, Workload};
+use super::operation_generator::OperationGenerator;
+use super::{Context, Setup, Workload};
 use crate::cluster::Cluster;
+use crate::cluster::member_index::MemberIndex;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 
@@ -31,41 +32,39 @@ const END_POLL: Duration = Duration::from_millis(20);
 const FORGET_EVERY: i64 = 256;
 
 /// Clients that will watch the keys of a workload.
-pub(super) struct Watchers {
-    clients: Vec<Failover<Client>>,
-    /// The store's revision before the first operation.
-    revision: i64,
-}
+pub(super) struct Watchers(Vec<Watcher>);
 
-impl Watchers {
-    /// Prepares the watchers of a run; `None` if it has none.
-    pub(super) async fn prepare(cluster: &Cluster, spec: &RunSpec, pool: &mut ConnectionPool) -> Result<Option<Self>> {
-        if spec.workload.watchers == 0 {
+impl Workload for Watchers {
+    async fn prepare(setup: &mut Setup<'_>) -> Result<Option<Self>> {
+        if setup.spec.workload.watchers == 0 {
             return Ok(None);
         }
-        let revision = revision(spec, cluster).await?;
+        let revision = revision(setup.spec, setup.cluster).await?;
         let revision = revision.ok_or_else(|| Error::run("--watchers: no member says which revision is the newest"))?;
-        Ok(Some(Self { clients: pool.take(spec.workload.watchers), revision }))
+        let watchers = (0..).zip(setup.pool.take(setup.spec.workload.watchers)).map(|(number, members)| Watcher {
+            number,
+            members,
+            revision,
+            draws: setup.draws.clone(),
+            writes: setup.writes.clone(),
+            member_index: setup.cluster.member_index.clone(),
+        });
+        Ok(Some(Self(watchers.collect())))
     }
 
-    /// Watches until all events have arrived after the last operation, or for as long as an operation may take.
-    pub(super) async fn watch(
-        self,
-        cluster: &Cluster,
-        workload: &Arc<RunningWorkload>,
-        operations_ended: &watch::Receiver<bool>,
-    ) -> Result<()> {
-        let tasks = (0..).zip(self.clients).map(|(number, members)| {
-            let watcher = Watcher { number, members, revision: self.revision };
-            cluster.client.spawn(watcher.watch_until_end(workload.clone(), operations_ended.clone()))
-        });
-        let error = |error| Error::run(format!("a watcher failed: {error}"));
-        let watchers: Vec<Watcher> =
-            join_all(tasks).await.into_iter().collect::<std::result::Result<_, _>>().map_err(error)?;
-        // Once all have ended, so that each is asked for the same writes.
-        let error = if workload.stopped() { ErrorKind::Interrupted } else { ErrorKind::Deadline };
-        watchers.iter().for_each(|watcher| watcher.give_up(workload, i64::MAX, Outcome::Unknown, error));
-        watchers.iter().try_for_each(|watcher| watcher.members.check_access("--watchers"))
+    /// Watches until all events have arrived after the last request, or for as long as an operation may take.
+    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let tasks =
+                self.0.into_iter().map(|watcher| cluster.client.spawn(watcher.watch_until_end(context.clone())));
+            let error = |error| Error::run(format!("a watcher failed: {error}"));
+            let watchers: Vec<Watcher> =
+                join_all(tasks).await.into_iter().collect::<std::result::Result<_, _>>().map_err(error)?;
+            // Once all have ended, so that each is asked for the same writes.
+            let error = if context.stopped() { ErrorKind::Interrupted } else { ErrorKind::Deadline };
+            watchers.iter().for_each(|watcher| watcher.give_up(context, i64::MAX, Outcome::Unknown, error));
+            watchers.iter().try_for_each(|watcher| watcher.members.check_access("--watchers"))
+        })
     }
 }
 
@@ -128,67 +127,66 @@ struct Watcher {
     members: Failover<Client>,
     /// The last revision that it was told of. After an error, it watches from the next one on.
     revision: i64,
+    draws: Arc<OperationGenerator>,
+    writes: Arc<Writes>,
+    member_index: MemberIndex,
 }
 
 impl Watcher {
-    async fn watch_until_end(
-        mut self,
-        workload: Arc<RunningWorkload>,
-        mut operations_ended: watch::Receiver<bool>,
-    ) -> Self {
-        let (clock, writes, number) = (workload.clock, &workload.workload.writes, self.number);
+    async fn watch_until_end(mut self, context: Arc<Context>) -> Self {
+        let clock = context.clock;
+        let writes = self.writes.clone();
+        let number = self.number;
         let told_all = async {
-            // An error means that the run has ended.
-            let _ = operations_ended.wait_for(|ended| *ended).await;
-            let over_ns = clock.now_ns() + workload.deadline_ns();
+            context.requests_ended().await;
+            let over_ns = clock.now_ns() + context.deadline_ns();
             while clock.now_ns() < over_ns && !writes.untold(number, i64::MAX).is_empty() {
                 tokio::time::sleep(END_POLL).await;
             }
         };
         tokio::select! {
             () = told_all => {}
-            () = workload.stopping() => {}
-            () = self.watch(&workload) => {}
+            () = context.stopping() => {}
+            () = self.watch(&context) => {}
         }
         self
     }
 
     /// Records the writes before a revision of which this watcher will not be told.
-    fn give_up(&self, workload: &RunningWorkload, before: i64, outcome: Outcome, error: ErrorKind) {
-        let Workload { writes, sink, .. } = &workload.workload;
-        for (revision, write) in writes.untold(self.number, before) {
-            let row = self.row(workload, write, revision, workload.clock.now_ns());
-            sink.operation(Operation { outcome, error: Some(error), ..row });
-            writes.told[self.number as usize].store(revision, Ordering::Relaxed);
+    fn give_up(&self, context: &Context, before: i64, outcome: Outcome, error: ErrorKind) {
+        for (revision, write) in self.writes.untold(self.number, before) {
+            let row = self.row(context, write, revision, context.clock.now_ns());
+            context.sink.operation(Operation { outcome, error: Some(error), ..row });
+            self.writes.told[self.number as usize].store(revision, Ordering::Relaxed);
         }
     }
 
-    fn row(&self, workload: &RunningWorkload, write: Write, revision: i64, now_ns: i64) -> Operation {
+    fn row(&self, context: &Context, write: Write, revision: i64, now_ns: i64) -> Operation {
         Operation {
             start_ns: Some(write.acknowledged_ns.map_or(now_ns, |acknowledged_ns| acknowledged_ns.min(now_ns))),
             end_ns: now_ns,
             revision: Some(revision),
             key: write.key,
-            ..workload.row_of_other(Kind::Watch, self.number, self.members.member(), write.first_ns)
+            ..context.new_row(Kind::Watch, self.number, self.members.member(), write.first_ns)
         }
     }
 
     /// Watches through one member after the other.
-    async fn watch(&mut self, workload: &RunningWorkload) {
+    async fn watch(&mut self, context: &Context) {
         loop {
-            let result = self.watch_one(workload).await;
+            let result = self.watch_one(context).await;
+            trace!(watcher = self.number, member = self.members.member(), ?result, "the watch ended");
             self.members.observe(result.as_ref().err());
             self.members.turn_to_next();
             tokio::time::sleep(RETRY).await;
         }
     }
 
-    async fn watch_one(&mut self, workload: &RunningWorkload) -> std::result::Result<(), EtcdError> {
-        let draws = &workload.workload.draws;
-        let options = WatchOptions::new().with_range(draws.end()).with_start_revision(self.revision + 1);
+    async fn watch_one(&mut self, context: &Context) -> std::result::Result<(), EtcdError> {
+        let options = WatchOptions::new().with_range(self.draws.end()).with_start_revision(self.revision + 1);
         // After a pause, all that was missed comes in one message.
         let mut client = self.members.client().watch_client().max_decoding_message_size(usize::MAX);
-        let mut watched = client.watch(draws.key(0), Some(options)).await?;
+        let mut watched = client.watch(self.draws.key(0), Some(options)).await?;
         while let Some(message) = watched.message().await? {
             // This is how etcd denies a watch.
             if message.created() && message.canceled() {
@@ -197,29 +195,28 @@ impl Watcher {
             self.members.observe(None);
             if message.canceled() {
                 if message.compact_revision() > 0 {
-                    self.give_up(workload, message.compact_revision(), Outcome::Failed, ErrorKind::Compacted);
+                    self.give_up(context, message.compact_revision(), Outcome::Failed, ErrorKind::Compacted);
                     self.revision = message.compact_revision() - 1;
                 }
                 return Ok(());
             }
-            self.take(workload, &message);
+            self.take(context, &message);
         }
         Ok(())
     }
 
-    fn take(&mut self, workload: &RunningWorkload, message: &WatchResponse) {
-        let Workload { writes, draws, clients, sink, .. } = &workload.workload;
+    fn take(&mut self, context: &Context, message: &WatchResponse) {
         let header = message.header();
         for kv in message.events().iter().filter_map(|event| event.kv()) {
             let revision = kv.mod_revision();
             self.revision = revision;
             // Between the workload's keys there may be others.
-            let Some(key) = draws.number(kv.key()) else { continue };
-            let (write, now_ns) = writes.tell(self.number, key, revision, || workload.clock.now_ns());
-            let row = self.row(workload, write, revision, now_ns);
-            sink.operation(Operation {
+            let Some(key) = self.draws.number(kv.key()) else { continue };
+            let (write, now_ns) = self.writes.tell(self.number, key, revision, || context.clock.now_ns());
+            let row = self.row(context, write, revision, now_ns);
+            context.sink.operation(Operation {
                 outcome: Outcome::Ok,
-                member: header.and_then(|header| clients.responder(row.endpoint, header.member_id())),
+                member: header.and_then(|header| responder(&self.member_index, row.endpoint, header.member_id())),
                 raft_term: header.map(|header| header.raft_term() as i64),
                 value_bytes: kv.value().len() as i32,
                 ..row

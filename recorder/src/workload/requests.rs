@@ -1,0 +1,81 @@
+//! The mix of requests, which every run has. Requests become due ([`closed`], [`open`]), get a kind, key and value
+//! ([`OperationGenerator`]) and a member ([`Route`]), are sent, again if need be ([`super::attempts`]), and classified
+//! ([`super::client`], [`super::outcome`]). Before the first one, the keys are read and filled ([`initial_keys`]).
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+
+use futures_util::future::LocalBoxFuture;
+use run_folder::spec::{Pacing, WorkloadSpec};
+
+use super::client::{Clients, Due};
+use super::known_revisions::KnownRevisions;
+use super::operation_generator::OperationGenerator;
+use super::route::Route;
+use super::watches::Writes;
+use super::{Context, Setup, Workload, closed, initial_keys, open};
+use crate::cluster::Cluster;
+use crate::system::error::{Error, Result};
+
+/// The prepared mix of requests.
+pub(super) struct Requests {
+    pub(super) spec: WorkloadSpec,
+    pub(super) draws: Arc<OperationGenerator>,
+    pub(super) clients: Clients,
+    pub(super) seen: KnownRevisions,
+    pub(super) writes: Arc<Writes>,
+    route: Arc<Route>,
+}
+
+impl Workload for Requests {
+    async fn prepare(setup: &mut Setup<'_>) -> Result<Option<Self>> {
+        let spec = &setup.spec.workload;
+        let requests = Arc::new(Self {
+            spec: spec.clone(),
+            draws: setup.draws.clone(),
+            clients: Clients::of(setup.cluster, spec).await?,
+            seen: KnownRevisions::new(spec),
+            writes: setup.writes.clone(),
+            route: setup.route.clone(),
+        });
+        if spec.filled || spec.mix.txn > 0 {
+            let members = requests.clients.kv_clients().await?;
+            setup.notes.extend(setup.cluster.client.run(initial_keys::take(requests.clone(), members)).await?);
+        }
+        Arc::into_inner(requests).map(Some).ok_or_else(|| Error::run("a task that fills keys does not end"))
+    }
+
+    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+        let workload =
+            Arc::new(RunningRequests { requests: *self, context: context.clone(), next_number: AtomicI64::new(0) });
+        Box::pin(async move {
+            let ended = match context.spec.pacing {
+                Pacing::Closed => closed::execute(workload, &cluster.client).await,
+                Pacing::Even | Pacing::Constant | Pacing::Poisson => open::execute(workload, &cluster.client).await,
+            };
+            // Also after an error, because other workloads wait for it.
+            context.end_requests(*ended.as_ref().unwrap_or(&context.clock.now_ns()));
+            ended.map(drop)
+        })
+    }
+}
+
+/// State shared by all requests of a run.
+pub(super) struct RunningRequests {
+    pub(super) requests: Requests,
+    pub(super) context: Arc<Context>,
+    next_number: AtomicI64,
+}
+
+impl RunningRequests {
+    pub(super) fn spec(&self) -> &WorkloadSpec {
+        &self.requests.spec
+    }
+
+    /// Returns the next request, due at `intended_ns`.
+    pub(super) fn due(&self, worker: i32, intended_ns: i64) -> Due {
+        let op_id = self.context.next_op_id();
+        let number = self.next_number.fetch_add(1, Ordering::Relaxed);
+        Due { op_id, number, worker, intended_ns, endpoint: self.requests.route.endpoint(number) }
+    }
+}
