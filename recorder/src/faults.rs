@@ -52,7 +52,10 @@ pub fn choose_mechanism(
     for mechanism in kinds::mechanisms(effect) {
         match works(*mechanism) {
             Ok(()) => return Ok(*mechanism),
-            Err(error) => refused.push(error.to_string()),
+            Err(error) => {
+                tracing::debug!(?mechanism, %error, "a mechanism does not work here");
+                refused.push(error.to_string());
+            }
         }
     }
     Err(Error::environment(refused.join("; ")))

@@ -13,11 +13,17 @@ use recorder::faults::{fault_process, leftovers, seccomp};
 use recorder::plan;
 use recorder::run::invocation;
 use recorder::system::error::{Error, Result};
-use recorder::system::terminal;
+use recorder::system::{debug_log, terminal};
 use run_folder::RunFolder;
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
+    // Helper processes inherit the variable from a recorder that has warned already.
+    if let Err(warning) = debug_log::init()
+        && !matches!(cli.command, Command::Hold | Command::Supervise)
+    {
+        terminal::line(format_args!("warning: {warning}"));
+    }
     match access::take_options(&cli.access).and_then(|()| execute(&cli.command)) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {

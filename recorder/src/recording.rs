@@ -15,6 +15,7 @@ use std::time::Duration;
 use run_folder::manifest::Rows;
 use run_folder::{FaultEvent, FaultsWriter, Operation, OperationsWriter, RunFolder, RunLock, Sample, SamplesWriter};
 use tokio::sync::watch;
+use tracing::{debug, trace};
 
 use crate::system::error::{Error, Result};
 use crate::system::lock;
@@ -63,6 +64,7 @@ impl Recording {
             samples: SamplesWriter::create(folder)?,
         };
         let lock = writers.operations.lock()?;
+        debug!(folder = %folder.dir().display(), "opened the tables");
         let (notes, notes_in) = sync_channel(NOTES_WAITING_MAX);
         let shared = Arc::new(Shared::default());
         let (failed, failure) = watch::channel(None);
@@ -103,7 +105,9 @@ impl Recording {
             Ok(rows) => rows.map_err(Error::from),
             Err(_) => Err(Error::run("the recording thread panicked")),
         };
-        Finished { rows, lost: shared.lost.load(Ordering::SeqCst), lock: self.lock }
+        let lost = shared.lost.load(Ordering::SeqCst);
+        debug!(?rows, lost, "closed the tables");
+        Finished { rows, lost, lock: self.lock }
     }
 }
 
@@ -194,6 +198,7 @@ impl Writers {
             if !batch.is_empty() {
                 self.operations.push(&batch)?;
                 shared.live.take_in(&batch);
+                trace!(rows = batch.len(), "wrote operations");
             }
             if closing {
                 break;

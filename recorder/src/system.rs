@@ -3,6 +3,7 @@
 pub mod access_options;
 pub mod clock;
 pub mod columns;
+pub mod debug_log;
 pub mod error;
 pub mod etcd_flags;
 pub mod host_info;

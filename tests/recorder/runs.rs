@@ -3,4 +3,5 @@
 mod bad_input;
 mod clock;
 mod crashes;
+mod debug_log;
 mod recording;

@@ -8,6 +8,8 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use tracing::debug;
+
 use super::protocol::{Report, Request};
 use crate::system::error::{Error, Result};
 use crate::system::messages::Connection;
@@ -46,6 +48,7 @@ impl FaultProcess {
         let connection = self.connection.clone();
         let pass_on = move || {
             while let Ok(Some(report)) = connection.receive() {
+                debug!(?report, "received");
                 take(report);
             }
             take(Report::Failed { id: None, message: ENDED.into() });
@@ -57,7 +60,11 @@ impl FaultProcess {
 
     /// Sends a request; false when the process has ended or does not read its requests.
     pub fn send(&self, request: &Request) -> bool {
-        self.connection.send(request).is_ok()
+        let result = self.connection.send(request);
+        if !matches!(request, Request::KeepAlive) {
+            debug!(?request, ?result, "sent");
+        }
+        result.is_ok()
     }
 }
 

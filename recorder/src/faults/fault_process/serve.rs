@@ -10,6 +10,8 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use tracing::debug;
+
 use crate::faults::protocol::{HealReason, Injection, Report, Request};
 use crate::faults::shape::Changes;
 use crate::faults::{Fault, Mechanism, netem, prepare};
@@ -68,6 +70,7 @@ pub fn serve() -> u8 {
         let _ = thread.join();
     }
     drop(trees);
+    debug!("the recorder closed the connection, and all faults have ended");
     0
 }
 
@@ -94,6 +97,7 @@ impl FaultThread {
 /// Runs one fault from its preparation to its healing.
 fn run_fault(injection: &Injection, requests: &Receiver<Request>, recorder: &Connection) -> Result<()> {
     let id = injection.id;
+    debug!(id, mechanism = injection.mechanism.as_str(), effect = %injection.effect, "preparing a fault");
     // Dropping it on an error undoes everything.
     let mut fault = prepare(injection)?;
     wait_for_beginning(injection.at_ns, requests)?;

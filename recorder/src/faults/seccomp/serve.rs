@@ -27,7 +27,9 @@ pub const RECORDER: u8 = 1;
 /// Runs until the recorder and the members are gone. Returns the exit code.
 pub fn serve() -> u8 {
     crate::system::scheduling::wake_promptly();
-    u8::from(Connection::from_stdin().and_then(|arrivals| Serving::new(arrivals).run()).is_err())
+    let result = Connection::from_stdin().and_then(|arrivals| Serving::new(arrivals).run());
+    tracing::debug!(?result, "the supervisor exits");
+    u8::from(result.is_err())
 }
 
 struct Serving {

@@ -8,6 +8,7 @@ use etcd_client::{ResponseHeader, StatusResponse};
 use run_folder::Sample;
 use run_folder::leaders::outside_name;
 use run_folder::sample::metric;
+use tracing::{debug, trace};
 
 use super::{METRICS_INTERVAL, metrics_page, ticks};
 use crate::cluster::member_index::MemberIndex;
@@ -62,7 +63,7 @@ impl MemberSampler {
             let start_ns = self.clock.now_ns();
             let response = client::status(&mut client, STATUS_TIMEOUT).await;
             let time_ns = self.clock.now_ns();
-            let Ok(status) = response else {
+            let Ok(status) = response.inspect_err(|problem| trace!(member = member.name, problem, "no status")) else {
                 self.record(time_ns, endpoint, &[(metric::STATUS_FAILED, 1.0)]);
                 continue;
             };
@@ -93,6 +94,7 @@ impl MemberSampler {
             let page = match source.fetch(METRICS_TIMEOUT).await {
                 Ok(page) => page,
                 Err(problem) => {
+                    debug!(endpoint = source.endpoint, problem, "no metrics");
                     lock(&self.coverage).scrape_problems.insert(problem);
                     continue;
                 }
