@@ -60,8 +60,9 @@ trait Workload {
     where
         Self: Sized;
 
-    /// Runs until the end of the run or [`Context::stopping`], writes its rows, and cleans up.
-    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>>;
+    /// Runs until the end of the run or [`Context::stopping`], writes its rows, and cleans up. The value
+    /// itself is dropped when all workloads have ended.
+    fn run<'a>(&'a mut self, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>>;
 }
 
 /// What workloads share while they are prepared.
@@ -111,7 +112,7 @@ impl Workloads {
         ];
         // Prepared last, so that no key is filled for a run that is refused. Started first, so that they do not wait
         // behind thousands of other clients.
-        let requests = setup.prepare::<Requests>().await?;
+        let requests = setup.prepare::<Arc<Requests>>().await?;
         let workloads = std::iter::once(requests).chain(others).flatten().collect();
         let mut notes = setup.notes;
         notes.extend(setup.pool.warning);
@@ -130,10 +131,10 @@ impl Workloads {
     /// Runs the workloads from the clients' location, warm-up first, until every operation that became due has its row;
     /// `stop` turning true ends them early. Returns the time after which no request could become due, in nanoseconds after
     /// time 0.
-    pub async fn execute(self, cluster: &Cluster, clock: RunClock, stop: watch::Receiver<bool>) -> Result<i64> {
+    pub async fn execute(mut self, cluster: &Cluster, clock: RunClock, stop: watch::Receiver<bool>) -> Result<i64> {
         let context = Arc::new(Context::new(self.spec, clock, self.sink, stop));
         let mut work = std::pin::pin!(async {
-            let results = join_all(self.workloads.into_iter().map(|workload| workload.run(cluster, &context))).await;
+            let results = join_all(self.workloads.iter_mut().map(|workload| workload.run(cluster, &context))).await;
             debug!(?results, stopped = context.stopped(), "the workloads have ended");
             results.into_iter().collect::<Result<()>>()?;
             Ok(context.requests_ended().await)

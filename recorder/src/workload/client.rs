@@ -202,7 +202,7 @@ impl RunningRequests {
         draw: OperationContent,
         row: Operation,
     ) -> std::result::Result<Operation, Status> {
-        let Requests { draws, seen, clients, writes, .. } = &self.requests;
+        let Requests { draws, seen, clients, writes, .. } = &*self.requests;
         let (key, bytes_max) = (draws.key(draw.key), clients.answer_bytes_max);
         let acknowledged = |header: Option<PbResponseHeader>| Operation {
             outcome: Outcome::Ok,

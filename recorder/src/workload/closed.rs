@@ -12,7 +12,7 @@ use crate::system::error::{Error, Result};
 
 pub(super) async fn execute(workload: Arc<RunningRequests>, place: &NetworkLocation) -> Result<i64> {
     let claimed = Arc::new(AtomicU64::new(0));
-    let workers: Vec<_> = (0..requests.spec().concurrency)
+    let workers: Vec<_> = (0..workload.spec().concurrency)
         .map(|worker| place.spawn(work(workload.clone(), worker as i32, claimed.clone())))
         .collect();
     let mut end_ns = 0;

@@ -36,9 +36,9 @@ impl Workload for Leases {
         Ok(Some(Self { spec, clients: setup.pool.take(spec.count), key_prefix: workload.key_prefix.clone() }))
     }
 
-    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+    fn run<'a>(&'a mut self, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let tasks = (0..).zip(self.clients).map(|(number, members)| {
+            let tasks = (0..).zip(self.clients.drain(..)).map(|(number, members)| {
                 let renewed = match self.spec.kind {
                     LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
                     LeaseKind::Kubernetes => {

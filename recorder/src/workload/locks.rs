@@ -51,10 +51,10 @@ impl Workload for Candidates {
         }))
     }
 
-    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+    fn run<'a>(&'a mut self, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let holders = Arc::new(Holders { state: Mutex::new((0, context.clock.now_ns())) });
-            let tasks = (0..).zip(self.clients).map(|(number, members)| {
+            let tasks = (0..).zip(self.clients.drain(..)).map(|(number, members)| {
                 let renewed = match self.spec.kind {
                     LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
                     LeaseKind::Kubernetes => {

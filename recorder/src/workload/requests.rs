@@ -15,7 +15,7 @@ use super::route::Route;
 use super::watches::Writes;
 use super::{Context, Setup, Workload, closed, initial_keys, open};
 use crate::cluster::Cluster;
-use crate::system::error::{Error, Result};
+use crate::system::error::Result;
 
 /// The prepared mix of requests.
 pub(super) struct Requests {
@@ -27,10 +27,10 @@ pub(super) struct Requests {
     route: Arc<Route>,
 }
 
-impl Workload for Requests {
+impl Workload for Arc<Requests> {
     async fn prepare(setup: &mut Setup<'_>) -> Result<Option<Self>> {
         let spec = &setup.spec.workload;
-        let requests = Arc::new(Self {
+        let requests = Arc::new(Requests {
             spec: spec.clone(),
             draws: setup.draws.clone(),
             clients: Clients::of(setup.cluster, spec).await?,
@@ -42,12 +42,15 @@ impl Workload for Requests {
             let members = requests.clients.kv_clients().await?;
             setup.notes.extend(setup.cluster.client.run(initial_keys::take(requests.clone(), members)).await?);
         }
-        Arc::into_inner(requests).map(Some).ok_or_else(|| Error::run("a task that fills keys does not end"))
+        Ok(Some(requests))
     }
 
-    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
-        let workload =
-            Arc::new(RunningRequests { requests: *self, context: context.clone(), next_number: AtomicI64::new(0) });
+    fn run<'a>(&'a mut self, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+        let workload = Arc::new(RunningRequests {
+            requests: self.clone(),
+            context: context.clone(),
+            next_number: AtomicI64::new(0),
+        });
         Box::pin(async move {
             let ended = match context.spec.pacing {
                 Pacing::Closed => closed::execute(workload, &cluster.client).await,
@@ -62,7 +65,7 @@ impl Workload for Requests {
 
 /// State shared by all requests of a run.
 pub(super) struct RunningRequests {
-    pub(super) requests: Requests,
+    pub(super) requests: Arc<Requests>,
     pub(super) context: Arc<Context>,
     next_number: AtomicI64,
 }

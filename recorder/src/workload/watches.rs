@@ -53,10 +53,9 @@ impl Workload for Watchers {
     }
 
     /// Watches until all events have arrived after the last request, or for as long as an operation may take.
-    fn run<'a>(self: Box<Self>, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
+    fn run<'a>(&'a mut self, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
         Box::pin(async move {
-            let tasks =
-                self.0.into_iter().map(|watcher| cluster.client.spawn(watcher.watch_until_end(context.clone())));
+            let tasks = self.0.drain(..).map(|watcher| cluster.client.spawn(watcher.watch_until_end(context.clone())));
             let error = |error| Error::run(format!("a watcher failed: {error}"));
             let watchers: Vec<Watcher> =
                 join_all(tasks).await.into_iter().collect::<std::result::Result<_, _>>().map_err(error)?;
