@@ -4,10 +4,10 @@ use std::process::Command;
 
 use end_to_end::external_cluster::Foreign;
 use end_to_end::user_home::Home;
-use end_to_end::{Workplace, beside_others, run, wrapped};
+use end_to_end::{Workplace, run, wrapped};
 
-/// A run with a forked process and a fault process.
-const RUN: &str = "run logged --rate 20 --warm-up 0 --duration 3 --fault pause --target follower --at 1 --for 1";
+/// A run with a forked process and a fault process. A null fault is confirmed on a busy machine too.
+const RUN: &str = "run logged --rate 20 --warm-up 0 --duration 3 --fault null --target follower --at 1 --for 1";
 
 /// Returns the module of each event in `output`.
 fn logging_modules(output: &str) -> Vec<&str> {
@@ -17,7 +17,6 @@ fn logging_modules(output: &str) -> Vec<&str> {
 
 #[test]
 fn all_processes_of_a_run_log_to_standard_error() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let finished = run(place.recorder(RUN).env("RUST_LOG", "debug")).expect_code(0);
     let modules = logging_modules(&finished.stderr);
@@ -30,7 +29,6 @@ fn all_processes_of_a_run_log_to_standard_error() {
 
 #[test]
 fn the_log_is_off_by_default() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let finished = run(place.recorder(RUN).env_remove("RUST_LOG")).expect_code(0);
     assert_eq!(logging_modules(&finished.stderr), [""; 0]);
@@ -38,10 +36,9 @@ fn the_log_is_off_by_default() {
 
 #[test]
 fn an_invalid_filter_gets_one_warning_and_no_log() {
-    let _turn = beside_others();
     let place = Workplace::new();
-    for (filter, arguments) in [("debug,recorder=loud", RUN), ("degub", "run logged --dry-run")] {
-        let stderr = run(place.recorder(arguments).env("RUST_LOG", filter)).expect_code(0).stderr;
+    for filter in ["debug,recorder=loud", "degub"] {
+        let stderr = run(place.recorder(RUN).env("RUST_LOG", filter)).expect_code(0).stderr;
         assert_eq!(stderr.matches(&format!("warning: RUST_LOG={filter:?} is ignored")).count(), 1, "{stderr}");
         assert_eq!(logging_modules(&stderr), [""; 0]);
     }
@@ -49,7 +46,6 @@ fn an_invalid_filter_gets_one_warning_and_no_log() {
 
 #[test]
 fn events_do_not_continue_the_progress_line() {
-    let _turn = beside_others();
     let place = Workplace::new();
     let mut on_terminal = Command::new("sh");
     on_terminal.args(["-c", r#"exec script --quiet --return --command "stty cols 100 rows 24; $*" /dev/null"#, "sh"]);
@@ -68,7 +64,6 @@ fn the_most_detailed_log_has_no_credentials() {
     const PASSWORD: &str = "thicket-41";
     // etcd's simple tokens are random letters of this length, a dot and a number.
     const TOKEN_LETTERS: usize = 16;
-    let _turn = beside_others();
     let home = Home::new();
     let mut members = Foreign::start(1, "");
     members.ask_for_users(PASSWORD);

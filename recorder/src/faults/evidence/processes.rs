@@ -71,7 +71,7 @@ fn used(event: &FaultEvent) -> String {
 }
 
 /// Passes when the member was observed stopped for the requested time and used almost no CPU meanwhile.
-pub(in crate::faults) fn pause(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
+pub(super) fn pause(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let process = process_counters(event, seen)?;
     let (still_ms, asked_ms) = (process.held_still_ns as f64 / 1e6, seen.window_ms() * seen.mean_strength());
     let text =
@@ -83,7 +83,7 @@ pub(in crate::faults) fn pause(event: &mut FaultEvent, seen: &Measurements<'_>) 
 }
 
 /// Passes when the process was observed to be gone.
-pub(in crate::faults) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
+pub(super) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let process = process_counters(event, seen)?;
     let back = match event.answered_ns.zip(event.cleared_ns) {
         Some((answered_ns, cleared_ns)) => {
@@ -98,11 +98,7 @@ pub(in crate::faults) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -
 }
 
 /// Passes when the member used no more CPU time than its limit, and would have used more without it.
-pub(in crate::faults) fn cpu(
-    event: &mut FaultEvent,
-    cpu_percent: f64,
-    seen: &Measurements<'_>,
-) -> Result<String, String> {
+pub(super) fn cpu(event: &mut FaultEvent, cpu_percent: f64, seen: &Measurements<'_>) -> Result<String, String> {
     let process = process_counters(event, seen)?;
     let text = format!(
         "{}; {cpu_percent} % asked; kept from the CPU {} times, {:.0} ms in all",
@@ -120,7 +116,7 @@ pub(in crate::faults) fn cpu(
 }
 
 /// Passes when calls were held for the requested time.
-pub(in crate::faults) fn fsync(
+pub(super) fn fsync(
     event: &mut FaultEvent,
     delay_us: f64,
     jitter_us: f64,

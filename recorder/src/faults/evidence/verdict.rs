@@ -42,7 +42,7 @@ const NOTICED_SHARE_MIN: f64 = 0.1;
 
 /// Hold times are judged first, if the mechanism reports them, because they are many and exact. Where the delay exceeds
 /// the noise, the probes must agree, since they do not depend on the mechanism.
-pub(in crate::faults) fn delay(
+pub(super) fn delay(
     event: &mut FaultEvent,
     delay_us: f64,
     jitter_us: f64,
@@ -162,7 +162,7 @@ fn hold(mean_us: f64, delay_us: f64, jitter_us: f64, held: u64) -> Result<String
 
 /// Checks that traffic did not exceed the rate, and that the limit had an effect: packets queued, or the traffic
 /// reached most of the rate.
-pub(in crate::faults) fn rate(event: &mut FaultEvent, rate: f64, seen: &Measurements<'_>) -> Result<String, String> {
+pub(super) fn rate(event: &mut FaultEvent, rate: f64, seen: &Measurements<'_>) -> Result<String, String> {
     let (links, counters, window) = (seen.links, seen.counters, seen.window);
     let achieved = counters.bit_per_s.unwrap_or(0) as f64;
     let waiting = counters.backlog_max.unwrap_or(0);
@@ -185,7 +185,7 @@ pub(in crate::faults) fn rate(event: &mut FaultEvent, rate: f64, seen: &Measurem
 }
 
 /// Every packet must have gone through the mechanism without waiting there.
-pub(in crate::faults) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
+pub(super) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let (links, counters) = (seen.links, seen.counters);
     if is_netem(counters) {
         return Ok(format!("{} packets went through netem{}", counters.received, connecting(event, links)));
@@ -200,7 +200,7 @@ pub(in crate::faults) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Re
 }
 
 /// The rules must have matched packets, and the shaper must have received none.
-pub(in crate::faults) fn null(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
+pub(super) fn null(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let (links, counters) = (seen.links, seen.counters);
     match (counters.matched, counters.received) {
         (0, _) => Err("no packet crossed the link".to_owned()),
@@ -222,7 +222,7 @@ fn connecting(event: &FaultEvent, links: &Links) -> String {
 
 /// Judges drops by an interval of their probability. Those within a burst are not independent, so they count as an
 /// equivalent number of independent ones.
-pub(in crate::faults) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
+pub(super) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let loss_percent = seen.asked.effect.severity().unwrap_or(0.0);
     let packets_per_independent = packets_per_independent(seen.asked.effect);
     let counters = seen.counters;
@@ -280,7 +280,7 @@ pub(in crate::faults) fn packets_per_independent(effect: Effect) -> f64 {
 
 /// No packet and no connect attempt may get through while it is in force. With pulses, only what was attempted during
 /// one is lost.
-pub(in crate::faults) fn partition(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
+pub(super) fn partition(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let counters = seen.counters;
     let connected = seen.links.during.iter().filter(|us| **us < UNTOUCHED_CONNECT_US).count();
     let tried = seen.links.during_count;
@@ -300,7 +300,7 @@ pub(in crate::faults) fn partition(event: &mut FaultEvent, seen: &Measurements<'
 }
 
 /// Most packets must have been held for the delay, and the requested share must have passed at once.
-pub(in crate::faults) fn reorder(
+pub(super) fn reorder(
     event: &mut FaultEvent,
     reorder_percent: f64,
     delay_us: f64,
@@ -371,7 +371,7 @@ fn reorder_by_probes(
 
 /// netem's effects on single packets show in TCP's counters. Not every packet does, because acknowledgements carry no
 /// data.
-pub(in crate::faults) fn noticed_by_tcp(
+pub(super) fn noticed_by_tcp(
     event: &mut FaultEvent,
     percent: f64,
     what: &str,
