@@ -5,6 +5,7 @@ pub mod address;
 pub mod clock;
 pub mod columns;
 pub mod data_dir;
+pub mod debug_log;
 pub mod error;
 pub mod etcd_flags;
 pub mod host_info;
