@@ -4,7 +4,7 @@ pub mod action;
 pub mod filled_data;
 mod flags;
 pub mod installed;
-pub(crate) mod member_processes;
+pub mod member_processes;
 pub(crate) mod process;
 pub mod quota;
 

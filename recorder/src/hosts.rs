@@ -6,7 +6,7 @@
 pub mod clients;
 mod clock;
 mod host;
-pub(crate) mod protocol;
+mod protocol;
 mod route;
 pub mod serve;
 mod ssh;

@@ -24,9 +24,8 @@ use self::progress::{Progress, SweepProgress};
 use self::requirements::ClusterSource;
 use self::timeline::probe::Probes;
 use self::timeline::{EndSignals, PREPARE_AHEAD_NS, Ready};
-use crate::cluster::Cluster;
-use crate::cluster::containers;
 use crate::cluster::quota::QuotaWatch;
+use crate::cluster::{Cluster, containers};
 use crate::faults::placement;
 use crate::plan::{self, PlannedRun};
 use crate::recording::samplers::Samplers;
@@ -95,7 +94,7 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
     let ended = execute(&planned.spec, &cluster, ready, &folder, &recording, &mut manifest, setting).await;
     let finished = recording.finish();
     record_final_state(&planned.spec, &cluster, &folder, &mut manifest, setting.signals.clone()).await;
-    manifest.cluster.hosts = cluster.member_hosts();
+    manifest.cluster.hosts = cluster.platform.member_hosts();
     manifest.leaders.end = cluster.leader().await.ok().flatten();
     manifest::member_ids(&mut manifest, &cluster);
     // A cluster is not reused after a failed run, because it may be the cause.
@@ -211,7 +210,7 @@ async fn execute(
     };
 
     drop((progress, probes, ready));
-    cluster.wait_for_logs().await;
+    cluster.platform.wait_for_logs().await;
     manifest.warnings.extend(samplers.finish(&cluster.names()).await);
     manifest.clock.workload_end_ns = *end_ns.as_ref().unwrap_or(&clock.now_ns());
     manifest.clock.ended_unix_ns = clock::unix_ns();
@@ -237,7 +236,7 @@ async fn execute(
 
 /// Returns the leader, which may be unknown in an external cluster.
 async fn leader_at_start(cluster: &Cluster) -> Result<Option<usize>> {
-    if cluster.is_endpoints() {
+    if cluster.platform.may_be_degraded() {
         return Ok(cluster.leader().await.ok().flatten());
     }
     let leader = cluster.leader().await?;
@@ -285,7 +284,7 @@ async fn first_trouble(
     let processes = async {
         loop {
             tokio::time::sleep(PROCESS_POLL).await;
-            if let Err(error) = cluster.check().await {
+            if let Err(error) = cluster.platform.check().await {
                 return error;
             }
         }

@@ -72,14 +72,14 @@ fn in_sandbox(place: &Path) -> u8 {
         let mut cluster = Cluster::up(&vec![program; 3], place, None).await.expect("supervised members come up");
         let leader = cluster.leader().await.expect("members answer").expect("there is a leader");
 
-        let mut disk = cluster.fault_process(Site::Disk(leader)).expect("it is supervised");
+        let mut disk = cluster.platform.fault_process(Site::Disk(leader)).expect("it is supervised");
         let (sender, mut reports) = tokio::sync::mpsc::unbounded_channel();
         disk.report_to(move |report| drop(sender.send(report))).expect("a thread");
         slow_only_while_asked(&cluster, leader, &disk, &mut reports).await;
 
         // A restarted member has the same disk.
-        cluster.act(leader, MemberAction::Kill).await.expect("it lives");
-        cluster.act(leader, MemberAction::Restart).await.expect("it starts again");
+        cluster.platform.act(leader, MemberAction::Kill).await.expect("it lives");
+        cluster.platform.act(leader, MemberAction::Restart).await.expect("it starts again");
         cluster.wait_until_ready().await.expect("it comes back");
         slow_only_while_asked(&cluster, leader, &disk, &mut reports).await;
         drop(disk);
@@ -105,7 +105,7 @@ async fn slow_only_while_asked(
     // A fault without a delay counts calls, without those of the previous fault.
     let counters = held(cluster, member, disk, reports, 0).await;
     assert!(counters.held > 0 && counters.hold_sum_ns < counters.held * DELAY_US * 1000, "{counters:?}");
-    cluster.check().await.expect("every member is well");
+    cluster.platform.check().await.expect("every member is well");
 }
 
 /// Makes some puts during a fault with this delay, and returns its counters.
@@ -145,15 +145,15 @@ async fn a_member_without_supervisor_ends_and_says_so(cluster: &Cluster) {
         });
         // It fails after some time, like the member.
         let _ = tokio::time::timeout(Duration::from_secs(1), put).await;
-        if cluster.states().expect("a sandbox's members")[0].0 == Condition::Ended {
+        if cluster.platform.child_processes().expect("a sandbox's members").states()[0].0 == Condition::Ended {
             break;
         }
         assert!(began.elapsed() < PATIENCE, "etcd goes on without its supervisor");
     }
-    let message = cluster.check().await.expect_err("the member is gone").to_string();
+    let message = cluster.platform.check().await.expect_err("the member is gone").to_string();
     let name = &cluster.members[0].name;
     assert!(message.starts_with(&format!("{name}: the supervisor of its fsync calls ended (signal: 9")), "{message}");
-    let (_, standing) = cluster.states().expect("a sandbox's members").remove(0);
+    let (_, standing) = cluster.platform.child_processes().expect("a sandbox's members").states().remove(0);
     assert!(standing.is_some_and(|standing| standing.contains("the supervisor of its fsync calls")));
 }
 

@@ -9,30 +9,32 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use futures_util::future::LocalBoxFuture;
+use itertools::Itertools;
 use run_folder::RunSpec;
 use run_folder::spec::ClientPlace;
 
-use self::agents::{expect, listen, spec, start_agents};
+use self::agents::{CLIENT, expect, listen, spec, start_agents};
 use self::faults::{at_each_member, clear_stale_faults};
 use self::members::access_to;
 use super::network_location::{NetworkLocation, client_threads};
-use super::{Member, MemberId, Ports};
+use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
 use crate::agent::Agent;
 use crate::docker::{
     ClusterLock, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, SessionLabel, Sidecar,
     SidecarNetwork, Status, UpSpec,
 };
+use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
+use crate::faults::protocol::ProcessKind;
 use crate::faults::{Mechanism, process};
 use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
 use crate::system::{lock, terminal};
 use crate::transport::sockets::Sockets;
 
-/// Name of the clients' own location.
-const CLIENT: &str = "client";
 /// Name of the location where mechanisms are tested.
 const PROBE: &str = "probe";
 /// Time limit for a container to accept a connection from the host.
@@ -40,17 +42,17 @@ const REACH_TIMEOUT: Duration = Duration::from_secs(2);
 /// Interval between two requests to the engine for the containers' states.
 const STATE_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The containers that a run uses. Call [`Containers::end`] at the end; otherwise, what was created for the run stays
+/// The containers that a run uses. Call [`Platform::end`] at the end; otherwise, what was created for the run stays
 /// until the next recorder removes it.
 #[derive(Debug)]
 pub struct Containers {
-    pub(super) engine: Engine,
-    pub(super) cluster: FoundCluster,
+    engine: Engine,
+    cluster: FoundCluster,
     access: Access,
     session: SessionLabel,
     lock: Option<ClusterLock>,
     /// Whether the cluster was up before the run.
-    pub(super) adopted: bool,
+    adopted: bool,
     members: Vec<Arc<Agent>>,
     client: Option<Arc<Agent>>,
     /// Address of each member's client port, as seen from the clients.
@@ -59,6 +61,27 @@ pub struct Containers {
     /// Kept because their connections must stay open as long as the containers run.
     _sidecars: Vec<Sidecar>,
     folder: DataDir,
+}
+
+impl Cluster {
+    /// Returns the cluster that runs in these containers, once all members know the same leader.
+    pub async fn of_containers(containers: Containers) -> Result<Self> {
+        let found = &containers.cluster;
+        let mut cluster = Self {
+            flags: found.flags.clone(),
+            data_file_system: containers.data_file_system(),
+            adopted: containers.adopted,
+            image: Some(format!("{} ({})", found.image, found.image_id)),
+            engine: Some(containers.engine.version().to_owned()),
+            ports: containers.ports(),
+            ..Self::new(containers.members()?, containers.client()?, containers)
+        };
+        cluster.wait_until_ready().await?;
+        if !cluster.adopted {
+            cluster.switch_users_on().await?;
+        }
+        Ok(cluster)
+    }
 }
 
 impl Containers {
@@ -129,7 +152,7 @@ impl Containers {
     }
 
     /// Returns the kind of file system that holds the members' data, as far as the host can see it.
-    pub fn data_file_system(&self) -> String {
+    fn data_file_system(&self) -> String {
         let mounts = self.cluster.members.first().map(|member| &member.mounts[..]).unwrap_or_default();
         let source = mounts.iter().find_map(|mount| mount.split(' ').nth(1)).map(PathBuf::from);
         let seen = source.map(|source| crate::system::host_info::file_system(&source)).unwrap_or_default();
@@ -137,7 +160,7 @@ impl Containers {
     }
 
     /// Returns the members, each with a location in its network namespace.
-    pub fn members(&self) -> Result<Vec<Member>> {
+    fn members(&self) -> Result<Vec<Member>> {
         let member = |(at, member): (usize, &MemberContainer)| {
             Ok(Member {
                 name: member.name.clone(),
@@ -158,19 +181,18 @@ impl Containers {
     }
 
     /// Returns the ports that the members listen on.
-    pub fn ports(&self) -> Ports {
-        let all = |port: fn(&MemberContainer) -> u16| {
-            let mut ports: Vec<_> = self.cluster.members.iter().map(port).collect();
-            ports.sort_unstable();
-            ports.dedup();
-            ports
-        };
-        Ports { peers: all(|member| member.peer_port), clients: all(|member| member.client_port), all: Vec::new() }
+    fn ports(&self) -> Ports {
+        let members = &self.cluster.members;
+        Ports {
+            peers: members.iter().map(|member| member.peer_port).sorted().dedup().collect(),
+            clients: members.iter().map(|member| member.client_port).sorted().dedup().collect(),
+            all: Vec::new(),
+        }
     }
 
     /// Returns the clients' location: their container, or this process's network namespace. Clients inside of a member
     /// are moved there once there is a leader.
-    pub fn client(&self) -> Result<NetworkLocation> {
+    fn client(&self) -> Result<NetworkLocation> {
         let access = self.access.clone();
         let sockets = match &self.client {
             Some(agent) => Sockets::lent(agent.clone(), access),
@@ -179,41 +201,8 @@ impl Containers {
         NetworkLocation::with_sockets(sockets, CLIENT, client_threads())
     }
 
-    /// Returns a location for clients in a member's network namespace.
-    pub fn beside(&self, member: usize) -> Result<NetworkLocation> {
-        let sockets = Sockets::lent(self.members[member].clone(), self.access.clone());
-        NetworkLocation::with_sockets(sockets, CLIENT, client_threads())
-    }
-
-    /// Starts a fault process at `site`.
-    pub fn fault_process(&self, site: Site) -> Result<FaultProcess> {
-        let agent = match site {
-            Site::Host => return FaultProcess::start(|_| {}),
-            Site::Member(member) => &self.members[member],
-            Site::Client => self.client.as_ref().ok_or_else(|| Error::run("the clients have no container"))?,
-            Site::Router => return Err(Error::run("containers have no router of ours between them")),
-            Site::Disk(_) => return Err(Error::run("only disks of members in a sandbox can be slow")),
-        };
-        agent.fault_process()
-    }
-
-    /// Tests whether a fault mechanism works where faults would be placed.
-    pub fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
-        match mechanism {
-            // The connection to the engine exists, so it works.
-            Mechanism::Engine | Mechanism::Request => Ok(()),
-            Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => Err(Error::environment(format!(
-                "members in containers are acted on by their engine alone, not by --mechanism {}; take --cluster sandbox for that",
-                mechanism.as_str()
-            ))),
-            Mechanism::Netem | Mechanism::Queue => {
-                self.members.first().map_or(Ok(()), |agent| agent.try_mechanism(mechanism))
-            }
-        }
-    }
-
     /// Fails when a container was replaced or an agent is gone. The engine is queried at intervals only.
-    pub async fn check(&self) -> Result<()> {
+    async fn check_containers(&self) -> Result<()> {
         for agent in self.members.iter().chain(&self.client) {
             agent.check()?;
         }
@@ -240,18 +229,8 @@ impl Containers {
         Ok(())
     }
 
-    /// Returns the last log lines of all members, for an error message.
-    pub async fn last_log_lines(&self) -> String {
-        let mut text = String::new();
-        for member in &self.cluster.members {
-            let lines = self.engine.last_log_lines(&member.name).await;
-            text += &format!("\n{}{lines}", member.name);
-        }
-        text
-    }
-
     /// Ends what was created for the run, and checks that no fault remains. Returns what failed, in sentences.
-    pub async fn end(mut self) -> Vec<String> {
+    async fn release(&mut self) -> Vec<String> {
         let mut problems = Vec::new();
         // There is something to undo only if the fault process itself was killed.
         match process::engine::clear_left_at(&self.engine).await {
@@ -299,6 +278,83 @@ impl Containers {
             }
             Err(error) => vec![format!("faults may be left, see `recorder faults show`: {error}")],
         }
+    }
+}
+
+impl Platform for Containers {
+    fn packet_path(&self) -> PacketPath {
+        PacketPath::Direct
+    }
+
+    fn fault_process(&self, site: Site) -> Result<FaultProcess> {
+        let agent = match site {
+            Site::Host => return FaultProcess::start(|_| {}),
+            Site::Member(member) => &self.members[member],
+            Site::Client => self.client.as_ref().ok_or_else(|| Error::run("the clients have no container"))?,
+            Site::Router => return Err(Error::run("containers have no router of ours between them")),
+            Site::Disk(_) => return Err(Error::run("only disks of members in a sandbox can be slow")),
+        };
+        agent.fault_process()
+    }
+
+    fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
+        match mechanism {
+            // The connection to the engine exists, so it works.
+            Mechanism::Engine | Mechanism::Request => Ok(()),
+            Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => Err(Error::environment(format!(
+                "members in containers are acted on by their engine alone, not by --mechanism {}; take --cluster sandbox for that",
+                mechanism.as_str()
+            ))),
+            Mechanism::Netem | Mechanism::Queue => {
+                self.members.first().map_or(Ok(()), |agent| agent.try_mechanism(mechanism))
+            }
+        }
+    }
+
+    fn process(&self, member: usize) -> Result<ProcessKind> {
+        Ok(ProcessKind::Container(self.cluster.members[member].id.clone()))
+    }
+
+    fn act(&self, _member: usize, _action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+        // A restarted container has a new network namespace, without the recorder's agent.
+        Box::pin(async { Err(Error::run("members in containers are acted on by their engine")) })
+    }
+
+    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+        Box::pin(self.check_containers())
+    }
+
+    fn logs(&self) -> Vec<LogSource> {
+        let names = self.cluster.members.iter().map(|member| member.name.clone());
+        names.map(|name| LogSource::Container { engine: Box::new(self.engine.clone()), name }).collect()
+    }
+
+    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+        Box::pin(async {
+            let mut text = String::new();
+            for member in &self.cluster.members {
+                let lines = self.engine.last_log_lines(&member.name).await;
+                text += &format!("\n{}{lines}", member.name);
+            }
+            text
+        })
+    }
+
+    fn end(&mut self) -> LocalBoxFuture<'_, Vec<String>> {
+        Box::pin(self.release())
+    }
+
+    fn client_location(&self, member: usize) -> Result<Option<NetworkLocation>> {
+        let sockets = Sockets::lent(self.members[member].clone(), self.access.clone());
+        NetworkLocation::with_sockets(sockets, CLIENT, client_threads()).map(Some)
+    }
+
+    fn may_be_misconfigured(&self) -> bool {
+        true
+    }
+
+    fn version_hint(&self) -> &'static str {
+        "name an image of that version with --image"
     }
 }
 

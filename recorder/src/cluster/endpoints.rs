@@ -5,16 +5,21 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
-use futures_util::future::join_all;
+use futures_util::future::{LocalBoxFuture, join_all};
 
 use super::member_index::MemberIndex;
 use super::network_location::{NetworkLocation, client_threads};
-use super::{Cluster, Member, MemberId, Platform};
+use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
 use crate::access::Access;
 use crate::discovery::identity::{self, Identity};
 use crate::discovery::local_process::LocalProcess;
 use crate::discovery::query::Answer;
 use crate::etcd;
+use crate::etcd::action::{ForcedKill, MemberAction};
+use crate::faults::fault_process::FaultProcess;
+use crate::faults::placement::Site;
+use crate::faults::protocol::ProcessKind;
+use crate::faults::{self, Mechanism};
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use crate::transport::addresses::Endpoint;
@@ -27,6 +32,76 @@ const LEADER_POLL: Duration = Duration::from_millis(100);
 const ENDPOINTS_MAX: usize = 100;
 /// Stands for the peer address of a member at a Unix socket until the member lists it.
 const UNKNOWN_PEER: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+
+/// Members that the recorder knows by their addresses only.
+#[derive(Debug)]
+struct Endpoints {
+    /// The members' processes if a fault needs them; otherwise empty.
+    processes: Vec<LocalProcess>,
+}
+
+impl Platform for Endpoints {
+    fn packet_path(&self) -> PacketPath {
+        PacketPath::Loopback
+    }
+
+    fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
+        if matches!(mechanism, Mechanism::Netem | Mechanism::Cgroup) {
+            return Err(Error::environment(format!(
+                "--mechanism {} would hit more than the member",
+                mechanism.as_str()
+            )));
+        }
+        faults::try_here(mechanism)
+    }
+
+    fn fault_process(&self, _site: Site) -> Result<FaultProcess> {
+        FaultProcess::start(|_| {})
+    }
+
+    fn process(&self, member: usize) -> Result<ProcessKind> {
+        let process =
+            self.processes.get(member).ok_or_else(|| Error::run("the processes of these members are unknown"))?;
+        Ok(ProcessKind::ProcessOfOthers(process.id))
+    }
+
+    fn act(&self, _member: usize, _action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+        Box::pin(async { Err(Error::run("members of an external cluster are not acted on")) })
+    }
+
+    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+        // What happens to external members shows in the operations.
+        Box::pin(async { Ok(()) })
+    }
+
+    fn logs(&self) -> Vec<LogSource> {
+        Vec::new()
+    }
+
+    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+        Box::pin(async { String::new() })
+    }
+
+    fn local_process(&self, member: usize) -> Option<&LocalProcess> {
+        self.processes.get(member)
+    }
+
+    fn may_be_degraded(&self) -> bool {
+        true
+    }
+
+    fn may_have_other_users(&self) -> bool {
+        true
+    }
+
+    fn knows_peer_addresses(&self) -> bool {
+        false
+    }
+
+    fn can_probe_peers(&self) -> bool {
+        !self.processes.is_empty()
+    }
+}
 
 impl Cluster {
     /// Returns the cluster of these endpoints. Clients run in this process's network namespace.
@@ -43,7 +118,8 @@ impl Cluster {
         };
         let client = NetworkLocation::with_sockets(Sockets::own(access.clone()), "client", client_threads())?;
         let members = endpoints.iter().map(member).collect();
-        let mut cluster = Self { adopted: true, ..Self::new(members, client, Platform::Endpoints(processes.to_vec())) };
+        let mut cluster =
+            Self { adopted: true, ..Self::new(members, client, Endpoints { processes: processes.to_vec() }) };
         cluster.member_index = MemberIndex::for_endpoints(&cluster.members, endpoints);
         cluster.look_at_endpoints().await?;
         // Numbered now, so that the manifest of a killed recorder has them too.
@@ -98,7 +174,6 @@ impl Cluster {
             self.version = etcd::common_version(seen.iter().map(|answer| answer.status.version()));
         }
         self.voters = count_voters(seen.iter().copied());
-        let processes = if let Platform::Endpoints(processes) = &self.platform { &processes[..] } else { &[] };
         let mut identities = Vec::new();
         for (index, (member, answer)) in self.members.iter_mut().zip(&answers).enumerate() {
             let Ok(seen) = answer else { continue };
@@ -109,7 +184,7 @@ impl Cluster {
             member.id.set(seen.identity().member);
             let listed = seen.list.iter().flat_map(|list| list.members()).find(|listed| listed.id() == member.id.get());
             if let Some(url) = listed.and_then(|listed| listed.peer_urls().first()) {
-                let listeners = processes.get(index).map_or(&[][..], |process| &process.listeners);
+                let listeners = self.platform.local_process(index).map_or(&[][..], |process| &process.listeners);
                 member.peer_address = peer_address(url, listeners, member.peer_address);
             }
             identities.push((member.name.as_str(), seen.identity()));

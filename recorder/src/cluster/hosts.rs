@@ -3,14 +3,14 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use futures_util::future::join_all;
+use futures_util::future::{LocalBoxFuture, join_all};
+use itertools::iproduct;
 use run_folder::manifest::MemberHost;
 
 use super::network_location::{NetworkLocation, client_threads};
-use super::{Cluster, LogSource, Member, MemberId, Platform, Ports};
+use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
 use crate::docker::logs;
 use crate::etcd::action::{ForcedKill, MemberAction};
@@ -18,7 +18,7 @@ use crate::etcd::{self, member_name};
 use crate::faults::Mechanism;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
-use crate::hosts::protocol::{Request, Start};
+use crate::faults::protocol::ProcessKind;
 use crate::hosts::serve::LOG_INTERVAL;
 use crate::hosts::{Host, connect, log_of};
 use crate::system::clock::monotonic_ns;
@@ -32,7 +32,7 @@ const REACH_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The hosts of a cluster's members, in the members' order. Dropping the value ends the members.
 #[derive(Debug)]
-pub(super) struct Hosts {
+struct Hosts {
     hosts: Vec<Arc<Host>>,
     /// Has copies of the members' logs.
     logs: DataDir,
@@ -60,7 +60,7 @@ impl Cluster {
         }
         let flags = programs.first().map_or(&[][..], etcd::Program::flags);
         let at = |port: u16| addresses.iter().map(move |address| SocketAddr::from((*address, port)));
-        let clients = at(CLIENT_PORT).chain(hosts.iter().map(|host| host.route.forwarded));
+        let clients = at(CLIENT_PORT).chain(hosts.iter().map(|host| host.forwarded_address()));
         let access = Access::to_own(flags, clients, at(PEER_PORT))?;
         let (mut members, mut first_flags) = (Vec::new(), Vec::new());
         for (index, (host, program)) in hosts.iter().zip(programs).enumerate() {
@@ -69,13 +69,7 @@ impl Cluster {
             if index == 0 {
                 first_flags.clone_from(&flags);
             }
-            let start = Start {
-                name: name.clone(),
-                program: host.route.etcd.clone(),
-                flags,
-                is_supervised: program.supervised,
-            };
-            host.member.store(host.ask(&Request::Start(start)).await?, Ordering::Relaxed);
+            host.start_member(&name, flags, program.supervised).await?;
             let sockets = Sockets::at_host(host.clone(), access.with_own_tokens());
             members.push(Member {
                 location: NetworkLocation::with_sockets(sockets, &name, 1)?,
@@ -84,7 +78,7 @@ impl Cluster {
                 client_address: SocketAddr::from((host.address(), CLIENT_PORT)).into(),
                 peer_address: (host.address(), PEER_PORT).into(),
                 addresses: [(String::new(), host.address())].into(),
-                own_address: host.route.forwarded.into(),
+                own_address: host.forwarded_address().into(),
             });
         }
         let client = NetworkLocation::with_sockets(Sockets::own(access), "client", client_threads())?;
@@ -97,7 +91,7 @@ impl Cluster {
             // A fault must not hit the connections by which it is controlled.
             ports: Ports { all: vec![CLIENT_PORT, PEER_PORT], ..Ports::default() },
             client_member,
-            ..Self::new(members, client, Platform::Hosts(Box::new(Hosts { hosts, logs })))
+            ..Self::new(members, client, Hosts { hosts, logs })
         };
         if let Err(error) = cluster.wait_until_ready().await {
             return Err(cluster.closed_port().await.unwrap_or(error));
@@ -109,7 +103,7 @@ impl Cluster {
 
     /// Returns the error for a member that another one cannot reach.
     async fn closed_port(&self) -> Option<Error> {
-        for (from, to) in self.members.iter().flat_map(|from| self.members.iter().map(move |to| (from, to))) {
+        for (from, to) in iproduct!(&self.members, &self.members) {
             let connected = from.location.sockets().time_connect(to.peer_address, REACH_TIMEOUT).await;
             if !matches!(connected, Ok((_, Some(_)))) {
                 return Some(Error::environment(format!(
@@ -137,97 +131,88 @@ impl Cluster {
         }
         Ok(())
     }
+}
 
-    /// Waits until the copies of the members' logs have what they logged so far.
-    pub async fn wait_for_logs(&self) {
-        if self.is_on_hosts() {
-            tokio::time::sleep(3 * LOG_INTERVAL).await;
+impl Platform for Hosts {
+    fn packet_path(&self) -> PacketPath {
+        PacketPath::Direct
+    }
+
+    fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
+        for host in &self.hosts {
+            if let Some(reason) = host.facts.refused.get(mechanism.as_str()) {
+                return Err(Error::environment(format!("{}: {reason}", host.name)));
+            }
+        }
+        Ok(())
+    }
+
+    fn fault_process(&self, site: Site) -> Result<FaultProcess> {
+        match site {
+            Site::Member(member) => self.hosts[member].fault_process(),
+            Site::Disk(member) => self.hosts[member].disk(),
+            Site::Router | Site::Client | Site::Host => Err(Error::run("members on hosts get faults there alone")),
         }
     }
 
-    /// Returns the bound of the error of times that members' hosts measured at these times of the monotonic clock; `None` if
-    /// all clocks are this machine's.
-    pub fn clock_error_ns(&self, times_ns: &[i64]) -> Option<i64> {
-        let Platform::Hosts(hosts) = &self.platform else { return None };
-        let error = |host: &Arc<Host>| times_ns.iter().map(|time_ns| host.clock().offset(*time_ns).error_ns).max();
-        hosts.hosts.iter().filter_map(error).max()
+    fn process(&self, member: usize) -> Result<ProcessKind> {
+        Ok(ProcessKind::Process(self.hosts[member].process_id()))
     }
 
-    /// Returns the members' hosts for the manifest; empty if all is on this machine.
-    pub fn member_hosts(&self) -> Vec<MemberHost> {
-        let Platform::Hosts(hosts) = &self.platform else { return Vec::new() };
-        let host = |host: &Arc<Host>| {
+    fn act(&self, member: usize, action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+        Box::pin(self.hosts[member].act(action))
+    }
+
+    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+        Box::pin(async { self.hosts.iter().try_for_each(|host| host.check()) })
+    }
+
+    fn logs(&self) -> Vec<LogSource> {
+        let logs = self.hosts.iter().enumerate().map(|(member, host)| LogSource::File {
+            path: log_of(self.logs.path(), member),
+            clock_ahead_ns: host.wall_ahead_ns(),
+        });
+        logs.collect()
+    }
+
+    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+        let lines = self.hosts.iter().enumerate().map(|(member, host)| {
+            let log = std::fs::read(log_of(self.logs.path(), member)).unwrap_or_default();
+            format!("\n{}{}", host.name, logs::quoted(&String::from_utf8_lossy(&log)))
+        });
+        Box::pin(async { lines.collect() })
+    }
+
+    fn wait_for_logs(&self) -> LocalBoxFuture<'_, ()> {
+        Box::pin(tokio::time::sleep(3 * LOG_INTERVAL))
+    }
+
+    fn end(&mut self) -> LocalBoxFuture<'_, Vec<String>> {
+        let problems = join_all(self.hosts.iter().map(|host| host.end()));
+        Box::pin(async { problems.await.into_iter().flatten().collect() })
+    }
+
+    fn expect_ended(&self, member: usize, expected: bool) {
+        self.hosts[member].expect_ended(expected);
+    }
+
+    fn process_site(&self, member: usize) -> Site {
+        Site::Member(member)
+    }
+
+    fn clock_error_ns(&self, times_ns: &[i64]) -> Option<i64> {
+        iproduct!(&self.hosts, times_ns).map(|(host, time_ns)| host.clock().offset(*time_ns).error_ns).max()
+    }
+
+    fn member_hosts(&self) -> Vec<MemberHost> {
+        let hosts = self.hosts.iter().map(|host| {
             let offset = host.clock().offset(monotonic_ns());
             MemberHost {
                 machine: host.facts.machine.clone(),
                 clock_ahead_ns: offset.ahead_ns,
                 clock_error_us: offset.error_ns as f64 / 1000.0,
             }
-        };
-        hosts.hosts.iter().map(host).collect()
-    }
-}
-
-impl Hosts {
-    /// Fails when a member has ended unexpectedly, or the connection to its host.
-    pub(super) fn check(&self) -> Result<()> {
-        self.hosts.iter().try_for_each(|host| host.check())
-    }
-
-    pub(super) fn expect_ended(&self, member: usize, expected: bool) {
-        self.hosts[member].expects_end.store(expected, Ordering::Relaxed);
-    }
-
-    /// Returns a member's process id on its host.
-    pub(super) fn process_id(&self, member: usize) -> i32 {
-        self.hosts[member].member.load(Ordering::Relaxed)
-    }
-
-    pub(super) async fn act(&self, member: usize, action: MemberAction) -> Result<Option<ForcedKill>> {
-        let host = &self.hosts[member];
-        let (process_id, killed) = host.ask(&Request::Act(action)).await?;
-        host.member.store(process_id, Ordering::Relaxed);
-        Ok(killed)
-    }
-
-    /// Starts a fault process at `site`.
-    pub(super) fn fault_process(&self, site: Site) -> Result<FaultProcess> {
-        match site {
-            Site::Member(member) => self.hosts[member].fault_process(&Request::FaultProcess),
-            Site::Disk(member) => self.hosts[member].fault_process(&Request::Disk),
-            Site::Router | Site::Client | Site::Host => Err(Error::run("members on hosts get faults there alone")),
-        }
-    }
-
-    /// Fails when a mechanism does not work on some host.
-    pub(super) fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
-        let refusing =
-            |host: &Arc<Host>| Some(format!("{}: {}", host.name, host.facts.refused.get(mechanism.as_str())?));
-        match self.hosts.iter().find_map(refusing) {
-            Some(refused) => Err(Error::environment(refused)),
-            None => Ok(()),
-        }
-    }
-
-    pub(super) fn logs(&self) -> Vec<LogSource> {
-        let log = |(member, host): (usize, &Arc<Host>)| LogSource::File {
-            path: log_of(self.logs.path(), member),
-            clock_ahead_ns: host.wall_ahead_ns(),
-        };
-        self.hosts.iter().enumerate().map(log).collect()
-    }
-
-    /// Returns the last log lines of all members, for an error message.
-    pub(super) fn last_log_lines(&self) -> String {
-        let lines = |(member, host): (usize, &Arc<Host>)| {
-            let log = std::fs::read(log_of(self.logs.path(), member)).unwrap_or_default();
-            format!("\n{}{}", host.name, logs::quoted(&String::from_utf8_lossy(&log)))
-        };
-        self.hosts.iter().enumerate().map(lines).collect()
-    }
-
-    /// Ends the members, and returns what failed, in sentences.
-    pub(super) async fn end(self) -> Vec<String> {
-        join_all(self.hosts.iter().map(|host| host.end())).await.into_iter().flatten().collect()
+        });
+        hosts.collect()
     }
 }

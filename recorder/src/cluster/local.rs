@@ -4,21 +4,26 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
+
 use super::network_location::{NetworkLocation, client_threads};
-use super::{Member, MemberId};
+use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
 use crate::access::Access;
 use crate::etcd;
+use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::filled_data::FilledData;
 use crate::etcd::member_name;
 use crate::etcd::member_processes::MemberProcesses;
 use crate::etcd::process::Process;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
-use crate::sandbox::network::Network;
+use crate::faults::protocol::ProcessKind;
+use crate::faults::{self, Mechanism};
+use crate::sandbox::network::{Host, Network};
 use crate::system::address::Address;
 use crate::system::data_dir::DataDir;
 use crate::system::error::Result;
-use crate::system::{CLIENT_PORT, PEER_PORT};
+use crate::system::{CLIENT_PORT, PEER_PORT, host_info, terminal};
 use crate::transport::http;
 
 /// Time limit for a started member to answer its peers before the next one is started anyway.
@@ -28,11 +33,28 @@ const PEER_PORT_POLL: Duration = Duration::from_millis(5);
 
 /// Running members. Dropping the value ends them and removes their data.
 #[derive(Debug)]
-pub(super) struct Local {
+struct Local {
     network: Network,
     access: Access,
-    pub(super) processes: MemberProcesses,
+    processes: MemberProcesses,
     data: DataDir,
+}
+
+impl Cluster {
+    /// Starts a member of each program in the sandbox, with data in `data` that are fresh or copies of `filled`, and waits
+    /// until all know the same leader.
+    pub async fn up(programs: &[etcd::Program], data: &Path, filled: Option<&FilledData>) -> Result<Self> {
+        let (local, members) = Local::start(programs, data, filled).await?;
+        let client = local.client_at(&local.network.client)?;
+        let mut cluster = Self {
+            flags: local.processes.flags(),
+            data_file_system: host_info::file_system(data),
+            ..Self::new(members, client, local)
+        };
+        cluster.wait_until_ready().await?;
+        cluster.switch_users_on().await?;
+        Ok(cluster)
+    }
 }
 
 impl Local {
@@ -40,7 +62,7 @@ impl Local {
     ///
     /// They are started one after the other: a starting member asks its peers whether it is new, and two that ask each
     /// other before either answers wait for two seconds.
-    pub(super) async fn start(
+    async fn start(
         programs: &[etcd::Program],
         data: &Path,
         filled: Option<&FilledData>,
@@ -76,24 +98,23 @@ impl Local {
         Ok((Self { network, access, processes: MemberProcesses::new(processes), data }, members))
     }
 
-    /// The folder of the members' data.
-    pub(super) fn data(&self) -> &Path {
-        self.data.path()
+    fn client_at(&self, host: &Host) -> Result<NetworkLocation> {
+        NetworkLocation::at(host, "client", &self.access, client_threads())
+    }
+}
+
+impl Platform for Local {
+    fn packet_path(&self) -> PacketPath {
+        PacketPath::Router
     }
 
-    pub(super) fn client(&self) -> Result<NetworkLocation> {
-        NetworkLocation::at(&self.network.client, "client", &self.access, client_threads())
+    fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
+        faults::try_here(mechanism)
     }
 
-    /// Returns a location for clients in a member's namespace.
-    pub(super) fn beside(&self, member: usize) -> Result<NetworkLocation> {
-        NetworkLocation::at(&self.network.members[member], "client", &self.access, client_threads())
-    }
-
-    /// Starts a fault process at `site`. Members' processes can be reached from the router's namespace, which is this
-    /// one.
-    pub(super) fn fault_process(&self, site: Site) -> Result<FaultProcess> {
+    fn fault_process(&self, site: Site) -> Result<FaultProcess> {
         match site {
+            // The recorder's namespace is the router's, and the members' processes can be reached from it.
             Site::Router | Site::Host => FaultProcess::start(|_| {}),
             Site::Member(member) => {
                 FaultProcess::start(|command| self.network.members[member].namespace.enter_on_exec(command))
@@ -101,6 +122,51 @@ impl Local {
             Site::Client => FaultProcess::start(|command| self.network.client.namespace.enter_on_exec(command)),
             Site::Disk(member) => self.processes.disk(member),
         }
+    }
+
+    fn process(&self, member: usize) -> Result<ProcessKind> {
+        Ok(ProcessKind::Process(self.processes.id(member)))
+    }
+
+    fn act(&self, member: usize, action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+        Box::pin(self.processes.act(member, action))
+    }
+
+    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+        Box::pin(async { self.processes.check() })
+    }
+
+    fn logs(&self) -> Vec<LogSource> {
+        self.processes.logs().into_iter().map(|path| LogSource::File { path, clock_ahead_ns: 0 }).collect()
+    }
+
+    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+        Box::pin(async { self.processes.last_log_lines() })
+    }
+
+    fn expect_ended(&self, member: usize, expected: bool) {
+        self.processes.expect_ended(member, expected);
+    }
+
+    fn client_location(&self, member: usize) -> Result<Option<NetworkLocation>> {
+        self.client_at(&self.network.members[member]).map(Some)
+    }
+
+    fn child_processes(&self) -> Option<&MemberProcesses> {
+        Some(&self.processes)
+    }
+
+    fn restart_all<'a>(&'a self, copy: Option<&'a FilledData>) -> LocalBoxFuture<'a, Result<()>> {
+        Box::pin(async move {
+            let names: Vec<_> = (0..self.network.members.len()).map(member_name).collect();
+            let copied = self.processes.while_ended(|| copy.map(|copy| copy.keep(self.data.path(), &names))).await?;
+            if let Some(Err(error)) = copied {
+                terminal::line(format_args!(
+                    "warning: each run fills its database anew, as it cannot be copied: {error}"
+                ));
+            }
+            Ok(())
+        })
     }
 }
 

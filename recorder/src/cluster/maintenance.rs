@@ -8,8 +8,8 @@ use run_folder::spec::Maintenance;
 
 use super::{Cluster, Member, STATUS_TIMEOUT};
 use crate::etcd::action::{ForcedKill, MemberAction, shutdown_timeout};
-use crate::etcd::member_processes::election_timeout_flag;
-use crate::system::error::Result;
+use crate::etcd::member_processes::{MemberProcesses, election_timeout_flag};
+use crate::system::error::{Error, Result};
 use crate::system::units::bytes_in_words;
 use crate::transport::client::{self, reason, within};
 
@@ -47,6 +47,7 @@ impl Cluster {
     /// Maintains a member, and returns when that is done.
     pub async fn maintain(&self, task: Maintenance, member: usize) -> Result<MaintenanceResult> {
         let target = &self.members[member];
+        tracing::debug!(member = %target.name, ?task, "maintenance");
         match task {
             Maintenance::Defrag => ask(target, defrag).await.map(Into::into),
             Maintenance::Compact => ask(target, compact).await.map(Into::into),
@@ -62,6 +63,12 @@ impl Cluster {
     pub async fn used_bytes(&self) -> u64 {
         let statuses = join_all(self.members.iter().map(|member| member.status(STATUS_TIMEOUT))).await;
         statuses.iter().flatten().map(|status| status.raft_used_db_size().max(0) as u64).max().unwrap_or(0)
+    }
+
+    fn child_processes(&self) -> Result<&MemberProcesses> {
+        self.platform
+            .child_processes()
+            .ok_or_else(|| Error::run("only members of a sandbox can be upgraded and replaced"))
     }
 
     async fn move_leader(&self, member: usize) -> Result<Seen> {
@@ -88,9 +95,9 @@ impl Cluster {
 
     async fn restart(&self, member: usize) -> Result<MaintenanceResult> {
         let process_before = self.member_process(member)?;
-        self.expect_ended(member, true);
-        let restarted = self.act(member, MemberAction::Restart).await;
-        self.expect_ended(member, false);
+        self.platform.expect_ended(member, true);
+        let restarted = self.platform.act(member, MemberAction::Restart).await;
+        self.platform.expect_ended(member, false);
         let killed = restarted?;
         let back = self.wait_until_back(member).await;
         let seen = if self.member_process(member)? == process_before {
@@ -121,7 +128,7 @@ impl Cluster {
             status.map_or_else(|problem| problem, |status| status.version().to_owned())
         };
         let before = version().await;
-        self.local()?.processes.set_version(member, to)?;
+        self.child_processes()?.set_version(member, to)?;
         let MaintenanceResult { seen, killed } = self.restart(member).await?;
         let after = version().await;
         let seen = match seen {
@@ -135,9 +142,9 @@ impl Cluster {
     /// Removes a member, and adds a new one with the same addresses: first without a vote, until it has the data.
     async fn replace(&self, member: usize) -> Result<Seen> {
         // A removed member ends by itself.
-        self.expect_ended(member, true);
+        self.platform.expect_ended(member, true);
         let replaced = self.remove_and_add(member).await;
-        self.expect_ended(member, false);
+        self.platform.expect_ended(member, false);
         let (new_id, old_id) = match replaced? {
             Ok(ids) => ids,
             Err(problem) => return Ok(Err(problem)),
@@ -149,7 +156,7 @@ impl Cluster {
 
     /// Returns the ids of the new member and of the old one.
     async fn remove_and_add(&self, member: usize) -> Result<std::result::Result<(u64, u64), String>> {
-        let local = self.local()?;
+        let processes = self.child_processes()?;
         let Some(other) = (0..self.members.len()).find(|other| *other != member) else {
             return Ok(Err("no other member has the data".into()));
         };
@@ -165,8 +172,8 @@ impl Cluster {
             Ok(id) => id,
             Err(problem) => return Ok(Err(problem)),
         };
-        local.processes.end_for_good(member)?;
-        self.act(member, MemberAction::Restart).await?;
+        processes.end_for_good(member)?;
+        self.platform.act(member, MemberAction::Restart).await?;
         Ok(self.promote(new_id).await?.map(|()| (new_id, old_id)))
     }
 

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
-use super::{Member, MemberId};
+use super::member::{Member, MemberId};
 use crate::system::lock;
 use crate::transport::addresses::Endpoint;
 

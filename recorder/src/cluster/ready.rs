@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use etcd_client::StatusResponse;
 use futures_util::future::join_all;
+use tracing::debug;
 
 use super::{Cluster, Member, Ports, STATUS_TIMEOUT};
 use crate::access::{OWN_PASSWORD, OWN_USER};
@@ -20,14 +21,14 @@ const READY_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pause between two status requests to a member that is not ready.
 const READY_POLL: Duration = Duration::from_millis(20);
 /// Short, because a starting member may accept a connection long before it answers.
-pub(super) const READY_STATUS_TIMEOUT: Duration = Duration::from_millis(200);
+const READY_STATUS_TIMEOUT: Duration = Duration::from_millis(200);
 /// After this time, a member that does not answer is checked for a permanent cause: TLS or authentication.
 const REFUSAL_AFTER: Duration = Duration::from_secs(2);
 
 impl Cluster {
     /// Waits until all members know the same leader. Does not wait for external clusters.
     pub async fn wait_until_ready(&mut self) -> Result<()> {
-        if self.is_endpoints() {
+        if self.platform.may_be_degraded() {
             return self.look_at_endpoints().await;
         }
         let deadline = Instant::now() + READY_TIMEOUT;
@@ -36,14 +37,14 @@ impl Cluster {
         let status_timeout = if has_user { STATUS_TIMEOUT } else { READY_STATUS_TIMEOUT };
         let mut refusal_at = Instant::now() + REFUSAL_AFTER;
         loop {
-            self.check().await?;
+            self.platform.check().await?;
             let statuses = join_all(self.members.iter().map(|member| member.status(status_timeout))).await;
             let leader = |status: &std::result::Result<StatusResponse, String>| {
                 status.as_ref().ok().map(StatusResponse::leader).filter(|leader| *leader != 0)
             };
             let leaders: Option<Vec<u64>> = statuses.iter().map(leader).collect();
             // Members of different clusters have a leader each, and never the same.
-            if leaders.is_some() && self.is_containers() {
+            if leaders.is_some() && self.platform.may_be_misconfigured() {
                 self.identify().await?;
             }
             if leaders.is_some_and(|leaders| leaders.windows(2).all(|pair| pair[0] == pair[1])) {
@@ -51,11 +52,12 @@ impl Cluster {
                     member.id.set(member_id(status));
                 }
                 self.version = etcd::common_version(statuses.iter().flatten().map(StatusResponse::version));
+                debug!(members = self.members.len(), version = %self.version, "cluster is ready");
                 return Ok(());
             }
             // With authentication on, newer versions do not even tell their status.
             self.check_for_users(&statuses)?;
-            if Instant::now() > refusal_at && self.is_containers() {
+            if Instant::now() > refusal_at && self.platform.may_be_misconfigured() {
                 self.check_for_tls(&statuses).await?;
                 refusal_at = Instant::now() + REFUSAL_AFTER;
             }
@@ -73,11 +75,28 @@ impl Cluster {
                     "the cluster was not ready after {} s: {}{}",
                     READY_TIMEOUT.as_secs(),
                     problems.join("; "),
-                    self.last_log_lines().await
+                    self.platform.last_log_lines().await
                 )));
             }
             tokio::time::sleep(READY_POLL).await;
         }
+    }
+
+    /// Whether a member answers and knows a leader.
+    pub async fn answers(&self, member: usize) -> bool {
+        self.members[member].status(READY_STATUS_TIMEOUT).await.is_ok_and(|status| status.leader() != 0)
+    }
+
+    /// Makes the members of a new cluster ask for users, if its flags say so.
+    pub(super) async fn switch_users_on(&self) -> Result<()> {
+        let Some(first) = self.members.first().filter(|first| first.location.sockets().access().has_user()) else {
+            return Ok(());
+        };
+        first.request(enable_auth).await??;
+        for member in &self.members {
+            member.location.sockets().access().forget_tokens().await;
+        }
+        Ok(())
     }
 
     /// Checks that the members form one cluster, and adds the ports that they advertise.
@@ -161,16 +180,14 @@ impl Cluster {
     }
 }
 
-/// Creates the user at a new cluster, and makes its members ask for users.
-pub(super) async fn switch_users_on(sockets: &Sockets, address: Address) -> Result<()> {
-    if !sockets.access().has_user() {
-        return Ok(());
-    }
+/// Creates the user, and makes the members ask for users.
+async fn enable_auth(sockets: Sockets, address: Address) -> Result<()> {
     let failed = |error: etcd_client::Error| Error::run(format!("users cannot be switched on: {}", reason(&error)));
-    let mut client = client(sockets, address).await?.auth_client();
+    let mut client = client(&sockets, address).await?.auth_client();
     client.role_add(OWN_USER).await.map_err(failed)?;
     client.user_add(OWN_USER, OWN_PASSWORD, None).await.map_err(failed)?;
     client.user_grant_role(OWN_USER, OWN_USER).await.map_err(failed)?;
     client.auth_enable().await.map_err(failed)?;
+    debug!(user = OWN_USER, "authentication enabled");
     Ok(())
 }

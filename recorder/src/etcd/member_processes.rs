@@ -17,7 +17,7 @@ const END_POLL: std::time::Duration = std::time::Duration::from_millis(10);
 
 /// Members' processes, by index. Dropping the value ends them.
 #[derive(Debug)]
-pub(crate) struct MemberProcesses {
+pub struct MemberProcesses {
     processes: Mutex<Vec<Process>>,
     /// Members whose end is expected.
     expected_ends: Mutex<HashSet<usize>>,
@@ -69,7 +69,7 @@ impl MemberProcesses {
     }
 
     /// Returns the condition of each member's process, and why it cannot answer where the process is the cause.
-    pub(crate) fn states(&self) -> Vec<(Condition, Option<String>)> {
+    pub fn states(&self) -> Vec<(Condition, Option<String>)> {
         self.all().iter_mut().map(Process::state).collect()
     }
 

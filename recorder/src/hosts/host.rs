@@ -13,13 +13,14 @@ use std::time::{Duration, Instant};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::oneshot;
+use tracing::debug;
 
 use super::clock::HostClock;
-use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request};
+use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request, Start};
 use super::route::{self, Route};
 use super::ssh::{Program, RemoteProcess, Ssh};
 use crate::docker::logs;
-use crate::etcd::action::ACTION_TIMEOUT;
+use crate::etcd::action::{ACTION_TIMEOUT, ForcedKill, MemberAction};
 use crate::faults::connections::Connection as TcpConnection;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::protocol as fault;
@@ -45,15 +46,15 @@ const LOST: &str = "the connection to its host is lost; what is there ends by it
 pub struct Host {
     /// As it was typed.
     pub name: String,
-    pub(crate) route: Route,
+    route: Route,
     /// The folder for its member's data.
     pub(crate) data: PathBuf,
     /// Facts about it.
     pub facts: HostFacts,
     /// Process id of its member; 0 before the start.
-    pub(crate) member: AtomicI32,
+    member: AtomicI32,
     /// Whether the member's end is expected.
-    pub(crate) expects_end: AtomicBool,
+    expects_end: AtomicBool,
     link: Arc<Link>,
     /// Kept because its end closes the connection.
     _process: Option<RemoteProcess>,
@@ -171,6 +172,37 @@ impl Host {
         Ok(host)
     }
 
+    /// Starts the host's member.
+    pub(crate) async fn start_member(&self, name: &str, flags: Vec<String>, is_supervised: bool) -> Result<()> {
+        let start = Start { name: name.to_owned(), program: self.route.etcd.clone(), flags, is_supervised };
+        self.member.store(self.ask(&Request::Start(start)).await?, Ordering::Relaxed);
+        debug!(member = name, host = %self.name, pid = self.process_id(), "member started");
+        Ok(())
+    }
+
+    /// Performs an action on the member, and returns why a restart had to kill it, if it had to.
+    pub(crate) async fn act(&self, action: MemberAction) -> Result<Option<ForcedKill>> {
+        debug!(host = %self.name, ?action, "acting on a member");
+        let (process_id, killed) = self.ask(&Request::Act(action)).await?;
+        self.member.store(process_id, Ordering::Relaxed);
+        Ok(killed)
+    }
+
+    /// Returns the member's process id on the host.
+    pub(crate) fn process_id(&self) -> i32 {
+        self.member.load(Ordering::Relaxed)
+    }
+
+    /// Sets whether the member's exit is expected.
+    pub(crate) fn expect_ended(&self, expected: bool) {
+        self.expects_end.store(expected, Ordering::Relaxed);
+    }
+
+    /// Returns the address on this machine that SSH forwards to the member.
+    pub(crate) fn forwarded_address(&self) -> SocketAddr {
+        self.route.forwarded
+    }
+
     /// Fails when the member has ended unexpectedly, or the connection.
     pub(crate) fn check(&self) -> Result<()> {
         if self.expects_end.load(Ordering::Relaxed) {
@@ -190,7 +222,7 @@ impl Host {
     }
 
     /// Sends a request and waits for its answer.
-    pub(crate) async fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T> {
+    async fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T> {
         let (sender, answer) = oneshot::channel();
         self.link.begin(Waiting::Answer(sender), request);
         let timeout = if matches!(request, Request::Act(_)) { ACTION_TIMEOUT } else { ANSWER_TIMEOUT };
@@ -207,8 +239,17 @@ impl Host {
         answer.map_err(|problem| self.failed(&problem))
     }
 
-    /// Starts a fault process on the host, or connects to the supervisor of the member's fsync calls.
-    pub(crate) fn fault_process(&self, request: &Request) -> Result<FaultProcess> {
+    /// Starts a fault process on the host.
+    pub(crate) fn fault_process(&self) -> Result<FaultProcess> {
+        self.relay_faults(&Request::FaultProcess)
+    }
+
+    /// Connects to the supervisor of the member's fsync calls.
+    pub(crate) fn disk(&self) -> Result<FaultProcess> {
+        self.relay_faults(&Request::Disk)
+    }
+
+    fn relay_faults(&self, request: &Request) -> Result<FaultProcess> {
         let failed = |error: io::Error| self.failed(&format!("no fault process: {error}"));
         let (ours, theirs) = Connection::pair().map_err(failed)?;
         let theirs = Arc::new(theirs);

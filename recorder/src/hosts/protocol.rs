@@ -49,7 +49,7 @@ pub struct HostFacts {
 /// A request of the recorder.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub(crate) enum Request {
+pub(super) enum Request {
     /// The host's clocks, and the state of its member: [`HostState`].
     State,
     /// Start the member. The answer is its process id.
@@ -73,12 +73,12 @@ pub(crate) enum Request {
 
 /// A member to start.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Start {
-    pub(crate) name: String,
-    pub(crate) program: PathBuf,
-    pub(crate) flags: Vec<String>,
+pub(super) struct Start {
+    pub(super) name: String,
+    pub(super) program: PathBuf,
+    pub(super) flags: Vec<String>,
     /// Whether its disk can be made slow.
-    pub(crate) is_supervised: bool,
+    pub(super) is_supervised: bool,
 }
 
 /// The state of a host at one time.

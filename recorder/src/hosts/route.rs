@@ -14,15 +14,15 @@ pub(super) const VARIABLE: &str = "LAGGARD_HOSTS";
 
 /// What is known of a host before its process runs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-pub(crate) struct Route {
+pub(super) struct Route {
     /// Its address for other members and for clients.
     pub(super) address: Ipv4Addr,
     /// Where a connection from this machine leads to the member over SSH, which no fault slows down.
-    pub(crate) forwarded: SocketAddr,
+    pub(super) forwarded: SocketAddr,
     /// Folder for the data of all runs.
     pub(super) data: PathBuf,
     /// The etcd that was copied there.
-    pub(crate) etcd: PathBuf,
+    pub(super) etcd: PathBuf,
     /// Unix socket at which each connection gets a process of the recorder on the host; absent with SSH.
     pub(super) socket: Option<PathBuf>,
 }

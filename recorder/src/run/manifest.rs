@@ -46,8 +46,11 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         name: member.name.clone(),
         id: format!("{:x}", member.id.get()),
         client_url: member.client_url(),
-        // Members at endpoints may be known by their clients' addresses alone.
-        peer_url: if cluster.is_endpoints() { String::new() } else { format!("{scheme}://{}", member.peer_address) },
+        peer_url: if cluster.platform.knows_peer_addresses() {
+            format!("{scheme}://{}", member.peer_address)
+        } else {
+            String::new()
+        },
     };
     manifest.cluster = manifest::Cluster {
         backend: manifest.spec.cluster.backend.as_str().into(),
@@ -78,8 +81,8 @@ pub(super) fn member_ids(manifest: &mut Manifest, cluster: &Cluster) {
     if cluster.member_index.has_outside_responders() {
         manifest.format_version = manifest.format_version.max(OUTSIDE_MEMBERS_FORMAT_VERSION);
     }
-    if cluster.is_endpoints() {
-        for (recorded, member) in manifest.cluster.members.iter_mut().zip(&cluster.members) {
+    for (recorded, member) in manifest.cluster.members.iter_mut().zip(&cluster.members) {
+        if recorded.id == hexadecimal(0) {
             recorded.id = hexadecimal(member.id.get());
         }
     }

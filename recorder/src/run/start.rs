@@ -90,7 +90,7 @@ async fn inspect(planned: &PlannedRun, cluster: &mut Cluster) -> Result<()> {
     if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() {
         cluster.read_quota(&pages, options.quota).await;
     }
-    if cluster.is_endpoints() {
+    if cluster.platform.may_have_other_users() {
         // Only a benchmark knows how much it will write.
         let is_benchmark = planned.spec.workload.key_prefix == KEY_PREFIX;
         let bytes = if is_benchmark { bytes_to_write(&planned.spec.workload) } else { 0 };
@@ -101,7 +101,7 @@ async fn inspect(planned: &PlannedRun, cluster: &mut Cluster) -> Result<()> {
 
 /// Whether a run has to end before the quota is used up, which would stop the writes of the cluster's other users too.
 pub(super) fn is_quota_watched(spec: &RunSpec, cluster: &Cluster) -> bool {
-    cluster.is_endpoints() || cluster.adopted && !spec.workload.key_prefix.is_empty()
+    cluster.platform.may_have_other_users() || cluster.adopted && !spec.workload.key_prefix.is_empty()
 }
 
 /// Returns where the run's filled database is kept for others, if it is.
@@ -115,7 +115,8 @@ async fn fill_database(planned: &PlannedRun, members: &ClusterSource, cluster: &
     let was_filled = database::fill(&planned.spec, cluster).await?;
     match members {
         ClusterSource::Programs(programs) if was_filled => {
-            cluster.restart_and_keep(filled_data(planned, programs).as_ref()).await
+            cluster.platform.restart_all(filled_data(planned, programs).as_ref()).await?;
+            cluster.wait_until_ready().await
         }
         _ => Ok(()),
     }
@@ -128,10 +129,7 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
             let error = Error::environment(format!(
                 "the members run etcd {}, but --etcd-version or $ETCD_VERSION asks for {asked}; {}",
                 cluster.version,
-                match cluster.is_containers() {
-                    true => "name an image of that version with --image",
-                    false => "leave the version out, or name members that run it",
-                }
+                cluster.platform.version_hint()
             ));
             end_cluster(cluster).await;
             Err(error)

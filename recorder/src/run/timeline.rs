@@ -24,7 +24,7 @@ use tokio::sync::watch;
 
 use self::fault_processes::FaultProcesses;
 use self::probe::Probes;
-use crate::cluster::{Cluster, Member};
+use crate::cluster::{Cluster, Member, PacketPath};
 use crate::faults::evidence::Other;
 use crate::faults::placement::{Site, collide};
 use crate::faults::{Mechanism, choose_mechanism, queue};
@@ -53,8 +53,10 @@ impl Ready {
     pub(super) async fn make(spec: &RunSpec, cluster: &Cluster) -> Result<Self> {
         let (mut mechanisms, mut sites) = (Vec::new(), Vec::<Site>::new());
         for fault in spec.faults() {
-            let mechanism = choose_mechanism(fault.mechanism, fault.effect, |tried| cluster.try_mechanism(tried))?;
-            if mechanism == Mechanism::Queue && cluster.is_endpoints() && cluster.members.iter().any(has_ipv6_address) {
+            let mechanism =
+                choose_mechanism(fault.mechanism, fault.effect, |tried| cluster.platform.try_mechanism(tried))?;
+            let is_on_loopback = cluster.platform.packet_path() == PacketPath::Loopback;
+            if mechanism == Mechanism::Queue && is_on_loopback && cluster.members.iter().any(has_ipv6_address) {
                 queue::try_ipv6_here()?;
             }
             sites.extend(sites::possible_sites(fault, mechanism, cluster, &spec.workload.client_at)?);

@@ -52,7 +52,7 @@ pub async fn record(spec: &RunSpec, cluster: &Cluster, folder: &RunFolder, store
             Ok(rows) => {
                 (store.revision_after, store.keys) = (Some(revision), rows);
                 // A hash covers the whole store, which is too much load for a cluster with other users.
-                if !cluster.is_endpoints() && !cluster.adopted {
+                if !cluster.adopted {
                     store.members = hashes(cluster, revision).await;
                 }
             }

@@ -8,7 +8,6 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use run_folder::spec::ClientPlace;
 
-use super::CLIENT;
 use crate::agent::{Agent, KEEP_OFFLOADS, Listener, SOCKET};
 use crate::docker::image::TOOLS_IMAGE;
 use crate::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE};
@@ -17,6 +16,8 @@ use crate::docker::{
 };
 use crate::system::error::{Error, Result};
 
+/// Name of the clients' own location.
+pub(super) const CLIENT: &str = "client";
 /// Time limit for containers to start and their agents to connect.
 const AGENTS_TIMEOUT: Duration = Duration::from_secs(20);
 

@@ -59,7 +59,7 @@ impl MemberLogs {
         let members: Vec<_> =
             cluster.members.iter().map(|member| (format!("{:x}", member.id.get()), member.name.clone())).collect();
         let mut files = Vec::new();
-        for (own, source) in cluster.logs().into_iter().enumerate() {
+        for (own, source) in cluster.platform.logs().into_iter().enumerate() {
             let reader = Reader::new(Known { members: members.clone(), own }, clock, sink.clone());
             match source {
                 LogSource::File { path, clock_ahead_ns } => {

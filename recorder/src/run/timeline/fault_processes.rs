@@ -68,7 +68,7 @@ impl FaultProcesses {
         let mut started =
             Self { fault_processes: Vec::new(), router: Arc::new(Mutex::new(router)), members: cluster.names() };
         for &site in sites {
-            let mut fault_process = cluster.fault_process(site)?;
+            let mut fault_process = cluster.platform.fault_process(site)?;
             let router = started.router.clone();
             fault_process.report_to(move |report| lock(&router).pass_on(site, report))?;
             let addresses = match site {

@@ -10,7 +10,7 @@ use super::window::{self, Stretch, WindowResult};
 use super::{Context, EndSignals, Injected, PREPARE_AHEAD_NS, Run, maintenance, sites};
 use crate::cluster::Cluster;
 use crate::etcd::action::MemberAction;
-use crate::faults::placement::resolve;
+use crate::faults::placement::{Site, resolve};
 use crate::faults::protocol::{HealReason, Injection, Request};
 use crate::faults::{Mechanism, process};
 use crate::system::clock::ms_to_ns;
@@ -250,11 +250,13 @@ async fn keep_in_force(
         injections.push(injection);
     }
     if fault.effect == Effect::Kill {
-        stretch.targets.iter().for_each(|target| context.cluster.expect_ended(*target, true));
+        stretch.targets.iter().for_each(|target| context.cluster.platform.expect_ended(*target, true));
     }
     let held = window::wait_until_healed(stretch, channel, placed, &mut events, over, run).await;
     // On other hosts, the process that started a member ends it when the run fails.
-    if held.is_err() && !context.cluster.is_on_hosts() {
+    if held.is_err()
+        && stretch.targets.iter().all(|target| context.cluster.platform.process_site(*target) == Site::Host)
+    {
         release(injections).await;
     }
     let started = match fault.effect {
@@ -294,8 +296,8 @@ async fn release(injections: Vec<Injection>) {
 /// Starts killed members again. The recorder does this, because it is their parent.
 async fn restart_members(stretch: &Stretch<'_>, cluster: &Cluster) -> Result<()> {
     for target in &stretch.targets {
-        cluster.act(*target, MemberAction::Restart).await?;
-        cluster.expect_ended(*target, false);
+        cluster.platform.act(*target, MemberAction::Restart).await?;
+        cluster.platform.expect_ended(*target, false);
     }
     Ok(())
 }

@@ -47,7 +47,7 @@ impl Probes {
         sink: &RowSink,
     ) -> Self {
         let members = cluster.members.len();
-        let only_from_clients = cluster.has_unknown_processes() || members == 1;
+        let only_from_clients = !cluster.platform.can_probe_peers() || members == 1;
         let scopes = if only_from_clients { &[Scope::Clients] } else { scopes };
         let finished = Arc::new(Mutex::new(Vec::new()));
         let probe = |(index, from): (usize, Option<usize>), sink: Option<&RowSink>| {

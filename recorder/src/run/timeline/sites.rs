@@ -6,10 +6,11 @@
 
 use std::net::Ipv4Addr;
 
+use itertools::Itertools;
 use run_folder::spec::{ClientPlace, Direction, Effect, FaultSpec, Target};
 
 use super::window::Stretch;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, PacketPath};
 use crate::faults::Mechanism;
 use crate::faults::placement::{Site, check_in_containers, holds_at_client};
 use crate::faults::protocol::{Hook, Selector, Subjects, Way};
@@ -31,18 +32,20 @@ pub(super) fn possible_sites(
     match mechanism {
         Mechanism::Seccomp => Ok(targets.map(Site::Disk).collect()),
         Mechanism::Request => Ok(Vec::new()),
-        Mechanism::Signals | Mechanism::Cgroup | Mechanism::Engine if !cluster.is_on_hosts() => Ok(vec![Site::Host]),
-        Mechanism::Signals | Mechanism::Cgroup | Mechanism::Engine | Mechanism::Netem => {
-            Ok(targets.map(Site::Member).collect())
+        Mechanism::Signals | Mechanism::Cgroup | Mechanism::Engine => {
+            Ok(targets.map(|target| cluster.platform.process_site(target)).collect())
         }
-        Mechanism::Queue if cluster.is_endpoints() => Ok(vec![Site::Host]),
-        Mechanism::Queue if cluster.has_router() => Ok(vec![Site::Router]),
-        Mechanism::Queue => {
-            check_in_containers(fault, mechanism, client)?;
-            // A member's namespace has a fault process anyway.
-            let client = (holds_at_client(fault) && *client == ClientPlace::Own).then_some(Site::Client);
-            Ok(members.map(Site::Member).chain(client).collect())
-        }
+        Mechanism::Netem => Ok(targets.map(Site::Member).collect()),
+        Mechanism::Queue => match cluster.platform.packet_path() {
+            PacketPath::Loopback => Ok(vec![Site::Host]),
+            PacketPath::Router => Ok(vec![Site::Router]),
+            PacketPath::Direct => {
+                check_in_containers(fault, mechanism, client)?;
+                // A member's namespace has a fault process anyway.
+                let client = (holds_at_client(fault) && *client == ClientPlace::Own).then_some(Site::Client);
+                Ok(members.map(Site::Member).chain(client).collect())
+            }
+        },
     }
 }
 
@@ -53,23 +56,23 @@ pub(super) fn place(
     sites: &[Site],
     cluster: &Cluster,
 ) -> Result<Vec<(Site, Subjects)>> {
-    if stretch.fault.effect.is_on_packets() && cluster.is_endpoints() {
+    if stretch.fault.effect.is_on_packets() && cluster.platform.packet_path() == PacketPath::Loopback {
         return Ok(vec![(Site::Host, Subjects::Packets(selectors_here(stretch, cluster)))]);
     }
     if stretch.fault.effect.is_on_packets() {
         let placed = selectors(stretch, mechanism, sites, cluster).into_iter();
         return Ok(placed.map(|(site, selectors)| (site, Subjects::Packets(selectors))).collect());
     }
-    let own_site: Option<fn(usize) -> Site> = match mechanism {
-        Mechanism::Seccomp => Some(Site::Disk),
-        _ => cluster.is_on_hosts().then_some(Site::Member),
-    };
-    if let Some(site) = own_site {
-        let of_target = |target: &usize| Ok((site(*target), Subjects::Members(vec![cluster.member_process(*target)?])));
-        return stretch.targets.iter().map(of_target).collect();
+    let by_site = stretch.targets.iter().chunk_by(|target| match mechanism {
+        Mechanism::Seccomp => Site::Disk(**target),
+        _ => cluster.platform.process_site(**target),
+    });
+    let mut placed = Vec::new();
+    for (site, targets) in &by_site {
+        let processes = targets.map(|target| cluster.member_process(*target)).collect::<Result<_>>()?;
+        placed.push((site, Subjects::Members(processes)));
     }
-    let processes = stretch.targets.iter().map(|target| cluster.member_process(*target)).collect::<Result<Vec<_>>>()?;
-    Ok(vec![(Site::Host, Subjects::Members(processes))])
+    Ok(placed)
 }
 
 /// Returns the packets of members that share the addresses of this machine.

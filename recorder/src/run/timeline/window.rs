@@ -9,12 +9,11 @@ use run_folder::spec::{Effect, FaultSpec};
 use super::connection_watch::ConnectionWatch;
 use super::fault_processes::InjectionChannel;
 use super::{Context, EndSignals, Run, answer_watch};
-use crate::faults::Mechanism;
 use crate::faults::connections::ConnectionFilter;
 use crate::faults::evidence::{self, Other, Own, StatusAnswer, Window};
-use crate::faults::kinds;
 use crate::faults::placement::Site;
 use crate::faults::protocol::{Counters, HealReason, Report, Request, Subjects};
+use crate::faults::{Mechanism, kinds};
 use crate::system::clock::monotonic_ns;
 use crate::system::error::{Error, Result};
 
@@ -381,7 +380,7 @@ pub(super) fn judge(event: &mut FaultEvent, stretch: &Stretch<'_>, held: &Window
     event.drained_ns = counters.drained_ns.map(|drained_ns| context.clock.from_monotonic_ns(drained_ns));
     let edges_ns =
         [event.applied_ns, event.cleared_ns].map(|edge_ns| context.clock.to_monotonic_ns(edge_ns.unwrap_or(0)));
-    event.clock_error_us = context.cluster.clock_error_ns(&edges_ns).map(|error_ns| error_ns as f64 / 1000.0);
+    event.clock_error_us = context.cluster.platform.clock_error_ns(&edges_ns).map(|error_ns| error_ns as f64 / 1000.0);
     let members = &context.cluster.members;
     let own_ports = context.cluster.own_ports(window.member, fault.scope);
     let meant = ConnectionFilter {

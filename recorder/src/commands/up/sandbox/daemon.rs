@@ -22,6 +22,7 @@ use crate::commands::block_on;
 use crate::discovery::member_status::{self, ClusterStatus, MemberStatusRow};
 use crate::etcd;
 use crate::etcd::action::{Condition, ForcedKill, MemberAction};
+use crate::etcd::member_processes::MemberProcesses;
 use crate::system::error::{Error, Result};
 use crate::system::messages::{self, Connection, Listener};
 use crate::system::signals::{self, first_signal};
@@ -120,25 +121,25 @@ impl Served {
 
     async fn act(&self, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
         let known = self.cluster.members.iter().position(|known| known.name == member);
-        self.cluster.act(known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?, action).await
+        self.cluster
+            .platform
+            .act(known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?, action)
+            .await
     }
 
     async fn status(&self) -> ClusterStatus {
         let time = chrono::Utc::now();
-        let states = self.cluster.states().unwrap_or_default();
+        let states = self.cluster.platform.child_processes().map(MemberProcesses::states).unwrap_or_default();
         // Each from its own namespace, which no fault affects. Members that cannot answer are not awaited.
         let answers = join_all(self.cluster.members.iter().enumerate().map(async |(at, member)| {
             if states.get(at).is_some_and(|(condition, _)| *condition != Condition::Running) {
                 return Err("it cannot answer".to_owned());
             }
-            let (sockets, address) = (member.location.sockets().clone(), member.own_address);
-            let answer =
-                member.location.run(async move { crate::discovery::query::ask(&sockets, address).await }).await;
-            answer.unwrap_or_else(|error| Err(error.to_string()))
+            member.ask().await
         }));
         let answers = answers.await;
         // A member may have ended meanwhile.
-        let states = self.cluster.states().unwrap_or_default();
+        let states = self.cluster.platform.child_processes().map(MemberProcesses::states).unwrap_or_default();
         let rows = self.cluster.members.iter().zip(answers).enumerate().map(|(at, (member, answer))| {
             let (condition, cause) = states.get(at).cloned().map_or((None, None), |(is, cause)| (Some(is), cause));
             // The known cause is more useful than a missing answer.

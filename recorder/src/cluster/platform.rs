@@ -1,0 +1,157 @@
+//! The interface between a cluster and what its members run on: the sandbox, containers, other hosts, or something
+//! unknown behind endpoints.
+
+use std::fmt::Debug;
+use std::future::ready;
+use std::path::PathBuf;
+
+use futures_util::future::LocalBoxFuture;
+use run_folder::manifest::MemberHost;
+
+use super::network_location::NetworkLocation;
+use crate::discovery::local_process::LocalProcess;
+use crate::docker::Engine;
+use crate::etcd::action::{ForcedKill, MemberAction};
+use crate::etcd::filled_data::FilledData;
+use crate::etcd::member_processes::MemberProcesses;
+use crate::faults::Mechanism;
+use crate::faults::fault_process::FaultProcess;
+use crate::faults::placement::Site;
+use crate::faults::protocol::ProcessKind;
+use crate::system::error::{Error, Result};
+
+/// What a cluster's members run on. Members are named by their index. Dropping it stops what it started.
+pub trait Platform: Debug {
+    /// Returns how packets travel between members and clients.
+    fn packet_path(&self) -> PacketPath;
+
+    /// Tests whether a fault mechanism works where faults would be placed.
+    fn try_mechanism(&self, mechanism: Mechanism) -> Result<()>;
+
+    /// Starts a fault process at `site`.
+    fn fault_process(&self, site: Site) -> Result<FaultProcess>;
+
+    /// Returns the process or container that runs a member.
+    fn process(&self, member: usize) -> Result<ProcessKind>;
+
+    /// Kills, restarts, pauses or resumes a member. Does not wait until a started member is ready.
+    fn act(&self, member: usize, action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>>;
+
+    /// Fails when a member, or a process that serves it, has exited unexpectedly.
+    fn check(&self) -> LocalBoxFuture<'_, Result<()>>;
+
+    /// Returns where each member's log is; empty if the logs cannot be read.
+    fn logs(&self) -> Vec<LogSource>;
+
+    /// Returns the last log lines of all members, for an error message.
+    fn last_log_lines(&self) -> LocalBoxFuture<'_, String>;
+
+    /// Waits until [`Platform::logs`] have everything that the members have logged so far.
+    fn wait_for_logs(&self) -> LocalBoxFuture<'_, ()> {
+        Box::pin(ready(()))
+    }
+
+    /// Shuts down what dropping it would not, and returns what failed, in sentences.
+    fn end(&mut self) -> LocalBoxFuture<'_, Vec<String>> {
+        Box::pin(ready(Vec::new()))
+    }
+
+    /// Sets whether a member's exit is expected, so that [`Platform::check`] does not report it.
+    fn expect_ended(&self, _member: usize, _expected: bool) {}
+
+    /// Returns a location for clients in a member's network namespace; `None` if the clients cannot move.
+    fn client_location(&self, _member: usize) -> Result<Option<NetworkLocation>> {
+        Ok(None)
+    }
+
+    /// Returns the site from which a member's process is signalled or throttled.
+    fn process_site(&self, _member: usize) -> Site {
+        Site::Host
+    }
+
+    /// Returns the members' processes if they are the recorder's children.
+    fn child_processes(&self) -> Option<&MemberProcesses> {
+        None
+    }
+
+    /// Stops all members, copies their data to `copy` if there is room, and starts them again.
+    fn restart_all<'a>(&'a self, _copy: Option<&'a FilledData>) -> LocalBoxFuture<'a, Result<()>> {
+        Box::pin(ready(Err(Error::run("only members of a sandbox can be restarted together"))))
+    }
+
+    /// Returns a member's process if it shares this machine's addresses with others, so that only ports tell them apart.
+    fn local_process(&self, _member: usize) -> Option<&LocalProcess> {
+        None
+    }
+
+    /// Whether a run goes ahead although members do not respond, or the leader is unknown.
+    fn may_be_degraded(&self) -> bool {
+        false
+    }
+
+    /// Whether members may run without being usable: they may belong to several clusters, be learners, or expect TLS.
+    fn may_be_misconfigured(&self) -> bool {
+        false
+    }
+
+    /// Whether the cluster must be assumed to have other users, whose writes a full database would stop.
+    fn may_have_other_users(&self) -> bool {
+        false
+    }
+
+    /// Whether the addresses at which members reach each other are certain.
+    fn knows_peer_addresses(&self) -> bool {
+        true
+    }
+
+    /// Whether probes can cross the links between members.
+    fn can_probe_peers(&self) -> bool {
+        true
+    }
+
+    /// Returns the next step for a user who asked for another version of etcd than the members run.
+    fn version_hint(&self) -> &'static str {
+        "leave the version out, or name members that run it"
+    }
+
+    /// Returns the error bound of what other clocks measured at these times of the monotonic clock; `None` if all
+    /// clocks are this machine's.
+    fn clock_error_ns(&self, _times_ns: &[i64]) -> Option<i64> {
+        None
+    }
+
+    /// Returns the members' hosts for the manifest; empty if the recorder runs nothing on other machines.
+    fn member_hosts(&self) -> Vec<MemberHost> {
+        Vec::new()
+    }
+}
+
+/// How packets travel between members and clients, which decides where a fault can hold them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PacketPath {
+    /// Through the recorder's router.
+    Router,
+    /// Directly from one network namespace or host to another.
+    Direct,
+    /// Over this machine's loopback.
+    Loopback,
+}
+
+/// Where a member's log is.
+#[derive(Debug)]
+pub enum LogSource {
+    /// A file, which is appended to after a restart too.
+    File {
+        /// Its path.
+        path: PathBuf,
+        /// By how much the clock of its timestamps is ahead of that of this machine.
+        clock_ahead_ns: i64,
+    },
+    /// The log of a container, read through its engine.
+    Container {
+        /// The engine.
+        engine: Box<Engine>,
+        /// The container's name.
+        name: String,
+    },
+}
