@@ -75,8 +75,15 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
     }
 }
 
+/// Adds what is known of the cluster after the workload.
+pub(super) async fn cluster_at_end(manifest: &mut Manifest, cluster: &Cluster) {
+    manifest.cluster.hosts = cluster.platform.member_hosts();
+    manifest.leaders.end = cluster.leader().await.ok().flatten();
+    member_ids(manifest, cluster);
+}
+
 /// Adds the ids of members that were unknown so far. A member that was replaced keeps the id that it had at the start.
-pub(super) fn member_ids(manifest: &mut Manifest, cluster: &Cluster) {
+fn member_ids(manifest: &mut Manifest, cluster: &Cluster) {
     manifest.cluster.outside_leaders = cluster.member_index.outside_ids().into_iter().map(hexadecimal).collect();
     if cluster.member_index.has_outside_responders() {
         manifest.format_version = manifest.format_version.max(OUTSIDE_MEMBERS_FORMAT_VERSION);

@@ -4,23 +4,58 @@ use run_folder::RunFolder;
 use run_folder::spec::{ClientPlace, RunSpec, Target};
 
 use crate::cluster::Cluster;
-use crate::cluster::containers::Containers;
+use crate::cluster::containers::{self, Containers};
 use crate::cluster::quota::QuotaWatch;
 use crate::etcd::filled_data::FilledData;
 use crate::etcd::{Program, member_name};
 use crate::faults::target;
 use crate::plan::PlannedRun;
 use crate::plan::bench::{KEY_PREFIX, bytes_to_write};
+use crate::run::progress::SweepProgress;
 use crate::run::requirements::ClusterSource;
 use crate::run::timeline::Ready;
 use crate::system::error::{Error, Result};
+use crate::system::signals::{Signals, unless_interrupted};
 use crate::system::terminal;
 use crate::workload::database;
 use crate::workload::operation_generator::OperationGenerator;
 use crate::workload::route::Route;
 
+/// What a run needs besides its plan.
+#[derive(Debug)]
+pub struct Setting<'a> {
+    /// Where members come from.
+    pub members: &'a ClusterSource,
+    /// Changes when the run is to end early.
+    pub signals: Signals,
+    /// Position of the run in its sweep.
+    pub sweep_progress: Option<SweepProgress>,
+    /// Whether the cluster stays up for another run.
+    pub keeps_cluster: bool,
+}
+
 /// Starts everything that a run needs before its first operation, on the kept cluster or on a new one.
 pub(super) async fn start(
+    planned: &PlannedRun,
+    setting: &Setting<'_>,
+    kept: Option<Cluster>,
+    folder: &RunFolder,
+) -> Result<(Cluster, Option<Ready>)> {
+    let is_later_in_sweep = planned.sweep.as_ref().is_some_and(|sweep| sweep.number > 1);
+    let started = unless_interrupted(&setting.signals, prepare(planned, setting.members, kept, folder)).await;
+    match (started, setting.members) {
+        (Err(error), ClusterSource::Containers) => {
+            // Removes the containers created so far. If the engine has gone away, the next recorder removes them.
+            containers::abandon().await.unwrap_or_else(|error| terminal::line(format_args!("warning: {error}")));
+            Err(error)
+        }
+        // The sweep goes on, because a host that is not reached now may be reached later.
+        (Err(Error::Environment(problem)), ClusterSource::Hosts(..)) if is_later_in_sweep => Err(Error::Run(problem)),
+        (started, _) => started,
+    }
+}
+
+async fn prepare(
     planned: &PlannedRun,
     members: &ClusterSource,
     kept: Option<Cluster>,
@@ -29,6 +64,7 @@ pub(super) async fn start(
     let mut cluster = match kept {
         Some(mut cluster) => {
             cluster.served_runs += 1;
+            tracing::debug!(earlier_runs = cluster.served_runs, "reusing the cluster");
             cluster.wait_until_ready().await?;
             cluster
         }

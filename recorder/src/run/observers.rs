@@ -1,0 +1,115 @@
+//! What watches a run while it lasts: probes, samplers, the stall detector, and the progress display.
+
+use std::time::Duration;
+
+use run_folder::spec::{FaultSpec, RunSpec, Scope};
+use tokio::sync::watch;
+
+use super::manifest::Usage;
+use super::progress::{FaultPhase, Progress, SweepProgress};
+use super::start::is_quota_watched;
+use super::timeline::probe::Probes;
+use crate::cluster::Cluster;
+use crate::cluster::quota::QuotaWatch;
+use crate::faults::placement;
+use crate::recording::samplers::Samplers;
+use crate::recording::{Recording, RowSink};
+use crate::system::clock::RunClock;
+use crate::system::error::{Error, Result};
+use crate::system::signals::{Signals, first_signal};
+use crate::system::stall_detector::StallDetector;
+
+/// Interval between checks of the members' processes.
+const PROCESS_POLL: Duration = Duration::from_millis(100);
+
+/// The observers of a run.
+pub(super) struct Observers {
+    pub(super) usage_at_start: Usage,
+    pub(super) probes: Probes,
+    pub(super) samplers: Samplers,
+    pub(super) stall_detector: StallDetector,
+    /// What the progress display shows of the faults.
+    pub(super) phase: watch::Sender<FaultPhase>,
+    pub(super) progress: Progress,
+}
+
+impl Observers {
+    pub(super) fn start(
+        spec: &RunSpec,
+        cluster: &Cluster,
+        leader: Option<usize>,
+        clock: RunClock,
+        sink: &RowSink,
+        sweep_progress: Option<SweepProgress>,
+    ) -> Result<Self> {
+        let usage_at_start = Usage::now();
+        let probes = Probes::start(cluster, &probed_scopes(spec), &single_links(spec, cluster, leader), clock, sink);
+        let samplers = Samplers::start(cluster, clock, sink);
+        let stall_detector = StallDetector::start(clock)?;
+        let phase = watch::Sender::default();
+        let progress = Progress::start(spec, clock, sink, phase.subscribe(), sweep_progress);
+        Ok(Self { usage_at_start, probes, samplers, stall_detector, phase, progress })
+    }
+
+    /// Waits for the first event that ends the run early.
+    pub(super) async fn first_trouble(
+        &self,
+        spec: &RunSpec,
+        cluster: &Cluster,
+        recording: &Recording,
+        signals: Signals,
+    ) -> Error {
+        tokio::select! {
+            error = member_failure(cluster) => error,
+            error = quota_exhaustion(cluster), if is_quota_watched(spec, cluster) => error,
+            error = reported(recording.failure()) => error,
+            error = reported(self.stall_detector.trouble()) => error,
+            signal = first_signal(signals) => Error::Interrupted(format!("interrupted by {signal}")),
+        }
+    }
+}
+
+async fn member_failure(cluster: &Cluster) -> Error {
+    loop {
+        tokio::time::sleep(PROCESS_POLL).await;
+        if let Err(error) = cluster.platform.check().await {
+            return error;
+        }
+    }
+}
+
+async fn quota_exhaustion(cluster: &Cluster) -> Error {
+    match QuotaWatch::new(cluster).await {
+        Ok(watch) => watch.run_out().await,
+        Err(error) => error,
+    }
+}
+
+/// Waits for a failure that another task reports.
+async fn reported(mut failure: watch::Receiver<Option<String>>) -> Error {
+    match failure.wait_for(Option::is_some).await {
+        Ok(failure) => Error::run(failure.clone().unwrap_or_default()),
+        // That task has ended without a failure.
+        Err(_) => std::future::pending().await,
+    }
+}
+
+/// Returns which connections the probes cross: those with clients if a fault hits only those, and those between members
+/// unless all faults on packets hit only those with clients.
+fn probed_scopes(spec: &RunSpec) -> Vec<Scope> {
+    let on_packets = || spec.faults().filter(|fault| fault.effect.is_on_packets());
+    let is_clients = on_packets().any(|fault| fault.scope == Scope::Clients);
+    let is_peers = !is_clients || on_packets().any(|fault| fault.scope != Scope::Clients);
+    [(Scope::Clients, is_clients), (Scope::Peers, is_peers)].into_iter().filter(|it| it.1).map(|it| it.0).collect()
+}
+
+/// Returns the links between two members that a fault is to hit alone, while `leader` leads.
+fn single_links(spec: &RunSpec, cluster: &Cluster, leader: Option<usize>) -> Vec<(usize, usize)> {
+    let names = cluster.names();
+    let link = |fault: &FaultSpec| {
+        // A link between a member and itself is refused at the injection.
+        let (targets, peer) = placement::resolve(fault, &names, leader).ok().flatten()?;
+        targets.first().copied().zip(peer)
+    };
+    spec.faults().filter_map(link).collect()
+}

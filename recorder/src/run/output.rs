@@ -1,0 +1,129 @@
+//! Creates the folder of a run, and completes or removes it at the end.
+
+use run_folder::manifest::{Manifest, Status};
+use run_folder::{RunFolder, RunSpec, older_files};
+use tracing::debug;
+
+use super::manifest;
+use crate::cluster::Cluster;
+use crate::plan::PlannedRun;
+use crate::recording::{Finished, Recording};
+use crate::system::error::{Error, Result};
+use crate::system::signals::{Signals, first_signal};
+use crate::system::terminal;
+use crate::workload::final_state;
+
+/// Creates the folder with its tables and its manifest.
+pub(super) fn create(planned: &PlannedRun) -> Result<(RunFolder, Recording, Manifest)> {
+    let dir = &planned.places.dir;
+    let now = chrono::Utc::now();
+    let folder = match planned.sweep.as_ref().and_then(|sweep| sweep.part) {
+        Some(part) => RunFolder::create_in_part(dir, &planned.spec.label, now, part)?,
+        None => RunFolder::create(dir, &planned.spec.label, now)?,
+    };
+    match begin(planned, &folder) {
+        Ok((recording, manifest)) => Ok((folder, recording, manifest)),
+        Err(error) => Err(remove(&folder, error)),
+    }
+}
+
+/// Opens the folder's tables and its manifest.
+fn begin(planned: &PlannedRun, folder: &RunFolder) -> Result<(Recording, Manifest)> {
+    // First, because its lock shows `recorder recover` that this run is alive.
+    let recording = Recording::start(folder)?;
+    let manifest = manifest::manifest(planned);
+    manifest.write(&folder.manifest_json())?;
+    folder.reserve_space()?;
+    Ok((recording, manifest))
+}
+
+/// Ends a run whose cluster did not start, and returns the error to report. The folder is removed, unless a sweep reads
+/// the run's failure from it.
+pub(super) fn abandon(
+    planned: &PlannedRun,
+    folder: &RunFolder,
+    recording: Recording,
+    manifest: Manifest,
+    error: Error,
+) -> Error {
+    if matches!(error, Error::Run(_)) && planned.sweep.is_some() {
+        return close(planned, folder, manifest, recording.finish(), Err(error)).expect_err("the run has failed");
+    }
+    drop(recording);
+    remove(folder, error)
+}
+
+/// Removes the folder of a run in which nothing was recorded. Returns `error`, unless removing fails.
+fn remove(folder: &RunFolder, error: Error) -> Error {
+    match std::fs::remove_dir_all(folder.dir()) {
+        Ok(()) => error,
+        Err(error) => run_folder::Error::io(folder.dir(), "cannot remove")(error).into(),
+    }
+}
+
+/// Reads what the workload left in the store, if it had begun; skipped for interrupted runs.
+pub(super) async fn record_final_state(
+    spec: &RunSpec,
+    cluster: &Cluster,
+    folder: &RunFolder,
+    manifest: &mut Manifest,
+    signals: Signals,
+) {
+    let Some(store) = &mut manifest.store else { return };
+    let interrupted = tokio::select! {
+        biased;
+        signal = first_signal(signals) => Some(signal),
+        () = final_state::record(spec, cluster, folder, store) => None,
+    };
+    if let Some(signal) = interrupted {
+        store.problem = Some(format!("interrupted by {signal}"));
+    }
+}
+
+/// Completes the folder after its tables were closed: writes the older file formats and the manifest, or leaves the
+/// journals to recover from.
+pub(super) fn close(
+    planned: &PlannedRun,
+    folder: &RunFolder,
+    mut manifest: Manifest,
+    finished: Finished,
+    ended: Result<()>,
+) -> Result<()> {
+    // Holds the lock until the manifest has the run's result.
+    let Finished { rows, lost, lock: _lock } = finished;
+    manifest.rows = rows.as_ref().copied().unwrap_or_default();
+    let recorded = rows.and_then(|_| match lost {
+        0 => Ok(()),
+        lost => Err(Error::run(format!("{lost} rows were lost because the disk could not keep up"))),
+    });
+    let tables_whole = recorded.is_ok();
+    // What ended the run comes first, because incomplete tables may follow from it.
+    let mut result = ended.and(recorded);
+    manifest.status = status_of(&result);
+    if tables_whole && let Err(error) = older_files::write(folder, &manifest) {
+        result = result.and(Err(error.into()));
+        manifest.status = status_of(&result);
+    }
+    debug!(status = ?manifest.status, rows = ?manifest.rows, "closing the run");
+    // On a full disk the manifest needs the reserved space.
+    folder.release_reserve()?;
+    manifest.write(&folder.manifest_json())?;
+    if tables_whole {
+        folder.remove_journals()?;
+    }
+    if result.is_err() && !planned.is_temporary {
+        let dir = folder.dir().display();
+        terminal::line(format_args!("what was recorded is in {dir}"));
+        if !tables_whole {
+            terminal::line(format_args!("its tables are not whole; `recorder recover {dir}` rebuilds them"));
+        }
+    }
+    result
+}
+
+fn status_of(result: &Result<()>) -> Status {
+    match result {
+        Ok(()) => Status::Finished,
+        Err(error) => Status::Failed { reason: error.to_string(), recovered: false },
+    }
+}
