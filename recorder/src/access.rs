@@ -9,29 +9,18 @@ use std::io::{self, IsTerminal};
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use tokio::net::{TcpStream, UnixStream};
 use tokio_util::either::Either;
 
 use self::tls::Tls;
+pub use self::tls::{Protocol, Socket};
 use self::user::User;
 use crate::system::access_options::{AccessOptions, Secret};
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 use crate::system::{etcd_flags, terminal};
 
-/// A connection to a member, below TLS.
-pub type Socket = Either<TcpStream, UnixStream>;
 /// A connection to a member.
 pub type Stream = Either<Socket, tls::Stream>;
-
-/// Protocol of a connection, which TLS negotiates.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Protocol {
-    /// HTTP/2, for gRPC.
-    Grpc,
-    /// HTTP/1.1, for metrics.
-    Http,
-}
 
 /// The user of clusters that the recorder starts. etcd requires that there is one with this name, and a role too.
 pub const OWN_USER: &str = "root";

@@ -21,17 +21,16 @@ use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 
-use self::protocol::{Hello, Reply, Request};
+use self::protocol::{Hello, Reply, Request, SOCKET};
 use crate::faults::Mechanism;
 use crate::faults::fault_process::FaultProcess;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 use crate::system::messages::{self, Connection};
+use crate::transport::sockets::SocketLender;
 
 /// Leaves the offloads of the network's links as they are.
 pub const KEEP_OFFLOADS: &str = "--keep-offloads";
-/// Name of the socket in the shared folder.
-pub const SOCKET: &str = "agents";
 const SILENT: &str = "it does not answer; was its container paused?";
 /// Time limit for an agent's answer; no request takes long.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
@@ -47,16 +46,6 @@ pub struct Agent {
 }
 
 impl Agent {
-    /// Returns a TCP socket of the agent's namespace.
-    pub fn socket(&self) -> io::Result<OwnedFd> {
-        self.borrow(&Request::Socket).map_err(io::Error::other)
-    }
-
-    /// Returns a netlink socket that lists the TCP connections of the agent's namespace.
-    pub fn lister(&self) -> io::Result<OwnedFd> {
-        self.borrow(&Request::Lister).map_err(io::Error::other)
-    }
-
     /// Starts a fault process in the agent's namespace.
     pub fn fault_process(&self) -> Result<FaultProcess> {
         Ok(FaultProcess::connected(self.borrow(&Request::FaultProcess)?.into()))
@@ -115,6 +104,16 @@ impl Agent {
 
     fn failed(&self, problem: &str) -> Error {
         Error::run(format!("the agent at {}: {problem}", self.name))
+    }
+}
+
+impl SocketLender for Agent {
+    fn socket(&self) -> io::Result<OwnedFd> {
+        self.borrow(&Request::Socket).map_err(io::Error::other)
+    }
+
+    fn lister(&self) -> io::Result<OwnedFd> {
+        self.borrow(&Request::Lister).map_err(io::Error::other)
     }
 }
 

@@ -9,11 +9,11 @@
 //! - [`workload`]: the load generator
 //! - [`recording`]: writes rows, and samples the members
 //! - [`cluster`]: a running cluster, and the backends that its members run on
+//! - [`hosts`]: other machines, reached over SSH
+//! - [`agent`]: the recorder's processes inside containers
 //! - [`discovery`]: what running members report about themselves: identity, status, metrics
 //! - [`transport`]: connections and requests to etcd
 //! - [`access`]: TLS and the credentials of etcd's user
-//! - [`hosts`]: other machines, reached over SSH
-//! - [`agent`]: the recorder's processes inside containers
 //! - [`etcd`]: etcd programs, their flags and their processes
 //! - [`sandbox`]: the namespaces that a run is confined to, and their network
 //! - [`faults`]: kinds of faults, and their mechanisms

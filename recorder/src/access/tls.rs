@@ -8,20 +8,23 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::{CryptoProvider, aws_lc_rs};
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use tokio_rustls::rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError, InvalidMessage};
+use tokio_util::either::Either;
 
 use self::certificate::Certificate;
 use self::verifier::{Rejection, Trusted, Verifier};
-use super::{Protocol, Socket};
 use crate::system::access_options::AccessOptions;
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 
+/// A connection to a member, below TLS.
+pub type Socket = Either<TcpStream, UnixStream>;
 /// A secured connection.
 pub(super) type Stream = tokio_rustls::client::TlsStream<Socket>;
 
@@ -30,6 +33,15 @@ pub(super) const CLOSED: &str =
     "it closes the connection: it is down, or speaks no TLS (then write http:// before its address)";
 /// Problem of a PEM file whose certificate cannot be parsed.
 const MALFORMED: &str = "a certificate in it is malformed";
+
+/// Protocol of a connection, which TLS negotiates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Protocol {
+    /// HTTP/2, for gRPC.
+    Grpc,
+    /// HTTP/1.1, for metrics.
+    Http,
+}
 
 /// Settings for the members of a cluster.
 pub(super) struct Tls {

@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 use crate::faults::Mechanism;
 use crate::system::error::{Error, Result};
 
+/// Name of the socket in the shared folder.
+pub const SOCKET: &str = "agents";
+
 /// An agent's first message.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Hello {

@@ -6,8 +6,7 @@ use std::path::Path;
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use nix::sys::wait::wait;
 
-use super::SOCKET;
-use super::protocol::{Hello, Reply, Request};
+use super::protocol::{Hello, Reply, Request, SOCKET};
 use crate::faults::{self, connections, fault_process, leftovers};
 use crate::sandbox::offloads::Offloads;
 use crate::system::error::{Error, Result};

@@ -13,7 +13,7 @@ use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
 use crate::access::Access;
 use crate::discovery::identity::{self, Identity};
 use crate::discovery::local_process::LocalProcess;
-use crate::discovery::query::Answer;
+use crate::discovery::query::{Answer, count_voters};
 use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::faults::fault_process::FaultProcess;
@@ -206,12 +206,6 @@ fn peer_address(url: &str, listeners: &[SocketAddr], fallback: SocketAddr) -> So
     let port = address.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or(fallback.port());
     let listener = listeners.iter().find(|listener| listener.port() == port && !listener.ip().is_unspecified());
     listener.copied().unwrap_or(SocketAddr::new(fallback.ip(), port))
-}
-
-/// Returns the number of voting members; `None` if no member lists them.
-pub fn count_voters<'a>(answers: impl Iterator<Item = &'a Answer>) -> Option<usize> {
-    let lists = answers.filter_map(|answer| answer.list.as_ref());
-    lists.map(|list| list.members().iter().filter(|member| !member.is_learner()).count()).max()
 }
 
 fn knows_leader(answer: &Answer) -> bool {

@@ -8,6 +8,7 @@ use tracing::debug;
 
 use super::{Cluster, Member, Ports, STATUS_TIMEOUT};
 use crate::access::{OWN_PASSWORD, OWN_USER};
+use crate::discovery::query::count_voters;
 use crate::discovery::{identity, refusal};
 use crate::etcd;
 use crate::system::address::Address;
@@ -120,7 +121,7 @@ impl Cluster {
             )));
         }
         let Some(list) = answers.iter().flatten().find_map(|answer| answer.list.as_ref()) else { return Ok(()) };
-        self.voters = super::endpoints::count_voters(answers.iter().flatten());
+        self.voters = count_voters(answers.iter().flatten());
         let is_known = |id: u64| identities.iter().any(|(_, identity)| identity.member == id);
         let missing: Vec<_> = list
             .members()

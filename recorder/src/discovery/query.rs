@@ -78,3 +78,9 @@ pub async fn ask_by_any(sockets: &Sockets, addresses: impl Iterator<Item: Into<A
     }
     answer
 }
+
+/// Returns the number of voting members; `None` if no member lists them.
+pub fn count_voters<'a>(answers: impl Iterator<Item = &'a Answer>) -> Option<usize> {
+    let lists = answers.filter_map(|answer| answer.list.as_ref());
+    lists.map(|list| list.members().iter().filter(|member| !member.is_learner()).count()).max()
+}

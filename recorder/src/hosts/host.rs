@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::oneshot;
@@ -29,6 +30,7 @@ use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 use crate::system::messages::Connection;
+use crate::transport::sockets::RemoteObserver;
 
 /// Interval between two questions for the host's time.
 const STATE_INTERVAL: Duration = Duration::from_millis(200);
@@ -264,19 +266,6 @@ impl Host {
         Ok(FaultProcess::connected(ours))
     }
 
-    /// Measures from the host how long connecting takes. Returns the start by this machine's clock, and the microseconds.
-    pub async fn time_connect(&self, address: SocketAddr, timeout: Duration) -> io::Result<(i64, Option<f64>)> {
-        let request = Request::Connect { address, timeout_ms: timeout.as_millis() as u64 };
-        let connected: Connected = self.ask(&request).await.map_err(io::Error::other)?;
-        Ok((self.link.clock.to_ours(connected.start_ns), connected.took_us))
-    }
-
-    /// Lists the host's TCP connections, with the time after that by this machine's clock.
-    pub async fn connections(&self) -> io::Result<(i64, Vec<TcpConnection>)> {
-        let (time_ns, found) = self.ask(&Request::Connections).await.map_err(io::Error::other)?;
-        Ok((self.link.clock.to_ours(time_ns), found))
-    }
-
     /// Its address for other members and for clients.
     pub fn address(&self) -> Ipv4Addr {
         self.route.address
@@ -301,6 +290,23 @@ impl Host {
 
     fn failed(&self, problem: &str) -> Error {
         Error::run(format!("{}: {problem}", self.name))
+    }
+}
+
+impl RemoteObserver for Host {
+    fn connections(&self) -> BoxFuture<'_, io::Result<(i64, Vec<TcpConnection>)>> {
+        Box::pin(async {
+            let (time_ns, found) = self.ask(&Request::Connections).await.map_err(io::Error::other)?;
+            Ok((self.link.clock.to_ours(time_ns), found))
+        })
+    }
+
+    fn time_connect(&self, address: SocketAddr, timeout: Duration) -> BoxFuture<'_, io::Result<(i64, Option<f64>)>> {
+        Box::pin(async move {
+            let request = Request::Connect { address, timeout_ms: timeout.as_millis() as u64 };
+            let connected: Connected = self.ask(&request).await.map_err(io::Error::other)?;
+            Ok((self.link.clock.to_ours(connected.start_ns), connected.took_us))
+        })
     }
 }
 

@@ -5,8 +5,9 @@ use run_folder::spec::{Backend, ClientPlace, Direction, Effect, FaultSpec, Scope
 
 use crate::access::Access;
 use crate::cli::Places;
-use crate::cluster::endpoints::{check, count_voters};
+use crate::cluster::endpoints::check;
 use crate::discovery::local_process::{self, LocalProcess};
+use crate::discovery::query::count_voters;
 use crate::discovery::survey::Survey;
 use crate::etcd::common_version;
 use crate::faults::{Mechanism, kinds};

@@ -2,30 +2,46 @@
 //! network namespace that it was created in, whichever process uses it later. What needs a socket on another host is done
 //! there.
 
+use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::os::fd::OwnedFd;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{io, net};
 
+use futures_util::future::BoxFuture;
 use nix::sys::socket::{setsockopt, sockopt};
 use tokio::net::{TcpSocket, TcpStream, UnixStream};
 use tokio_util::either::Either;
 
 use crate::access::{Access, Protocol, Stream};
-use crate::agent::Agent;
 use crate::faults::connections::{self, Connection};
-use crate::hosts::Host;
 use crate::system::address::Address;
 use crate::system::clock::monotonic_ns;
+
+/// A process in another network namespace of this machine that creates sockets there.
+pub trait SocketLender: Debug + Send + Sync {
+    /// Returns a TCP socket.
+    fn socket(&self) -> io::Result<OwnedFd>;
+    /// Returns a netlink socket that lists the TCP connections.
+    fn lister(&self) -> io::Result<OwnedFd>;
+}
+
+/// A process on another host that measures there. Times are by this machine's monotonic clock.
+pub trait RemoteObserver: Debug + Send + Sync {
+    /// As [`Sockets::connections`].
+    fn connections(&self) -> BoxFuture<'_, io::Result<(i64, Vec<Connection>)>>;
+    /// As [`Sockets::time_connect`].
+    fn time_connect(&self, address: SocketAddr, timeout: Duration) -> BoxFuture<'_, io::Result<(i64, Option<f64>)>>;
+}
 
 /// A source of sockets to the members of a cluster; by default of the calling thread's namespace, in plain text.
 #[derive(Debug, Clone, Default)]
 pub struct Sockets {
     /// The agent whose namespace they are created in.
-    agent: Option<Arc<Agent>>,
+    agent: Option<Arc<dyn SocketLender>>,
     /// The host of a member elsewhere. Requests to that member go through SSH.
-    host: Option<Arc<Host>>,
+    host: Option<Arc<dyn RemoteObserver>>,
     access: Access,
     /// `TCP_USER_TIMEOUT` of connections.
     user_timeout: Option<Duration>,
@@ -38,12 +54,12 @@ impl Sockets {
     }
 
     /// Sockets that an agent lends.
-    pub fn lent(agent: Arc<Agent>, access: Access) -> Self {
+    pub fn lent(agent: Arc<dyn SocketLender>, access: Access) -> Self {
         Self { agent: Some(agent), access, ..Self::default() }
     }
 
     /// Sockets for requests to the member on this host, with what is measured there.
-    pub fn at_host(host: Arc<Host>, access: Access) -> Self {
+    pub fn at_host(host: Arc<dyn RemoteObserver>, access: Access) -> Self {
         Self { host: Some(host), access, ..Self::default() }
     }
 

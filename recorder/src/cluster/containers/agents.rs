@@ -8,7 +8,8 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use run_folder::spec::ClientPlace;
 
-use crate::agent::{Agent, KEEP_OFFLOADS, Listener, SOCKET};
+use crate::agent::protocol::SOCKET;
+use crate::agent::{Agent, KEEP_OFFLOADS, Listener};
 use crate::docker::image::TOOLS_IMAGE;
 use crate::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE};
 use crate::docker::{
