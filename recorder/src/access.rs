@@ -12,7 +12,7 @@ use std::sync::{Arc, OnceLock};
 use tokio_util::either::Either;
 
 use self::tls::Tls;
-pub use self::tls::{Protocol, Socket};
+pub use self::tls::{Protocol, Socket, TlsProblem};
 use self::user::User;
 use crate::system::access_options::{AccessOptions, Secret};
 use crate::system::address::Address;
@@ -153,14 +153,4 @@ impl Access {
     pub(crate) fn user(&self) -> Option<&Arc<User>> {
         self.user.as_ref()
     }
-}
-
-/// Whether a problem with TLS may pass by itself.
-pub fn may_pass(problem: &str) -> bool {
-    problem == tls::CLOSED
-}
-
-/// Returns why TLS failed, if that is the cause of an error.
-pub fn tls_problem(error: &io::Error) -> Option<String> {
-    error.get_ref()?.downcast_ref().map(tls::problem)
 }

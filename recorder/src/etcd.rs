@@ -5,6 +5,7 @@ pub mod filled_data;
 mod flags;
 pub mod installed;
 pub mod member_processes;
+pub mod problem;
 pub(crate) mod process;
 pub mod quota;
 

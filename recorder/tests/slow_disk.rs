@@ -154,7 +154,7 @@ async fn a_member_without_supervisor_ends_and_says_so(cluster: &Cluster) {
     let name = &cluster.members[0].name;
     assert!(message.starts_with(&format!("{name}: the supervisor of its fsync calls ended (signal: 9")), "{message}");
     let (_, standing) = cluster.platform.child_processes().expect("a sandbox's members").states().remove(0);
-    assert!(standing.is_some_and(|standing| standing.contains("the supervisor of its fsync calls")));
+    assert!(standing.is_some_and(|standing| standing.to_string().contains("the supervisor of its fsync calls")));
 }
 
 /// Returns the supervisors in this sandbox, the oldest first.

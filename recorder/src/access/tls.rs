@@ -28,9 +28,6 @@ pub type Socket = Either<TcpStream, UnixStream>;
 /// A secured connection.
 pub(super) type Stream = tokio_rustls::client::TlsStream<Socket>;
 
-/// Problem of a member that closes the connection before TLS begins.
-pub(super) const CLOSED: &str =
-    "it closes the connection: it is down, or speaks no TLS (then write http:// before its address)";
 /// Problem of a PEM file whose certificate cannot be parsed.
 const MALFORMED: &str = "a certificate in it is malformed";
 
@@ -41,6 +38,31 @@ pub enum Protocol {
     Grpc,
     /// HTTP/1.1, for metrics.
     Http,
+}
+
+/// Why TLS with a member fails, and what to do about it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum TlsProblem {
+    /// The member closed the connection before TLS began, which may be temporary.
+    #[error("it closes the connection: it is down, or speaks no TLS (then write http:// before its address)")]
+    Closed,
+    /// The member expects TLS, and the client sent plain text.
+    #[error(
+        "it expects TLS; add --cacert FILE, the certificate of the authority that signed its own, or \
+         --insecure-skip-tls-verify"
+    )]
+    Expected,
+    /// One side refused the other's protocol or certificate.
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl TlsProblem {
+    /// Returns the problem that caused an error, if TLS is the cause.
+    pub fn from_io(error: &io::Error) -> Option<Self> {
+        let cause = error.get_ref()?;
+        cause.downcast_ref::<Self>().cloned().or_else(|| Some(Self::Refused(problem(cause.downcast_ref()?))))
+    }
 }
 
 /// Settings for the members of a cluster.
@@ -85,9 +107,7 @@ impl Tls {
         let host = self.hosts[&at].clone();
         // A member that speaks no TLS closes the connection without an answer.
         connector.connect(host, stream).await.map_err(|error| match error.kind() {
-            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
-                io::Error::other(TlsError::General(CLOSED.to_owned()))
-            }
+            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => io::Error::other(TlsProblem::Closed),
             _ => error,
         })
     }
@@ -169,7 +189,7 @@ fn unreadable(option: &str, file: &Path, problem: &dyn std::fmt::Display) -> Err
 }
 
 /// Returns what is wrong with a TLS connection, and the option that may mend it.
-pub(super) fn problem(error: &TlsError) -> String {
+fn problem(error: &TlsError) -> String {
     match error {
         TlsError::InvalidCertificate(certificate) => match certificate {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
@@ -191,7 +211,6 @@ pub(super) fn problem(error: &TlsError) -> String {
             CertificateError::Other(other) if other.0.is::<Rejection>() => other.0.to_string(),
             other => format!("its certificate is not accepted ({other}); --insecure-skip-tls-verify accepts any"),
         },
-        TlsError::General(closed) if closed == CLOSED => CLOSED.into(),
         TlsError::InvalidMessage(InvalidMessage::InvalidContentType) => {
             "it speaks no TLS; write http:// before its address, or leave out the options for TLS".into()
         }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::identity::{self, Identity};
 use super::query::Answer;
 use crate::etcd::action::Condition;
+use crate::etcd::problem::{self, Problem};
 use crate::system::address::Address;
 use crate::system::terminal::printable;
 
@@ -70,7 +71,8 @@ pub struct MemberStatusRow {
     /// Alarms that it raises, as in NOSPACE.
     pub alarms: Vec<String>,
     /// Why it is not healthy; absent when it is.
-    pub problem: Option<String>,
+    #[serde(with = "problem::as_text")]
+    pub problem: Option<Problem>,
     /// Alarms that it reports: etcd's id of the member that raises it, and the alarm.
     #[serde(skip)]
     pub(crate) reported: Vec<(String, String)>,
@@ -80,8 +82,9 @@ pub struct MemberStatusRow {
 }
 
 /// A member's role in its cluster.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum Role {
     /// The leader.
     Leader,
@@ -94,17 +97,6 @@ pub enum Role {
     Unreachable,
 }
 
-impl std::fmt::Display for Role {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.pad(match self {
-            Self::Leader => "leader",
-            Self::Follower => "follower",
-            Self::Learner => "learner",
-            Self::Unreachable => "unreachable",
-        })
-    }
-}
-
 impl MemberStatusRow {
     /// Returns the member's address for a process on the host.
     pub fn reachable_at(&self) -> Option<SocketAddr> {
@@ -113,7 +105,12 @@ impl MemberStatusRow {
 
     /// Returns the row of a member that was not queried, or not reached.
     pub fn unreachable(name: &str, address: &str, problem: String) -> Self {
-        Self { member: name.to_owned(), address: address.to_owned(), problem: Some(problem), ..Self::default() }
+        Self {
+            member: name.to_owned(),
+            address: address.to_owned(),
+            problem: Some(Problem::new(problem)),
+            ..Self::default()
+        }
     }
 
     /// Returns the row of a member from its answer or error.
@@ -145,7 +142,7 @@ impl MemberStatusRow {
             raft_applied_index: Some(answer.raft_applied_index()),
             db_size_bytes: Some(answer.db_size()),
             version: Some(printable(answer.version())),
-            problem: (!problems.is_empty()).then(|| problems.join("; ")),
+            problem: (!problems.is_empty()).then(|| Problem { causes: problems, ..Problem::default() }),
             reported,
             identity,
             ..Self::default()
@@ -158,16 +155,13 @@ impl MemberStatusRow {
     }
 
     /// Returns its problem in one line, without its log.
-    pub fn problem_in_short(&self) -> Option<&str> {
-        let first = self.problem.as_deref()?.lines().next().unwrap_or_default();
-        Some(first.strip_suffix("; its log ends with:").unwrap_or(first))
+    pub fn problem_in_short(&self) -> Option<String> {
+        self.problem.as_ref().map(Problem::summary)
     }
 
-    fn add_problem(&mut self, problem: String) {
-        self.problem = Some(match self.problem.take() {
-            Some(known) => format!("{problem}; {known}"),
-            None => problem,
-        });
+    /// Adds causes that are more important than the known ones.
+    fn add_causes(&mut self, causes: impl IntoIterator<Item = String>) {
+        self.problem.get_or_insert_default().causes.splice(..0, causes);
     }
 }
 
@@ -224,23 +218,27 @@ impl ClusterStatus {
         for row in &mut members {
             let index = of_leader.as_ref().and_then(|leader| leader.raft_index);
             if are_alone && row.answers() {
-                row.add_problem("lists no member but itself, so it is a cluster of its own".into());
+                row.add_causes(["lists no member but itself, so it is a cluster of its own".into()]);
             }
             row.raft_lag = index.zip(row.raft_index).map(|(ahead, own)| ahead.saturating_sub(own));
             if let (Some(own), Some(of_leader)) = (&row.cluster_id, &cluster_id)
                 && own != of_leader
             {
-                row.problem = Some(format!("belongs to another cluster ({own}, the others to {of_leader})"));
+                row.problem =
+                    Some(Problem::new(format!("belongs to another cluster ({own}, the others to {of_leader})")));
                 continue;
             }
             if row.leader_id.is_some() && row.leader_id != leader_id {
                 let (own, newest) =
                     (row.raft_term.unwrap_or(0), newest.as_ref().and_then(|row| row.raft_term).unwrap_or(0));
-                row.add_problem(format!("follows another leader, of term {own}; the newest is that of term {newest}"));
+                row.add_causes([
+                    format!("follows another leader, of term {own}"),
+                    format!("the newest is that of term {newest}"),
+                ]);
             }
             let own: Vec<_> = alarms.iter().filter(|(id, _)| row.member_id.as_ref() == Some(id)).cloned().collect();
             for alarm in own {
-                row.add_problem(format!("alarm {}", alarm.1));
+                row.problem.get_or_insert_default().alarms.insert(0, alarm.1.clone());
                 alarms.remove(&alarm);
                 row.alarms.push(alarm.1);
             }
@@ -322,7 +320,7 @@ pub(crate) mod tests {
         let split = status(rows);
         assert_eq!((split.leader.as_deref(), split.raft_term), (Some("etcd1"), Some(3)));
         assert_eq!(split.members[0].raft_lag, Some(0), "no lag is negative");
-        let problem = split.members[0].problem.as_deref().unwrap_or_default();
+        let problem = split.members[0].problem_in_short().unwrap_or_default();
         assert!(problem.contains("another leader, of term 2"), "{problem}");
         let none = status(first.members[2..].to_vec());
         assert_eq!((none.leader, none.raft_term), (None, None));
@@ -355,7 +353,7 @@ pub(crate) mod tests {
         assert!(status(rows.clone()).healthy);
         rows[1].cluster_id = Some("d".into());
         let status = status(rows);
-        let problems: Vec<_> = status.members.iter().filter_map(|row| row.problem.as_deref()).collect();
+        let problems: Vec<_> = status.members.iter().filter_map(MemberStatusRow::problem_in_short).collect();
         assert!(!status.healthy && problems.len() == 1 && problems[0].contains("another cluster"), "{problems:?}");
     }
 
@@ -374,11 +372,11 @@ pub(crate) mod tests {
         rows.iter_mut().take(2).for_each(|row| row.reported = reported.clone());
         let unknown = status(rows.clone());
         assert_eq!((unknown.members[1].alarms.join(","), unknown.members[0].alarms.len()), ("NOSPACE".to_owned(), 0));
-        assert_eq!(unknown.members[1].problem.as_deref(), Some("alarm NOSPACE"));
+        assert_eq!(unknown.members[1].problem_in_short().as_deref(), Some("alarm NOSPACE"));
         assert_eq!(unknown.other_alarms, ["CORRUPT at member a2"]);
         rows[2].member_id = Some("a2".into());
         let known = status(rows.clone());
-        assert_eq!(known.members[2].problem.as_deref(), Some("alarm CORRUPT; connection refused"));
+        assert_eq!(known.members[2].problem_in_short().as_deref(), Some("alarm CORRUPT; connection refused"));
         assert!(known.other_alarms.is_empty());
         rows.remove(1);
         rows.pop();

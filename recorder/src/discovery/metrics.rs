@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::access;
+use crate::access::TlsProblem;
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 use crate::transport::addresses::{self, Endpoint};
@@ -120,7 +120,7 @@ pub fn missing_warning(members: &[String], problems: &[&str]) -> String {
 fn describe(error: &(dyn StdError + 'static)) -> String {
     let mut causes = std::iter::successors(Some(error), |&error| error.source());
     match causes.find_map(|cause| cause.downcast_ref::<std::io::Error>()) {
-        Some(error) => access::tls_problem(error).unwrap_or_else(|| error.kind().to_string()),
+        Some(error) => TlsProblem::from_io(error).map_or_else(|| error.kind().to_string(), |tls| tls.to_string()),
         None if error.is::<hyper::Error>() => "no response in HTTP/1.1".to_owned(),
         None => error.to_string(),
     }

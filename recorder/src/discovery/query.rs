@@ -52,7 +52,7 @@ pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> 
         Err(problem) => {
             return Err(match refusal::user_problem(&problem) {
                 Some(advice) => format!("{advice} ({problem})"),
-                None => refusal::tls_problem(sockets, address).await.unwrap_or(problem),
+                None => refusal::tls_problem(sockets, address).await.map_or(problem, |tls| tls.to_string()),
             });
         }
     };

@@ -6,7 +6,7 @@ use etcd_client::{Compare, CompareOp, Txn, TxnOp};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::access::rights::Request;
-use crate::access::{self, Protocol};
+use crate::access::{Protocol, TlsProblem};
 use crate::system::address::Address;
 use crate::transport::client::{client, reason};
 use crate::transport::sockets::Sockets;
@@ -18,16 +18,13 @@ const TLS_HELLO: &[u8] =
     b"\x16\x03\x01\0\x2d\x01\0\0\x29\x03\x03--------------------------------\0\0\x02\xc0\x2f\x01\0";
 /// First byte of a TLS server's answer: an alert or a handshake record.
 const TLS_ANSWERS: [u8; 2] = [0x15, 0x16];
-/// Problem shown for a member that expects TLS.
-const NEEDS_TLS: &str = "it expects TLS; add --cacert FILE, the certificate of the authority that signed its own, or \
-                         --insecure-skip-tls-verify";
 /// Parts of etcd's error messages for requests without a user, where authentication is on.
 const NEEDS_USER: [&str; 2] = ["user name is empty", "invalid auth token"];
 /// The same for a user that it does not know, or with another password.
 const WRONG_USER: &str = "authentication failed";
 
 /// Returns why a member that does not answer refuses this client for good: it expects TLS, or other certificates.
-pub async fn tls_problem(sockets: &Sockets, address: Address) -> Option<String> {
+pub async fn tls_problem(sockets: &Sockets, address: Address) -> Option<TlsProblem> {
     let is_tls = sockets.access().is_tls(address);
     let asked = async {
         let mut stream = sockets.open(address, Protocol::Grpc).await?;
@@ -38,8 +35,8 @@ pub async fn tls_problem(sockets: &Sockets, address: Address) -> Option<String> 
         stream.read_u8().await
     };
     match tokio::time::timeout(PROTOCOL_TIMEOUT, asked).await.ok()? {
-        Ok(first) => (!is_tls && TLS_ANSWERS.contains(&first)).then(|| NEEDS_TLS.to_owned()),
-        Err(error) => access::tls_problem(&error),
+        Ok(first) => (!is_tls && TLS_ANSWERS.contains(&first)).then_some(TlsProblem::Expected),
+        Err(error) => TlsProblem::from_io(&error),
     }
 }
 
@@ -49,7 +46,10 @@ pub async fn refusal(sockets: &Sockets, address: Address, key: &[u8]) -> Option<
     let reason = try_key(sockets, address, key).await.err()?;
     match access_problem(&reason, key) {
         Some(problem) => Some(problem),
-        None => tls_problem(sockets, address).await.filter(|problem| !access::may_pass(problem)),
+        None => tls_problem(sockets, address)
+            .await
+            .filter(|problem| *problem != TlsProblem::Closed)
+            .map(|problem| problem.to_string()),
     }
 }
 

@@ -8,6 +8,7 @@ use std::time::Instant;
 use nix::sys::signal::Signal;
 
 use super::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
+use super::problem::Problem;
 use super::process::Process;
 use crate::faults::fault_process::FaultProcess;
 use crate::system::error::{Error, Result};
@@ -69,7 +70,7 @@ impl MemberProcesses {
     }
 
     /// Returns the condition of each member's process, and why it cannot answer where the process is the cause.
-    pub fn states(&self) -> Vec<(Condition, Option<String>)> {
+    pub fn states(&self) -> Vec<(Condition, Option<Problem>)> {
         self.all().iter_mut().map(Process::state).collect()
     }
 

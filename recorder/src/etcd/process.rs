@@ -12,6 +12,7 @@ use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 
 use super::action::Condition;
+use super::problem::Problem;
 use super::{Program, installed};
 use crate::docker::logs;
 use crate::faults::fault_process::FaultProcess;
@@ -97,20 +98,21 @@ impl Process {
     }
 
     /// Returns the state of the process and, where that keeps the member from answering, its cause.
-    pub(super) fn state(&mut self) -> (Condition, Option<String>) {
+    pub(super) fn state(&mut self) -> (Condition, Option<Problem>) {
         let condition = self.condition();
         let problem = match (condition, self.child.try_wait()) {
             (Condition::Running, _) => None,
-            (Condition::Paused, _) => Some("its process is paused".into()),
+            (Condition::Paused, _) => Some(Problem::new("its process is paused")),
             // It was killed on purpose, so its log shows no cause.
             (Condition::Ended, Ok(Some(status))) if status.signal() == Some(Signal::SIGKILL as i32) => {
-                Some("its process has ended (killed by SIGKILL)".into())
+                Some(Problem::new("its process has ended (killed by SIGKILL)"))
             }
             (Condition::Ended, Ok(Some(status))) => {
-                let supervisor = self.supervisor_ended().map(|end| format!("; {end}")).unwrap_or_default();
-                Some(format!("its process has ended ({status}){supervisor}{}", self.last_log_lines()))
+                let mut problem = Problem::new(format!("its process has ended ({status})"));
+                problem.causes.extend(self.supervisor_ended());
+                Some(Problem { log: self.last_log_lines(), ..problem })
             }
-            (Condition::Ended, _) => Some("its process has ended".into()),
+            (Condition::Ended, _) => Some(Problem::new("its process has ended")),
         };
         (condition, problem)
     }

@@ -76,10 +76,19 @@ struct Link {
     wall_ahead_ns: AtomicI64,
     received_ns: AtomicI64,
     /// How the member or the connection ended.
-    ended: Mutex<Option<String>>,
+    ended: Mutex<Option<End>>,
     /// States with a lower number are those before the last action on the member.
     acted: AtomicU32,
     is_over: AtomicBool,
+}
+
+/// Why a host no longer serves a run.
+#[derive(Debug, thiserror::Error)]
+enum End {
+    #[error("{0}")]
+    MemberExited(String),
+    #[error("{LOST}")]
+    ConnectionLost,
 }
 
 /// What waits for the host's messages of a conversation.
@@ -210,7 +219,7 @@ impl Host {
         if self.expects_end.load(Ordering::Relaxed) {
             return Ok(());
         }
-        lock(&self.link.ended).as_ref().map_or(Ok(()), |ended| Err(self.failed(ended)))
+        lock(&self.link.ended).as_ref().map_or(Ok(()), |ended| Err(self.failed(&ended.to_string())))
     }
 
     /// The host's monotonic clock.
@@ -236,7 +245,7 @@ impl Host {
         let answer: Answer<T> = serde_json::from_value(answer).map_err(|error| self.failed(&error.to_string()))?;
         if matches!(request, Request::Act(_)) {
             self.link.acted.store(self.link.next.load(Ordering::Relaxed), Ordering::Relaxed);
-            lock(&self.link.ended).take_if(|ended| ended != LOST);
+            lock(&self.link.ended).take_if(|ended| matches!(ended, End::MemberExited(_)));
         }
         answer.map_err(|problem| self.failed(&problem))
     }
@@ -338,7 +347,7 @@ impl Link {
             self.received_ns.store(received_ns, Ordering::Relaxed);
             self.take_in(line, received_ns);
         }
-        lock(&self.ended).get_or_insert_with(|| LOST.to_owned());
+        lock(&self.ended).get_or_insert(End::ConnectionLost);
         // Dropping the senders ends the waiting for answers.
         for waiting in lock(&self.conversations).take().unwrap_or_default().into_values() {
             if let Waiting::Fault(connection) = waiting {
@@ -366,7 +375,7 @@ impl Link {
                 let wall_ahead_ns = apart_ns + self.clock.offset(received_ns).ahead_ns;
                 self.wall_ahead_ns.store(wall_ahead_ns, Ordering::Relaxed);
                 if line.number >= self.acted.load(Ordering::Relaxed) {
-                    *lock(&self.ended) = state.ended;
+                    *lock(&self.ended) = state.ended.map(End::MemberExited);
                 }
             }
             (Some(Waiting::Fault(connection)), Some(message)) => {

@@ -270,7 +270,7 @@ fn cannot_connect(host: &str, error: &openssh::Error) -> Error {
         format!("; run `ssh {host} true` once, and compare the key that it shows")
     } else if problem.contains("Permission denied") {
         "; the recorder asks for no password, so add a key to your ssh-agent or to the host (ssh-copy-id)".to_owned()
-    } else if problem.contains("os error 2") {
+    } else if matches!(error, openssh::Error::Connect(error) if error.raw_os_error() == Some(libc::ENOENT)) {
         "; install OpenSSH's client (apt install openssh-client)".to_owned()
     } else {
         format!("; `ssh {host} true` has to work without a question")

@@ -6,10 +6,14 @@ use etcd_client::{Client, ResponseHeader, StatusResponse};
 
 use super::sockets::Sockets;
 use super::unary::UnaryClient;
-use crate::access;
+use crate::access::TlsProblem;
 use crate::system::address::Address;
 use crate::system::error;
 use crate::system::terminal::printable;
+
+/// How etcd and its gRPC server begin their errors for a request that exceeds `--max-request-bytes`.
+pub const TOO_LARGE_MESSAGES: [&str; 2] =
+    ["etcdserver: request is too large", "grpc: received message larger than max"];
 
 /// Returns a client of a single member. Must be called from a task at the location where the connection starts. It
 /// connects at the first request and again after a break, and never repeats a request.
@@ -52,8 +56,8 @@ pub fn reason(error: &etcd_client::Error) -> String {
     let mut cause: Option<&(dyn std::error::Error + 'static)> = Some(error);
     while let Some(inner) = cause {
         if let Some(io) = inner.downcast_ref::<std::io::Error>() {
-            match access::tls_problem(io) {
-                Some(problem) => return problem,
+            match TlsProblem::from_io(io) {
+                Some(problem) => return problem.to_string(),
                 None if io.kind() == std::io::ErrorKind::NotFound => return "no such socket".to_owned(),
                 None if io.get_ref().is_none() => return io.kind().to_string(),
                 None => {}

@@ -5,6 +5,7 @@ use std::error::Error as _;
 use run_folder::operation::{ErrorKind, Outcome};
 use tonic::Code;
 
+use crate::transport::client::TOO_LARGE_MESSAGES;
 use crate::transport::unary::ConnectError;
 
 /// Parts of etcd's error messages (its `rpctypes`), with their classification.
@@ -27,8 +28,7 @@ const ETCD_MESSAGES: &[(&str, Outcome, ErrorKind)] = &[
 
 /// Whether a request exceeded `--max-request-bytes`. etcd's gRPC server refuses those that exceed it by over 512 KiB.
 pub(super) fn is_too_large(status: &tonic::Status) -> bool {
-    let messages = ["etcdserver: request is too large", "grpc: received message larger than max"];
-    messages.iter().any(|message| status.message().starts_with(message))
+    TOO_LARGE_MESSAGES.iter().any(|message| status.message().starts_with(message))
 }
 
 /// Classifies the error of an operation that was sent. If the request may have reached a member, the outcome is

@@ -11,6 +11,7 @@ use super::ranges::Typical;
 use super::results::{KindResults, Measured};
 use crate::plan::bench::BenchKind;
 use crate::system::error::{Error, Result};
+use crate::transport::client::TOO_LARGE_MESSAGES;
 
 /// An open loop is behind if its last answer came later than its schedule's end by this factor.
 const BEHIND: f64 = 1.1;
@@ -171,7 +172,9 @@ impl Report {
         if problems.is_empty() {
             return Ok(());
         }
-        let too_large = self.warnings.iter().any(|warning| warning.contains("--max-request-bytes"));
+        // The rows only say `refused`; the warnings quote etcd's reason.
+        let too_large =
+            self.warnings.iter().any(|warning| TOO_LARGE_MESSAGES.iter().any(|reason| warning.contains(reason)));
         let hint = if too_large {
             "; the members take smaller requests only (--max-request-bytes): lower --value-size"
         } else {

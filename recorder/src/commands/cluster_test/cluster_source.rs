@@ -160,7 +160,12 @@ impl Node {
     fn running(row: MemberStatusRow, access: &Access) -> Self {
         let address = row.reachable_at();
         let endpoint = address.map(|address| access.url(as_typed(address), address.into()));
-        Self { name: row.member, endpoint, address: address.map(Address::Tcp), problem: row.problem }
+        Self {
+            name: row.member,
+            endpoint,
+            address: address.map(Address::Tcp),
+            problem: row.problem.map(|problem| problem.to_string()),
+        }
     }
 }
 

@@ -14,6 +14,7 @@ use super::control::MemberControl;
 use super::finding::{CheckError, names};
 use crate::cli::cluster_test::CheckName;
 use crate::discovery::refusal;
+use crate::etcd::problem::Problem;
 use crate::system::error::{Error, Result};
 use crate::system::terminal;
 use crate::transport::sockets::Sockets;
@@ -122,9 +123,8 @@ impl TestContext {
     }
 
     /// Stores why members do not answer. Their last log lines are left out, because they are reported only once.
-    pub(super) fn note_problems(&self, problems: &HashMap<String, String>) {
-        let short = |problem: &String| problem.split("; its log ends").next().unwrap_or_default().to_owned();
-        self.problems.borrow_mut().extend(problems.iter().map(|(name, problem)| (name.clone(), short(problem))));
+    pub(super) fn note_problems(&self, problems: &HashMap<String, Problem>) {
+        self.problems.borrow_mut().extend(problems.iter().map(|(name, problem)| (name.clone(), problem.summary())));
     }
 
     /// Returns the context for a check, with the members that answer. Fails when writes are impossible: no member

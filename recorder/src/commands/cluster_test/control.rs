@@ -10,6 +10,7 @@ use super::finding::CheckError;
 use crate::cli::up::KeptKind;
 use crate::commands::up::{self, member};
 use crate::etcd::action::{Condition, MemberAction};
+use crate::etcd::problem::Problem;
 use crate::system::error::{Error, Result};
 
 /// Access to the members of a running cluster.
@@ -43,7 +44,7 @@ impl MemberControl {
 
     /// Returns the reasons why members cannot answer, by name, as far as the backend reports them: a process that is
     /// stopped or has ended, with its last log lines.
-    pub(super) async fn problems(&self) -> HashMap<String, String> {
+    pub(super) async fn problems(&self) -> HashMap<String, Problem> {
         let cluster = self.cluster;
         let status = tokio::task::spawn_blocking(move || up::status(cluster)).await;
         // Without an answer, the network's errors are the only information.

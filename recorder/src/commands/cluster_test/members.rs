@@ -75,7 +75,7 @@ async fn add_reasons(test: &TestContext, answers: &mut Answers) {
     test.note_problems(&problems);
     for (name, answer) in answers {
         if let (Err(why), Some(problem)) = (answer, problems.get(name))
-            && why != problem
+            && *why != problem.to_string()
         {
             *why = format!("{why}; {problem}");
         }

@@ -65,7 +65,7 @@ fn boxed(content: &[String]) -> Vec<String> {
 /// Describes a member's progress, as a bar and in numbers, and its problem.
 fn progress(row: &MemberStatusRow) -> String {
     let problem = row.problem_in_short();
-    let Some(index) = row.raft_index else { return problem.unwrap_or_default().to_owned() };
+    let Some(index) = row.raft_index else { return problem.unwrap_or_default() };
     let (bar, behind) = match row.raft_lag {
         Some(lag) => (bar(lag), format!("{lag} behind")),
         None => (" ".repeat(BAR as usize), "lag unknown".to_owned()),

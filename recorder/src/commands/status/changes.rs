@@ -149,9 +149,9 @@ fn changes_of(before: Option<&MemberStatusRow>, now: &MemberStatusRow, has_leade
     changes
 }
 
-/// Returns a member's problem without its alarms, which are reported separately.
+/// Returns the main cause of a member's problem, without its alarms, which are reported separately.
 fn trouble(row: &MemberStatusRow) -> Option<&str> {
-    row.problem_in_short()?.split("; ").find(|problem| !problem.starts_with("alarm "))
+    row.problem.as_ref()?.causes.first().map(String::as_str)
 }
 
 #[cfg(test)]
@@ -161,6 +161,7 @@ mod tests {
     use super::*;
     use crate::discovery::member_status::Role;
     use crate::discovery::member_status::tests::{rows, status};
+    use crate::etcd::problem::Problem;
 
     /// Returns an observer's events for statuses that are a second apart.
     fn said(looks: Vec<Vec<MemberStatusRow>>) -> Vec<Vec<String>> {
@@ -198,7 +199,7 @@ mod tests {
     /// Turns all members into candidates.
     fn leaderless(mut rows: Vec<MemberStatusRow>) -> Vec<MemberStatusRow> {
         for row in rows.iter_mut().filter(|row| row.answers()) {
-            (row.leader_id, row.problem) = (None, Some("knows no leader".into()));
+            (row.leader_id, row.problem) = (None, Some(Problem::new("knows no leader")));
         }
         rows
     }
@@ -227,7 +228,7 @@ mod tests {
     #[test]
     fn a_member_that_is_cut_off_is_told_although_it_answers() {
         let mut cut_off = healthy();
-        (cut_off[1].leader_id, cut_off[1].problem) = (None, Some("knows no leader".into()));
+        (cut_off[1].leader_id, cut_off[1].problem) = (None, Some(Problem::new("knows no leader")));
         let looks = said(vec![healthy(), cut_off.clone(), cut_off, healthy()]);
         let expected: [&[&str]; 4] = [&[], &["etcd1 knows no leader"], &[], &["etcd1 follows the leader again"]];
         assert_eq!(looks, expected);

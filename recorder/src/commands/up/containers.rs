@@ -112,7 +112,7 @@ async fn wait_until_ready(engine: &Engine, cluster: &FoundCluster, typed: &UpCom
             let mut problem = format!("the cluster was not ready after {} s", READY_TIMEOUT.as_secs());
             for row in rows.iter().filter(|row| row.problem.is_some()) {
                 let lines = engine.last_log_lines(&row.member).await;
-                problem += &format!("\n{}: {}{lines}", row.member, row.problem.as_deref().unwrap_or_default());
+                problem += &format!("\n{}: {}{lines}", row.member, row.problem.clone().unwrap_or_default());
             }
             return Err(Error::run(problem));
         }

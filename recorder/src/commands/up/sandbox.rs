@@ -52,7 +52,8 @@ enum Found {
 /// Returns the status of the sandbox's members; `None` when there is no sandbox.
 pub(super) fn status() -> Result<Option<ClusterStatus>> {
     let Some(daemon) = connect()? else { return Ok(None) };
-    protocol::ask(&daemon, &Request::Status).map(|(status, _)| Some(status))
+    let (response, _) = protocol::ask::<protocol::StatusResponse>(&daemon, &Request::Status)?;
+    Ok(Some(response.into_status()))
 }
 
 /// Returns how its members are spoken to, at these addresses.

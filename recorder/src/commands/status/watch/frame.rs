@@ -61,7 +61,8 @@ impl Frame<'_> {
         let table = table::lines_within(self.status, width);
         lines.extend(table.iter().zip(whose).map(|(line, member)| self.marked(fitting(line, width), member)));
         for row in rows {
-            let note = row.problem_in_short().or_else(|| self.behind.contains(&row.member).then_some("catching up"));
+            let note =
+                row.problem_in_short().or_else(|| self.behind.contains(&row.member).then(|| "catching up".to_owned()));
             lines.extend(note.map(|note| fitting(&format!("{}: {note}", row.member), width)));
         }
         lines.extend(self.status.other_alarms.iter().map(|alarm| fitting(&format!("alarm {alarm}"), width)));

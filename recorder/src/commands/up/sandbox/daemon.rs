@@ -14,7 +14,7 @@ use run_folder::spec::Backend;
 use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 
-use super::protocol::{self, Request, respond};
+use super::protocol::{self, Request, StatusResponse, respond};
 use super::state::{State, StateFolder};
 use super::{listeners, start};
 use crate::cluster::{Cluster, Member};
@@ -99,7 +99,7 @@ impl Served {
     async fn answer(self, command: Connection) {
         let Some(request) = protocol::request(&command).await else { return };
         match request {
-            Request::Status => respond(&command, Ok(self.status().await), &[]),
+            Request::Status => respond(&command, Ok(StatusResponse::from(self.status().await)), &[]),
             Request::Place { at } => match self.namespaces(&at).await {
                 Ok(files) => {
                     let endpoints: Vec<_> = self.cluster.members.iter().map(Member::client_url).collect();
@@ -142,13 +142,14 @@ impl Served {
         let states = self.cluster.platform.child_processes().map(MemberProcesses::states).unwrap_or_default();
         let rows = self.cluster.members.iter().zip(answers).enumerate().map(|(at, (member, answer))| {
             let (condition, cause) = states.get(at).cloned().map_or((None, None), |(is, cause)| (Some(is), cause));
-            // The known cause is more useful than a missing answer.
-            let answer = answer.map_err(|problem| cause.unwrap_or(problem));
+            let row = MemberStatusRow::from_answer(&member.name, member.client_address, answer);
             MemberStatusRow {
                 listener: self.state.members.get(at).map(|listener| listener.address.to_string()),
                 condition,
                 member_id: Some(member_status::hexadecimal(member.id.get())),
-                ..MemberStatusRow::from_answer(&member.name, member.client_address, answer)
+                // The known cause is more useful than a missing answer.
+                problem: cause.filter(|_| !row.answers()).or_else(|| row.problem.clone()),
+                ..row
             }
         });
         ClusterStatus::new(time, Backend::Sandbox, self.state.to_string(), rows.collect(), &BTreeMap::new())

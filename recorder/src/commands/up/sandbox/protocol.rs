@@ -7,7 +7,9 @@ use std::time::Duration;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::discovery::member_status::ClusterStatus;
 use crate::etcd::action::{ACTION_TIMEOUT, MemberAction};
+use crate::etcd::problem::Problem;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::messages::{self, Connection};
 
@@ -18,7 +20,7 @@ const MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Request {
-    /// Returns the cluster's status.
+    /// Returns a [`StatusResponse`].
     Status,
     /// Returns the members' addresses for clients, with the user namespace and the network namespace of a location as
     /// open files. `at` is `client` or a member's name.
@@ -28,6 +30,31 @@ pub(super) enum Request {
     Act { action: MemberAction, member: String },
     /// Ends the sandbox, and returns the members' names and the folder of their data.
     Stop,
+}
+
+/// The cluster's status, whose JSON has each problem as a string, and the parts of those problems.
+#[derive(Serialize, Deserialize)]
+pub(super) struct StatusResponse {
+    #[serde(flatten)]
+    status: ClusterStatus,
+    /// Missing if an older recorder started the daemon.
+    #[serde(default)]
+    problems: Vec<Option<Problem>>,
+}
+
+impl From<ClusterStatus> for StatusResponse {
+    fn from(status: ClusterStatus) -> Self {
+        Self { problems: status.members.iter().map(|row| row.problem.clone()).collect(), status }
+    }
+}
+
+impl StatusResponse {
+    pub(super) fn into_status(mut self) -> ClusterStatus {
+        for (row, problem) in self.status.members.iter_mut().zip(self.problems) {
+            row.problem = problem;
+        }
+        self.status
+    }
 }
 
 /// Why the daemon refuses a request, and the exit code for the command.
@@ -78,4 +105,29 @@ pub(super) async fn request(command: &Connection) -> Option<Request> {
         respond(command, Err::<(), _>(refusal), &[]);
         None
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::discovery::member_status::tests::{rows, status};
+    use crate::docker::logs;
+
+    #[test]
+    fn status_keeps_problem_parts_and_works_with_older_recorders() {
+        let mut rows = rows();
+        rows[2].problem = Some(Problem { log: logs::quoted("panic"), ..Problem::new("it exited") });
+        let status = status(rows);
+        let text = "it exited; its log ends with:\n  panic";
+
+        let response = serde_json::to_value(StatusResponse::from(status.clone())).unwrap();
+        assert_eq!(response["members"][2]["problem"], text);
+        let received = serde_json::from_value::<StatusResponse>(response).unwrap().into_status();
+        assert_eq!(received, status);
+        assert_eq!(received.members[2].problem_in_short().as_deref(), Some("it exited"));
+
+        let older_response = serde_json::to_value(&status).unwrap();
+        let received = serde_json::from_value::<StatusResponse>(older_response).unwrap().into_status();
+        assert_eq!(received.members[2].problem, Some(Problem::new(text)));
+    }
 }
