@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::BoxFuture;
 use itertools::Itertools;
 use run_folder::RunSpec;
 use run_folder::spec::ClientPlace;
@@ -315,12 +315,12 @@ impl Platform for Containers {
         Ok(ProcessKind::Container(self.cluster.members[member].id.clone()))
     }
 
-    fn act(&self, _member: usize, _action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+    fn act(&self, _member: usize, _action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
         // A restarted container has a new network namespace, without the recorder's agent.
         Box::pin(async { Err(Error::run("members in containers are acted on by their engine")) })
     }
 
-    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+    fn check(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(self.check_containers())
     }
 
@@ -329,7 +329,7 @@ impl Platform for Containers {
         names.map(|name| LogSource::Container { engine: Box::new(self.engine.clone()), name }).collect()
     }
 
-    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+    fn last_log_lines(&self) -> BoxFuture<'_, String> {
         Box::pin(async {
             let mut text = String::new();
             for member in &self.cluster.members {
@@ -340,7 +340,7 @@ impl Platform for Containers {
         })
     }
 
-    fn end(&mut self) -> LocalBoxFuture<'_, Vec<String>> {
+    fn end(&mut self) -> BoxFuture<'_, Vec<String>> {
         Box::pin(self.release())
     }
 

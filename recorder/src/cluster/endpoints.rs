@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
-use futures_util::future::{LocalBoxFuture, join_all};
+use futures_util::future::{BoxFuture, join_all};
 
 use super::member_index::MemberIndex;
 use super::network_location::{NetworkLocation, client_threads};
@@ -65,11 +65,11 @@ impl Platform for Endpoints {
         Ok(ProcessKind::ProcessOfOthers(process.id))
     }
 
-    fn act(&self, _member: usize, _action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+    fn act(&self, _member: usize, _action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
         Box::pin(async { Err(Error::run("members of an external cluster are not acted on")) })
     }
 
-    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+    fn check(&self) -> BoxFuture<'_, Result<()>> {
         // What happens to external members shows in the operations.
         Box::pin(async { Ok(()) })
     }
@@ -78,7 +78,7 @@ impl Platform for Endpoints {
         Vec::new()
     }
 
-    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+    fn last_log_lines(&self) -> BoxFuture<'_, String> {
         Box::pin(async { String::new() })
     }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::{LocalBoxFuture, join_all};
+use futures_util::future::{BoxFuture, join_all};
 use itertools::iproduct;
 use run_folder::manifest::MemberHost;
 
@@ -159,11 +159,11 @@ impl Platform for Hosts {
         Ok(ProcessKind::Process(self.hosts[member].process_id()))
     }
 
-    fn act(&self, member: usize, action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+    fn act(&self, member: usize, action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
         Box::pin(self.hosts[member].act(action))
     }
 
-    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+    fn check(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async { self.hosts.iter().try_for_each(|host| host.check()) })
     }
 
@@ -175,7 +175,7 @@ impl Platform for Hosts {
         logs.collect()
     }
 
-    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+    fn last_log_lines(&self) -> BoxFuture<'_, String> {
         let lines = self.hosts.iter().enumerate().map(|(member, host)| {
             let log = std::fs::read(log_of(self.logs.path(), member)).unwrap_or_default();
             format!("\n{}{}", host.name, logs::quoted(&String::from_utf8_lossy(&log)))
@@ -183,11 +183,11 @@ impl Platform for Hosts {
         Box::pin(async { lines.collect() })
     }
 
-    fn wait_for_logs(&self) -> LocalBoxFuture<'_, ()> {
+    fn wait_for_logs(&self) -> BoxFuture<'_, ()> {
         Box::pin(tokio::time::sleep(3 * LOG_INTERVAL))
     }
 
-    fn end(&mut self) -> LocalBoxFuture<'_, Vec<String>> {
+    fn end(&mut self) -> BoxFuture<'_, Vec<String>> {
         let problems = join_all(self.hosts.iter().map(|host| host.end()));
         Box::pin(async { problems.await.into_iter().flatten().collect() })
     }

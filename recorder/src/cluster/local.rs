@@ -4,7 +4,7 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Duration;
 
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::BoxFuture;
 
 use super::network_location::{NetworkLocation, client_threads};
 use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
@@ -128,11 +128,11 @@ impl Platform for Local {
         Ok(ProcessKind::Process(self.processes.id(member)))
     }
 
-    fn act(&self, member: usize, action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>> {
+    fn act(&self, member: usize, action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
         Box::pin(self.processes.act(member, action))
     }
 
-    fn check(&self) -> LocalBoxFuture<'_, Result<()>> {
+    fn check(&self) -> BoxFuture<'_, Result<()>> {
         Box::pin(async { self.processes.check() })
     }
 
@@ -140,7 +140,7 @@ impl Platform for Local {
         self.processes.logs().into_iter().map(|path| LogSource::File { path, clock_ahead_ns: 0 }).collect()
     }
 
-    fn last_log_lines(&self) -> LocalBoxFuture<'_, String> {
+    fn last_log_lines(&self) -> BoxFuture<'_, String> {
         Box::pin(async { self.processes.last_log_lines() })
     }
 
@@ -156,7 +156,7 @@ impl Platform for Local {
         Some(&self.processes)
     }
 
-    fn restart_all<'a>(&'a self, copy: Option<&'a FilledData>) -> LocalBoxFuture<'a, Result<()>> {
+    fn restart_all<'a>(&'a self, copy: Option<&'a FilledData>) -> BoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let names: Vec<_> = (0..self.network.members.len()).map(member_name).collect();
             let copied = self.processes.while_ended(|| copy.map(|copy| copy.keep(self.data.path(), &names))).await?;

@@ -5,7 +5,7 @@ use std::fmt::Debug;
 use std::future::ready;
 use std::path::PathBuf;
 
-use futures_util::future::LocalBoxFuture;
+use futures_util::future::BoxFuture;
 use run_folder::manifest::MemberHost;
 
 use super::network_location::NetworkLocation;
@@ -21,7 +21,7 @@ use crate::faults::protocol::ProcessKind;
 use crate::system::error::{Error, Result};
 
 /// What a cluster's members run on. Members are named by their index. Dropping it stops what it started.
-pub trait Platform: Debug {
+pub trait Platform: Debug + Send + Sync {
     /// Returns how packets travel between members and clients.
     fn packet_path(&self) -> PacketPath;
 
@@ -35,24 +35,24 @@ pub trait Platform: Debug {
     fn process(&self, member: usize) -> Result<ProcessKind>;
 
     /// Kills, restarts, pauses or resumes a member. Does not wait until a started member is ready.
-    fn act(&self, member: usize, action: MemberAction) -> LocalBoxFuture<'_, Result<Option<ForcedKill>>>;
+    fn act(&self, member: usize, action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>>;
 
     /// Fails when a member, or a process that serves it, has exited unexpectedly.
-    fn check(&self) -> LocalBoxFuture<'_, Result<()>>;
+    fn check(&self) -> BoxFuture<'_, Result<()>>;
 
     /// Returns where each member's log is; empty if the logs cannot be read.
     fn logs(&self) -> Vec<LogSource>;
 
     /// Returns the last log lines of all members, for an error message.
-    fn last_log_lines(&self) -> LocalBoxFuture<'_, String>;
+    fn last_log_lines(&self) -> BoxFuture<'_, String>;
 
     /// Waits until [`Platform::logs`] have everything that the members have logged so far.
-    fn wait_for_logs(&self) -> LocalBoxFuture<'_, ()> {
+    fn wait_for_logs(&self) -> BoxFuture<'_, ()> {
         Box::pin(ready(()))
     }
 
     /// Shuts down what dropping it would not, and returns what failed, in sentences.
-    fn end(&mut self) -> LocalBoxFuture<'_, Vec<String>> {
+    fn end(&mut self) -> BoxFuture<'_, Vec<String>> {
         Box::pin(ready(Vec::new()))
     }
 
@@ -75,7 +75,7 @@ pub trait Platform: Debug {
     }
 
     /// Stops all members, copies their data to `copy` if there is room, and starts them again.
-    fn restart_all<'a>(&'a self, _copy: Option<&'a FilledData>) -> LocalBoxFuture<'a, Result<()>> {
+    fn restart_all<'a>(&'a self, _copy: Option<&'a FilledData>) -> BoxFuture<'a, Result<()>> {
         Box::pin(ready(Err(Error::run("only members of a sandbox can be restarted together"))))
     }
 
