@@ -4,7 +4,6 @@ pub mod identity;
 pub mod local_process;
 pub mod member_status;
 pub mod metrics;
-pub(crate) mod proc_net;
 pub mod query;
 pub mod refusal;
 pub mod survey;

@@ -13,6 +13,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
+use itertools::Itertools;
 use run_folder::spec::is_version;
 
 use crate::system::error::{Error, Result};
@@ -148,11 +149,8 @@ impl Program {
 
 /// Returns the version of a cluster whose members report these, in their order: one if all are the same, else all.
 pub fn common_version<'a>(versions: impl Iterator<Item = &'a str>) -> String {
-    let mut versions: Vec<_> = versions.collect();
-    if versions.windows(2).all(|pair| pair[0] == pair[1]) {
-        versions.truncate(1);
-    }
-    versions.join(", ")
+    let versions: Vec<_> = versions.collect();
+    versions.iter().all_equal_value().map_or_else(|_| versions.join(", "), |version| version.to_string())
 }
 
 impl std::fmt::Display for Program {

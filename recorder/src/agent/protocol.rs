@@ -22,8 +22,8 @@ pub struct Hello {
 impl Hello {
     /// Returns the message of this process, with `name` as its location.
     pub fn from_here(name: &str) -> Self {
-        let boot_id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default();
-        Self { name: name.to_owned(), build: build(), boot_id: boot_id.trim().to_owned() }
+        let boot_id = procfs::sys::kernel::random::boot_id().unwrap_or_default();
+        Self { name: name.to_owned(), build: build(), boot_id }
     }
 
     /// Checks that both ends run the same build on the same kernel, and so share a clock.

@@ -3,9 +3,12 @@
 use std::time::Duration;
 
 use etcd_client::ResponseHeader;
+use itertools::Itertools;
+use procfs::net::TcpState;
+use procfs::process::Process;
 
 use super::containers::members::access_to;
-use crate::discovery::proc_net::sockets_of;
+use crate::discovery::local_process::tcp_sockets;
 use crate::discovery::query;
 use crate::docker::{FoundCluster, MemberContainer};
 use crate::system::error::{Error, Result};
@@ -74,14 +77,13 @@ async fn revision(cluster: &FoundCluster) -> std::result::Result<i64, String> {
 /// Returns the remote addresses connected to a member's client port.
 fn clients_of(member: &MemberContainer) -> Vec<String> {
     let Some(pid) = member.state.pid else { return Vec::new() };
-    let mut clients: Vec<_> = sockets_of(&pid.to_string())
+    tcp_sockets(Process::new(pid), TcpState::Established)
         .iter()
+        .filter(|socket| socket.local_address.port() == member.client_port)
         // Connections of a member or its health check to itself do not count.
-        .filter(|socket| socket.is_established && socket.local.port() == member.client_port)
-        .filter(|socket| socket.remote.ip() != socket.local.ip())
-        .map(|socket| socket.remote.ip().to_string())
-        .collect();
-    clients.sort_unstable();
-    clients.dedup();
-    clients
+        .filter(|socket| socket.remote_address.ip() != socket.local_address.ip())
+        .map(|socket| socket.remote_address.ip().to_string())
+        .sorted()
+        .dedup()
+        .collect()
 }

@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use etcd_client::StatusResponse;
 use futures_util::future::join_all;
+use itertools::Itertools;
 use tracing::debug;
 
 use super::{Cluster, Member, Ports, STATUS_TIMEOUT};
@@ -48,7 +49,7 @@ impl Cluster {
             if leaders.is_some() && self.platform.may_be_misconfigured() {
                 self.identify().await?;
             }
-            if leaders.is_some_and(|leaders| leaders.windows(2).all(|pair| pair[0] == pair[1])) {
+            if leaders.is_some_and(|leaders| leaders.iter().all_equal()) {
                 for (member, status) in self.members.iter_mut().zip(statuses.iter().flatten()) {
                     member.id.set(member_id(status));
                 }

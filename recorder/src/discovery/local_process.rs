@@ -1,12 +1,14 @@
 //! Finds the processes of members that run on this machine and were started by others, by the ports that they listen on.
 
-use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::os::unix::net::UnixStream;
 
+use itertools::Itertools;
 use nix::sys::socket::{UnixAddr, getsockopt, sockopt};
+use procfs::ProcResult;
+use procfs::net::{TcpNetEntry, TcpState};
+use procfs::process::{FDTarget, Process, all_processes};
 
-use super::proc_net::{Socket, sockets_of};
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 use crate::system::is_own_address;
@@ -29,28 +31,29 @@ pub struct LocalProcess {
 impl LocalProcess {
     /// Returns the ports that it listens on.
     pub fn ports(&self) -> Vec<u16> {
-        self.listeners.iter().map(SocketAddr::port).collect::<BTreeSet<_>>().into_iter().collect()
+        self.listeners.iter().map(SocketAddr::port).sorted().dedup().collect()
     }
 }
 
 /// Returns the members' processes that listen at these addresses. Fails if one is not proven to be a member.
 pub fn listening_at(addresses: impl Iterator<Item = Address>) -> Result<Vec<LocalProcess>> {
-    let sockets = sockets_of("self");
+    let sockets = tcp_sockets(Process::myself(), TcpState::Listen);
     let processes = addresses.map(|address| {
         process_at(address, &sockets).map_err(|problem| Error::environment(format!("{address}: {problem}")))
     });
     processes.collect()
 }
 
-fn process_at(address: Address, sockets: &[Socket]) -> std::result::Result<LocalProcess, String> {
+fn process_at(address: Address, sockets: &[TcpNetEntry]) -> std::result::Result<LocalProcess, String> {
     let id = match address {
         Address::Tcp(address) => tcp_listener(address, sockets)?,
         Address::Unix(socket) => unix_listener(socket)?,
     };
-    let files = open_files(id).ok_or(OTHER_USER)?;
-    let name = std::fs::read_to_string(format!("/proc/{id}/comm")).map_err(|_| NO_PROCESS)?;
-    let name = name.trim_end();
-    let has_database = files.iter().any(|file| file.ends_with(DATABASE));
+    // With hidepid, another user's process is not visible at all.
+    let process = Process::new(id).map_err(|_| OTHER_USER)?;
+    let files = open_files(&process).ok_or(OTHER_USER)?;
+    let name = process.stat().map_err(|_| NO_PROCESS)?.comm;
+    let has_database = files.iter().any(|file| matches!(file, FDTarget::Path(path) if path.ends_with(DATABASE)));
     let problem = match (name.starts_with("etcd"), has_database) {
         (true, true) => return Ok(LocalProcess { id, listeners: listeners(&files, sockets) }),
         (true, false) => "which has no database, so it is a gateway or proxy; name the members' own addresses",
@@ -60,15 +63,16 @@ fn process_at(address: Address, sockets: &[Socket]) -> std::result::Result<Local
     Err(format!("{name} (process {id}) listens there, {problem}, or record without a fault"))
 }
 
-fn tcp_listener(address: SocketAddr, sockets: &[Socket]) -> std::result::Result<i32, &'static str> {
+fn tcp_listener(address: SocketAddr, sockets: &[TcpNetEntry]) -> std::result::Result<i32, &'static str> {
     let listener = sockets.iter().find(|socket| {
-        let ip = socket.local.ip();
+        let ip = socket.local_address.ip();
         // A socket that listens on all addresses has only those of this machine.
         let is_ip = ip == address.ip() || ip.is_unspecified() && is_own_address(address.ip());
-        socket.is_listening && socket.local.port() == address.port() && is_ip
+        socket.local_address.port() == address.port() && is_ip
     });
-    let file = socket_file(listener.ok_or(NO_PROCESS)?);
-    process_ids().find(|id| open_files(*id).is_some_and(|files| files.contains(&file))).ok_or(OTHER_USER)
+    let listener = listener.ok_or(NO_PROCESS)?;
+    let owner = processes().find(|process| open_files(process).is_some_and(|files| has_socket(&files, listener)));
+    owner.map(|process| process.pid).ok_or(OTHER_USER)
 }
 
 fn unix_listener(socket: UnixAddr) -> std::result::Result<i32, &'static str> {
@@ -78,27 +82,35 @@ fn unix_listener(socket: UnixAddr) -> std::result::Result<i32, &'static str> {
     Ok(peer.ok_or(NO_PROCESS)?.pid())
 }
 
-fn listeners(files: &[String], sockets: &[Socket]) -> Vec<SocketAddr> {
-    let listeners = sockets.iter().filter(|socket| socket.is_listening && files.contains(&socket_file(socket)));
-    listeners.map(|socket| socket.local).collect()
+fn listeners(files: &[FDTarget], sockets: &[TcpNetEntry]) -> Vec<SocketAddr> {
+    sockets.iter().filter(|socket| has_socket(files, socket)).map(|socket| socket.local_address).collect()
 }
 
-/// Returns the ids of all processes.
-pub(super) fn process_ids() -> impl Iterator<Item = i32> {
-    let entries = std::fs::read_dir("/proc").into_iter().flatten().flatten();
-    entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok())
+/// Returns the processes of this machine, without those that exit meanwhile.
+pub(super) fn processes() -> impl Iterator<Item = Process> {
+    all_processes().into_iter().flatten().flatten()
 }
 
 /// Returns the files that a process has open; `None` if it belongs to another user or has exited.
-fn open_files(id: i32) -> Option<Vec<String>> {
-    let descriptors = std::fs::read_dir(format!("/proc/{id}/fd")).ok()?.flatten();
-    let targets = descriptors.filter_map(|descriptor| std::fs::read_link(descriptor.path()).ok());
-    Some(targets.map(|target| target.to_string_lossy().into_owned()).collect())
+fn open_files(process: &Process) -> Option<Vec<FDTarget>> {
+    Some(process.fd().ok()?.flatten().map(|file| file.target).collect())
 }
 
-/// Returns the name of a socket among a process's open files.
-fn socket_file(socket: &Socket) -> String {
-    format!("socket:[{}]", socket.inode)
+fn has_socket(files: &[FDTarget], socket: &TcpNetEntry) -> bool {
+    files.iter().any(|file| matches!(file, FDTarget::Socket(inode) if *inode == socket.inode))
+}
+
+/// Returns the TCP sockets in a process's network namespace that are in `state`; none if the process has exited.
+/// IPv4 addresses that are mapped into IPv6 are returned as IPv4.
+pub(crate) fn tcp_sockets(process: ProcResult<Process>, state: TcpState) -> Vec<TcpNetEntry> {
+    let Ok(process) = process else { return Vec::new() };
+    // A kernel without IPv6 has no second list.
+    let mut sockets: Vec<_> = [process.tcp(), process.tcp6()].into_iter().flatten().flatten().collect();
+    sockets.retain(|socket| socket.state == state);
+    for address in sockets.iter_mut().flat_map(|socket| [&mut socket.local_address, &mut socket.remote_address]) {
+        address.set_ip(address.ip().to_canonical());
+    }
+    sockets
 }
 
 #[cfg(test)]
@@ -106,6 +118,20 @@ mod tests {
     use std::net::TcpListener;
 
     use super::*;
+
+    #[test]
+    fn mapped_addresses_are_listed_as_ipv4() {
+        // Without IPv6 in the kernel, no address is mapped.
+        let listener = TcpListener::bind("[::ffff:127.0.0.1]:0").or_else(|_| TcpListener::bind("127.0.0.1:0")).unwrap();
+        let address = SocketAddr::from(([127, 0, 0, 1], listener.local_addr().unwrap().port()));
+        let client = std::net::TcpStream::connect(address).unwrap();
+        let listening = tcp_sockets(Process::myself(), TcpState::Listen);
+        assert_eq!(listening.iter().filter(|socket| socket.local_address == address).count(), 1);
+        let connected = tcp_sockets(Process::myself(), TcpState::Established);
+        let remote =
+            connected.iter().find(|socket| socket.local_address == address).map(|socket| socket.remote_address);
+        assert_eq!(remote, client.local_addr().ok());
+    }
 
     #[test]
     fn a_port_that_is_not_etcds_is_refused_with_its_owner() {

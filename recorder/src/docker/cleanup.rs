@@ -81,7 +81,7 @@ impl Engine {
     /// timeout in any case, because the caller removes them anyway.
     async fn wait_until_ended(&self, filters: &[String], is_meant: impl Fn(&Labels) -> bool) -> Result<()> {
         let mut filters = filters.to_vec();
-        filters.push(labels::is(labels::ROLE, Role::Sidecar.name()));
+        filters.push(labels::is(labels::ROLE, Role::Sidecar.as_ref()));
         let deadline = Instant::now() + SIDECARS_END;
         loop {
             let mut is_over = true;

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use bollard::models::{ContainerInspectResponse, PortBinding};
+use itertools::Itertools;
 
 use super::naming::MEMBERS_MIN;
 use super::state::ContainerState;
@@ -340,7 +341,7 @@ fn common_network(listed: &[Listed]) -> Result<(String, String)> {
         Error::environment(format!(
             "containers {} have no network with IPv4 addresses in common (network_mode: host?), so a fault cannot be kept \
              to one of them; put them into one network, as compose/docker-compose-etcd.yml does",
-            listed.iter().map(|member| member.name.as_str()).collect::<Vec<_>>().join(", ")
+            listed.iter().map(|member| member.name.as_str()).join(", ")
         ))
     })
 }

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use itertools::Itertools;
+
 /// Maximum number of members.
 pub(super) const MEMBERS_MAX: u8 = 7;
 /// Minimum number of members.
@@ -45,7 +47,7 @@ impl Naming {
 
     /// Returns the names of the first `count` members, for a message.
     pub(crate) fn members(&self, count: u8) -> String {
-        (0..count).map(|index| self.member(index)).collect::<Vec<_>>().join(", ")
+        (0..count).map(|index| self.member(index)).join(", ")
     }
 }
 

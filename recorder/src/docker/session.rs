@@ -93,7 +93,7 @@ fn started(pid: i32) -> Option<String> {
 }
 
 fn boot() -> String {
-    std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap_or_default().trim().to_owned()
+    procfs::sys::kernel::random::boot_id().unwrap_or_default()
 }
 
 fn pid_namespace() -> String {

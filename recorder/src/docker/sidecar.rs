@@ -35,7 +35,8 @@ const OUTPUT_BYTES_MAX: usize = 16 * 1024;
 const LAST_WORDS_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The purpose of a container.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::AsRefStr)]
+#[strum(serialize_all = "lowercase")]
 pub enum Role {
     /// It runs faults in a member's network namespace.
     Sidecar,
@@ -45,33 +46,14 @@ pub enum Role {
     Probe,
 }
 
-impl Role {
-    pub(super) fn name(self) -> &'static str {
-        match self {
-            Self::Sidecar => "sidecar",
-            Self::Client => "client",
-            Self::Probe => "probe",
-        }
-    }
-}
-
 /// A privilege of a sidecar's root user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::AsRefStr)]
+#[strum(serialize_all = "SCREAMING_SNAKE_CASE")]
 pub enum Capability {
     /// Change its network namespace: qdiscs, packet filter rules, packet queues.
     NetAdmin,
     /// Open raw sockets, as iptables-legacy does.
     NetRaw,
-}
-
-impl Capability {
-    /// Returns the engine's name for it.
-    pub fn name(self) -> &'static str {
-        match self {
-            Self::NetAdmin => "NET_ADMIN",
-            Self::NetRaw => "NET_RAW",
-        }
-    }
 }
 
 /// The network of a sidecar.
@@ -144,7 +126,7 @@ impl Engine {
     /// Starts a sidecar. If that fails, nothing of it remains.
     pub async fn start_sidecar(&self, spec: &SidecarSpec) -> Result<Sidecar> {
         let made_in = unique();
-        let name = format!("laggard-{}-{}-{made_in}", spec.role.name(), spec.cluster.cluster());
+        let name = format!("laggard-{}-{}-{made_in}", spec.role.as_ref(), spec.cluster.cluster());
         if self.image_id(&spec.image).await?.is_none() {
             return Err(Error::environment(format!(
                 "image {} is not on the Docker engine; `make images` builds it from Debian packages",
@@ -195,7 +177,7 @@ impl Engine {
                 SidecarNetwork::Alone => "none".into(),
             }),
             cap_drop: Some(vec!["ALL".into()]),
-            cap_add: Some(spec.capabilities.iter().map(|capability| capability.name().to_owned()).collect()),
+            cap_add: Some(spec.capabilities.iter().map(|capability| capability.as_ref().to_owned()).collect()),
             group_add: groups,
             security_opt: Some(security),
             readonly_rootfs: Some(true),
@@ -216,7 +198,7 @@ impl Engine {
             cmd: Some(arguments.to_vec()),
             attach_stdout: Some(true),
             attach_stderr: Some(true),
-            labels: Some(spec.session.labels(&spec.cluster, spec.role.name(), false, made_in)),
+            labels: Some(spec.session.labels(&spec.cluster, spec.role.as_ref(), false, made_in)),
             host_config: Some(host),
             ..Default::default()
         })

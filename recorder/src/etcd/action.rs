@@ -57,9 +57,10 @@ impl fmt::Display for ForcedKill {
     }
 }
 
-/// An action on a member.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+/// An action on a member, displayed as the name of its command.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, strum::Display)]
 #[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
 pub enum MemberAction {
     /// Kill it with `SIGKILL`.
     Kill,
@@ -84,16 +85,6 @@ pub enum Condition {
 }
 
 impl MemberAction {
-    /// Returns the name of its command.
-    pub fn verb(self) -> &'static str {
-        match self {
-            Self::Kill => "kill",
-            Self::Restart => "restart",
-            Self::Pause => "pause",
-            Self::Resume => "resume",
-        }
-    }
-
     /// Refuses an action that is impossible for a member in this condition.
     pub fn check(self, member: &str, condition: Condition) -> Result<()> {
         let refused = |problem: &str| Err(Error::usage(format!("{member} {problem}")));

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
+use itertools::Itertools;
 use run_folder::known_faults::version_numbers;
 
 use super::Program;
@@ -20,12 +21,9 @@ pub fn all() -> &'static [Program] {
         let entries = std::fs::read_dir(folder()).into_iter().flatten().flatten();
         let releases = entries.map(|entry| entry.path().join("etcd")).filter(|path| programs::is_executable(path));
         let paths = programs::all("etcd").chain(releases);
-        let mut paths: Vec<PathBuf> = paths.filter_map(|path| path.canonicalize().ok()).collect();
-        paths.sort();
-        paths.dedup();
         let mut found = Vec::new();
-        for path in &paths {
-            match Program::at(path) {
+        for path in paths.filter_map(|path| path.canonicalize().ok()).sorted().dedup() {
+            match Program::at(&path) {
                 Ok(program) => found.push(program),
                 // Another version may be chosen in its place.
                 Err(error) => terminal::line(format_args!("warning: skipped {error}")),

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, SecondsFormat};
+use itertools::Itertools;
 use run_folder::Manifest;
 use run_folder::spec::Pacing;
 use serde::Serialize;
@@ -186,7 +187,7 @@ impl Report {
 
 /// Formats counts by name, as in `connect 12, deadline 3`.
 fn counts(of: &BTreeMap<&'static str, u64>) -> String {
-    of.iter().map(|(name, count)| format!("{name} {count}")).collect::<Vec<_>>().join(", ")
+    of.iter().map(|(name, count)| format!("{name} {count}")).join(", ")
 }
 
 impl ClusterFacts {

@@ -1,5 +1,7 @@
 //! Results of a check.
 
+use itertools::Itertools;
+
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -43,7 +45,7 @@ pub(super) fn in_words(time: Duration) -> String {
 
 /// Joins names for a message.
 pub(super) fn names(names: impl IntoIterator<Item = impl AsRef<str>>) -> String {
-    names.into_iter().map(|name| name.as_ref().to_owned()).collect::<Vec<_>>().join(", ")
+    names.into_iter().map(|name| name.as_ref().to_owned()).join(", ")
 }
 
 #[cfg(test)]

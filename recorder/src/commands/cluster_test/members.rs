@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use etcd_client::{ResponseHeader, StatusResponse};
+use itertools::Itertools;
 
 use super::cluster_source::Reach;
 use super::context::TestContext;
@@ -143,7 +144,7 @@ fn judge(answers: &Answers, nodes: usize) -> Result<String, Failure> {
     let members: BTreeSet<_> = problems.iter().flat_map(|(_, members)| members).copied().cloned().collect();
     Err(Failure {
         expected: format!("{nodes} members that answer, agree on one leader, and raise no alarm"),
-        seen: problems.into_iter().map(|(problem, _)| problem).collect::<Vec<_>>().join("; "),
+        seen: problems.into_iter().map(|(problem, _)| problem).join("; "),
         members: members.into_iter().collect(),
     })
 }

@@ -1,5 +1,7 @@
 //! Formats a status as a graph for Mermaid and Graphviz.
 
+use itertools::Itertools;
+
 use super::ascii;
 use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
 
@@ -7,7 +9,7 @@ use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
 pub(super) fn mermaid(status: &ClusterStatus) -> Vec<String> {
     let mut lines = vec![format!("%% {} of {}", mermaid_text(&title(status)), status.time), "flowchart TB".to_owned()];
     for (at, row) in status.members.iter().enumerate() {
-        let label = about(row).iter().map(|line| mermaid_text(line)).collect::<Vec<_>>().join("<br/>");
+        let label = about(row).iter().map(|line| mermaid_text(line)).join("<br/>");
         lines.push(format!("    m{at}[\"{label}\"]:::{}", row.role));
     }
     for (from, to, label) in edges(status) {
@@ -39,7 +41,7 @@ pub(super) fn graphviz(status: &ClusterStatus) -> Vec<String> {
             .to_owned(),
     ];
     for (at, row) in status.members.iter().enumerate() {
-        let label = about(row).iter().map(|line| graphviz_text(line)).collect::<Vec<_>>().join("\\n");
+        let label = about(row).iter().map(|line| graphviz_text(line)).join("\\n");
         let look = match row.role {
             Role::Leader => "fillcolor=\"#0072b2\", fontcolor=white",
             Role::Follower => "fillcolor=\"#ddeaf3\"",

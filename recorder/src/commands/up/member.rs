@@ -55,7 +55,7 @@ pub(in crate::commands) fn act(typed: KeptKind, action: MemberAction, member: &s
     let member = resolve(member, &status)?.member.clone();
     let (kind, killed) = if status.backend == Backend::Docker {
         if typed == KeptKind::Auto && action != MemberAction::Resume {
-            if !consent::may_use_containers(Intent::Act(&format!("{} {member}", action.verb())))? {
+            if !consent::may_use_containers(Intent::Act(&format!("{action} {member}")))? {
                 return Err(Error::environment("the containers were left alone; `recorder up` starts a sandbox"));
             }
             containers::refuse_if_in_use()?;

@@ -3,7 +3,9 @@
 use std::net::SocketAddr;
 use std::path::Path;
 
-use crate::discovery::local_process::process_ids;
+use procfs::process::Process;
+
+use crate::discovery::local_process::processes;
 use crate::system::CLIENT_PORT;
 use crate::system::address::Address;
 use crate::transport::addresses::{self, Endpoint};
@@ -16,7 +18,7 @@ pub(super) fn metrics_endpoints(client: Address) -> Vec<Endpoint> {
     if !client.is_local() {
         return Vec::new();
     }
-    process_ids().filter_map(Settings::read).flat_map(|settings| settings.metrics_endpoints(client)).collect()
+    processes().filter_map(Settings::read).flat_map(|settings| settings.metrics_endpoints(client)).collect()
 }
 
 /// The settings of an etcd process, as far as this user may read them.
@@ -30,9 +32,10 @@ struct Settings {
 
 impl Settings {
     /// Returns `None` for a process that is not etcd, or has exited.
-    fn read(id: i32) -> Option<Self> {
-        let process = Path::new("/proc").join(id.to_string());
-        std::fs::read_to_string(process.join("comm")).ok().filter(|name| name.starts_with("etcd"))?;
+    fn read(process: Process) -> Option<Self> {
+        process.stat().ok().filter(|stat| stat.comm.starts_with("etcd"))?;
+        // Not procfs's `cmdline`, which drops empty arguments, and so would shift the values of flags.
+        let process = Path::new("/proc").join(process.pid.to_string());
         let mut settings = Self {
             args: read_list(&process.join("cmdline"))?,
             // Only the process's own user may read it.

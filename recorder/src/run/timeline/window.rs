@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use itertools::Itertools;
 use run_folder::FaultEvent;
 use run_folder::spec::{Effect, FaultSpec};
 
@@ -307,7 +308,7 @@ fn said_by(site: Site, commands: &str, context: &Context<'_>) -> String {
         Site::Member(member) | Site::Disk(member) => &context.cluster.members[member].name,
         Site::Client => "client",
     };
-    commands.lines().map(|line| format!("{place}: {line}")).collect::<Vec<_>>().join("\n")
+    commands.lines().map(|line| format!("{place}: {line}")).join("\n")
 }
 
 /// Waits for evidence that the fault is gone, and at least long enough for some probes.

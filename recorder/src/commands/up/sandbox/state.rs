@@ -68,7 +68,7 @@ impl ProcessIdentity {
     /// Returns the identity of the process with this id, if there is one.
     pub(super) fn of(pid: i32) -> Option<Self> {
         let start_ticks = ProcessStat::of(pid)?.start_ticks;
-        let boot_id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?.trim().to_owned();
+        let boot_id = procfs::sys::kernel::random::boot_id().ok()?;
         Some(Self { pid, start_ticks, boot_id })
     }
 
