@@ -20,6 +20,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use tracing::debug;
 
 use self::protocol::{Hello, Reply, Request, SOCKET};
 use crate::faults::Mechanism;
@@ -158,6 +159,7 @@ impl Listener {
             hello.check()?;
             if let Some(at) = names.iter().position(|name| *name == hello.name) {
                 let process = connection.peer().map_err(failed)?.pid();
+                debug!(location = %hello.name, pid = process, "agent connected");
                 let (connection, is_silent) = (Mutex::new(connection), AtomicBool::new(false));
                 come[at] = Some((Agent { name: hello.name, connection, is_silent }, process));
             }

@@ -13,6 +13,7 @@ use futures_util::future::BoxFuture;
 use itertools::Itertools;
 use run_folder::RunSpec;
 use run_folder::spec::ClientPlace;
+use tracing::debug;
 
 use self::agents::{CLIENT, expect, listen, spec, start_agents};
 use self::faults::{at_each_member, clear_stale_faults};
@@ -119,6 +120,7 @@ impl Containers {
                 made
             }
         };
+        debug!(adopted, members = cluster.members.len(), image = %cluster.image, "using containers");
         check_size(cluster.members.len(), nodes)?;
         let lock = engine.lock(&cluster, &session).await?;
         let folder = DataDir::create(folder)?;

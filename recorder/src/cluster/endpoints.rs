@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use futures_util::future::{BoxFuture, join_all};
+use tracing::debug;
 
 use super::member_index::MemberIndex;
 use super::network_location::{NetworkLocation, client_threads};
@@ -147,6 +148,7 @@ impl Cluster {
             .zip(&answers)
             .filter_map(|(member, answer)| Some(format!("{}: {}", member.name, answer.as_ref().err()?)))
             .collect();
+        debug!(endpoints = self.members.len(), ?silent, "endpoints checked");
         let seen: Vec<_> = answers.iter().flatten().collect();
         if seen.is_empty() && self.served_runs == 0 {
             return Err(Error::environment(format!(

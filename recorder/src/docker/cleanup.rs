@@ -8,6 +8,7 @@ use bollard::query_parameters::{
     ListContainersOptionsBuilder, ListNetworksOptionsBuilder, ListVolumesOptionsBuilder, RemoveContainerOptionsBuilder,
     RemoveVolumeOptions,
 };
+use tracing::debug;
 
 use super::session::{Liveness, SessionLabel};
 use super::{Engine, Removed, Role, labels};
@@ -137,6 +138,7 @@ impl Engine {
 
     /// Removes a container, running or not, and waits until its name is free.
     pub(super) async fn remove_container(&self, id: &str) -> Result<()> {
+        debug!(id, "removing a container");
         let options = RemoveContainerOptionsBuilder::new().force(true).v(true).build();
         match self.call(self.docker.remove_container(id, Some(options))).await {
             Ok(()) => {}
@@ -160,6 +162,7 @@ impl Engine {
     }
 
     async fn remove_network(&self, id: &str, name: &str) -> Result<()> {
+        debug!(name, "removing a network");
         let deadline = Instant::now() + Duration::from_secs(2);
         loop {
             let failure = match self.call(self.docker.remove_network(id)).await {

@@ -2,6 +2,7 @@
 
 use bollard::models::{ContainerCreateBody, HostConfig};
 use bollard::query_parameters::CreateContainerOptionsBuilder;
+use tracing::debug;
 
 use super::down::in_use;
 use super::session::{Liveness, SessionLabel, unique};
@@ -20,6 +21,7 @@ impl Engine {
     /// once, and recorders of other users and in other containers see it too. Fails when another running recorder has
     /// locked it.
     pub async fn lock(&self, cluster: &FoundCluster, session: &SessionLabel) -> Result<ClusterLock> {
+        debug!(cluster = %cluster.naming, "locking the containers");
         let name = format!("laggard-claim-{}", cluster.naming.cluster());
         let what = format!("to make container {name}");
         // The second attempt follows the removal of a killed recorder's lock.

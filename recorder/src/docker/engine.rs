@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bollard::models::{SystemInfo, SystemVersion};
 use bollard::{API_DEFAULT_VERSION, Docker};
+use tracing::debug;
 
 use super::calls::{CALL_TIMEOUT, Failure};
 use crate::system::error::{Error, Result};
@@ -68,6 +69,7 @@ impl Engine {
         let version: SystemVersion = first_answer(&socket, docker.version()).await?;
         check_version(&socket, &version)?;
         let info = first_answer(&socket, docker.info()).await?;
+        debug!(socket, version = version.version, "connected to the Docker engine");
         Ok(Self { docker, socket, version, info })
     }
 

@@ -12,6 +12,7 @@ use std::time::Duration;
 use bollard::container::AttachContainerResults;
 use bollard::models::{ContainerCreateBody, HostConfig, Mount, MountType, RestartPolicy, RestartPolicyNameEnum};
 use bollard::query_parameters::{AttachContainerOptionsBuilder, CreateContainerOptionsBuilder};
+use tracing::debug;
 // bollard returns tonic's streams; this trait reads them.
 use tonic::codegen::tokio_stream::StreamExt;
 
@@ -133,6 +134,7 @@ impl Engine {
                 spec.image
             )));
         }
+        debug!(name, network = ?spec.network, "starting a sidecar");
         let body = self.sidecar_body(spec, &made_in)?;
         let options = CreateContainerOptionsBuilder::new().name(&name).build();
         let created = self.call(self.docker.create_container(Some(options), body)).await;

@@ -8,6 +8,7 @@ use bollard::models::{
 };
 use bollard::query_parameters::CreateContainerOptionsBuilder;
 use run_folder::spec::EtcdSpec;
+use tracing::debug;
 
 use super::calls::Failure;
 use super::naming::{MEMBERS_MAX, MEMBERS_MIN};
@@ -233,6 +234,7 @@ impl Creation<'_> {
 
     /// Creates a member's container, and returns its id.
     async fn create_member(&self, index: usize, network_id: &str, port: u16) -> Result<String> {
+        debug!(index, port, "creating a member's container");
         let engine = self.engine;
         let member = &self.spec.naming.member(index as u8);
         let exposed = format!("{CLIENT_PORT}/tcp");

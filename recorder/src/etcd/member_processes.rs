@@ -6,6 +6,7 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Instant;
 
 use nix::sys::signal::Signal;
+use tracing::debug;
 
 use super::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
 use super::problem::Problem;
@@ -83,6 +84,7 @@ impl MemberProcesses {
             let mut processes = self.all();
             let process = &mut processes[member];
             let condition = process.condition();
+            debug!(member = %process.name, %action, ?condition, "acting on a member");
             action.check(&process.name, condition)?;
             let begun = match (action, condition) {
                 (MemberAction::Kill, _) => process.kill(),

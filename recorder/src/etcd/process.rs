@@ -10,6 +10,7 @@ use std::sync::Arc;
 use nix::sys::prctl;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
+use tracing::debug;
 
 use super::action::Condition;
 use super::problem::Problem;
@@ -205,7 +206,9 @@ fn spawn(
     if let Some(supervisor) = supervisor {
         supervisor.supervise(&mut command);
     }
-    command.spawn().map_err(|error| Error::run(format!("{name}: {program} cannot be started: {error}")))
+    let child = command.spawn().map_err(|error| Error::run(format!("{name}: {program} cannot be started: {error}")))?;
+    debug!(member = name, pid = child.id(), %program, log = %log.display(), "member started");
+    Ok(child)
 }
 
 /// Makes a program that no sandbox ends end with the thread that starts it, and run as the user who logged in.

@@ -14,6 +14,7 @@ use std::sync::Arc;
 use openssh::{Child, Session, Stdio};
 use run_folder::{RunFolder, SweepManifest};
 use tokio::net::UnixListener;
+use tracing::debug;
 
 use super::route::{Route, VARIABLE};
 use super::ssh::{BEGINNING, Prepared, Program, Ssh, scratch};
@@ -138,6 +139,7 @@ impl RemoteCommand {
         command.stdin(Stdio::piped()).stdout(output).stderr(Stdio::inherit());
         let lost =
             || Error::run(format!("{}: the connection was lost; what the hosts have ends by itself", self.client));
+        debug!(host = %self.client, folder = %folder.display(), "running the command remotely");
         let mut recording = command.spawn().await.map_err(|_| lost())?;
         let input = recording.stdin().take();
         let interrupting = async {

@@ -163,7 +163,11 @@ impl Host {
             is_over: AtomicBool::default(),
         });
         let (reading, asking) = (link.clone(), link.clone());
-        thread("host-answers", move || reading.read(lines))?;
+        let host_name = name.to_owned();
+        thread("host-answers", move || {
+            reading.read(lines);
+            debug!(host = host_name, "connection to the host closed");
+        })?;
         thread("host-state", move || asking.ask_for_time())?;
         let host = Self {
             name: name.to_owned(),
@@ -193,7 +197,7 @@ impl Host {
 
     /// Performs an action on the member, and returns why a restart had to kill it, if it had to.
     pub(crate) async fn act(&self, action: MemberAction) -> Result<Option<ForcedKill>> {
-        debug!(host = %self.name, ?action, "acting on a member");
+        debug!(host = %self.name, %action, "acting on a member");
         let (process_id, killed) = self.ask(&Request::Act(action)).await?;
         self.member.store(process_id, Ordering::Relaxed);
         Ok(killed)

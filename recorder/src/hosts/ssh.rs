@@ -15,6 +15,7 @@ use openssh::{Child, ControlPersist, KnownHosts, Session, SessionBuilder, Stdio}
 use rand::RngExt;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
+use tracing::debug;
 
 use super::route::Route;
 use crate::system::data_dir::{self, DataDir};
@@ -128,6 +129,7 @@ impl Ssh {
         // The connection ends when three questions have had no answer.
         builder.server_alive_interval(ALIVE_INTERVAL);
         builder.control_persist(ControlPersist::IdleFor(IDLE_S)).control_directory(scratch.path());
+        debug!(host, "connecting by SSH");
         let session = builder.connect(host).await.map_err(|error| cannot_connect(host, &error))?;
         Ok(Self { host: host.to_owned(), address, session: Arc::new(session), _scratch: scratch.clone() })
     }
@@ -170,6 +172,7 @@ impl Ssh {
         for program in [recorder, etcd] {
             if missing.contains(&program.sha256.as_str()) {
                 let file = File::open(&program.path).map_err(|error| self.failed(&error.to_string()))?;
+                debug!(host = %self.host, program = %program.path.display(), folder, "copying a program");
                 let copied = self.run(RECEIVE, &[&folder, &program.sha256], file.into()).await;
                 copied.map_err(|error| Error::environment(format!("{error}; programs are copied to {folder}")))?;
             }
@@ -197,6 +200,7 @@ impl Ssh {
     /// Forwards connections from one socket to another: `-L` from this machine, `-R` from the host. Returns the port, if that
     /// of the host is 0, which lets its sshd choose one.
     pub(super) fn forward(&self, way: &str, listening: impl Display, connected: impl Display) -> Result<Option<u16>> {
+        debug!(host = %self.host, way, %listening, %connected, "forwarding connections");
         let mut command = Command::new("ssh");
         command.arg("-S").arg(self.session.control_socket());
         command.args(["-O", "forward", way, &format!("{listening}:{connected}"), &self.host]);
@@ -213,6 +217,7 @@ impl Ssh {
     /// Starts the recorder's process, as root where that is possible.
     pub(super) async fn start(&self, prepared: &Prepared, connection: OwnedFd, log: File) -> Result<RemoteProcess> {
         let recorder = prepared.recorder.display().to_string();
+        debug!(host = %self.host, recorder, sudo = prepared.needs_sudo, "starting the remote recorder");
         let mut command = match prepared.needs_sudo {
             true => self.session.clone().arc_command("sudo"),
             false => self.session.clone().arc_command(recorder.clone()),

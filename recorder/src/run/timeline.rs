@@ -21,6 +21,7 @@ use futures_util::future::join_all;
 use run_folder::FaultEvent;
 use run_folder::spec::{FaultSpec, RunSpec};
 use tokio::sync::watch;
+use tracing::debug;
 
 use self::fault_processes::FaultProcesses;
 use self::probe::Probes;
@@ -64,6 +65,7 @@ impl Ready {
         }
         sites.sort_unstable();
         sites.dedup();
+        debug!(?mechanisms, ?sites, "starting fault processes");
         let fault_processes = FaultProcesses::start(&sites, &mechanisms, cluster).await?;
         Ok(Self { mechanisms, fault_processes })
     }

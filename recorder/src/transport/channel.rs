@@ -28,6 +28,7 @@ use tonic::body::Body;
 use tonic::{Code, Status};
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, Service};
+use tracing::debug;
 
 use super::http2_stream::Http2Stream;
 use super::sockets::Sockets;
@@ -199,6 +200,7 @@ async fn connect(sockets: Sockets, address: Address, keepalive: Option<Duration>
     // against the first limit once it has forgotten the stream, and against the second one until then.
     settings.max_local_error_reset_streams(None).data_frame_budget(usize::MAX);
     let (requests, mut connection) = settings.handshake(stream).await.map_err(io::Error::other)?;
+    debug!(%address, tls = sockets.access().is_tls(address), "connection opened");
     let own = Arc::new(());
     let under_way = Arc::downgrade(&own);
     let pings = connection.ping_pong().zip(keepalive);
@@ -206,8 +208,8 @@ async fn connect(sockets: Sockets, address: Address, keepalive: Option<Duration>
     let task = tokio::spawn(async move {
         // Dropping the connection ends its requests.
         tokio::select! {
-            _ = connection => {}
-            Some(()) = OptionFuture::from(silenced) => {}
+            result = connection => debug!(%address, ?result, "connection closed"),
+            Some(()) = OptionFuture::from(silenced) => debug!(%address, "connection lost: no response to a ping"),
         }
     });
     Ok(Connection { requests, under_way, task: task.abort_handle() })

@@ -17,6 +17,7 @@ use tonic::body::Body;
 use tonic::{Code, Status};
 use tower::util::BoxCloneSyncService;
 use tower::{BoxError, Service};
+use tracing::debug;
 
 use super::channel::Channel;
 use crate::access::user::{LastLogin, Login, Tokens, User};
@@ -57,11 +58,12 @@ pub(super) struct UserChannel {
     channel: Channel,
     user: Arc<User>,
     tokens: Arc<Tokens>,
+    address: Address,
 }
 
 impl UserChannel {
     pub(super) fn new(channel: Channel, user: Arc<User>, address: Address) -> Self {
-        Self { channel, tokens: user.tokens(address), user }
+        Self { channel, tokens: user.tokens(address), user, address }
     }
 
     pub(super) fn boxed(self) -> etcd_client::Channel {
@@ -87,6 +89,8 @@ impl UserChannel {
                 token = channel.log_in() => token.map_err(Status::from_error),
                 () = abandoned => return,
             };
+            let result = token.as_ref().map(|_| "ok").map_err(Status::message);
+            debug!(address = %channel.address, user = %channel.user.name, ?result, "login");
             *last = Some(Login { finished: Instant::now(), token: token.clone() });
             // An error means that the request was cancelled.
             let _ = sender.send(token);
@@ -112,6 +116,7 @@ impl UserChannel {
         let token = self.token(last, Duration::MAX).await?;
         match self.channel.call(with_token(head.clone(), token.clone()), request.clone(), bytes_max).await {
             Err(status) if is_stale_token(&status) => {
+                debug!(address = %self.address, "token rejected, logging in again");
                 last.lock().await.take_if(|login| login.token.as_ref().is_ok_and(|known| *known == token));
                 let token = self.token(last, Duration::MAX).await?;
                 self.channel.call(with_token(head, token), request, bytes_max).await

@@ -1,6 +1,7 @@
 //! Operations on members in containers for which the Docker engine is enough, without agents.
 
 use futures_util::future::join_all;
+use tracing::debug;
 
 use crate::access::Access;
 use crate::discovery::member_status::MemberStatusRow;
@@ -59,6 +60,7 @@ pub async fn act(engine: &Engine, action: MemberAction, member: &str) -> Result<
         return Err(Error::run(format!("there is no container {member} any more")));
     }
     let condition = condition_of(status);
+    debug!(member, %action, ?condition, "acting on a container");
     action.check(member, condition)?;
     match (action, condition) {
         (MemberAction::Kill, _) => engine.kill(member, "SIGKILL").await?,
