@@ -1,9 +1,9 @@
 //! Results of a check.
 
-use itertools::Itertools;
-
 use std::fmt::Display;
 use std::time::Duration;
+
+use itertools::Itertools;
 
 /// What a successful check observed, or why it did not pass.
 pub(super) type Finding = Result<String, CheckError>;
