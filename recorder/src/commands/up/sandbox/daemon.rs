@@ -121,10 +121,8 @@ impl Served {
 
     async fn act(&self, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
         let known = self.cluster.members.iter().position(|known| known.name == member);
-        self.cluster
-            .platform
-            .act(known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?, action)
-            .await
+        let index = known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?;
+        self.cluster.platform.act(index, action).await
     }
 
     async fn status(&self) -> ClusterStatus {
