@@ -8,28 +8,62 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::{CryptoProvider, aws_lc_rs};
 use tokio_rustls::rustls::pki_types::pem::{self, PemObject};
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::sign::{CertifiedKey, SigningKey, SingleCertAndKey};
 use tokio_rustls::rustls::{AlertDescription, CertificateError, ClientConfig, Error as TlsError, InvalidMessage};
+use tokio_util::either::Either;
 
 use self::certificate::Certificate;
 use self::verifier::{Rejection, Trusted, Verifier};
-use super::{Protocol, Socket};
 use crate::system::access_options::AccessOptions;
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 
+/// A connection to a member, below TLS.
+pub type Socket = Either<TcpStream, UnixStream>;
 /// A secured connection.
 pub(super) type Stream = tokio_rustls::client::TlsStream<Socket>;
 
-/// Problem of a member that closes the connection before TLS begins.
-pub(super) const CLOSED: &str =
-    "it closes the connection: it is down, or speaks no TLS (then write http:// before its address)";
 /// Problem of a PEM file whose certificate cannot be parsed.
 const MALFORMED: &str = "a certificate in it is malformed";
+
+/// Protocol of a connection, which TLS negotiates.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Protocol {
+    /// HTTP/2, for gRPC.
+    Grpc,
+    /// HTTP/1.1, for metrics.
+    Http,
+}
+
+/// Why TLS with a member fails, and what to do about it.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum TlsProblem {
+    /// The member closed the connection before TLS began, which may be temporary.
+    #[error("it closes the connection: it is down, or speaks no TLS (then write http:// before its address)")]
+    Closed,
+    /// The member expects TLS, and the client sent plain text.
+    #[error(
+        "it expects TLS; add --cacert FILE, the certificate of the authority that signed its own, or \
+         --insecure-skip-tls-verify"
+    )]
+    Expected,
+    /// One side refused the other's protocol or certificate.
+    #[error("{0}")]
+    Refused(String),
+}
+
+impl TlsProblem {
+    /// Returns the problem that caused an error, if TLS is the cause.
+    pub fn from_io(error: &io::Error) -> Option<Self> {
+        let cause = error.get_ref()?;
+        cause.downcast_ref::<Self>().cloned().or_else(|| Some(Self::Refused(problem(cause.downcast_ref()?))))
+    }
+}
 
 /// Settings for the members of a cluster.
 pub(super) struct Tls {
@@ -73,9 +107,7 @@ impl Tls {
         let host = self.hosts[&at].clone();
         // A member that speaks no TLS closes the connection without an answer.
         connector.connect(host, stream).await.map_err(|error| match error.kind() {
-            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => {
-                io::Error::other(TlsError::General(CLOSED.to_owned()))
-            }
+            io::ErrorKind::UnexpectedEof | io::ErrorKind::ConnectionReset => io::Error::other(TlsProblem::Closed),
             _ => error,
         })
     }
@@ -157,7 +189,7 @@ fn unreadable(option: &str, file: &Path, problem: &dyn std::fmt::Display) -> Err
 }
 
 /// Returns what is wrong with a TLS connection, and the option that may mend it.
-pub(super) fn problem(error: &TlsError) -> String {
+fn problem(error: &TlsError) -> String {
     match error {
         TlsError::InvalidCertificate(certificate) => match certificate {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
@@ -179,7 +211,6 @@ pub(super) fn problem(error: &TlsError) -> String {
             CertificateError::Other(other) if other.0.is::<Rejection>() => other.0.to_string(),
             other => format!("its certificate is not accepted ({other}); --insecure-skip-tls-verify accepts any"),
         },
-        TlsError::General(closed) if closed == CLOSED => CLOSED.into(),
         TlsError::InvalidMessage(InvalidMessage::InvalidContentType) => {
             "it speaks no TLS; write http:// before its address, or leave out the options for TLS".into()
         }
