@@ -1,4 +1,4 @@
-//! Workloads that people recognise, each a set of values for options that were not typed. Sources are in docs/runs.md.
+//! Workloads that people recognise, each a set of values for options that were not typed. Sources are in docs/workloads.md.
 
 use clap::{Arg, ValueEnum};
 

@@ -164,6 +164,7 @@ impl QueueFault {
             Some(Err(error)) => fault.commands.push(format!("# no rules for IPv6: {error}")),
             None => {}
         }
+        // Queues are bound before the rules are hooked, so that no packet is lost at the start.
         for number in 0..chains.len() {
             let queue = chains.queue(number);
             let seed = injection.seed.wrapping_add(number as u64);

@@ -65,6 +65,7 @@ impl Shaper {
             counters: Counters::default(),
         };
         let (stage_inside, wake_inside) = (stage.clone(), wake.clone());
+        // At normal priority, because a higher one would take CPU time from etcd.
         let thread = std::thread::Builder::new()
             .name(format!("shaper{number}"))
             .spawn(move || state.run(&stage_inside, &wake_inside, &passes))?;
