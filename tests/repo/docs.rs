@@ -119,16 +119,20 @@ fn links_and_anchors(page: &Path) -> (Vec<String>, BTreeSet<String>) {
     (links, anchors)
 }
 
+/// Whether the file of a link exists, and has the heading that the link names. The link is relative to `page`.
+fn has_target(page: &Path, link: &str) -> bool {
+    let (path, anchor) = link.split_once('#').unwrap_or((link, ""));
+    let target = if path.is_empty() { page.to_owned() } else { page.with_file_name(path) };
+    target.exists() && (anchor.is_empty() || links_and_anchors(&target).1.contains(anchor))
+}
+
 #[test]
 fn links_lead_to_pages_and_headings_that_are_there() {
     let (mut followed, mut broken) = (0, Vec::new());
     for page in pages() {
         for link in links_and_anchors(&page).0.into_iter().filter(|link| !link.starts_with("https://")) {
-            let (path, anchor) = link.split_once('#').unwrap_or((&link, ""));
-            let target = if path.is_empty() { page.clone() } else { page.with_file_name(path) };
-            let there = target.exists() && (anchor.is_empty() || links_and_anchors(&target).1.contains(anchor));
             followed += 1;
-            if !there {
+            if !has_target(&page, &link) {
                 broken.push(format!("{}: {link}", page.display()));
             }
         }
@@ -137,16 +141,68 @@ fn links_lead_to_pages_and_headings_that_are_there() {
     assert!(broken.is_empty(), "{broken:#?}");
 }
 
+/// Returns `path`, or all files below it, without installed packages.
+fn files(path: PathBuf) -> Vec<PathBuf> {
+    if !path.is_dir() {
+        return vec![path];
+    }
+    let entries = std::fs::read_dir(path).expect("a folder").map(|entry| entry.expect("an entry").path());
+    entries.filter(|path| !path.ends_with("node_modules")).flat_map(files).collect()
+}
+
+/// Returns the paths of the manual's pages that `text` names, with their anchors.
+fn named_pages(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && !"_-./#:".contains(c))
+        .filter(|word| word.contains(".md") && !word.contains("://"))
+        .filter_map(|word| Some(word[word.find("docs/")?..].trim_end_matches(['.', ':'])))
+}
+
 #[test]
-fn the_readme_leads_to_every_page() {
-    let (links, _) = links_and_anchors(&workspace().join("README.md"));
-    let missing: Vec<PathBuf> = std::fs::read_dir(workspace().join("docs"))
-        .expect("a folder")
-        .map(|entry| entry.expect("an entry").path())
-        .filter(|path| path.is_file())
-        .filter(|path| !links.iter().any(|link| workspace().join(link) == *path))
+fn pages_named_in_source_files_exist() {
+    let folders = [".ci", ".github", "analyze", "compose", "notebooks", "packaging", "pybindings", "recorder", "tests"];
+    let sources = folders.into_iter().chain(["Makefile"]).flat_map(|name| files(workspace().join(name)));
+    let readme = workspace().join("README.md");
+    let mut named = 0;
+    let mut broken = Vec::new();
+    for file in sources.chain(pages()) {
+        let bytes = std::fs::read(&file).expect("a readable file");
+        // Recordings and byte code are not text.
+        let Ok(text) = String::from_utf8(bytes) else { continue };
+        for page in named_pages(&text) {
+            named += 1;
+            if !has_target(&readme, page) {
+                broken.push(format!("{}: {page}", file.display()));
+            }
+        }
+    }
+    assert!(named > 20, "only {named} pages were named");
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+#[test]
+fn the_readme_leads_to_every_page_through_the_index() {
+    assert!(links_and_anchors(&workspace().join("README.md")).0.contains(&"docs/README.md".to_owned()));
+    let docs = workspace().join("docs");
+    let index = docs.join("README.md");
+    let (links, _) = links_and_anchors(&index);
+    let missing: Vec<PathBuf> = files(docs.clone())
+        .into_iter()
+        .filter(|path| *path != index && !path.starts_with(docs.join("pictures")))
+        .filter(|path| !links.iter().any(|link| docs.join(link) == *path))
         .collect();
     assert!(missing.is_empty(), "{missing:?}");
+}
+
+#[test]
+fn the_readme_shows_the_real_output_of_its_example() {
+    let readme = std::fs::read_to_string(workspace().join("README.md")).expect("a page");
+    let (_, example) = readme.split_once("    $ analyze ").expect("an example");
+    let mut lines = example.lines().take_while(|line| !line.is_empty());
+    let args = lines.next().expect("a command").split(' ');
+    let shown: Vec<&str> = lines.map(|line| line.strip_prefix("    ").expect("a line of code")).collect();
+    let finished = run(Command::new(&binaries().analyze).args(args).current_dir(workspace())).expect_code(0);
+    let printed: Vec<&str> = finished.stdout.lines().take_while(|line| !line.is_empty()).collect();
+    assert_eq!(printed, shown);
 }
 
 /// The commands of ours in a page's blocks of code, each as its words, without what a shell does with it.
