@@ -1,7 +1,7 @@
 //! Names the right that a user lacks when etcd answers "permission denied".
 //!
 //! The versions are those whose `api/v3rpc/maintenance.go`, `key.go` and `member.go` ask for the role root. They are
-//! listed in `docs/clusters.md` too.
+//! listed in `docs/endpoints.md` too.
 
 use run_folder::spec::Maintenance;
 
