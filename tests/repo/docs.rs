@@ -229,7 +229,7 @@ pub(crate) fn commands(page: &Path) -> Vec<Vec<String>> {
 fn commands_have_the_names_options_and_values_that_pages_give_them() {
     let place = Workplace::new();
     let (mut typed, mut refused) = (0, Vec::new());
-    // Its drawing of modules begins with the name of a program.
+    // Its drawing of processes begins with the name of a program.
     for page in pages().iter().filter(|page| !page.ends_with("ARCHITECTURE.md")) {
         for words in commands(page) {
             // What comes before `--help` is read first, and refused where it is wrong; then nothing is done.
