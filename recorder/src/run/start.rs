@@ -4,23 +4,58 @@ use run_folder::RunFolder;
 use run_folder::spec::{ClientPlace, RunSpec, Target};
 
 use crate::cluster::Cluster;
-use crate::cluster::containers::Containers;
+use crate::cluster::containers::{self, Containers};
 use crate::cluster::quota::QuotaWatch;
 use crate::etcd::filled_data::FilledData;
 use crate::etcd::{Program, member_name};
 use crate::faults::target;
 use crate::plan::PlannedRun;
 use crate::plan::bench::{KEY_PREFIX, bytes_to_write};
+use crate::run::progress::SweepProgress;
 use crate::run::requirements::ClusterSource;
 use crate::run::timeline::Ready;
 use crate::system::error::{Error, Result};
+use crate::system::signals::{Signals, unless_interrupted};
 use crate::system::terminal;
 use crate::workload::database;
 use crate::workload::operation_generator::OperationGenerator;
 use crate::workload::route::Route;
 
+/// What a run needs besides its plan.
+#[derive(Debug)]
+pub struct Setting<'a> {
+    /// Where members come from.
+    pub members: &'a ClusterSource,
+    /// Changes when the run is to end early.
+    pub signals: Signals,
+    /// Position of the run in its sweep.
+    pub sweep_progress: Option<SweepProgress>,
+    /// Whether the cluster stays up for another run.
+    pub keeps_cluster: bool,
+}
+
 /// Starts everything that a run needs before its first operation, on the kept cluster or on a new one.
 pub(super) async fn start(
+    planned: &PlannedRun,
+    setting: &Setting<'_>,
+    kept: Option<Cluster>,
+    folder: &RunFolder,
+) -> Result<(Cluster, Option<Ready>)> {
+    let is_later_in_sweep = planned.sweep.as_ref().is_some_and(|sweep| sweep.number > 1);
+    let started = unless_interrupted(&setting.signals, prepare(planned, setting.members, kept, folder)).await;
+    match (started, setting.members) {
+        (Err(error), ClusterSource::Containers) => {
+            // Removes the containers created so far. If the engine has gone away, the next recorder removes them.
+            containers::abandon().await.unwrap_or_else(|error| terminal::line(format_args!("warning: {error}")));
+            Err(error)
+        }
+        // The sweep goes on, because a host that is not reached now may be reached later.
+        (Err(Error::Environment(problem)), ClusterSource::Hosts(..)) if is_later_in_sweep => Err(Error::Run(problem)),
+        (started, _) => started,
+    }
+}
+
+async fn prepare(
     planned: &PlannedRun,
     members: &ClusterSource,
     kept: Option<Cluster>,
@@ -29,6 +64,7 @@ pub(super) async fn start(
     let mut cluster = match kept {
         Some(mut cluster) => {
             cluster.served_runs += 1;
+            tracing::debug!(earlier_runs = cluster.served_runs, "reusing the cluster");
             cluster.wait_until_ready().await?;
             cluster
         }
@@ -90,7 +126,7 @@ async fn inspect(planned: &PlannedRun, cluster: &mut Cluster) -> Result<()> {
     if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() {
         cluster.read_quota(&pages, options.quota).await;
     }
-    if cluster.is_endpoints() {
+    if cluster.platform.may_have_other_users() {
         // Only a benchmark knows how much it will write.
         let is_benchmark = planned.spec.workload.key_prefix == KEY_PREFIX;
         let bytes = if is_benchmark { bytes_to_write(&planned.spec.workload) } else { 0 };
@@ -101,7 +137,7 @@ async fn inspect(planned: &PlannedRun, cluster: &mut Cluster) -> Result<()> {
 
 /// Whether a run has to end before the quota is used up, which would stop the writes of the cluster's other users too.
 pub(super) fn is_quota_watched(spec: &RunSpec, cluster: &Cluster) -> bool {
-    cluster.is_endpoints() || cluster.adopted && !spec.workload.key_prefix.is_empty()
+    cluster.platform.may_have_other_users() || cluster.adopted && !spec.workload.key_prefix.is_empty()
 }
 
 /// Returns where the run's filled database is kept for others, if it is.
@@ -115,7 +151,8 @@ async fn fill_database(planned: &PlannedRun, members: &ClusterSource, cluster: &
     let was_filled = database::fill(&planned.spec, cluster).await?;
     match members {
         ClusterSource::Programs(programs) if was_filled => {
-            cluster.restart_and_keep(filled_data(planned, programs).as_ref()).await
+            cluster.platform.restart_all(filled_data(planned, programs).as_ref()).await?;
+            cluster.wait_until_ready().await
         }
         _ => Ok(()),
     }
@@ -128,10 +165,7 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
             let error = Error::environment(format!(
                 "the members run etcd {}, but --etcd-version or $ETCD_VERSION asks for {asked}; {}",
                 cluster.version,
-                match cluster.is_containers() {
-                    true => "name an image of that version with --image",
-                    false => "leave the version out, or name members that run it",
-                }
+                cluster.platform.version_hint()
             ));
             end_cluster(cluster).await;
             Err(error)
