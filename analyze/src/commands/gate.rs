@@ -12,7 +12,7 @@ use super::recovery::recoveries;
 use super::{Answer, CANNOT_TELL, FAILED, Query};
 use crate::gate::evaluate::{self, GateRow, Health, Verdict};
 use crate::gate::file;
-use crate::gate::rule::{Limit, Reference, Rule, Source};
+use crate::gate::rule::{Limit, RULES_MAX, Reference, Rule, Source};
 use crate::load::{self, Run, Selection};
 use crate::output::{self, Destination, Format};
 use crate::tables::delta::Measured;
@@ -48,7 +48,7 @@ A rule is QUANTITY OP LIMIT:
   LIMIT     a number with or without a unit (us, ms, s, ops/s, %),
             or FACTOR * PHASE, or FACTOR * baseline
 
-A rules file is TOML; what stands above the rules holds of all that say nothing else:
+A rules file is TOML, with at most 1 MiB and 1000 rules. Keys above the first rule are defaults:
 
   of = \"run\"              # each run by itself (the default), or \"label\": its repeats pooled
                            # (longest_gap, unavailable, ops_lost, HEALTH: the worst of them)
@@ -157,6 +157,10 @@ impl Gate {
                     + OptionName::Rule
                     + ", such as 'p99 <= 50ms'",
             ));
+        }
+        if rules.len() > RULES_MAX {
+            let problem = format!("{} rules exceed the limit of {RULES_MAX}; give fewer with ", rules.len());
+            return Err(Error::usage(Message::from(problem) + OptionName::Rule));
         }
         let (measured, runs) = measured(selection, messages)?;
         let absent = unmeasured(selection, &measured)?;

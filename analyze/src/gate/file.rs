@@ -1,14 +1,19 @@
 //! Reads rules files: TOML with rules, and defaults for all of them. Every error names its line.
 
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 
+use run_folder::input;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
-use super::rule::{Of, Rule, near};
+use super::rule::{Of, RULES_MAX, Rule, near};
 use crate::load::Pattern;
 use crate::{Error, Result};
+
+const FILE_MIB_MAX: u64 = 1;
 
 /// The structure of the file. What stands above the rules holds for those that say nothing else.
 #[derive(Deserialize)]
@@ -43,8 +48,10 @@ fn mistake(at: Range<usize>, problem: impl Into<String>) -> Mistake {
 }
 
 pub(crate) fn read(path: &Path) -> Result<Vec<Rule>> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| Error::usage(format!("{}: cannot read the rules: {error}", path.display())))?;
+    let text = input::read_text(path, FILE_MIB_MAX).map_err(|error| {
+        let hint = if error.kind() == ErrorKind::FileTooLarge { "; check the path, or split the file" } else { "" };
+        Error::usage(format!("{}: cannot read the rules: {error}{hint}", path.display()))
+    })?;
     parse(&text).map_err(|Mistake { at, problem }| {
         let line = text[..at.start.min(text.len())].matches('\n').count() + 1;
         Error::usage(format!("{}:{line}: {problem}", path.display()))
@@ -62,6 +69,10 @@ fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
     })?;
     if file.rule.is_empty() {
         return Err(mistake(0..0, "holds no rule; begin one with [[rule]], and rule = \"p99 <= 50ms\" below it"));
+    }
+    if let Some(extra) = file.rule.get(RULES_MAX) {
+        let problem = format!("{} rules exceed the limit of {RULES_MAX}; split the file", file.rule.len());
+        return Err(mistake(extra.rule.span(), problem));
     }
     let usual_runs = file.runs.as_ref().map(patterns).transpose()?.unwrap_or_default();
     let rule = |typed: Typed| {
@@ -81,7 +92,7 @@ fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
 
 const SURE: &str = "sure is about repeats, whose interval tells of the next run: expected of = \"label\" beside it";
 
-fn patterns(runs: &Spanned<Value>) -> Result<Vec<Pattern>, Mistake> {
+fn patterns(runs: &Spanned<Value>) -> Result<Arc<[Pattern]>, Mistake> {
     let wrong = |problem: String| mistake(runs.span(), problem);
     let of_one = |value: &Value| {
         let text = value.as_str().ok_or_else(|| {
@@ -95,7 +106,7 @@ fn patterns(runs: &Spanned<Value>) -> Result<Vec<Pattern>, Mistake> {
     match runs.get_ref() {
         Value::Array(all) if all.is_empty() => Err(wrong("runs = []; leave it out to take every run".to_owned())),
         Value::Array(all) => all.iter().map(of_one).collect(),
-        one => Ok(vec![of_one(one)?]),
+        one => Ok([of_one(one)?].into()),
     }
 }
 

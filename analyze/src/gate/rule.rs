@@ -2,6 +2,8 @@
 
 mod parse;
 
+use std::sync::Arc;
+
 use serde::Deserialize;
 
 use crate::load::Pattern;
@@ -10,6 +12,9 @@ use run_folder::phases::Phase;
 use run_folder::units;
 
 pub(super) use parse::near;
+
+/// Limit on the rules of one gate. Each gives a row for every run.
+pub(crate) const RULES_MAX: usize = 1000;
 
 enum_cells!(Unit, Op, Reference, Of);
 
@@ -230,7 +235,8 @@ pub struct Rule {
     pub(crate) name: String,
     pub(crate) text: String,
     /// Labels of the runs that the rule applies to; for an empty list see [`Rule::takes`] in [`super::evaluate`].
-    pub(crate) runs: Vec<Pattern>,
+    /// Rules share the default list of their file, which may be long.
+    pub(crate) runs: Arc<[Pattern]>,
     pub(crate) of: Of,
     /// Whether the whole 95 % interval has to keep the limit.
     pub(crate) is_sure: bool,

@@ -1,7 +1,7 @@
 //! Reads what `analyze check` needs of a run besides the columns of its tables.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, ErrorKind};
+use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 
 use run_folder::final_state::FinalKey;
@@ -76,9 +76,19 @@ impl Run {
 
 /// Returns the lines of a text file; `None` if it does not exist.
 fn lines(path: &Path) -> Result<Option<impl Iterator<Item = Result<String>>>> {
-    match File::open(path) {
-        Ok(file) => Ok(Some(BufReader::new(file).lines().map(move |line| line.map_err(Error::unreadable(path))))),
+    match File::open(path).map(BufReader::new) {
+        Ok(mut file) => Ok(Some(std::iter::from_fn(move || read_line(&mut file, path).transpose()))),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Error::unreadable(path)(error)),
     }
+}
+
+/// Reads a line without its line end; `None` at the end of the file.
+fn read_line(file: &mut impl BufRead, path: &Path) -> Result<Option<String>> {
+    const LINE_BYTES_MAX: usize = 4096;
+    let line = file.take(LINE_BYTES_MAX as u64).lines().next().transpose().map_err(Error::unreadable(path))?;
+    if line.as_ref().is_some_and(|line| line.len() == LINE_BYTES_MAX) {
+        return Err(Error::unreadable(path)(format!("has a line of {LINE_BYTES_MAX} bytes or more")));
+    }
+    Ok(line)
 }

@@ -2,11 +2,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
+use insta::assert_snapshot;
 use run_folder::operation::Outcome;
 use run_folder::{RunFolder, Status};
 
-use crate::planted::{MS, S, analyze, analyze_in, lost, plant, plant_leaders, put, slow_middle};
+use crate::planted::{MS, S, analyze, analyze_in, lost, plant, plant_leaders, put, refusal, slow_middle};
 use crate::{results, same};
 
 /// The rows of the rules' verdicts, and the exit code.
@@ -351,6 +353,38 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
     assert!(help.contains(aligned), "{help}");
     let words = help.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains("or, with `sure`, an interval around the limit"), "{help}");
+}
+
+#[test]
+fn rules_up_to_the_limits_are_accepted_and_more_are_refused() {
+    let dir = tempfile::tempdir().expect("a folder");
+    plant(dir.path(), "baseline", &[put(0, MS)], false, same);
+    let file = dir.path().join("rules.toml");
+    let path = file.to_str().expect("a path");
+    let rule = "[[rule]]\nrule = \"p99 <= 5ms\"\n";
+    let mut largest = rule.repeat(1000);
+    largest += &"#".repeat((1 << 20) - largest.len());
+
+    fs::write(&file, &largest).expect("rules");
+    let (code, rows, err) = gate(dir.path(), &[path]);
+    assert_eq!((code, rows.len()), (0, 1000), "{err}");
+    assert_snapshot!(refusal(dir.path(), &["gate", path, "--rule", "p50 <= 5ms"], 2), @"error: 1001 rules exceed the limit of 1000; give fewer with --rule");
+    fs::write(&file, rule.repeat(1001)).expect("rules");
+    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"error: DIR/rules.toml:2002: 1001 rules exceed the limit of 1000; split the file");
+    fs::write(&file, largest + "#").expect("rules");
+    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"error: DIR/rules.toml: cannot read the rules: larger than the limit of 1 MiB; check the path, or split the file");
+    assert_snapshot!(refusal(dir.path(), &["gate", "/dev/zero"], 2), @"error: /dev/zero: cannot read the rules: larger than the limit of 1 MiB; check the path, or split the file");
+}
+
+#[test]
+fn rules_are_read_from_a_pipe_unless_it_is_endless() {
+    let results = results();
+    for (writer, code) in [("printf '[[rule]]\\nrule = \"p99 <= 1s\"'", 0), ("yes '#'", 2)] {
+        let script = format!("{writer} | \"$0\" gate /dev/stdin --dir \"$1\"");
+        let mut shell = Command::new("sh");
+        let output = shell.args(["-c", &script, env!("CARGO_BIN_EXE_analyze")]).arg(results.path()).output();
+        assert_eq!(output.as_ref().expect("a shell").status.code(), Some(code), "{output:?}");
+    }
 }
 
 #[test]

@@ -19,10 +19,11 @@ use std::io::Read;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use insta::assert_snapshot;
 use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::file::properties::WriterProperties;
-use planted::{MS, S, analyze, analyze_in, lost, plant, plant_faults, plant_leaders, put, slow_middle};
+use planted::{MS, S, analyze, analyze_in, lost, plant, plant_faults, plant_leaders, put, refusal, slow_middle, without_dir};
 use run_folder::operation::Outcome;
 use run_folder::synthetic::{self, Shape};
 use run_folder::{Manifest, RunFolder, Status, operation, reader};
@@ -376,6 +377,26 @@ fn one_damaged_run_does_not_stop_the_others() {
     fs::write(damaged.operations_parquet(), &whole).expect("a table");
     fs::write(damaged.manifest_json(), "{}").expect("a manifest");
     check("is not a manifest");
+}
+
+#[test]
+fn endless_files_are_refused() {
+    let results = tempfile::tempdir().expect("a folder");
+    let dir = results.path();
+    let run = plant(dir, "baseline", &[put(0, MS)], false, same);
+    let plan = dir.join("plan.toml");
+    fs::File::create(&plan).and_then(|file| file.set_len(1 << 32)).expect("a sparse file");
+    let err = refusal(dir, &["compare", "baseline", plan.to_str().expect("a path")], 3);
+    assert_snapshot!(err, @"error: DIR/plan.toml: cannot be read: larger than the limit of 16 MiB");
+    for (path, problem) in [
+        (run.latency_log(), "latency.log: has a line of 4096 bytes or more"),
+        (run.manifest_json(), "manifest.json: cannot read the manifest: larger than the limit of 64 MiB"),
+    ] {
+        let link = dir.join("link");
+        std::os::unix::fs::symlink("/dev/zero", &link).and_then(|()| fs::rename(link, path)).expect("a link");
+        let (code, out, err) = analyze_in(dir, &["check"]);
+        assert!(code == 1 && err.contains(problem), "{code}: {out}{err}");
+    }
 }
 
 #[test]

@@ -182,3 +182,15 @@ pub(crate) fn analyze_in(results: &Path, args: &[&str]) -> (i32, String, String)
     let text = |bytes: Vec<u8>| String::from_utf8(bytes).expect("text");
     (output.status.code().expect("an exit code"), text(output.stdout), text(output.stderr))
 }
+
+/// Runs a command that must exit with `code` and no data, and returns its messages with `DIR` for the results folder.
+pub(crate) fn refusal(results: &Path, args: &[&str], code: i32) -> String {
+    let (found, out, err) = analyze_in(results, args);
+    assert_eq!((found, out.as_str()), (code, ""), "{args:?}: {err}");
+    without_dir(&err, results)
+}
+
+/// Replaces the path of a temporary folder with `DIR`, for snapshots.
+pub(crate) fn without_dir(text: &str, dir: &Path) -> String {
+    text.replace(dir.to_str().expect("a path"), "DIR")
+}

@@ -21,6 +21,7 @@ pub mod fault;
 pub mod final_state;
 pub mod folder;
 pub mod in_words;
+pub mod input;
 pub mod journal;
 pub mod known_faults;
 pub mod label;

@@ -6,7 +6,10 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::spec::{ClusterSpec, WorkloadSpec};
-use crate::{Error, FORMAT_VERSION, Part, Result, RunSpec, output};
+use crate::{Error, FORMAT_VERSION, Part, Result, RunSpec, input, output};
+
+/// Size limit of a run's manifest, which normally has a few kB.
+const MANIFEST_MIB_MAX: u64 = 64;
 
 /// The content of `manifest.json`.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -345,12 +348,12 @@ pub(crate) fn replace_json(path: &Path, value: &impl Serialize) -> Result<()> {
 }
 
 /// Reads a JSON file of the format, and checks its version first.
-pub(crate) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
+pub(crate) fn read_json<T: DeserializeOwned>(path: &Path, limit_mib: u64) -> Result<T> {
     #[derive(Deserialize)]
     struct Version {
         format_version: u32,
     }
-    let text = std::fs::read_to_string(path).map_err(Error::io(path, "cannot read the manifest"))?;
+    let text = input::read_text(path, limit_mib).map_err(Error::io(path, "cannot read the manifest"))?;
     let broken = |error: serde_json::Error| Error::corrupt(path, format!("is not a manifest: {error}"));
     let version: Version = serde_json::from_str(&text).map_err(broken)?;
     if version.format_version > FORMAT_VERSION {
@@ -366,7 +369,7 @@ pub(crate) fn read_json<T: DeserializeOwned>(path: &Path) -> Result<T> {
 impl Manifest {
     /// Reads a manifest, and checks its format version first.
     pub fn read(path: &Path) -> Result<Self> {
-        read_json(path)
+        read_json(path, MANIFEST_MIB_MAX)
     }
 
     /// Replaces the manifest atomically, also with respect to power cuts.

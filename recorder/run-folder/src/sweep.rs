@@ -18,6 +18,8 @@ use crate::{BASE_FORMAT_VERSION, Error, Label, Part, Result, RunFolder, RunSpec,
 
 /// Name of the folder in the results folder that holds the sweeps' manifests.
 const SWEEPS: &str = "sweeps";
+/// Size limit of a sweep's manifest, which has some 2 kB for each of up to 100,000 runs.
+const MANIFEST_MIB_MAX: u64 = 512;
 
 /// The content of a sweep's manifest.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -222,7 +224,7 @@ impl SweepManifest {
     /// Reads a sweep by its id.
     pub fn read(results: &Path, id: &str) -> Result<Self> {
         let path = path(results, id);
-        let manifest: Self = read_json(&path)?;
+        let manifest: Self = read_json(&path, MANIFEST_MIB_MAX)?;
         if manifest.id == id {
             return Ok(manifest);
         }

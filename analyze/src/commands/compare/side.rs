@@ -1,13 +1,15 @@
 //! Resolves one side of a comparison, given as a single word, to a run or a set of runs.
 
-use std::fs;
 use std::path::{Path, PathBuf};
 
-use run_folder::{RunFolder, SweepManifest};
+use run_folder::{RunFolder, SweepManifest, input};
 
 use crate::commands::open_runs::named;
 use crate::load::{self, Pattern, Selection, SweepChoice};
 use crate::{Error, Messages, Result, bundle};
+
+/// Far more than any plan that a sweep was recorded from.
+const PLAN_MIB_MAX: u64 = 16;
 
 /// The runs of a side.
 pub(super) struct Resolved {
@@ -130,7 +132,7 @@ fn sweep_of_file(path: &Path, dir: &Path) -> Result<(PathBuf, String)> {
         let manifest = SweepManifest::read(results, id)?;
         return Ok((results.to_path_buf(), manifest.id));
     }
-    let plan = fs::read_to_string(path).map_err(|error| Error::nothing(format!("{shown}: cannot be read: {error}")))?;
+    let plan = input::read_text(path, PLAN_MIB_MAX).map_err(|error| Error::nothing(format!("{shown}: cannot be read: {error}")))?;
     let newest = SweepManifest::list(dir)?.into_iter().rev().find(|sweep| sweep.plan == plan);
     newest.map(|sweep| (dir.to_path_buf(), sweep.id)).ok_or_else(|| {
         Error::nothing(format!(

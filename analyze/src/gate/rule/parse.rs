@@ -14,6 +14,7 @@
 //! ```
 
 use std::str::FromStr;
+use std::sync::Arc;
 
 use super::{Condition, HealthMetric, Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
 use run_folder::operation::Kind;
@@ -30,7 +31,7 @@ impl FromStr for Rule {
         Ok(Self {
             name: text.to_owned(),
             text: text.to_owned(),
-            runs: Vec::new(),
+            runs: Arc::default(),
             of: Of::Run,
             is_sure: false,
             condition,
@@ -265,6 +266,11 @@ fn unknown(what: &str, typed: &str, known: impl IntoIterator<Item = &'static str
 /// Returns a question that suggests the closest known name, where one is close enough.
 pub(in crate::gate) fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a str>) -> String {
     const LIKENESS_MIN: f64 = 0.75;
+    const TYPO_BYTES_MAX: usize = 100;
+    // Comparing a megabyte with every name would take seconds.
+    if typed.len() > TYPO_BYTES_MAX {
+        return String::new();
+    }
     let likeness = |name: &str| strsim::jaro_winkler(typed, name);
     let nearest = known.into_iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
     nearest
