@@ -39,6 +39,10 @@ impl Subject<'_> {
 
 /// Joins names as in `a, b and c`, and gives only the number of those after the first `most`.
 pub fn enumerate(names: &[impl AsRef<str>], most: usize) -> String {
+    join(names, most, "and")
+}
+
+fn join(names: &[impl AsRef<str>], most: usize, conjunction: &str) -> String {
     let mut names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
     let more = format!("{} more", names.len().saturating_sub(most));
     if names.len() > most + 1 {
@@ -46,7 +50,7 @@ pub fn enumerate(names: &[impl AsRef<str>], most: usize) -> String {
         names.push(&more);
     }
     match &names[..] {
-        [first @ .., last] if !first.is_empty() => format!("{} and {last}", first.join(", ")),
+        [first @ .., last] if !first.is_empty() => format!("{} {conjunction} {last}", first.join(", ")),
         _ => names.concat(),
     }
 }

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 use run_folder::Manifest;
 use run_folder::manifest::{Role, Status};
-use run_folder::spec::{Effect, FaultSpec, RunSpec};
+use run_folder::spec::{FaultSpec, RunSpec};
 use serde_json::json;
 
 /// The factors of a run.
@@ -17,6 +17,8 @@ pub struct Factors {
     pub family: String,
     /// The fault in words, as in `delay 20ms (ramp:5s) and pause`; absent without a fault.
     pub fault: Option<String>,
+    /// Whether it has a fault other than a null fault, or an unknown one.
+    pub has_real_fault: bool,
     /// The first fault's severity, in the unit of its kind; absent for kinds without one.
     pub value: Option<f64>,
     /// What the members run: the version, and what the run asks of etcd; absent where it is not known.
@@ -61,6 +63,7 @@ impl Factors {
             family: family(label, spec.fault.as_ref()),
             // An unknown fault is not the same as none: such a run is no baseline.
             fault: if is_known { spec.faults_in_words() } else { Some("unknown fault".to_owned()) },
+            has_real_fault: !is_known || role(spec) == Role::Experiment,
             value: spec.fault.as_ref().and_then(|fault| fault.effect.severity()),
             etcd: etcd(manifest),
             role: match place {
@@ -109,8 +112,7 @@ impl Factors {
 
     /// Whether the run should show no effect: it is complete, and has no fault or a null fault.
     pub fn is_null(&self) -> bool {
-        let null = Effect::Null.to_string();
-        !self.is_failed && self.fault.as_deref().is_none_or(|fault| fault.split(" and ").all(|fault| fault == null))
+        !self.is_failed && !self.has_real_fault
     }
 
     /// Order for reading: experiments, controls, baselines; families by name, and within a family by the fault's value.
@@ -200,6 +202,8 @@ pub(crate) fn reading_order(a: &str, b: &str) -> Ordering {
 
 #[cfg(test)]
 mod tests {
+    use run_folder::spec::Effect;
+
     use run_folder::spec::Target;
 
     use super::*;

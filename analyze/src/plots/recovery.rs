@@ -231,30 +231,32 @@ fn split_panel(whole: &Panel, upper_y: (f64, f64), lower_y: (f64, f64)) -> (Pane
 fn captions(own: &[&RunRecovery<'_>]) -> Vec<String> {
     let (changed, steady): (Vec<&RunRecovery<'_>>, Vec<&RunRecovery<'_>>) =
         own.iter().partition(|run| run.run.has_changes());
-    let mut parts = Vec::new();
-    parts.extend((!steady.is_empty()).then(|| return_in_words(&steady)));
-    parts.extend((!changed.is_empty()).then(|| format!("{DAGGER} {}", return_in_words(&changed))));
     let runs = counted(own.len(), "run");
-    let long = parts.join(", ");
-    let short = long.replace("back after ", "").replace("back at once", "at once");
+    let [long, short] = [("back after ", "back at once"), ("", "at once")].map(|wording| {
+        let mut parts = Vec::new();
+        parts.extend((!steady.is_empty()).then(|| return_in_words(&steady, wording)));
+        parts.extend((!changed.is_empty()).then(|| format!("{DAGGER} {}", return_in_words(&changed, wording))));
+        parts.join(", ")
+    });
     vec![format!("{long}, {runs}"), format!("{short}, {runs}"), short, runs]
 }
 
-/// When throughput was back, of the runs in which it dipped.
-fn return_in_words(own: &[&RunRecovery<'_>]) -> String {
+/// When throughput was back, of the runs in which it dipped. `after` precedes a time, and `immediately` replaces one
+/// that is nearly 0.
+fn return_in_words(own: &[&RunRecovery<'_>], (after, immediately): (&str, &str)) -> String {
     let dipped: Vec<&&RunRecovery<'_>> = own.iter().filter(|run| run.dipped() || run.recovery_s().is_none()).collect();
     let mut seen: Vec<f64> = dipped.iter().filter_map(|run| run.recovery_s()).collect();
     seen.sort_by(f64::total_cmp);
     let back = match (seen.first(), seen.last()) {
         _ if dipped.is_empty() => return "no dip".to_owned(),
-        (_, Some(most)) if seen.len() == dipped.len() && *most < 0.05 => "back at once".to_owned(),
+        (_, Some(most)) if seen.len() == dipped.len() && *most < 0.05 => immediately.to_owned(),
         (Some(least), Some(most)) if seen.len() == dipped.len() && most - least < 0.05 => {
-            format!("back after {most:.1} s")
+            format!("{after}{most:.1} s")
         }
-        (Some(least), Some(most)) if seen.len() == dipped.len() => format!("back after {least:.1} to {most:.1} s"),
+        (Some(least), Some(most)) if seen.len() == dipped.len() => format!("{after}{least:.1} to {most:.1} s"),
         (Some(_), Some(_)) => format!("{} of {} came back", seen.len(), dipped.len()),
         _ => match dipped.iter().filter_map(|run| run.lower_bound_s()).reduce(f64::min) {
-            Some(bound_s) => format!("back after > {bound_s:.1} s"),
+            Some(bound_s) => format!("{after}> {bound_s:.1} s"),
             None => "did not come back".to_owned(),
         },
     };

@@ -230,6 +230,7 @@ mod tests {
         let fault = (label != "baseline").then(|| "delay 20ms".to_owned());
         let factors = Factors {
             is_failed: false,
+            has_real_fault: fault.is_some(),
             label: label.to_owned(),
             family: label.to_owned(),
             value: fault.as_ref().map(|_| 20.0),

@@ -5,20 +5,22 @@ use polars::prelude::PlIndexMap;
 use run_folder::in_words::beside_the_mix;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, FaultSpec, Pacing, Peer, WorkloadSpec};
-use run_folder::{FaultEvent, Manifest};
+use run_folder::{FaultEvent, Manifest, Status};
 
 use crate::load::Listed;
 use crate::load::imported;
 use crate::numbers::counted;
-use crate::tables::table_row::table_row;
+use crate::tables::table_row::{cells_by, table_row};
 use run_folder::phases::Phases;
+
+cells_by!(ToString::to_string, Status);
 
 table_row! {
     /// A run in the table of `analyze list`.
     pub struct RunRow {
         run: String, "text", "name of the run folder: the run's identity";
         label: String, "text", "the run's label; repeats share it";
-        status: String, "text", "running, finished, or failed: and the reason";
+        status: Status, "text", "running, finished, or failed: and the reason";
         started: Option<String>, "UTC", "wall-clock time of the run's time 0; null when it never came";
         duration_s: Option<f64>, "s", "end of the workload after time 0; null when it never came";
         fault: Option<String>, "text",
@@ -80,7 +82,7 @@ fn row(run: &Listed) -> RunRow {
     RunRow {
         run: run.run.clone(),
         label: run.label.clone(),
-        status: manifest.status.to_string(),
+        status: manifest.status.clone(),
         started: started(manifest),
         duration_s: Some(manifest.clock.workload_end_ns).filter(|&end_ns| end_ns > 0).map(|end_ns| end_ns as f64 / 1e9),
         fault: match manifest.knows("spec.fault") {
@@ -207,14 +209,12 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
         ("list", mix.list),
     ];
     let total: u64 = kinds.iter().map(|(_, weight)| u64::from(*weight)).sum();
-    let mut used: Vec<String> = kinds
-        .iter()
-        .filter(|(_, weight)| *weight > 0)
-        .map(|(kind, weight)| format!("{:.0} % {kind}", f64::from(*weight) * 100.0 / total as f64))
-        .collect();
-    if used.len() == 1 {
-        used[0] = used[0].replace("100 % ", "") + "s only";
-    }
+    let used: Vec<_> = kinds.into_iter().filter(|(_, weight)| *weight > 0).collect();
+    let shares = used.iter().map(|(kind, weight)| format!("{:.0} % {kind}", f64::from(*weight) * 100.0 / total as f64));
+    let used = match used[..] {
+        [(kind, _)] => format!("{kind}s only"),
+        _ => shares.collect::<Vec<_>>().join(", "),
+    };
     let asked = match &workload.attachment {
         Attachment::RoundRobin => "clients ask all members in turn".to_owned(),
         Attachment::Leader => "clients at the leader".to_owned(),
@@ -222,7 +222,7 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
         Attachment::HealthyFollower => "clients at a healthy follower".to_owned(),
         Attachment::Member(name) => format!("clients at {name}"),
     };
-    format!("{load}; {}; {asked}{}", used.join(", "), beside_the_mix(workload))
+    format!("{load}; {used}; {asked}{}", beside_the_mix(workload))
 }
 
 /// Returns why the load generator, not the cluster, was the limit of a run; `None` when it was not.

@@ -21,22 +21,28 @@ pub(crate) fn overall(rows: &[GateRow]) -> String {
     }
 }
 
-/// Returns a value with its unit, as in `12.35 ms`, `0.10 %` and `>= 5000 ms`.
-fn with_unit(value: f64, unit: Unit) -> String {
+/// Returns the number of a value as it is printed next to its unit.
+fn without_unit(value: f64, unit: Unit) -> String {
     match unit {
-        Unit::Share => format!("{} %", number(value * 100.0)),
+        Unit::Share => number(value * 100.0),
         Unit::Count | Unit::Events if value.fract() == 0.0 => format!("{value:.0}"),
-        Unit::Count | Unit::Events => number(value),
-        unit => format!("{} {}", number(value), unit.as_str()),
+        _ => number(value),
+    }
+}
+
+/// Returns a value with its unit, as in `12.35 ms` and `0.10 %`.
+fn with_unit(value: f64, unit: Unit) -> String {
+    let number = without_unit(value, unit);
+    match unit {
+        Unit::Share => format!("{number} %"),
+        Unit::Count | Unit::Events => number,
+        unit => format!("{number} {}", unit.as_str()),
     }
 }
 
 /// Returns an interval, as in `1.053..2715 ms`.
 fn between(low: f64, high: f64, unit: Unit) -> String {
-    let high = with_unit(high, unit);
-    let low = with_unit(low, unit);
-    let number = low.split(' ').next().unwrap_or_default();
-    format!("{number}..{high}")
+    format!("{}..{}", without_unit(low, unit), with_unit(high, unit))
 }
 
 /// The cells of the printed table.

@@ -1,6 +1,7 @@
 //! Prints the list of runs.
 
 use polars::prelude::*;
+use run_folder::Status;
 
 use crate::output::text::{Column as Shown, TextTable, or_missing};
 use crate::tables::runs::RunRow;
@@ -40,8 +41,9 @@ pub(crate) fn table(rows: &[RunRow], wide: bool) -> PolarsResult<TextTable> {
 
 /// The reason for a failure is a sentence; it is printed to standard error, with the run's name.
 fn status(row: &RunRow) -> String {
-    match row.status.split(':').next().unwrap_or_default() {
-        "finished" if row.imported.is_some() => "imported".to_owned(),
-        status => status.to_owned(),
+    match &row.status {
+        Status::Finished if row.imported.is_some() => "imported".to_owned(),
+        Status::Failed { .. } => "failed".to_owned(),
+        status => status.to_string(),
     }
 }

@@ -162,12 +162,15 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
 impl CrossingRow {
     /// Returns the crossing as `23.4 ms`, `< 10 ms` or `> 100 ms`.
     pub fn in_words(&self) -> String {
-        let outside = || {
+        self.without_unit().map_or(MISSING.to_owned(), |value| self.curve.with_unit(&value))
+    }
+
+    /// Returns the crossing as `23.4`, `< 10` or `> 100`.
+    pub(crate) fn without_unit(&self) -> Option<String> {
+        self.crossing.map(three_digits).or_else(|| {
             let (mark, value) = self.outside(self.crossing_side?)?;
-            Some(format!("{mark} {}", self.curve.with_unit(&value.to_string())))
-        };
-        let within = self.crossing.map(|at| self.curve.with_unit(&three_digits(at)));
-        within.or_else(outside).unwrap_or(MISSING.to_owned())
+            Some(format!("{mark} {value}"))
+        })
     }
 
     /// Returns the interval with its mark, as `12.5..38.0 `, `<10..17.0w` or, without one, `-`.

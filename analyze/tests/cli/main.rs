@@ -23,7 +23,9 @@ use insta::assert_snapshot;
 use parquet::arrow::ArrowWriter;
 use parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder;
 use parquet::file::properties::WriterProperties;
-use planted::{MS, S, analyze, analyze_in, lost, plant, plant_faults, plant_leaders, put, refusal, slow_middle, without_dir};
+use planted::{
+    MS, S, analyze, analyze_in, lost, plant, plant_faults, plant_leaders, put, refusal, slow_middle, without_dir,
+};
 use run_folder::operation::Outcome;
 use run_folder::synthetic::{self, Shape};
 use run_folder::{Manifest, RunFolder, Status, operation, reader};

@@ -47,6 +47,7 @@ pub(super) fn measured(
         run: format!("{cohort}_{run:02}_{label}"),
         factors: Factors {
             is_failed: false,
+            has_real_fault: !is_baseline,
             label: label.to_owned(),
             family: label.to_owned(),
             fault: (!is_baseline).then(|| "delay 20ms".to_owned()),

@@ -81,6 +81,7 @@ fn measured_of(planted: Planted, rows: &[Row]) -> Measured {
         run: planted.run.to_owned(),
         factors: Factors {
             is_failed: false,
+            has_real_fault: planted.fault.is_some_and(|fault| fault != "null fault"),
             label: planted.label.to_owned(),
             family: planted.label.replace(&digits, "#"),
             fault: planted.fault.map(str::to_owned),

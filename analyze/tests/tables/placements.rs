@@ -79,6 +79,7 @@ fn all(planted: &[Planted]) -> (Vec<Measured>, Vec<Placement>) {
         let cohort = format!("[\"sweep\",{{\"attachment\":\"{}\",\"rate\":200}},3,\"3.4\"]", planted.attachment);
         let factors = Factors {
             is_failed: false,
+            has_real_fault: planted.fault.is_some(),
             family: label.clone(),
             fault: planted.fault.as_ref().map(|fault| fault.effect.to_string()),
             value: planted.fault.as_ref().map(|_| 20.0),

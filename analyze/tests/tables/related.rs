@@ -24,6 +24,7 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Mea
     let digits: String = label.chars().filter(char::is_ascii_digit).collect();
     let factors = Factors {
         is_failed: false,
+        has_real_fault: true,
         label: label.to_owned(),
         family: label.replace(&digits, "#"),
         fault: Some("delay".to_owned()),
@@ -233,8 +234,13 @@ fn a_noise_floor_makes_nothing_agree() {
     let with_floor = |ms: i64| {
         let mut set = set("set", &[("delay10_mid", ms)], 3);
         let mut null = run("null0_mid", 0, 400, 0);
-        null.factors =
-            Factors { fault: Some("null fault".to_owned()), value: None, role: Role::Control, ..null.factors };
+        null.factors = Factors {
+            fault: Some("null fault".to_owned()),
+            has_real_fault: false,
+            value: None,
+            role: Role::Control,
+            ..null.factors
+        };
         set.measured.push(Measured { is_shown: false, ..null });
         set
     };

@@ -23,6 +23,7 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     let facts = RunInfo { run: name.clone(), label: label.clone(), ..facts(true) };
     let factors = Factors {
         is_failed: false,
+        has_real_fault: true,
         condition: label.clone(),
         label,
         family: "delay#_mid".to_owned(),

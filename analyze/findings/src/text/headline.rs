@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::list::{doubt, every_run, in_runs, is_listed, recorded};
 use super::numbers::{self, counted, factor, times};
-use super::{Subject, enumerate};
+use super::{Subject, enumerate, join};
 use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity};
 
 /// The most findings in a headline.
@@ -64,7 +64,7 @@ fn open_questions<'a>(findings: impl Iterator<Item = &'a Finding>) -> String {
     let open = findings.filter(|finding| is_listed(finding) && matches!(finding.answer, Answer::CannotTell { .. }));
     let quantities: BTreeSet<Quantity> = open.map(|finding| finding.quantity).collect();
     let titles: Vec<&str> = quantities.into_iter().map(Quantity::title).collect();
-    enumerate(&titles, 3).replace(" and ", " or ")
+    join(&titles, 3, "or")
 }
 
 /// Returns what happened as a clause; `None` for what was not measured, or is no harm.

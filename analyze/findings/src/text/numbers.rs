@@ -8,13 +8,18 @@ pub fn value(unit: Unit, value: f64) -> String {
 }
 
 fn with_digits(unit: Unit, value: f64, extra: usize) -> String {
+    let (number, name) = number_and_unit(unit, value, extra);
+    number + name
+}
+
+fn number_and_unit(unit: Unit, value: f64, extra: usize) -> (String, &'static str) {
     let (number, name) = match unit {
         Unit::Ms if value >= 995.0 => (value / 1e3, " s"),
         Unit::Ms => (value, " ms"),
         Unit::Share => (value * 100.0, " %"),
         Unit::PerS => (value, "/s"),
         Unit::Cores => (value, " cores"),
-        Unit::Count => return format!("{}", (value * 10.0).round() / 10.0),
+        Unit::Count => return (((value * 10.0).round() / 10.0).to_string(), ""),
     };
     let digits = match number {
         0.0 => 0,
@@ -24,7 +29,7 @@ fn with_digits(unit: Unit, value: f64, extra: usize) -> String {
         0.095.. => 1,
         _ => 2,
     } + extra;
-    format!("{number:.digits$}{name}")
+    (format!("{number:.digits$}"), name)
 }
 
 /// Formats a range, with its unit once and with enough digits to tell its ends apart.
@@ -33,12 +38,10 @@ pub fn range(unit: Unit, (low, high): (f64, f64)) -> String {
         return value(unit, low);
     }
     let extra = extra_digits(unit, (low, high));
-    let low = with_digits(unit, low, extra);
-    let high = with_digits(unit, high, extra);
-    match (low.split_once(' '), high.split_once(' ')) {
-        (Some((number, one)), Some((_, other))) if one == other => format!("{number} to {high}"),
-        _ => format!("{low} to {high}"),
-    }
+    let (low, low_name) = number_and_unit(unit, low, extra);
+    let (high, high_name) = number_and_unit(unit, high, extra);
+    let is_shared = low_name == high_name && unit != Unit::PerS;
+    format!("{low}{} to {high}{high_name}", if is_shared { "" } else { low_name })
 }
 
 /// Formats a value with the digits of its range, so that rounding cannot move it outside.

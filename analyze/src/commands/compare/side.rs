@@ -132,7 +132,8 @@ fn sweep_of_file(path: &Path, dir: &Path) -> Result<(PathBuf, String)> {
         let manifest = SweepManifest::read(results, id)?;
         return Ok((results.to_path_buf(), manifest.id));
     }
-    let plan = input::read_text(path, PLAN_MIB_MAX).map_err(|error| Error::nothing(format!("{shown}: cannot be read: {error}")))?;
+    let plan = input::read_text(path, PLAN_MIB_MAX)
+        .map_err(|error| Error::nothing(format!("{shown}: cannot be read: {error}")))?;
     let newest = SweepManifest::list(dir)?.into_iter().rev().find(|sweep| sweep.plan == plan);
     newest.map(|sweep| (dir.to_path_buf(), sweep.id)).ok_or_else(|| {
         Error::nothing(format!(

@@ -28,6 +28,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
     let table = latency::rows(&operations, &facts, latency::bin_ns(phases.end_ns(), bins(1))).expect("rows");
     let factors = Factors {
         is_failed: false,
+        has_real_fault: false,
         label: "x".to_owned(),
         family: "x".to_owned(),
         fault: None,

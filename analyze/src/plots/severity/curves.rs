@@ -162,12 +162,12 @@ impl Line<'_> {
         self.rows.iter().filter(|row| row.ratio.is_none() && row.runs_lost > 0).map(|row| row.fault_value)
     }
 
-    pub(super) fn zone_in_words(&self) -> String {
+    pub(super) fn zone_in_words(&self, separator: &str) -> String {
         let [begins, certain] = self.zone[..] else { return String::new() };
-        let (from, to) = (begins.in_words(), certain.in_words());
-        // The unit stands behind the second value.
-        let value = from.rsplit_once(' ').map_or(from.as_str(), |(value, _)| value);
-        if from == to { from } else { format!("{value} … {to}") }
+        if begins.without_unit() == certain.without_unit() {
+            return certain.in_words();
+        }
+        format!("{}{separator}{}", begins.without_unit().unwrap_or_else(|| begins.in_words()), certain.in_words())
     }
 
     pub(super) fn described(&self) -> String {

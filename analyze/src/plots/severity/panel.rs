@@ -300,9 +300,9 @@ impl Line<'_> {
         }
         self.mark(canvas, (panel.left() - 10.0, y), 3.0)?;
         let font = Font::new(10.5, INK);
-        let mut words = self.zone_in_words();
+        let mut words = self.zone_in_words(" … ");
         if text_width(&words, font) > NAMES {
-            words = words.replace(" … ", "…");
+            words = self.zone_in_words("…");
         }
         canvas.text((panel.right() + 6.0, y), Anchor::Left, font, &words)
     }

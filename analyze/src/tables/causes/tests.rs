@@ -69,6 +69,7 @@ pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) 
     let leadership = Leadership::of(status_replies::replies(&samples, 3, 30 * S).expect("replies"), 3);
     let factors = Factors {
         is_failed: false,
+        has_real_fault: fault.is_some(),
         label: run.to_owned(),
         family: run.to_owned(),
         fault: fault.map(str::to_owned),

@@ -30,6 +30,7 @@ fn facts(from_ns: i64) -> RunInfo {
 fn factors() -> Factors {
     Factors {
         is_failed: false,
+        has_real_fault: true,
         label: "planted".to_owned(),
         family: "planted".to_owned(),
         fault: Some("delay 20ms".to_owned()),
