@@ -15,6 +15,8 @@ mod number;
 mod operations;
 mod run;
 mod source;
+#[cfg(test)]
+mod tests;
 mod texts;
 mod window;
 mod write;

@@ -112,7 +112,45 @@ fn patterns(runs: &Spanned<Value>) -> Result<Arc<[Pattern]>, Mistake> {
 
 #[cfg(test)]
 mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
     use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            rng_seed: RngSeed::Fixed(41),
+            failure_persistence: None,
+            ..Default::default()
+        })]
+
+        #[test]
+        fn files_round_trip(
+            entries in vec(("[a-z #=ä\"]{0,8}", 0..1000, vec("[a-z][a-z0-9_*?]{0,8}", 1..3), any::<bool>()), 1..5),
+        ) {
+            let mut text = String::new();
+            let mut expected = Vec::new();
+            for (name, limit, labels, is_sure) in entries {
+                let condition = format!("p99 <= {limit}ms");
+                text += &format!("[[rule]]\nname = '{name}'\nrule = '{condition}'\nruns = {labels:?}\nsure = {is_sure}\n");
+                let runs = labels.iter().map(|label| label.parse().unwrap()).collect();
+                let of = if is_sure { Of::Label } else { Of::Run };
+                expected.push(Rule { name, runs, of, is_sure, ..condition.parse().unwrap() });
+            }
+            prop_assert_eq!(parse(&text).map_err(|mistake| mistake.problem), Ok(expected));
+        }
+
+        #[test]
+        fn any_file_is_valid_or_has_an_error_with_a_position(
+            text in r#"((\[\[rule\]\]|(rule|runs|of|sure|ä) ?= ?("p99 <= 5"|"run"|true|["'\[\]{}ä\\1]{0,4})|.{0,3})\r?\n?){0,6}"#,
+        ) {
+            match parse(&text) {
+                Ok(rules) => prop_assert!(!rules.is_empty()),
+                Err(Mistake { at, problem }) => prop_assert!(text.is_char_boundary(at.start) && !problem.is_empty()),
+            }
+        }
+    }
 
     fn problem(text: &str) -> String {
         match parse(text) {

@@ -36,7 +36,7 @@ pub(super) fn cross_check(
     if let Some(path) = source.file("throughput.csv") {
         match logs::throughput(&path)? {
             // The scripts count once a second, and never after the last put.
-            Some((sum, most)) if (sum..=sum + 2 * most).contains(&lines) => {}
+            Some((sum, most)) if sum <= lines && lines - sum <= 2 * most => {}
             Some((sum, _)) => notes.push(format!("throughput.csv: counts {sum} operations, latency.log has {lines}")),
             None => notes.push("throughput.csv: has lines that are not as in 0,100; it is not used".to_owned()),
         }

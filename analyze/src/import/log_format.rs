@@ -211,11 +211,8 @@ impl Form {
         let latency_ns = latency.ns(self.latency_unit).ok_or_else(impossible)?;
         let Some(time) = time else { return Ok(Answer { start_ns: 0, end_ns: latency_ns }) };
         let time_ns = time.ns(self.time_unit).ok_or_else(impossible)?;
-        let (start_ns, end_ns) = match self.is_end {
-            true => (time_ns.checked_sub(latency_ns), Some(time_ns)),
-            false => (Some(time_ns), time_ns.checked_add(latency_ns)),
-        };
-        let (Some(start_ns), Some(end_ns)) = (start_ns, end_ns) else { return Err(impossible()) };
+        let start_ns = if self.is_end { time_ns - latency_ns } else { time_ns };
+        let end_ns = start_ns + latency_ns;
         Ok(Answer { start_ns, end_ns })
     }
 

@@ -165,8 +165,6 @@ pub(super) fn in_seconds(ns: i64) -> f64 {
 mod tests {
     use std::fs;
 
-    use stats::bootstrap::Random;
-
     use super::*;
 
     const NS_PER_MS: i64 = 1_000_000;
@@ -201,71 +199,6 @@ mod tests {
         for text in ["time,took\n1,2\n", "GET /index.html 200\nGET /a 200\n", "2024-08-17 14:15:03 12\n"] {
             let error = latency_of(text, false).unwrap_err();
             assert!(error.contains("line 1 is no header that is known"), "{error}");
-        }
-    }
-
-    fn one_of<'a>(random: &mut Random, texts: &[&'a str]) -> &'a str {
-        texts[random.below(texts.len() as u64) as usize]
-    }
-
-    #[test]
-    fn points_come_back_however_they_are_delimited_quoted_and_ended() {
-        let mut random = Random::new(1);
-        for _ in 0..100 {
-            let mut end_ms = 1_000;
-            let answers = (0..=random.below(40)).map(|_| {
-                end_ms += 1 + random.below(50) as i64;
-                // Halves, so that decimals are in it and nothing is rounded.
-                let took_halves = 1 + random.below(500) as i64;
-                Answer { start_ns: end_ms * NS_PER_MS - took_halves * NS_PER_MS / 2, end_ns: end_ms * NS_PER_MS }
-            });
-            let answers: Vec<Answer> = answers.collect();
-            let (delimiter, end) = (one_of(&mut random, &[",", ";", "\t", ", "]), one_of(&mut random, &["\n", "\r\n"]));
-            let (quote, mark) = (one_of(&mut random, &["", "\""]), one_of(&mut random, &["", "\u{feff}"]));
-            let mut text = format!("{mark}{quote}end_ms{quote}{delimiter}{quote}latency_ms{quote}{end}");
-            for answer in &answers {
-                let took_ms = (answer.end_ns - answer.start_ns) as f64 / NS_PER_MS as f64;
-                let ended_ms = answer.end_ns / NS_PER_MS;
-                text += &format!("{quote}{ended_ms}{quote}{delimiter}{quote}{took_ms:.1}{quote}{end}");
-                text += one_of(&mut random, &["", "", "", end]);
-            }
-            let read = latency_of(&text, false).unwrap_or_else(|error| panic!("{error}: {text:?}"));
-            // They come back in the order in which they were sent.
-            let in_order = |mut answers: Vec<Answer>| {
-                answers.sort_unstable_by_key(|answer| (answer.start_ns, answer.end_ns));
-                answers
-            };
-            assert_eq!(in_order(read.answers), in_order(answers), "{text:?}");
-        }
-    }
-
-    #[test]
-    fn no_text_makes_the_parser_fail_in_another_way_than_by_an_error() {
-        let parts = [
-            "end_ms",
-            "latency_ms",
-            ",",
-            ";",
-            "\t",
-            "\n",
-            "\r",
-            "\"",
-            ".",
-            "-",
-            "e",
-            "9",
-            "17239950",
-            "\u{feff}",
-            "|",
-            " ",
-            "ä",
-        ];
-        let mut random = Random::new(2);
-        for _ in 0..500 {
-            let text: String = (0..random.below(60)).map(|_| one_of(&mut random, &parts)).collect();
-            for is_lenient in [false, true] {
-                let _ = latency_of(&text, is_lenient);
-            }
         }
     }
 

@@ -2,6 +2,8 @@
 
 const DIGITS_MAX: usize = 30;
 const EXPONENT_MAX: i32 = 30;
+/// Limit on times, so that their sums and differences cannot overflow. As an epoch time it is in the year 2116.
+pub(super) const NS_MAX: i64 = i64::MAX / 2;
 /// Numbers below this have at most six significant digits, which is too inexact for an epoch time.
 const ROUNDED_BELOW: i128 = 1_000_000;
 
@@ -36,7 +38,7 @@ impl Number {
         let digits = || whole.bytes().chain(decimals.bytes());
         let is_number = (1..=DIGITS_MAX).contains(&digits().count())
             && digits().all(|byte| byte.is_ascii_digit())
-            && power.abs() <= EXPONENT_MAX;
+            && (-EXPONENT_MAX..=EXPONENT_MAX).contains(&power);
         is_number.then(|| Self {
             digits: digits().fold(0, |sum, byte| sum * 10 + i128::from(byte - b'0')),
             exponent: power - decimals.len() as i32,
@@ -48,7 +50,7 @@ impl Number {
         let shift = self.exponent + unit.exponent();
         let factor = 10_i128.checked_pow(shift.unsigned_abs())?;
         let ns = if shift < 0 { self.digits / factor } else { self.digits.checked_mul(factor)? };
-        i64::try_from(ns).ok()
+        i64::try_from(ns).ok().filter(|ns| *ns <= NS_MAX)
     }
 
     /// Whether digits before the decimal point are missing: spreadsheets show a time as `1.72E+12`.
@@ -136,6 +138,8 @@ mod tests {
             ("1,5", None),
             ("nan", None),
             ("1e99", None),
+            ("1e-2147483648", None),
+            ("9223372036854", None),
             ("99999999999999999999", None),
         ] {
             let found = Number::read(text, PLAIN).and_then(|number| number.ns(Unit::Milliseconds));

@@ -235,7 +235,10 @@ fn spread(answers: &mut [Answer], texts: &Texts, log: &Path) -> String {
     let longest_ns = answers.iter().map(|answer| answer.end_ns).max().unwrap_or(0);
     let (elapsed_ns, how) = match elapsed_ns.filter(|ns| *ns < RUN_NS_MAX as f64) {
         Some(ns) => ((ns as i64).max(longest_ns), "the time that the run took"),
-        None => (answers.iter().map(|answer| answer.end_ns).sum(), "the sum of them, as if there was one client"),
+        None => (
+            answers.iter().map(|answer| answer.end_ns).fold(0, i64::saturating_add),
+            "the sum of them, as if there was one client",
+        ),
     };
     for (at, answer) in (0..).zip(answers.iter_mut()) {
         let room_ns = i128::from(elapsed_ns - answer.end_ns);

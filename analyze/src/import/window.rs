@@ -37,7 +37,7 @@ impl Window {
         let mut window = Self::default();
         let mut at_ns = metadata.seconds("inject_at").map(|number| since_zero(number, zero_unix_ns));
         if is_of_script && metadata.get("follower").is_some() {
-            at_ns = at_ns.map(|at_ns| at_ns + FOLLOWER_SCRIPT_LATER_NS);
+            at_ns = at_ns.map(|at_ns| at_ns.saturating_add(FOLLOWER_SCRIPT_LATER_NS));
             window.note = at_ns.map(|at_ns| {
                 format!(
                     "metadata.txt: the script sleeps for a second before it counts to inject_at_s, and then starts a container: its \

@@ -280,69 +280,94 @@ pub(in crate::gate) fn near<'a>(typed: &str, known: impl IntoIterator<Item = &'a
 
 #[cfg(test)]
 mod tests {
-    use stats::bootstrap::Random;
+    use proptest::prelude::*;
+    use proptest::sample::{Index, select};
+    use proptest::test_runner::RngSeed;
 
     use super::*;
 
-    fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
-        choices[random.below(choices.len() as u64) as usize]
+    /// Returns every name of a metric, with its source, column and unit.
+    fn all_metrics() -> Vec<(&'static str, Source, String, Unit)> {
+        let latencies = LATENCIES.map(|name| (name, Source::Summary, format!("response_{name}_ms"), Unit::Ms));
+        let others = METRICS.map(|(name, source, column, unit)| (name, source, column.to_owned(), unit));
+        let health = HEALTH_METRICS
+            .map(|(name, metric, unit)| (name, Source::Health(metric), format!("{name}{}", unit.suffix()), unit));
+        [&latencies[..], &others, &health].concat()
     }
 
-    /// Returns a valid rule and its meaning.
-    fn generate(random: &mut Random) -> (String, (Source, Phase, Op, Limit)) {
-        let (name, source, unit, has_phases) = match random.below(3) {
-            0 => (pick(random, &LATENCIES), Source::Summary, Unit::Ms, true),
-            1 => {
-                let (name, source, _, unit) = pick(random, &METRICS);
-                (name, source, unit, source != Source::Recovery)
-            }
-            _ => {
-                let (name, metric, unit) = pick(random, &HEALTH_METRICS);
-                (name, Source::Health(metric), unit, metric.has_phases())
-            }
-        };
-        let phase = if has_phases { pick(random, &PHASES) } else { Phase::All };
-        let prefix = if phase == Phase::All { String::new() } else { format!("{}.", phase.as_str()) };
-        let kind = if matches!(source, Source::Health(_)) { "" } else { pick(random, &["", "put.", "lease."]) };
-        let suffix = pick(random, &["", unit.suffix()]);
-        let op = pick(random, &Op::ALL);
-        let number = random.below(5) as f64 / 4.0;
-        let (limit_text, limit) = match (unit, phase, random.below(3)) {
-            (Unit::Ms, Phase::During, 0) => {
-                ("3 * before".to_owned(), Limit::Relative { factor: 3.0, to: Reference::Phase(Phase::Before) })
-            }
-            (Unit::Ms, _, 1) => (format!("{number}s"), Limit::Number(number * 1e3)),
-            (Unit::S, _, 1) => (format!("{number} min"), Limit::Number(number * 60.0)),
-            _ => (number.to_string(), Limit::Number(number)),
-        };
-        let space = pick(random, &["", " ", "  "]);
-        (format!("{prefix}{kind}{name}{suffix}{space}{}{space}{limit_text}", op.as_str()), (source, phase, op, limit))
-    }
-
-    #[test]
-    fn generated_rules_keep_their_meaning() {
-        let mut random = Random::new(1);
-        for _ in 0..3000 {
-            let (text, expected) = generate(&mut random);
-            let Condition { quantity, op, limit } = parse(&text);
-            assert_eq!((quantity.source, quantity.phase, op, limit), expected, "{text}");
+    prop_compose! {
+        /// A valid condition, and one of its spellings.
+        fn spelled_condition()(
+            (name, source, column, unit) in select(all_metrics()),
+            phase in select(&PHASES),
+            kind in prop::option::of(select(kinds().collect::<Vec<_>>())),
+            has_suffix: bool,
+            op in select(&Op::ALL),
+            quarters in 0..5_u8,
+            limit_form in 0..3,
+            space in " {0,2}",
+        ) -> (String, Condition) {
+            let (phase, kind) = match source {
+                Source::Health(metric) if metric.has_phases() => (phase, None),
+                Source::Health(_) => (Phase::All, None),
+                Source::Recovery => (Phase::All, kind.filter(|kind| *kind != "all")),
+                Source::Summary | Source::NotOkShare => (phase, kind),
+            };
+            let number = f64::from(quarters) / 4.0;
+            let (limit_text, limit) = match (unit, phase, limit_form) {
+                (Unit::Ms, Phase::During, 0) => {
+                    ("3 * before".to_owned(), Limit::Relative { factor: 3.0, to: Reference::Phase(Phase::Before) })
+                }
+                (Unit::Ms, _, 1) => (format!("{number}s"), Limit::Number(number * 1e3)),
+                (Unit::S, _, 1) => (format!("{number} min"), Limit::Number(number * 60.0)),
+                _ => (number.to_string(), Limit::Number(number)),
+            };
+            // A leading `all` is the phase, so the kind `all` needs a phase before it.
+            let phase_name = (phase != Phase::All || kind == Some("all")).then(|| phase.as_str());
+            let path = [phase_name, kind, Some(name)].into_iter().flatten().collect::<Vec<_>>().join(".");
+            let suffix = if has_suffix { unit.suffix() } else { "" };
+            let text = format!("{path}{suffix}{space}{}{space}{limit_text}", op.as_str());
+            (text, Condition { quantity: Quantity { source, column, unit, phase, kind }, op, limit })
         }
     }
 
-    #[test]
-    fn mutated_rules_are_valid_or_explained() {
-        let mut random = Random::new(2);
-        for _ in 0..3000 {
-            let (mut text, _) = generate(&mut random);
-            let start = random.below(text.len() as u64) as usize;
-            let end = text.len().min(start + random.below(4) as usize);
-            text.replace_range(start..end, pick(&mut random, &["", ".", "=", "<", "*", "-", "µ", "fsync.", "inf"]));
-            match text.parse::<Condition>().map(|condition| condition.limit) {
-                Ok(Limit::Number(number) | Limit::Relative { factor: number, .. }) => {
-                    assert!(number >= 0.0 && number.is_finite(), "{text}");
-                }
-                Err(problem) => assert!(problem.contains("; expected "), "{text}: {problem}"),
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            rng_seed: RngSeed::Fixed(41),
+            failure_persistence: None,
+            cases: 2000,
+            ..Default::default()
+        })]
+
+        #[test]
+        fn conditions_round_trip((text, condition) in spelled_condition()) {
+            prop_assert_eq!(text.parse(), Ok(condition));
+        }
+
+        #[test]
+        fn mutated_conditions_are_valid_or_explained(
+            (mut text, _) in spelled_condition(),
+            start: Index,
+            length in 0..4_usize,
+            insertion in select(&["", ".", "=", "<", "*", "-", "µ", "fsync.", "inf", "nan", "e999", "9e307min"]),
+        ) {
+            let start = start.index(text.len() + 1);
+            text.replace_range(start..text.len().min(start + length), insertion);
+            assert_valid_or_explained(&text);
+        }
+
+        #[test]
+        fn any_text_is_valid_or_explained(text in "(p99|.{0,8})(<=|==|>)?.{0,8}") {
+            assert_valid_or_explained(&text);
+        }
+    }
+
+    fn assert_valid_or_explained(text: &str) {
+        match text.parse::<Condition>().map(|condition| condition.limit) {
+            Ok(Limit::Number(number) | Limit::Relative { factor: number, .. }) => {
+                assert!(number >= 0.0 && number.is_finite(), "{text}");
             }
+            Err(problem) => assert!(problem.contains("; expected "), "{text}: {problem}"),
         }
     }
 
