@@ -6,6 +6,7 @@ use std::path::PathBuf;
 
 use end_to_end::recorded::{FIXTURE, Recorded};
 use end_to_end::{Workplace, run, workspace};
+use insta::assert_snapshot;
 use run_folder::RunFolder;
 use serde_json::Value;
 
@@ -69,14 +70,7 @@ fn numbers_are_those_of_the_files_and_what_they_are_is_said() {
     let place = Workplace::new();
     run(&mut place.analyze(&format!("import {}", fixtures().display()))).expect_code(0);
     let summary = run(&mut place.analyze("summary --pattern slow* --format json")).expect_code(0);
-    for expected in [
-        "response time is service time there",
-        "coordinated omission",
-        "as asked, not measured",
-        "half a second of guard",
-    ] {
-        assert!(summary.stderr.contains(expected), "{}", summary.stderr);
-    }
+    assert_snapshot!("caveats", summary.stderr);
     let rows: Vec<Value> = serde_json::from_str(&summary.stdout).expect("valid JSON");
     let phase = |phase: &str| rows.iter().find(|row| row["phase"] == phase).unwrap_or_else(|| panic!("no {phase}"));
     for (name, p50, unknown) in [("before", 2.0, 0), ("during", 22.0, 2), ("after", 2.0, 0)] {
@@ -164,15 +158,8 @@ fn what_cannot_be_used_is_refused_by_file_and_line() {
         let command = format!("import {} --dir results {options}", refused.join(name).display());
         run(&mut place.analyze(&command)).expect_code(code).stderr
     };
-    for (name, expected) in [
-        ("counts_only", "has no latency.log, so there are no operations to import"),
-        ("bad_line", "latency.log: line 3 has no latency in milliseconds"),
-        ("two_clocks", "anomaly.log: line 1 lies outside of the time of latency.log"),
-        ("empty", "holds no operation"),
-    ] {
-        let said = import(name, "", 1);
-        assert!(said.contains(expected), "{name}: {said}");
-    }
+    let errors = ["counts_only", "bad_line", "two_clocks", "empty"].map(|name| import(name, "", 1)).concat();
+    assert_snapshot!("refusals", errors.replace(&refused.display().to_string(), "DIR"));
     assert!(!place.path().join("results").exists(), "nothing was imported, so nothing was made");
     let said = import("bad_line", "--lenient", 0);
     assert!(said.contains("latency.log: 2 lines left out: line 3 has no latency"), "{said}");

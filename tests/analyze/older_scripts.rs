@@ -127,14 +127,7 @@ fn what_does_not_fit_together_is_said_or_refused() {
     fs::write(copy.join("benchmark.log"), "p50=55\nregion=eu\n").expect("written");
     let (rows, said) = imported(&place, &copy);
     assert_eq!(phase(&rows, "all").0, 985);
-    for expected in [
-        "summary.txt: says 52000 for p50_ms, latency.log has 55; the log counts",
-        "summary.txt: says 10000 for total_ops",
-        "benchmark.log: not used, because recordings have no such thing: region",
-    ] {
-        assert!(said.contains(expected), "{expected} in {said}");
-    }
-    assert!(!said.contains("benchmark.log: says"), "{said}");
+    insta::assert_snapshot!("contradictions", said);
 
     let other = place.path().join("other");
     fs::create_dir_all(&other).expect("a folder");

@@ -2,6 +2,8 @@
 
 use std::fs;
 
+use insta::assert_snapshot;
+
 use crate::planted::{MS, S, analyze, analyze_in, plant, plant_leaders, put, slow_middle};
 
 const TYPES: [&str; 4] = ["state-machine", "log-replication", "leader-election", "timeline"];
@@ -62,14 +64,7 @@ fn a_run_is_found_by_its_name_or_its_folder_and_else_the_nearest_are_named() {
     let by_name = ["diagram", "--type", "timeline", "--format", "ascii", "--run", "20270115_080000_delay20_mid"];
     let (code, out, err) = analyze_in(results.path(), &by_name);
     assert_eq!((code, err.as_str()), (0, ""));
-    for expected in [
-        "Election 1: etcd1 (term not known), then etcd2 (term not known).",
-        "No majority named a leader from 11.10 s to 12.00 s: 0.90 s.",
-        "The new leader came 2.00 s after the fault came into force.",
-    ] {
-        let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        assert!(words.contains(expected), "no {expected:?} in {out}");
-    }
+    assert_snapshot!("election", out);
     let by_folder =
         diagram(&["--type", "timeline", "--format", "ascii", "--run", folder.dir().to_str().expect("a path")]);
     assert_eq!(by_folder, (0, out, String::new()));
@@ -86,20 +81,13 @@ fn no_election_and_no_samples_are_said_plainly() {
     let calm = plant(results.path(), "calm", &operations, false, |_| {});
     let never = plant(results.path(), "never", &operations, false, |_| {});
     plant_leaders(&never, &[]);
-    for (folder, expected) in [
-        (&calm, ["No election: etcd1 in term 2 led all the time that was recorded.", "Fault: no fault."]),
-        (&never, ["No leader was seen in this run.", "No member was ever sampled"]),
-    ] {
+    for folder in [&calm, &never] {
         let run = folder.dir().to_str().expect("a path").to_owned();
         for name in TYPES {
             let (code, out, err) = diagram(&["--type", name, "--format", "ascii", "--run", &run]);
             assert_eq!((code, err.as_str()), (0, ""), "{name}");
             assert!(out.is_ascii() && out.lines().all(|line| line.len() <= 100), "{out}");
-            let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
-            assert!(words.contains(expected[1]), "{out}");
-            if ["leader-election", "timeline"].contains(&name) {
-                assert!(words.contains(expected[0]), "{out}");
-            }
+            assert_snapshot!(format!("{}_{name}", folder.label()), out);
         }
         let (code, svg, _) = diagram(&["--type", "timeline", "--format", "svg", "--run", &run]);
         assert_eq!(code, 0);
@@ -117,12 +105,7 @@ fn a_leader_that_is_lost_for_good_is_no_election() {
     for name in ["leader-election", "timeline"] {
         let (code, out, _) = diagram(&["--type", name, "--format", "ascii", "--run", run]);
         assert_eq!(code, 0);
-        let words = out.split_whitespace().collect::<Vec<_>>().join(" ");
-        for expected in
-            ["No leader to the end: etcd1", "from 11.00 s to 29.00 s: 18.00 s", "was the only leader that was seen"]
-        {
-            assert!(words.contains(expected), "no {expected:?} in {out}");
-        }
+        assert_snapshot!(format!("lost_{name}"), out);
     }
 }
 

@@ -290,15 +290,11 @@ fn several_outputs_in_one_go() {
         &["gate", &path("rules.toml"), "--markdown", &path("gate.md"), "--junit", &path("gate.xml")],
     );
     assert_eq!((code, err.as_str()), (4, ""));
-    assert!(out.starts_with("fail: 2 of 6 verdicts, 3 cannot tell\n"), "{out}");
-    assert!(out.contains("p|ts <fast>: during.put.p99 <= 5ms\n"), "{out}");
-    assert!(out.contains("fail: p|ts <fast>: 20270115_080500_delay20_mid: x4.400 the limit"), "{out}");
+    assert_snapshot!("table", out);
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
 
     let markdown = fs::read_to_string(file("gate.md")).expect("markdown");
-    assert!(markdown.starts_with("### Gate: fail: 2 of 6 verdicts, 3 cannot tell\n\n| verdict | rule |"), "{markdown}");
-    let first = markdown.lines().nth(4).expect("a row");
-    assert!(first.starts_with("| fail | p\\|ts &lt;fast&gt;: during.put.p99 &lt;= 5ms | 20270115\\_080500"), "{first}");
+    assert_snapshot!("markdown", markdown);
 
     let text = fs::read_to_string(file("gate.xml")).expect("XML");
     let xml = roxmltree::Document::parse(&text).expect("well-formed XML");
@@ -333,8 +329,7 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
         .expect("rules");
     let (code, out, err) = analyze_in(nowhere, &["gate", path]);
     assert_eq!((code, out.as_str()), (2, ""));
-    assert!(err.contains(&format!("{path}:5: rule \"durin.p99 <= 5ms\" has \"durin\"")), "{err}");
-    assert!(err.contains("did you mean during?"), "{err}");
+    assert_snapshot!("mistake_in_file", err.replace(path, "FILE"));
     for (args, expected) in [
         (&["gate"][..], "name a rules file (RULES.toml), or give rules with --rule"),
         (&["gate", "--rule", "p99 50"], "has no <=, <, >=, > or =="),

@@ -47,21 +47,8 @@ fn the_summary_for_people() {
     let results = results();
     let (code, out, err) = analyze_in(results.path(), &["summary", "--pattern", "delay*"]);
     assert_eq!((code, err.as_str()), (0, ""));
-    let expected = [
-        "                                                     service time     response time     of due",
-        "kind  phase     due  failed  unknown  unsent  ops/s    p50    p99    p50    p99    max     p99",
-        "",
-        "20270115_080500_delay20_mid",
-        "put   warm_up   100       0        0       0  100.0  2.000  2.000  2.000  2.000  2.000   2.000",
-        "put   before   1000       0        0       0  100.1  2.000  2.000  2.000  2.000  2.000   2.000",
-        "put   during   1002       1        1       1  100.0  22.00  22.00  22.00  22.00  22.00   22.00",
-        "put   after     999       0        0       0  99.95  2.000  2.000  2.000  2.000  2.000   2.000",
-        "put   edge        2       0        0       0      -  2.000  22.00  2.000  22.00  22.00   22.00",
-        "put   all      3003       1        1       1  100.0  2.000  22.00  2.000  22.00  22.00   22.00",
-    ];
-    assert_eq!(out.lines().take(10).collect::<Vec<_>>(), expected);
+    assert_snapshot!("summary", out);
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
-    assert!(out.contains("20270115_081000_delay20_mid"), "{out}");
 }
 
 #[test]
@@ -69,13 +56,7 @@ fn the_list_for_people() {
     let results = results();
     let (code, out, err) = analyze_in(results.path(), &["list"]);
     assert_eq!((code, err.as_str()), (0, ""));
-    let expected = "\
-run                          status    seconds  fault       on     role    from s   to s  clients at   operations
-20270115_080000_baseline     finished    30.00  -           -      -            -      -  round-robin        3000
-20270115_080500_delay20_mid  finished    30.00  delay 20ms  etcd1  leader   10.00  20.00  round-robin        3103
-20270115_081000_delay20_mid  finished    30.00  delay 20ms  etcd1  leader   10.00  20.00  round-robin        3103
-";
-    assert_eq!(out, expected);
+    assert_snapshot!("list", out);
 }
 
 #[test]
@@ -282,17 +263,13 @@ fn latency_is_drawn_with_its_outliers_and_the_unanswered() {
 #[test]
 fn what_cannot_be_found_is_said_with_what_is_near() {
     let results = results();
-    let (code, out, err) = analyze_in(results.path(), &["summary", "--pattern", "dealy20*"]);
-    assert_eq!((code, out.as_str()), (3, ""));
-    assert!(err.starts_with("error: --pattern \"dealy20*\" matches no label in "), "{err}");
-    assert!(err.contains("the nearest are delay20_mid, baseline"), "{err}");
-
-    let (code, _, err) = analyze_in(&results.path().join("nowhere"), &["list"]);
-    assert_eq!(code, 3);
-    assert!(err.contains("--dir") && err.contains("no such folder"), "{err}");
-    let (code, _, err) = analyze_in(tempfile::tempdir().expect("a folder").path(), &["plot"]);
-    assert_eq!(code, 3);
-    assert!(err.contains("holds no run"), "{err}");
+    let empty = tempfile::tempdir().expect("a folder");
+    let errors = [
+        refusal(results.path(), &["summary", "--pattern", "dealy20*"], 3),
+        refusal(&results.path().join("nowhere"), &["list"], 3),
+        refusal(empty.path(), &["plot"], 3),
+    ];
+    assert_snapshot!("nothing_found", errors.concat());
 }
 
 #[test]
@@ -326,11 +303,7 @@ fn unfinished_and_failed_runs_are_left_out_and_named() {
     let (code, out, err) = analyze_in(results.path(), &["summary", "--format", "csv"]);
     assert_eq!(code, 0);
     assert!(!out.contains("killed") && !out.contains("broken") && out.contains("baseline"), "{out}");
-    assert!(err.contains("note: 20270115_081500_killed: left out: unfinished"), "{err}");
-    assert!(err.contains("`recorder recover "), "{err}");
-    assert!(
-        err.contains("20270115_082000_broken: left out: failed: fault not confirmed; take it in with --include-failed")
-    );
+    assert_snapshot!("runs_left_out", without_dir(&err, results.path()));
 
     let (code, out, err) = analyze_in(results.path(), &["summary", "--include-failed", "--pattern", "broken"]);
     assert_eq!((code, err.as_str()), (0, ""));

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use insta::assert_snapshot;
 use run_folder::Manifest;
 use run_folder::manifest::Imported;
 use run_folder::spec::{Attachment, Scope};
@@ -74,9 +75,8 @@ fn clients_are_placed_by_whom_the_fault_hit() {
 
     let (code, out, err) = analyze_in(dir, &["placement"]);
     assert_eq!((code, err.as_str()), (0, ""));
-    let sentence =
-        "delay 20ms on the leader, all traffic: for clients at it response p50 grew 11.0 times as much as at a healthy";
-    assert!(out.contains(sentence) && out.lines().all(|line| line.chars().count() <= 120), "{out}");
+    assert_snapshot!("table", out);
+    assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
     let (code, wide, _) = analyze_in(dir, &["placement", "--wide"]);
     assert!(code == 0 && wide.contains("service_p99_ms_ratio"), "{wide}");
 }

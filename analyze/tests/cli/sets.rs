@@ -4,11 +4,12 @@ use std::fs;
 use std::path::Path;
 
 use chrono::{DateTime, TimeDelta};
+use insta::assert_snapshot;
 use run_folder::synthetic::SweepShape;
 use run_folder::{Label, Manifest, RunFolder, Status, SweepManifest};
 
 use crate::Picture;
-use crate::planted::{analyze_in, plant_sweep};
+use crate::planted::{analyze_in, plant_sweep, without_dir};
 
 const FIRST: &str = "20270115_080000_slow";
 const SECOND: &str = "20270116_080000_slow";
@@ -50,11 +51,7 @@ fn the_danger_zone_of_a_sweep() {
     let (code, out, err) = analyze_in(results.path(), &["severity"]);
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(is_narrow(&out), "{out}");
-    for part in
-        ["\ndelay#_full, at the leader, during/baseline\n", "\ndelay#_mid, at the leader, during/before\n", "100 ms"]
-    {
-        assert!(out.contains(part), "no {part:?} in {out}");
-    }
+    assert_snapshot!("severity", out);
     let (_, json, _) = analyze_in(results.path(), &["severity", "--format", "json", "--metric", "response_p50_ms"]);
     let rows: serde_json::Value = serde_json::from_str(&json).expect("json");
     let rows: Vec<_> = rows.as_array().expect("rows").iter().filter(|row| row["kind"] == "all").collect();
@@ -76,7 +73,8 @@ fn the_danger_zone_of_a_sweep() {
         assert!(low < at && at < high && (50.0..100.0).contains(&at), "{row}");
     }
     let (code, out, _) = analyze_in(results.path(), &["severity", "--crossings"]);
-    assert!(code == 0 && is_narrow(&out) && out.contains("begins: 10 % lost"), "{out}");
+    assert!(code == 0 && is_narrow(&out), "{out}");
+    assert_snapshot!("crossings", out);
 
     let (code, _, err) = analyze_in(results.path(), &["severity", "--begins", "60"]);
     assert!(code == 2 && err.contains("--begins 60 is not below --certain 50"), "{err}");
@@ -195,7 +193,7 @@ fn a_name_that_is_two_things() {
     let (code, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mid"]);
     assert_eq!(code, 0);
     assert!(out.contains("B: results folder "), "{out}");
-    assert!(err.contains("delay20_mid is taken for the results folder") && err.contains("'delay20_mi?'"), "{err}");
+    assert_snapshot!("ambiguous_name", without_dir(&err, results.path()));
     let (_, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mi?"]);
     assert!(out.contains("B: labels delay20_mi?, 3 runs") && !err.contains("is taken for"), "{out}{err}");
     assert!(err.contains("that a run agrees with itself says nothing"), "{err}");

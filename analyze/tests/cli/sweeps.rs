@@ -4,6 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use chrono::DateTime;
+use insta::assert_snapshot;
 use run_folder::manifest::{Generator, Role, SweepPlace};
 use run_folder::synthetic::{self, SweepShape};
 use run_folder::{FaultEvent, Manifest, Part, RunFolder};
@@ -73,14 +74,7 @@ fn effects_of_a_sweep_with_baselines_that_the_pattern_leaves_out() {
     let (code, out, err) = analyze_in(results.path(), &["delta", "--pattern", "delay*"]);
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
-    let labels: Vec<&str> =
-        out.lines().filter(|line| line.contains("during/")).filter_map(|line| line.split(' ').next()).collect();
-    let expected = [5, 10, 20, 50, 100];
-    let expected: Vec<String> =
-        ["full", "mid"].iter().flat_map(|kind| expected.map(|ms| format!("delay{ms}_{kind}"))).collect();
-    assert_eq!(labels, expected);
-    assert!(out.contains("\ndelay#_full\n") && out.contains("\ndelay#_mid\n"), "{out}");
-    assert!(!out.contains("no baseline") && out.contains("within the noise floor"), "{out}");
+    assert_snapshot!("delta", out);
 
     let (_, json, _) = analyze_in(results.path(), &["delta", "--pattern", "delay100_full", "--format", "json"]);
     let rows: serde_json::Value = serde_json::from_str(&json).expect("json");
