@@ -1,7 +1,8 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
-use end_to_end::recorded::{FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_6, NOTEBOOKS};
+use end_to_end::recorded::{FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, NOTEBOOKS, Recorded};
 use end_to_end::{Workplace, run, with_full_load};
+use serde_json::Value;
 
 #[test]
 fn recorded_sweeps_give_the_same_tables_from_a_bundle() {
@@ -65,6 +66,54 @@ fn a_recording_of_format_4_opens_whole() {
     }
     of("verdict");
     of("check");
+}
+
+#[test]
+fn a_recording_of_format_5_opens_whole() {
+    let place = Workplace::with_runs(FORMAT_5, &["hosts"]);
+    let recorded = Recorded::only_one_in(&place.results());
+    recorded.assert_consistent();
+    // The clocks of the hosts were one, two and three weeks ahead.
+    let days_ahead = recorded.manifest.cluster.hosts.iter().map(|host| (host.clock_ahead_ns as f64 / 86_400e9).round());
+    assert_eq!(days_ahead.collect::<Vec<_>>(), [7.0, 14.0, 21.0]);
+    assert!(recorded.faults[0].clock_error_us.is_some(), "{:?}", recorded.faults);
+    let bundle = end_to_end::workspace().join(FORMAT_5);
+    for table in ["list", "summary", "throughput", "delta", "recovery", "detection", "samples", "verdict", "check"] {
+        let rows = place.table(&format!("{table} --dir {}", bundle.display()));
+        assert!(!rows.is_empty(), "{table}");
+    }
+}
+
+#[test]
+fn every_format_has_a_fixture_whose_manifest_is_read_without_loss() {
+    let fixtures = [
+        (FORMAT_1, "baseline"),
+        (FIXTURE, "killed"),
+        (FORMAT_3, "care"),
+        (FORMAT_4, "held"),
+        (FORMAT_5, "hosts"),
+        (FORMAT_6, "balanced"),
+    ];
+    assert_eq!(fixtures.len() as u32, run_folder::FORMAT_VERSION);
+    for (version, (bundle, label)) in (1..).zip(fixtures) {
+        let place = Workplace::with_runs(bundle, &[label]);
+        let Recorded { folder, manifest, .. } = Recorded::only_one_in(&place.results());
+        assert_eq!(manifest.format_version, version);
+        let stored = std::fs::read(folder.manifest_json()).expect("a manifest");
+        let stored = serde_json::from_slice(&stored).expect("JSON");
+        assert_keeps_keys(&stored, &serde_json::to_value(manifest).expect("JSON"), bundle);
+    }
+}
+
+/// Checks that `written` has all keys of `stored`. This covers keys that a sandbox never writes, such as those of hosts.
+fn assert_keeps_keys(stored: &Value, written: &Value, path: &str) {
+    for (key, value) in stored.as_object().into_iter().flatten() {
+        let path = format!("{path}.{key}");
+        assert_keeps_keys(value, written.get(key).unwrap_or_else(|| panic!("{path} is lost")), &path);
+    }
+    for (index, value) in stored.as_array().into_iter().flatten().enumerate() {
+        assert_keeps_keys(value, &written[index], path);
+    }
 }
 
 #[test]

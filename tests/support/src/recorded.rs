@@ -27,6 +27,9 @@ pub const FORMAT_3: &str = "tests/fixtures/format3.tar.zst";
 /// A run of the fourth version, with a lock, a watch, lists, repeated requests and a replaced member.
 pub const FORMAT_4: &str = "tests/fixtures/format4.tar.zst";
 
+/// A run of the fifth version, with members on three hosts and a paused follower.
+pub const FORMAT_5: &str = "tests/fixtures/format5.tar.zst";
+
 /// A run of the sixth version, through a grpc-proxy in front of three members.
 pub const FORMAT_6: &str = "tests/fixtures/format6.tar.zst";
 
