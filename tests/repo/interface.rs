@@ -5,7 +5,7 @@
 
 use std::process::Command;
 
-use end_to_end::{beside_others, binaries, run, skip, workspace};
+use end_to_end::{binaries, run, skip, workspace};
 
 fn check(lists: &[&str]) {
     let programs = binaries().recorder.parent().expect("a program is in a folder");
@@ -39,13 +39,11 @@ fn json_keys_of_bundles_are_still_there() {
 
 #[test]
 fn json_keys_are_still_there() {
-    let _turn = beside_others();
     check(&["json"]);
 }
 
 #[test]
 #[ignore = "make test-all"]
 fn json_keys_of_tune_are_still_there() {
-    let _turn = beside_others();
     check(&["tune"]);
 }
