@@ -202,9 +202,7 @@ pub(crate) fn reading_order(a: &str, b: &str) -> Ordering {
 
 #[cfg(test)]
 mod tests {
-    use run_folder::spec::Effect;
-
-    use run_folder::spec::Target;
+    use run_folder::spec::{Effect, Target};
 
     use super::*;
 
