@@ -8,14 +8,16 @@ use etcd_client::{ResponseHeader, StatusResponse};
 use run_folder::Sample;
 use run_folder::leaders::outside_name;
 use run_folder::sample::metric;
+use tracing::{debug, trace};
 
 use super::{METRICS_INTERVAL, metrics_page, ticks};
 use crate::cluster::member_index::MemberIndex;
-use crate::cluster::metrics::{self, MetricsSource};
-use crate::cluster::{self, Cluster, Member, client};
+use crate::cluster::{Cluster, Member};
+use crate::discovery::metrics::{self, MetricsSource};
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
 use crate::system::lock;
+use crate::transport::client;
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(100);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
@@ -49,7 +51,7 @@ impl MemberSampler {
     }
 
     pub(super) async fn sample_status(self, endpoint: usize, member: Member) {
-        let mut client = match cluster::client(member.location.sockets(), member.own_address).await {
+        let mut client = match client(member.location.sockets(), member.own_address).await {
             Ok(client) => client,
             Err(error) => {
                 return lock(&self.coverage).failures.push(format!("{} was not sampled: {error}", member.name));
@@ -62,7 +64,7 @@ impl MemberSampler {
             let start_ns = self.clock.now_ns();
             let response = client::status(&mut client, STATUS_TIMEOUT).await;
             let time_ns = self.clock.now_ns();
-            let Ok(status) = response else {
+            let Ok(status) = response.inspect_err(|problem| trace!(member = member.name, problem, "no status")) else {
                 self.record(time_ns, endpoint, &[(metric::STATUS_FAILED, 1.0)]);
                 continue;
             };
@@ -93,6 +95,7 @@ impl MemberSampler {
             let page = match source.fetch(METRICS_TIMEOUT).await {
                 Ok(page) => page,
                 Err(problem) => {
+                    debug!(endpoint = source.endpoint, problem, "no metrics");
                     lock(&self.coverage).scrape_problems.insert(problem);
                     continue;
                 }
