@@ -9,29 +9,18 @@ use std::io::{self, IsTerminal};
 use std::net::SocketAddr;
 use std::sync::{Arc, OnceLock};
 
-use tokio::net::{TcpStream, UnixStream};
 use tokio_util::either::Either;
 
 use self::tls::Tls;
+pub use self::tls::{Protocol, Socket, TlsProblem};
 use self::user::User;
 use crate::system::access_options::{AccessOptions, Secret};
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 use crate::system::{etcd_flags, terminal};
 
-/// A connection to a member, below TLS.
-pub type Socket = Either<TcpStream, UnixStream>;
 /// A connection to a member.
 pub type Stream = Either<Socket, tls::Stream>;
-
-/// Protocol of a connection, which TLS negotiates.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Protocol {
-    /// HTTP/2, for gRPC.
-    Grpc,
-    /// HTTP/1.1, for metrics.
-    Http,
-}
 
 /// The user of clusters that the recorder starts. etcd requires that there is one with this name, and a role too.
 pub const OWN_USER: &str = "root";
@@ -164,14 +153,4 @@ impl Access {
     pub(crate) fn user(&self) -> Option<&Arc<User>> {
         self.user.as_ref()
     }
-}
-
-/// Whether a problem with TLS may pass by itself.
-pub fn may_pass(problem: &str) -> bool {
-    problem == tls::CLOSED
-}
-
-/// Returns why TLS failed, if that is the cause of an error.
-pub fn tls_problem(error: &io::Error) -> Option<String> {
-    error.get_ref()?.downcast_ref().map(tls::problem)
 }

@@ -52,7 +52,7 @@ pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> 
         Err(problem) => {
             return Err(match refusal::user_problem(&problem) {
                 Some(advice) => format!("{advice} ({problem})"),
-                None => refusal::tls_problem(sockets, address).await.unwrap_or(problem),
+                None => refusal::tls_problem(sockets, address).await.map_or(problem, |tls| tls.to_string()),
             });
         }
     };
@@ -77,4 +77,10 @@ pub async fn ask_by_any(sockets: &Sockets, addresses: impl Iterator<Item: Into<A
         answer = next;
     }
     answer
+}
+
+/// Returns the number of voting members; `None` if no member lists them.
+pub fn count_voters<'a>(answers: impl Iterator<Item = &'a Answer>) -> Option<usize> {
+    let lists = answers.filter_map(|answer| answer.list.as_ref());
+    lists.map(|list| list.members().iter().filter(|member| !member.is_learner()).count()).max()
 }

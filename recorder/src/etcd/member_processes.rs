@@ -6,8 +6,10 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Instant;
 
 use nix::sys::signal::Signal;
+use tracing::debug;
 
 use super::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
+use super::problem::Problem;
 use super::process::Process;
 use crate::faults::fault_process::FaultProcess;
 use crate::system::error::{Error, Result};
@@ -17,7 +19,7 @@ const END_POLL: std::time::Duration = std::time::Duration::from_millis(10);
 
 /// Members' processes, by index. Dropping the value ends them.
 #[derive(Debug)]
-pub(crate) struct MemberProcesses {
+pub struct MemberProcesses {
     processes: Mutex<Vec<Process>>,
     /// Members whose end is expected.
     expected_ends: Mutex<HashSet<usize>>,
@@ -69,7 +71,7 @@ impl MemberProcesses {
     }
 
     /// Returns the condition of each member's process, and why it cannot answer where the process is the cause.
-    pub(crate) fn states(&self) -> Vec<(Condition, Option<String>)> {
+    pub fn states(&self) -> Vec<(Condition, Option<Problem>)> {
         self.all().iter_mut().map(Process::state).collect()
     }
 
@@ -82,6 +84,7 @@ impl MemberProcesses {
             let mut processes = self.all();
             let process = &mut processes[member];
             let condition = process.condition();
+            debug!(member = %process.name, %action, ?condition, "acting on a member");
             action.check(&process.name, condition)?;
             let begun = match (action, condition) {
                 (MemberAction::Kill, _) => process.kill(),

@@ -10,16 +10,18 @@ use std::sync::atomic::{AtomicBool, AtomicI32, AtomicI64, AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use futures_util::future::BoxFuture;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::oneshot;
+use tracing::debug;
 
 use super::clock::HostClock;
-use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request};
+use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request, Start};
 use super::route::{self, Route};
 use super::ssh::{Program, RemoteProcess, Ssh};
 use crate::docker::logs;
-use crate::etcd::action::ACTION_TIMEOUT;
+use crate::etcd::action::{ACTION_TIMEOUT, ForcedKill, MemberAction};
 use crate::faults::connections::Connection as TcpConnection;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::protocol as fault;
@@ -28,6 +30,7 @@ use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 use crate::system::messages::Connection;
+use crate::transport::sockets::RemoteObserver;
 
 /// Interval between two questions for the host's time.
 const STATE_INTERVAL: Duration = Duration::from_millis(200);
@@ -45,15 +48,15 @@ const LOST: &str = "the connection to its host is lost; what is there ends by it
 pub struct Host {
     /// As it was typed.
     pub name: String,
-    pub(crate) route: Route,
+    route: Route,
     /// The folder for its member's data.
     pub(crate) data: PathBuf,
     /// Facts about it.
     pub facts: HostFacts,
     /// Process id of its member; 0 before the start.
-    pub(crate) member: AtomicI32,
+    member: AtomicI32,
     /// Whether the member's end is expected.
-    pub(crate) expects_end: AtomicBool,
+    expects_end: AtomicBool,
     link: Arc<Link>,
     /// Kept because its end closes the connection.
     _process: Option<RemoteProcess>,
@@ -73,10 +76,19 @@ struct Link {
     wall_ahead_ns: AtomicI64,
     received_ns: AtomicI64,
     /// How the member or the connection ended.
-    ended: Mutex<Option<String>>,
+    ended: Mutex<Option<End>>,
     /// States with a lower number are those before the last action on the member.
     acted: AtomicU32,
     is_over: AtomicBool,
+}
+
+/// Why a host no longer serves a run.
+#[derive(Debug, thiserror::Error)]
+enum End {
+    #[error("{0}")]
+    MemberExited(String),
+    #[error("{LOST}")]
+    ConnectionLost,
 }
 
 /// What waits for the host's messages of a conversation.
@@ -151,7 +163,11 @@ impl Host {
             is_over: AtomicBool::default(),
         });
         let (reading, asking) = (link.clone(), link.clone());
-        thread("host-answers", move || reading.read(lines))?;
+        let host_name = name.to_owned();
+        thread("host-answers", move || {
+            reading.read(lines);
+            debug!(host = host_name, "connection to the host closed");
+        })?;
         thread("host-state", move || asking.ask_for_time())?;
         let host = Self {
             name: name.to_owned(),
@@ -171,12 +187,43 @@ impl Host {
         Ok(host)
     }
 
+    /// Starts the host's member.
+    pub(crate) async fn start_member(&self, name: &str, flags: Vec<String>, is_supervised: bool) -> Result<()> {
+        let start = Start { name: name.to_owned(), program: self.route.etcd.clone(), flags, is_supervised };
+        self.member.store(self.ask(&Request::Start(start)).await?, Ordering::Relaxed);
+        debug!(member = name, host = %self.name, pid = self.process_id(), "member started");
+        Ok(())
+    }
+
+    /// Performs an action on the member, and returns why a restart had to kill it, if it had to.
+    pub(crate) async fn act(&self, action: MemberAction) -> Result<Option<ForcedKill>> {
+        debug!(host = %self.name, %action, "acting on a member");
+        let (process_id, killed) = self.ask(&Request::Act(action)).await?;
+        self.member.store(process_id, Ordering::Relaxed);
+        Ok(killed)
+    }
+
+    /// Returns the member's process id on the host.
+    pub(crate) fn process_id(&self) -> i32 {
+        self.member.load(Ordering::Relaxed)
+    }
+
+    /// Sets whether the member's exit is expected.
+    pub(crate) fn expect_ended(&self, expected: bool) {
+        self.expects_end.store(expected, Ordering::Relaxed);
+    }
+
+    /// Returns the address on this machine that SSH forwards to the member.
+    pub(crate) fn forwarded_address(&self) -> SocketAddr {
+        self.route.forwarded
+    }
+
     /// Fails when the member has ended unexpectedly, or the connection.
     pub(crate) fn check(&self) -> Result<()> {
         if self.expects_end.load(Ordering::Relaxed) {
             return Ok(());
         }
-        lock(&self.link.ended).as_ref().map_or(Ok(()), |ended| Err(self.failed(ended)))
+        lock(&self.link.ended).as_ref().map_or(Ok(()), |ended| Err(self.failed(&ended.to_string())))
     }
 
     /// The host's monotonic clock.
@@ -190,7 +237,7 @@ impl Host {
     }
 
     /// Sends a request and waits for its answer.
-    pub(crate) async fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T> {
+    async fn ask<T: DeserializeOwned>(&self, request: &Request) -> Result<T> {
         let (sender, answer) = oneshot::channel();
         self.link.begin(Waiting::Answer(sender), request);
         let timeout = if matches!(request, Request::Act(_)) { ACTION_TIMEOUT } else { ANSWER_TIMEOUT };
@@ -202,13 +249,22 @@ impl Host {
         let answer: Answer<T> = serde_json::from_value(answer).map_err(|error| self.failed(&error.to_string()))?;
         if matches!(request, Request::Act(_)) {
             self.link.acted.store(self.link.next.load(Ordering::Relaxed), Ordering::Relaxed);
-            lock(&self.link.ended).take_if(|ended| ended != LOST);
+            lock(&self.link.ended).take_if(|ended| matches!(ended, End::MemberExited(_)));
         }
         answer.map_err(|problem| self.failed(&problem))
     }
 
-    /// Starts a fault process on the host, or connects to the supervisor of the member's fsync calls.
-    pub(crate) fn fault_process(&self, request: &Request) -> Result<FaultProcess> {
+    /// Starts a fault process on the host.
+    pub(crate) fn fault_process(&self) -> Result<FaultProcess> {
+        self.relay_faults(&Request::FaultProcess)
+    }
+
+    /// Connects to the supervisor of the member's fsync calls.
+    pub(crate) fn disk(&self) -> Result<FaultProcess> {
+        self.relay_faults(&Request::Disk)
+    }
+
+    fn relay_faults(&self, request: &Request) -> Result<FaultProcess> {
         let failed = |error: io::Error| self.failed(&format!("no fault process: {error}"));
         let (ours, theirs) = Connection::pair().map_err(failed)?;
         let theirs = Arc::new(theirs);
@@ -221,19 +277,6 @@ impl Host {
             link.send(number, None);
         })?;
         Ok(FaultProcess::connected(ours))
-    }
-
-    /// Measures from the host how long connecting takes. Returns the start by this machine's clock, and the microseconds.
-    pub async fn time_connect(&self, address: SocketAddr, timeout: Duration) -> io::Result<(i64, Option<f64>)> {
-        let request = Request::Connect { address, timeout_ms: timeout.as_millis() as u64 };
-        let connected: Connected = self.ask(&request).await.map_err(io::Error::other)?;
-        Ok((self.link.clock.to_ours(connected.start_ns), connected.took_us))
-    }
-
-    /// Lists the host's TCP connections, with the time after that by this machine's clock.
-    pub async fn connections(&self) -> io::Result<(i64, Vec<TcpConnection>)> {
-        let (time_ns, found) = self.ask(&Request::Connections).await.map_err(io::Error::other)?;
-        Ok((self.link.clock.to_ours(time_ns), found))
     }
 
     /// Its address for other members and for clients.
@@ -260,6 +303,23 @@ impl Host {
 
     fn failed(&self, problem: &str) -> Error {
         Error::run(format!("{}: {problem}", self.name))
+    }
+}
+
+impl RemoteObserver for Host {
+    fn connections(&self) -> BoxFuture<'_, io::Result<(i64, Vec<TcpConnection>)>> {
+        Box::pin(async {
+            let (time_ns, found) = self.ask(&Request::Connections).await.map_err(io::Error::other)?;
+            Ok((self.link.clock.to_ours(time_ns), found))
+        })
+    }
+
+    fn time_connect(&self, address: SocketAddr, timeout: Duration) -> BoxFuture<'_, io::Result<(i64, Option<f64>)>> {
+        Box::pin(async move {
+            let request = Request::Connect { address, timeout_ms: timeout.as_millis() as u64 };
+            let connected: Connected = self.ask(&request).await.map_err(io::Error::other)?;
+            Ok((self.link.clock.to_ours(connected.start_ns), connected.took_us))
+        })
     }
 }
 
@@ -291,7 +351,7 @@ impl Link {
             self.received_ns.store(received_ns, Ordering::Relaxed);
             self.take_in(line, received_ns);
         }
-        lock(&self.ended).get_or_insert_with(|| LOST.to_owned());
+        lock(&self.ended).get_or_insert(End::ConnectionLost);
         // Dropping the senders ends the waiting for answers.
         for waiting in lock(&self.conversations).take().unwrap_or_default().into_values() {
             if let Waiting::Fault(connection) = waiting {
@@ -319,7 +379,7 @@ impl Link {
                 let wall_ahead_ns = apart_ns + self.clock.offset(received_ns).ahead_ns;
                 self.wall_ahead_ns.store(wall_ahead_ns, Ordering::Relaxed);
                 if line.number >= self.acted.load(Ordering::Relaxed) {
-                    *lock(&self.ended) = state.ended;
+                    *lock(&self.ended) = state.ended.map(End::MemberExited);
                 }
             }
             (Some(Waiting::Fault(connection)), Some(message)) => {

@@ -9,9 +9,9 @@ use serde::Serialize;
 use crate::access::Access;
 use crate::cli::cluster_test::{TestCommand, parse_node_count};
 use crate::cli::up::{KeptKind, UpCommand, UpKind};
-use crate::cluster::endpoints::count_voters;
 use crate::commands::{block_on, up};
 use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use crate::discovery::query::count_voters;
 use crate::discovery::survey::Survey;
 use crate::docker::clusters;
 use crate::system::address::Address;
@@ -160,7 +160,12 @@ impl Node {
     fn running(row: MemberStatusRow, access: &Access) -> Self {
         let address = row.reachable_at();
         let endpoint = address.map(|address| access.url(as_typed(address), address.into()));
-        Self { name: row.member, endpoint, address: address.map(Address::Tcp), problem: row.problem }
+        Self {
+            name: row.member,
+            endpoint,
+            address: address.map(Address::Tcp),
+            problem: row.problem.map(|problem| problem.to_string()),
+        }
     }
 }
 

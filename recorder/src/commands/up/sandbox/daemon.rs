@@ -14,7 +14,7 @@ use run_folder::spec::Backend;
 use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 
-use super::protocol::{self, Request, respond};
+use super::protocol::{self, Request, StatusResponse, respond};
 use super::state::{State, StateFolder};
 use super::{listeners, start};
 use crate::cluster::{Cluster, Member};
@@ -22,6 +22,7 @@ use crate::commands::block_on;
 use crate::discovery::member_status::{self, ClusterStatus, MemberStatusRow};
 use crate::etcd;
 use crate::etcd::action::{Condition, ForcedKill, MemberAction};
+use crate::etcd::member_processes::MemberProcesses;
 use crate::system::error::{Error, Result};
 use crate::system::messages::{self, Connection, Listener};
 use crate::system::signals::{self, first_signal};
@@ -98,7 +99,7 @@ impl Served {
     async fn answer(self, command: Connection) {
         let Some(request) = protocol::request(&command).await else { return };
         match request {
-            Request::Status => respond(&command, Ok(self.status().await), &[]),
+            Request::Status => respond(&command, Ok(StatusResponse::from(self.status().await)), &[]),
             Request::Place { at } => match self.namespaces(&at).await {
                 Ok(files) => {
                     let endpoints: Vec<_> = self.cluster.members.iter().map(Member::client_url).collect();
@@ -120,34 +121,33 @@ impl Served {
 
     async fn act(&self, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
         let known = self.cluster.members.iter().position(|known| known.name == member);
-        self.cluster.act(known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?, action).await
+        let index = known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?;
+        self.cluster.platform.act(index, action).await
     }
 
     async fn status(&self) -> ClusterStatus {
         let time = chrono::Utc::now();
-        let states = self.cluster.states().unwrap_or_default();
+        let states = self.cluster.platform.child_processes().map(MemberProcesses::states).unwrap_or_default();
         // Each from its own namespace, which no fault affects. Members that cannot answer are not awaited.
         let answers = join_all(self.cluster.members.iter().enumerate().map(async |(at, member)| {
             if states.get(at).is_some_and(|(condition, _)| *condition != Condition::Running) {
                 return Err("it cannot answer".to_owned());
             }
-            let (sockets, address) = (member.location.sockets().clone(), member.own_address);
-            let answer =
-                member.location.run(async move { crate::discovery::query::ask(&sockets, address).await }).await;
-            answer.unwrap_or_else(|error| Err(error.to_string()))
+            member.ask().await
         }));
         let answers = answers.await;
         // A member may have ended meanwhile.
-        let states = self.cluster.states().unwrap_or_default();
+        let states = self.cluster.platform.child_processes().map(MemberProcesses::states).unwrap_or_default();
         let rows = self.cluster.members.iter().zip(answers).enumerate().map(|(at, (member, answer))| {
             let (condition, cause) = states.get(at).cloned().map_or((None, None), |(is, cause)| (Some(is), cause));
-            // The known cause is more useful than a missing answer.
-            let answer = answer.map_err(|problem| cause.unwrap_or(problem));
+            let row = MemberStatusRow::from_answer(&member.name, member.client_address, answer);
             MemberStatusRow {
                 listener: self.state.members.get(at).map(|listener| listener.address.to_string()),
                 condition,
                 member_id: Some(member_status::hexadecimal(member.id.get())),
-                ..MemberStatusRow::from_answer(&member.name, member.client_address, answer)
+                // The known cause is more useful than a missing answer.
+                problem: cause.filter(|_| !row.answers()).or_else(|| row.problem.clone()),
+                ..row
             }
         });
         ClusterStatus::new(time, Backend::Sandbox, self.state.to_string(), rows.collect(), &BTreeMap::new())
