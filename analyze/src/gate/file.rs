@@ -1,14 +1,19 @@
 //! Reads rules files: TOML with rules, and defaults for all of them. Every error names its line.
 
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::Path;
+use std::sync::Arc;
 
+use run_folder::input;
 use serde::Deserialize;
 use toml::{Spanned, Value};
 
-use super::rule::{Of, Rule, near};
+use super::rule::{Of, RULES_MAX, Rule, near};
 use crate::load::Pattern;
 use crate::{Error, Result};
+
+const FILE_MIB_MAX: u64 = 1;
 
 /// The structure of the file. What stands above the rules holds for those that say nothing else.
 #[derive(Deserialize)]
@@ -43,8 +48,10 @@ fn mistake(at: Range<usize>, problem: impl Into<String>) -> Mistake {
 }
 
 pub(crate) fn read(path: &Path) -> Result<Vec<Rule>> {
-    let text = std::fs::read_to_string(path)
-        .map_err(|error| Error::usage(format!("{}: cannot read the rules: {error}", path.display())))?;
+    let text = input::read_text(path, FILE_MIB_MAX).map_err(|error| {
+        let hint = if error.kind() == ErrorKind::FileTooLarge { "; check the path, or split the file" } else { "" };
+        Error::usage(format!("{}: cannot read the rules: {error}{hint}", path.display()))
+    })?;
     parse(&text).map_err(|Mistake { at, problem }| {
         let line = text[..at.start.min(text.len())].matches('\n').count() + 1;
         Error::usage(format!("{}:{line}: {problem}", path.display()))
@@ -62,6 +69,10 @@ fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
     })?;
     if file.rule.is_empty() {
         return Err(mistake(0..0, "holds no rule; begin one with [[rule]], and rule = \"p99 <= 50ms\" below it"));
+    }
+    if let Some(extra) = file.rule.get(RULES_MAX) {
+        let problem = format!("{} rules exceed the limit of {RULES_MAX}; split the file", file.rule.len());
+        return Err(mistake(extra.rule.span(), problem));
     }
     let usual_runs = file.runs.as_ref().map(patterns).transpose()?.unwrap_or_default();
     let rule = |typed: Typed| {
@@ -81,7 +92,7 @@ fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
 
 const SURE: &str = "sure is about repeats, whose interval tells of the next run: expected of = \"label\" beside it";
 
-fn patterns(runs: &Spanned<Value>) -> Result<Vec<Pattern>, Mistake> {
+fn patterns(runs: &Spanned<Value>) -> Result<Arc<[Pattern]>, Mistake> {
     let wrong = |problem: String| mistake(runs.span(), problem);
     let of_one = |value: &Value| {
         let text = value.as_str().ok_or_else(|| {
@@ -95,13 +106,51 @@ fn patterns(runs: &Spanned<Value>) -> Result<Vec<Pattern>, Mistake> {
     match runs.get_ref() {
         Value::Array(all) if all.is_empty() => Err(wrong("runs = []; leave it out to take every run".to_owned())),
         Value::Array(all) => all.iter().map(of_one).collect(),
-        one => Ok(vec![of_one(one)?]),
+        one => Ok([of_one(one)?].into()),
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use proptest::collection::vec;
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
     use super::*;
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            rng_seed: RngSeed::Fixed(41),
+            failure_persistence: None,
+            ..Default::default()
+        })]
+
+        #[test]
+        fn files_round_trip(
+            entries in vec(("[a-z #=ä\"]{0,8}", 0..1000, vec("[a-z][a-z0-9_*?]{0,8}", 1..3), any::<bool>()), 1..5),
+        ) {
+            let mut text = String::new();
+            let mut expected = Vec::new();
+            for (name, limit, labels, is_sure) in entries {
+                let condition = format!("p99 <= {limit}ms");
+                text += &format!("[[rule]]\nname = '{name}'\nrule = '{condition}'\nruns = {labels:?}\nsure = {is_sure}\n");
+                let runs = labels.iter().map(|label| label.parse().unwrap()).collect();
+                let of = if is_sure { Of::Label } else { Of::Run };
+                expected.push(Rule { name, runs, of, is_sure, ..condition.parse().unwrap() });
+            }
+            prop_assert_eq!(parse(&text).map_err(|mistake| mistake.problem), Ok(expected));
+        }
+
+        #[test]
+        fn any_file_is_valid_or_has_an_error_with_a_position(
+            text in r#"((\[\[rule\]\]|(rule|runs|of|sure|ä) ?= ?("p99 <= 5"|"run"|true|["'\[\]{}ä\\1]{0,4})|.{0,3})\r?\n?){0,6}"#,
+        ) {
+            match parse(&text) {
+                Ok(rules) => prop_assert!(!rules.is_empty()),
+                Err(Mistake { at, problem }) => prop_assert!(text.is_char_boundary(at.start) && !problem.is_empty()),
+            }
+        }
+    }
 
     fn problem(text: &str) -> String {
         match parse(text) {

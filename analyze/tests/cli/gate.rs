@@ -2,11 +2,13 @@
 
 use std::fs;
 use std::path::Path;
+use std::process::Command;
 
+use insta::assert_snapshot;
 use run_folder::operation::Outcome;
 use run_folder::{RunFolder, Status};
 
-use crate::planted::{MS, S, analyze, analyze_in, lost, plant, plant_leaders, put, slow_middle};
+use crate::planted::{MS, S, analyze, analyze_in, lost, plant, plant_leaders, put, refusal, slow_middle};
 use crate::{results, same};
 
 /// The rows of the rules' verdicts, and the exit code.
@@ -288,15 +290,11 @@ fn several_outputs_in_one_go() {
         &["gate", &path("rules.toml"), "--markdown", &path("gate.md"), "--junit", &path("gate.xml")],
     );
     assert_eq!((code, err.as_str()), (4, ""));
-    assert!(out.starts_with("fail: 2 of 6 verdicts, 3 cannot tell\n"), "{out}");
-    assert!(out.contains("p|ts <fast>: during.put.p99 <= 5ms\n"), "{out}");
-    assert!(out.contains("fail: p|ts <fast>: 20270115_080500_delay20_mid: x4.400 the limit"), "{out}");
+    assert_snapshot!("table", out);
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
 
     let markdown = fs::read_to_string(file("gate.md")).expect("markdown");
-    assert!(markdown.starts_with("### Gate: fail: 2 of 6 verdicts, 3 cannot tell\n\n| verdict | rule |"), "{markdown}");
-    let first = markdown.lines().nth(4).expect("a row");
-    assert!(first.starts_with("| fail | p\\|ts &lt;fast&gt;: during.put.p99 &lt;= 5ms | 20270115\\_080500"), "{first}");
+    assert_snapshot!("markdown", markdown);
 
     let text = fs::read_to_string(file("gate.xml")).expect("XML");
     let xml = roxmltree::Document::parse(&text).expect("well-formed XML");
@@ -331,8 +329,7 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
         .expect("rules");
     let (code, out, err) = analyze_in(nowhere, &["gate", path]);
     assert_eq!((code, out.as_str()), (2, ""));
-    assert!(err.contains(&format!("{path}:5: rule \"durin.p99 <= 5ms\" has \"durin\"")), "{err}");
-    assert!(err.contains("did you mean during?"), "{err}");
+    assert_snapshot!("mistake_in_file", err.replace(path, "FILE"));
     for (args, expected) in [
         (&["gate"][..], "name a rules file (RULES.toml), or give rules with --rule"),
         (&["gate", "--rule", "p99 50"], "has no <=, <, >=, > or =="),
@@ -351,6 +348,38 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
     assert!(help.contains(aligned), "{help}");
     let words = help.split_whitespace().collect::<Vec<_>>().join(" ");
     assert!(words.contains("or, with `sure`, an interval around the limit"), "{help}");
+}
+
+#[test]
+fn rules_up_to_the_limits_are_accepted_and_more_are_refused() {
+    let dir = tempfile::tempdir().expect("a folder");
+    plant(dir.path(), "baseline", &[put(0, MS)], false, same);
+    let file = dir.path().join("rules.toml");
+    let path = file.to_str().expect("a path");
+    let rule = "[[rule]]\nrule = \"p99 <= 5ms\"\n";
+    let mut largest = rule.repeat(1000);
+    largest += &"#".repeat((1 << 20) - largest.len());
+
+    fs::write(&file, &largest).expect("rules");
+    let (code, rows, err) = gate(dir.path(), &[path]);
+    assert_eq!((code, rows.len()), (0, 1000), "{err}");
+    assert_snapshot!(refusal(dir.path(), &["gate", path, "--rule", "p50 <= 5ms"], 2), @"error: 1001 rules exceed the limit of 1000; give fewer with --rule");
+    fs::write(&file, rule.repeat(1001)).expect("rules");
+    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"error: DIR/rules.toml:2002: 1001 rules exceed the limit of 1000; split the file");
+    fs::write(&file, largest + "#").expect("rules");
+    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"error: DIR/rules.toml: cannot read the rules: larger than the limit of 1 MiB; check the path, or split the file");
+    assert_snapshot!(refusal(dir.path(), &["gate", "/dev/zero"], 2), @"error: /dev/zero: cannot read the rules: larger than the limit of 1 MiB; check the path, or split the file");
+}
+
+#[test]
+fn rules_are_read_from_a_pipe_unless_it_is_endless() {
+    let results = results();
+    for (writer, code) in [("printf '[[rule]]\\nrule = \"p99 <= 1s\"'", 0), ("yes '#'", 2)] {
+        let script = format!("{writer} | \"$0\" gate /dev/stdin --dir \"$1\"");
+        let mut shell = Command::new("sh");
+        let output = shell.args(["-c", &script, env!("CARGO_BIN_EXE_analyze")]).arg(results.path()).output();
+        assert_eq!(output.as_ref().expect("a shell").status.code(), Some(code), "{output:?}");
+    }
 }
 
 #[test]
