@@ -24,8 +24,8 @@ export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 # program=package pairs for .ci/need.
 BUILD_NEEDS := cc=gcc protoc=protobuf-compiler /usr/include/google/protobuf/descriptor.proto=libprotobuf-dev
 RUN_NEEDS := etcd=etcd-server ip=iproute2 iptables-restore=iptables
-TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl rsvg-convert=librsvg2-bin \
-	/usr/lib/python3/dist-packages/pandas=python3-pandas
+TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
+	rsvg-convert=librsvg2-bin /usr/lib/python3/dist-packages/pandas=python3-pandas
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv

@@ -3,8 +3,7 @@
 use std::cell::Cell;
 use std::collections::BTreeMap;
 use std::fmt::Display;
-use std::fs::File;
-use std::io::{self, Read};
+use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::Path;
 
@@ -19,7 +18,7 @@ use crate::cli::{ClusterKind, Places, RunOptions};
 use crate::system::error::{Error, Result};
 
 /// Limit on the size of a plan file.
-const PLAN_BYTES_MAX: u64 = 1 << 20;
+const PLAN_MAX_MIB: u64 = 1;
 /// Limit on the values that all ranges of a plan expand to.
 const RANGE_VALUES_MAX: u64 = 100_000;
 /// Limit on the length of the template of a label.
@@ -107,8 +106,10 @@ pub struct PlanFile {
 impl PlanFile {
     /// Reads a plan file.
     pub fn read(path: &Path) -> Result<(Self, String)> {
-        let text = read_limited(path)
-            .map_err(|error| Error::usage(format!("{}: the plan cannot be read: {error}", path.display())))?;
+        let text = run_folder::input::read_text(path, PLAN_MAX_MIB).map_err(|error| {
+            let hint = if error.kind() == ErrorKind::FileTooLarge { "; use ranges, or split it" } else { "" };
+            Error::usage(format!("{}: the plan cannot be read: {error}{hint}", path.display()))
+        })?;
         Ok((Self::parse(&path.display().to_string(), &text)?, text))
     }
 
@@ -188,19 +189,6 @@ impl PlanFile {
         plan.blocks.sort_by_key(|block| (block.role == Role::Control, block.line));
         Ok(plan)
     }
-}
-
-/// Reads at most one byte more than the limit, because pipes and devices have no size to check.
-fn read_limited(path: &Path) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    File::open(path)?.take(PLAN_BYTES_MAX + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > PLAN_BYTES_MAX {
-        let limit_mib = PLAN_BYTES_MAX >> 20;
-        return Err(io::Error::other(format!(
-            "it is larger than {limit_mib} MiB; use ranges, or split it into several"
-        )));
-    }
-    String::from_utf8(bytes).map_err(io::Error::other)
 }
 
 /// Returns the entries of a table in the order of the file.
