@@ -41,8 +41,7 @@ pub fn parse(
         FaultKind::Restart => without_value(Effect::Maintain { task: Maintenance::Restart })?,
         FaultKind::Replace => without_value(Effect::Maintain { task: Maintenance::Replace })?,
         FaultKind::Upgrade => {
-            let to =
-                given("3.7")?.as_str().parse().map_err(|problem| OptionError::invalid(name, format!("{problem}")))?;
+            let to = given("3.7")?.as_str().parse().map_err(|problem: String| OptionError::invalid(name, problem))?;
             Effect::Maintain { task: Maintenance::Upgrade { to } }
         }
         _ if is_zero => return Ok(None),
