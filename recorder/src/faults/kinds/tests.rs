@@ -25,7 +25,8 @@ fn all() -> Vec<(String, Effect)> {
 
 #[test]
 fn each_kind_is_parsed_described_and_documented() {
-    let documentation = include_str!("../../../../docs/faults.md");
+    let documentation =
+        concat!(include_str!("../../../../docs/faults.md"), include_str!("../../../../docs/maintenance.md"));
     for (name, effect) in all() {
         assert_eq!(effect.kind(), name);
         let (jitter_us, distribution) = match effect {
@@ -41,7 +42,7 @@ fn each_kind_is_parsed_described_and_documented() {
         assert_eq!(SeverityScale::of_kind(&name).is_some(), effect.severity().is_some(), "{name}");
         let of_packets = |mechanism: &Mechanism| matches!(mechanism, Mechanism::Netem | Mechanism::Queue);
         assert_eq!(effect.is_on_packets(), mechanisms(effect).iter().any(of_packets), "{name}");
-        assert!(documentation.contains(&format!("\n| `{name}` | ")), "docs/faults.md lacks {name}");
+        assert!(documentation.contains(&format!("\n| `{name}` | ")), "the tables of faults and tasks lack {name}");
     }
 }
 
