@@ -8,9 +8,11 @@ use end_to_end::{cargo, run, workspace};
 /// What `cargo tree` says of `selected` and of everything it depends on, a line a package in `format`.
 fn tree(selected: &[&str], edges: &str, format: &str) -> Vec<String> {
     let mut tree = cargo();
-    tree.args(["tree", "--offline", "--edges", edges, "--prefix", "none", "--no-dedupe", "--format", format]);
+    tree.args(["tree", "--offline", "--edges", edges, "--prefix", "none", "--format", format]);
     let finished = run(tree.args(selected).current_dir(workspace())).expect_code(0);
-    finished.stdout.lines().filter(|line| !line.is_empty()).map(str::to_owned).collect()
+    // `(*)` marks a package whose dependencies were listed before.
+    let lines = finished.stdout.lines().filter(|line| !line.is_empty());
+    lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect()
 }
 
 /// Names of everything that `package` depends on, itself included.
