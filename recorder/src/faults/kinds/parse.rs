@@ -14,48 +14,68 @@ pub fn parse(
     jitter_us: u64,
     distribution: Distribution,
 ) -> Result<Option<Effect>, OptionError> {
-    let is_zero = value.is_some_and(|value| value.as_str() == "none" || value.is_zero());
-    let given = |example: &str| {
-        value.ok_or_else(|| OptionError::new(name, "is missing").hint(format!("give the strength, as in {example}")))
-    };
-    let named = |error: ValueError| error.for_option(name);
-    let time = |example: &str| given(example)?.time_us().map_err(named);
-    let percent = |example: &str| given(example)?.percent().map_err(named);
-    let without_value = |effect| {
-        if value.is_none() || is_zero {
-            return Ok(effect);
-        }
-        Err(OptionError::invalid(name, "a fault of this kind has no strength").hint("leave it out, or give 0"))
-    };
+    let strength = Strength { name, value };
     let effect = match kind {
         FaultKind::None => return Ok(None),
-        FaultKind::Partition => without_value(Effect::Partition)?,
-        FaultKind::Pause => without_value(Effect::Pause)?,
-        FaultKind::Kill => without_value(Effect::Kill)?,
-        FaultKind::Pass => without_value(Effect::Pass)?,
-        FaultKind::Null => without_value(Effect::Null)?,
-        FaultKind::Defrag => without_value(Effect::Maintain { task: Maintenance::Defrag })?,
-        FaultKind::Compact => without_value(Effect::Maintain { task: Maintenance::Compact })?,
-        FaultKind::Snapshot => without_value(Effect::Maintain { task: Maintenance::Snapshot })?,
-        FaultKind::MoveLeader => without_value(Effect::Maintain { task: Maintenance::MoveLeader })?,
-        FaultKind::Restart => without_value(Effect::Maintain { task: Maintenance::Restart })?,
-        FaultKind::Replace => without_value(Effect::Maintain { task: Maintenance::Replace })?,
+        FaultKind::Partition => strength.absent(Effect::Partition)?,
+        FaultKind::Pause => strength.absent(Effect::Pause)?,
+        FaultKind::Kill => strength.absent(Effect::Kill)?,
+        FaultKind::Pass => strength.absent(Effect::Pass)?,
+        FaultKind::Null => strength.absent(Effect::Null)?,
+        FaultKind::Defrag => strength.absent(Effect::Maintain { task: Maintenance::Defrag })?,
+        FaultKind::Compact => strength.absent(Effect::Maintain { task: Maintenance::Compact })?,
+        FaultKind::Snapshot => strength.absent(Effect::Maintain { task: Maintenance::Snapshot })?,
+        FaultKind::MoveLeader => strength.absent(Effect::Maintain { task: Maintenance::MoveLeader })?,
+        FaultKind::Restart => strength.absent(Effect::Maintain { task: Maintenance::Restart })?,
+        FaultKind::Replace => strength.absent(Effect::Maintain { task: Maintenance::Replace })?,
         FaultKind::Upgrade => {
-            let to = given("3.7")?.as_str().parse().map_err(|problem: String| OptionError::invalid(name, problem))?;
+            let to = strength.parse("3.7", |value| value.as_str().parse().map_err(ValueError::new))?;
             Effect::Maintain { task: Maintenance::Upgrade { to } }
         }
-        _ if is_zero => return Ok(None),
-        FaultKind::Delay => Effect::Delay { delay_us: time("100ms")?, jitter_us, distribution },
-        FaultKind::Fsync => Effect::Fsync { delay_us: time("20ms")?, jitter_us, distribution },
-        FaultKind::Loss => Effect::Loss { loss_percent: percent("20%")? },
-        FaultKind::Gemodel => parse_gemodel(given("1%,10%")?.as_str()).map_err(named)?,
-        FaultKind::Rate => Effect::Rate { bit_per_s: given("1mbit")?.bit_per_s().map_err(named)? },
-        FaultKind::Duplicate => Effect::Duplicate { duplicate_percent: percent("5%")? },
-        FaultKind::Corrupt => Effect::Corrupt { corrupt_percent: percent("1%")? },
-        FaultKind::Reorder => parse_reorder(given("25%,10ms")?.as_str()).map_err(named)?,
-        FaultKind::Cpu => Effect::Cpu { cpu_percent: percent("10%")? },
+        _ if strength.is_zero() => return Ok(None),
+        FaultKind::Delay => {
+            Effect::Delay { delay_us: strength.parse("100ms", Amount::time_us)?, jitter_us, distribution }
+        }
+        FaultKind::Fsync => {
+            Effect::Fsync { delay_us: strength.parse("20ms", Amount::time_us)?, jitter_us, distribution }
+        }
+        FaultKind::Loss => Effect::Loss { loss_percent: strength.parse("20%", Amount::percent)? },
+        FaultKind::Gemodel => strength.parse("1%,10%", |value| parse_gemodel(value.as_str()))?,
+        FaultKind::Rate => Effect::Rate { bit_per_s: strength.parse("1mbit", Amount::bit_per_s)? },
+        FaultKind::Duplicate => Effect::Duplicate { duplicate_percent: strength.parse("5%", Amount::percent)? },
+        FaultKind::Corrupt => Effect::Corrupt { corrupt_percent: strength.parse("1%", Amount::percent)? },
+        FaultKind::Reorder => strength.parse("25%,10ms", |value| parse_reorder(value.as_str()))?,
+        FaultKind::Cpu => Effect::Cpu { cpu_percent: strength.parse("10%", Amount::percent)? },
     };
     Ok(Some(effect))
+}
+
+/// The option that gives a fault's strength.
+struct Strength<'a> {
+    name: &'a str,
+    value: Option<&'a Amount>,
+}
+
+impl Strength<'_> {
+    fn is_zero(&self) -> bool {
+        self.value.is_some_and(|value| value.as_str() == "none" || value.is_zero())
+    }
+
+    /// Parses the value, and suggests `example` if it is missing.
+    fn parse<T>(&self, example: &str, parse: impl Fn(&Amount) -> Result<T, ValueError>) -> Result<T, OptionError> {
+        let Some(value) = self.value else {
+            return Err(OptionError::new(self.name, "is missing").hint(format!("give the strength, as in {example}")));
+        };
+        parse(value).map_err(|error| error.for_option(self.name))
+    }
+
+    /// Returns `effect`, which has no strength, unless one was given.
+    fn absent(&self, effect: Effect) -> Result<Effect, OptionError> {
+        if self.value.is_none() || self.is_zero() {
+            return Ok(effect);
+        }
+        Err(OptionError::invalid(self.name, "a fault of this kind has no strength").hint("leave it out, or give 0"))
+    }
 }
 
 /// Parses bursts of loss in netem's format: `P,R[,1-H[,1-K]]`.
