@@ -26,6 +26,7 @@ use bench::BenchCommand;
 use cluster_test::TestCommand;
 pub use etcd_options::EtcdOptions;
 pub use keys::ETCD_KEYS;
+pub(crate) use places::host_name;
 pub use places::{ClusterKind, ClusterParser, ExternalOptions, Places};
 use run::{AUTO, WAIT};
 pub use run::{FaultKind, RunCommand, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
@@ -57,7 +58,7 @@ pub enum HostsCommand {
     /// Remove the programs that were copied to hosts, and what killed recorders left there
     Clean {
         /// The hosts, as in `--hosts`
-        #[arg(value_name = "HOST", required = true, value_delimiter = ',', value_parser = places::host_name)]
+        #[arg(value_name = "HOST", required = true, value_delimiter = ',', value_parser = host_name)]
         hosts: Vec<String>,
     },
 }
@@ -129,7 +130,7 @@ pub enum Command {
         #[arg(long, value_name = "DIR", default_value = DEFAULT_RESULTS_DIR)]
         dir: PathBuf,
         /// Check these hosts instead, on which `--hosts` starts members
-        #[arg(long, value_name = "HOST,...", value_delimiter = ',', value_parser = places::host_name)]
+        #[arg(long, value_name = "HOST,...", value_delimiter = ',', value_parser = host_name)]
         hosts: Vec<String>,
         /// The etcd of members.
         #[command(flatten)]

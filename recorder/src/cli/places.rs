@@ -73,7 +73,7 @@ fn parse_quota(text: &str) -> Result<u64, ValueError> {
 }
 
 /// Checks the name of a host.
-pub(super) fn host_name(text: &str) -> Result<String, String> {
+pub(crate) fn host_name(text: &str) -> Result<String, String> {
     let name = text.trim();
     let has_port = name.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
     match name.is_empty() || name.starts_with('-') || name.contains(char::is_whitespace) || has_port {

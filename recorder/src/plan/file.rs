@@ -14,7 +14,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::range;
-use crate::cli::{ClusterKind, Places, RunOptions};
+use crate::cli::{ClusterKind, Places, RunOptions, host_name};
 use crate::system::error::{Error, Result};
 
 /// Limit on the size of a plan file.
@@ -169,7 +169,13 @@ impl PlanFile {
                     DeValue::Boolean(shuffle) => plan.shuffle = *shuffle,
                     _ => return Err(source.error(value.span(), "shuffle is true or false")),
                 },
-                "hosts" => plan.hosts = source.values("hosts", value)?.into_iter().map(|host| host.text).collect(),
+                "hosts" => {
+                    for host in source.values("hosts", value)? {
+                        let name = host_name(&host.text)
+                            .map_err(|hint| plan.error(host.line, format!("hosts: {:?}: {hint}", host.text)))?;
+                        plan.hosts.push(name);
+                    }
+                }
                 "run" => plan.common = source.common(value)?,
                 "etcd" => plan.etcd = source.blocks("etcd", value, |table, _| source.etcd(table))?,
                 "experiment" => {

@@ -341,6 +341,14 @@ fn errors_name_the_line_and_what_is_known() {
 }
 
 #[test]
+fn hosts_are_checked_as_on_the_command_line() {
+    for host in ["-v", "node:22", "two words"] {
+        let problem = refused(&format!("hosts = [\n\"a\",\n\"{host}\",\n]\n"));
+        assert!(problem.starts_with(&format!("plan.toml:3: hosts: {host:?}: ")), "{problem}");
+    }
+}
+
+#[test]
 fn errors_about_options_name_the_line_of_the_option() {
     let four_lines = "[[experiment]]\nlabel = \"x\"\nfault = \"delay\"\nvalue = \"1ms\"\n";
     let endings = [
