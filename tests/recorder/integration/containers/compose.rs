@@ -230,7 +230,7 @@ fn images_that_are_up_to_date_are_left_alone() {
     let ids = || lines_of("image inspect --format {{.Id}} laggard/etcd laggard/tools");
     let before = ids();
     let again = build_images(&binaries().recorder).expect_code(0);
-    assert_eq!(again.stdout, "images: laggard/etcd is up to date\nimages: laggard/tools is up to date\n");
+    assert_eq!(again.stdout, "images: laggard/tools is up to date\nimages: laggard/etcd is up to date\n");
     assert_eq!(ids(), before);
 
     // What follows the program's end does not change what it does.
@@ -241,10 +241,7 @@ fn images_that_are_up_to_date_are_left_alone() {
     file.write_all(b"another build").expect("the copy can be written");
     drop(file);
     let built = build_images(&other).expect_code(0);
-    assert!(
-        built.stdout.starts_with("images: laggard/etcd is up to date\nimages: built laggard/tools"),
-        "{}",
-        built.stdout
-    );
+    assert!(built.stdout.starts_with("images: built laggard/tools"), "{}", built.stdout);
+    assert!(built.stdout.ends_with("images: laggard/etcd is up to date\n"), "{}", built.stdout);
     build_images(&binaries().recorder).expect_code(0);
 }
