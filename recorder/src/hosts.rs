@@ -23,10 +23,11 @@ pub use self::ssh::{clean, scratch};
 use crate::etcd::member_name;
 use crate::system::error::Result;
 
-/// Connects to hosts at once. `logs` gets what their members log, and its name is that of their data folders, which are in
-/// `data`, if that is given.
+/// Connects to hosts concurrently. The members' logs go to `logs`. Their data folders have the same name, and are in
+/// `data` if it is given.
 pub async fn connect(names: &[String], etcd: &[PathBuf], logs: &Path, data: Option<&Path>) -> Result<Vec<Arc<Host>>> {
-    let (scratch, recorder) = (ssh::scratch()?, Program::at(Path::new("/proc/self/exe"))?);
+    let scratch = ssh::scratch()?;
+    let recorder = Program::at(Path::new("/proc/self/exe"))?;
     let run = logs.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
     let mut programs: Vec<Program> = Vec::new();
     for path in etcd {

@@ -66,7 +66,7 @@ pub struct Containers {
 
 impl Cluster {
     /// Returns the cluster that runs in these containers, once all members know the same leader.
-    pub async fn of_containers(containers: Containers) -> Result<Self> {
+    pub async fn from_containers(containers: Containers) -> Result<Self> {
         let found = &containers.cluster;
         let mut cluster = Self {
             flags: found.flags.clone(),

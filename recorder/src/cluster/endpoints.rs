@@ -106,7 +106,7 @@ impl Platform for Endpoints {
 
 impl Cluster {
     /// Returns the cluster of these endpoints. Clients run in this process's network namespace.
-    pub async fn of_endpoints(endpoints: &[Endpoint], access: &Access, processes: &[LocalProcess]) -> Result<Self> {
+    pub async fn from_endpoints(endpoints: &[Endpoint], access: &Access, processes: &[LocalProcess]) -> Result<Self> {
         let beside = NetworkLocation::with_sockets(Sockets::own(access.clone()), "status", 1)?;
         let member = |endpoint: &Endpoint| Member {
             name: endpoint.name.clone(),

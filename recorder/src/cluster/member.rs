@@ -102,7 +102,7 @@ impl Default for Ports {
 
 impl Ports {
     /// The ports of a scope; empty for every packet.
-    pub fn of(&self, scope: Scope) -> &[u16] {
+    pub fn for_scope(&self, scope: Scope) -> &[u16] {
         match scope {
             Scope::All => &self.all,
             Scope::Peers => &self.peers,

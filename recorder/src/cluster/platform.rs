@@ -144,7 +144,7 @@ pub enum LogSource {
     File {
         /// Its path.
         path: PathBuf,
-        /// By how much the clock of its timestamps is ahead of that of this machine.
+        /// How far its timestamps are ahead of this machine's clock.
         clock_ahead_ns: i64,
     },
     /// The log of a container, read through its engine.

@@ -104,13 +104,13 @@ async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &Run
         }
         ClusterSource::Endpoints(addressed) => {
             let mut cluster =
-                Cluster::of_endpoints(&addressed.endpoints, &addressed.access, &addressed.processes).await?;
+                Cluster::from_endpoints(&addressed.endpoints, &addressed.access, &addressed.processes).await?;
             cluster.setup_notes.clone_from(&addressed.notes);
             cluster
         }
         ClusterSource::Containers => {
             let containers = Containers::take(&planned.spec, planned.places.etcd.image.as_deref(), &data).await?;
-            Cluster::of_containers(containers).await?
+            Cluster::from_containers(containers).await?
         }
     };
     cluster.check_access(OperationGenerator::new(planned.spec.seed, &planned.spec.workload).key(0)).await?;

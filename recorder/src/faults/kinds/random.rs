@@ -11,9 +11,10 @@ pub fn random_effect(kind: FaultKind, random: &mut Xoshiro256PlusPlus) -> Option
     let delay = |longest_ms: u64, random: &mut Xoshiro256PlusPlus| {
         let delay_us = random.random_range(10..=longest_ms) * 1000;
         let all = [Distribution::Uniform, Distribution::Normal, Distribution::Pareto, Distribution::ParetoNormal];
-        match random.random_bool(0.4) {
-            true => (delay_us, delay_us / 4, *all.choose(random).expect("not empty")),
-            false => (delay_us, 0, Distribution::Uniform),
+        if random.random_bool(0.4) {
+            (delay_us, delay_us / 4, *all.choose(random).expect("not empty"))
+        } else {
+            (delay_us, 0, Distribution::Uniform)
         }
     };
     let mut percent = |from: u32, to: u32| f64::from(random.random_range(from..=to));

@@ -41,15 +41,14 @@ impl Link {
         match self.effect {
             // As with netem, packets may overtake each other.
             Effect::Delay { delay_us, jitter_us, distribution } => {
-                let (delay_us, jitter_us) = (delay_us as f64 * strength, jitter_us as f64 * strength);
+                let delay_us = delay_us as f64 * strength;
+                let jitter_us = jitter_us as f64 * strength;
                 Fate::HoldUntil(at_ns + hold_ns(delay_us, jitter_us, distribution, random))
             }
             Effect::Loss { loss_percent } => drop_if(is_hit(loss_percent * strength)),
             Effect::Gemodel { enter_percent, leave_percent, bad_loss_percent, good_loss_percent } => {
-                let (turns_percent, loss_percent) = match self.is_bad {
-                    true => (leave_percent, bad_loss_percent),
-                    false => (enter_percent, good_loss_percent),
-                };
+                let (turns_percent, loss_percent) =
+                    if self.is_bad { (leave_percent, bad_loss_percent) } else { (enter_percent, good_loss_percent) };
                 // As with netem, the packet sees the current state, and the next packet the changed one.
                 self.is_bad ^= is_hit(turns_percent);
                 drop_if(is_hit(loss_percent * strength))

@@ -113,7 +113,7 @@ fn selectors(
                     member,
                     address: *address,
                     peer: peer.flatten(),
-                    ports: cluster.ports.of(fault.scope).to_vec(),
+                    ports: cluster.ports.for_scope(fault.scope).to_vec(),
                     way,
                     hook,
                     // The rules of a null fault only count packets.

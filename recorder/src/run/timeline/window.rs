@@ -386,7 +386,7 @@ pub(super) fn judge(event: &mut FaultEvent, stretch: &Stretch<'_>, held: &Window
     let own_ports = context.cluster.own_ports(window.member, fault.scope);
     let meant = ConnectionFilter {
         has_own_ports: own_ports.is_some(),
-        ports: own_ports.unwrap_or_else(|| context.cluster.ports.of(fault.scope).to_vec()),
+        ports: own_ports.unwrap_or_else(|| context.cluster.ports.for_scope(fault.scope).to_vec()),
         others: window.peer.iter().flat_map(|peer| members[*peer].addresses.values().copied()).collect(),
     };
     let watch = held.connections.iter().find(|(member, _)| *member == window.member);
