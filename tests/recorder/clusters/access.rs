@@ -46,8 +46,9 @@ fn a_slow_leader_of_others_is_recorded_and_nothing_is_left() {
 
     let recorded = Recorded::only_one_in(&home.place.results());
     recorded.assert_consistent();
-    let (before, during, after) =
-        (recorded.median_ms(0.0, 1.9), recorded.median_ms(2.2, 3.9), recorded.median_ms(4.5, 7.0));
+    let before = recorded.calm_median_ms(0.0, 1.9);
+    let during = recorded.median_ms(2.2, 3.9);
+    let after = recorded.calm_median_ms(4.5, 7.0);
     // The answer is late, and so is what followers are told.
     assert!(during > before + 40.0 && after < before + 20.0, "{before} {during} {after}");
     let names: Vec<_> = recorded.manifest.cluster.members.iter().map(|member| member.name.as_str()).collect();

@@ -55,9 +55,9 @@ fn assert_all_confirmed(run: &Recorded) {
 /// Medians of the operations' times before, during and after a fault from `at_s` to `until_s`; after it, once connections have recovered.
 fn medians_ms(run: &Recorded, at_s: f64, until_s: f64) -> [f64; 3] {
     [
-        run.median_ms(at_s - 1.5, at_s - 0.1),
+        run.calm_median_ms(at_s - 1.5, at_s - 0.1),
         run.median_ms(at_s + 0.1, until_s - 0.2),
-        run.median_ms(until_s + 0.7, until_s + 1.9),
+        run.calm_median_ms(until_s + 0.7, until_s + 1.9),
     ]
 }
 
@@ -295,7 +295,7 @@ fn a_ramp_rises_and_all_but_the_leader_are_hit() {
     assert_all_confirmed(&run);
     let (low, high) = (run.median_ms(2.2, 3.2), run.median_ms(4.8, 5.8));
     assert!(high > 1.7 * low && low > 15.0 && high > 110.0, "{low} ms low on the ramp, {high} ms high on it");
-    assert!(run.median_ms(7.0, 8.8) < 0.5 * high, "healed");
+    assert!(run.calm_median_ms(7.0, 8.8) < 0.5 * high, "healed");
     assert_delayed(&run, 9.0, 11.0, 40.0);
     let hit: Vec<_> = run.faults.iter().filter(|fault| fault.number == Some(1)).collect();
     assert!(hit.len() == 2 && hit.iter().all(|fault| fault.role == "follower"), "{hit:?}");

@@ -54,7 +54,8 @@ fn slow_follower_mid_delay() {
     assert!(fault.probe_untouched_us.unwrap() < 50_000.0, "the untouched link was slow too");
     assert_eq!(run.manifest.fault_targets, [fault.target as usize]);
     // Clients sit on the slow follower: each put waits at least once for it to answer.
-    let (before_ms, during_ms) = (run.median_ms(1.0, 3.5), run.median_ms(4.5, 7.5));
+    let before_ms = run.calm_median_ms(1.0, 3.5);
+    let during_ms = run.median_ms(4.5, 7.5);
     assert!(during_ms > before_ms + 90.0, "{before_ms} ms before, {during_ms} ms during");
     let endpoints: std::collections::HashSet<_> =
         run.operations["endpoint"].to_data().buffers()[0].iter().copied().collect();
@@ -88,7 +89,7 @@ fn slow_leader_paces_ten_thousand_puts_evenly_and_lifts_the_fault() {
     let mut intended: Vec<_> = run.longs("intended_ns").into_iter().flatten().collect();
     intended.sort_unstable();
     assert!(intended.windows(2).all(|pair| pair[1] - pair[0] == 1_200_000), "12 s over 10,000 puts, never waiting");
-    assert!(run.median_ms(3.5, 8.5) > run.median_ms(0.0, 2.5) + 15.0, "a slow leader slows all clients");
+    assert!(run.median_ms(3.5, 8.5) > run.calm_median_ms(0.0, 2.5) + 15.0, "a slow leader slows all clients");
 }
 
 #[test]

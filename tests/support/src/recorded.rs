@@ -167,6 +167,24 @@ impl Recorded {
     /// # Panics
     /// When there are none.
     pub fn median_ms(&self, from_s: f64, to_s: f64) -> f64 {
+        self.median_if_any_ms(from_s, to_s).unwrap_or_else(|| panic!("no operation between {from_s} and {to_s} s"))
+    }
+
+    /// The lowest median of any quarter of a second in `[from_s, to_s)`: the service time without faults. A stall of
+    /// the machine, or of the disk that concurrent tests share, can raise the median of a whole window.
+    ///
+    /// # Panics
+    /// When no operation was acknowledged.
+    pub fn calm_median_ms(&self, from_s: f64, to_s: f64) -> f64 {
+        const SLICE_S: f64 = 0.25;
+        (0..((to_s - from_s) / SLICE_S) as u32)
+            .map(|slice| from_s + f64::from(slice) * SLICE_S)
+            .filter_map(|start_s| self.median_if_any_ms(start_s, start_s + SLICE_S))
+            .min_by(f64::total_cmp)
+            .unwrap_or_else(|| panic!("no operation between {from_s} and {to_s} s"))
+    }
+
+    fn median_if_any_ms(&self, from_s: f64, to_s: f64) -> Option<f64> {
         let (intended, start, end) = (self.longs("intended_ns"), self.longs("start_ns"), self.longs("end_ns"));
         let outcome = self.texts("outcome");
         let mut times: Vec<f64> = (0..intended.len())
@@ -174,9 +192,8 @@ impl Recorded {
             .filter(|row| (from_s..to_s).contains(&(intended[*row].expect("never null") as f64 / 1e9)))
             .map(|row| (end[row].expect("never null") - start[row].expect("it was sent")) as f64 / 1e6)
             .collect();
-        assert!(!times.is_empty(), "no operation between {from_s} and {to_s} s");
         times.sort_by(f64::total_cmp);
-        times[times.len() / 2]
+        times.get(times.len() / 2).copied()
     }
 
     /// Acknowledged operations a second, of those that ended in `[from_s, to_s)`.

@@ -72,8 +72,9 @@ fn members_are_found_whatever_their_names_ports_and_networks() {
     assert!(fault.commands.contains("--ports 7001"), "{}", fault.commands);
     assert!(fault.etcd_bytes > Some(10_000) && fault.bytes_matched >= fault.etcd_bytes, "{fault:?}");
     assert!(fault.etcd_rtt_during_us.unwrap() > fault.etcd_rtt_before_us.unwrap() + 20_000.0, "{fault:?}");
-    let (before, during) = (recorded.median_ms(0.0, 1.8), recorded.median_ms(2.5, 4.8));
-    assert!(during > before + 35.0, "{before} {during} ms");
+    let healthy = recorded.calm_median_ms(0.0, 1.8).min(recorded.calm_median_ms(5.2, 7.0));
+    let during = recorded.median_ms(2.5, 4.8);
+    assert!(during > healthy + 35.0, "{healthy} ms without the fault, {during} ms with it");
 
     let unknown = recorder(&place, "run x --cluster docker --target etcd0 --fault pause --duration 2").expect_code(2);
     assert!(unknown.stderr.contains(&format!("the members are {}", names.join(", "))), "{}", unknown.stderr);

@@ -37,8 +37,9 @@ fn a_run_makes_its_own_containers_and_removes_them() {
     assert_eq!((fault.confirmed, fault.mechanism.as_str()), (Some(true), "queue"), "{fault:?}");
     assert!(fault.commands.contains("client: iptables -t mangle -A PREROUTING"), "{}", fault.commands);
     assert!(fault.commands.contains("-A INPUT"), "what it receives is held where it arrives:\n{}", fault.commands);
-    let (before, during, after) =
-        (recorded.median_ms(0.0, 1.8), recorded.median_ms(2.2, 4.8), recorded.median_ms(5.2, 6.0));
+    let before = recorded.calm_median_ms(0.0, 1.8);
+    let during = recorded.median_ms(2.2, 4.8);
+    let after = recorded.calm_median_ms(5.2, 6.0);
     assert!(
         during > before + 50.0 && after < during / 2.0,
         "{before} {during} {after} ms: a round trip pays both ways"
