@@ -315,6 +315,7 @@ fn workload(duration_ms: Option<u64>, metadata: &Pairs, unknown: &mut Unknown) -
         leases: None,
         lock: None,
         watchers: 0,
+        app: None,
         on_timeout: None,
     }
 }

@@ -67,6 +67,7 @@ pub(crate) fn puts(concurrency: u32, duration_ms: u64) -> WorkloadSpec {
         leases: None,
         lock: None,
         watchers: 0,
+        app: None,
         on_timeout: None,
     }
 }

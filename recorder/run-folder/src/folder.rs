@@ -170,6 +170,12 @@ files! {
     samples_parquet = "samples.parquet";
     /// Values of the workload's keys at the end; absent where they are not known.
     final_state_parquet = "final_state.parquet";
+    /// What the application did; absent without one.
+    app_parquet = "app.parquet";
+    /// Folder with the logs of the application's programs.
+    app_logs = "app";
+    /// Rows of the application that are not in a finished Parquet file yet.
+    app_journal = "app.journal";
     /// Operations that are not in a finished Parquet file yet; removed after a clean finish.
     operations_journal = "operations.journal";
     /// How to read the row groups of an operations table that has no footer yet; removed after a clean finish.
@@ -194,10 +200,16 @@ files! {
 
 impl RunFolder {
     /// Names of the files of a run that has ended.
-    pub const RECORDED: [&str; 5] =
-        ["faults.parquet", "final_state.parquet", "manifest.json", "operations.parquet", "samples.parquet"];
+    pub const RECORDED: [&str; 6] = [
+        "app.parquet",
+        "faults.parquet",
+        "final_state.parquet",
+        "manifest.json",
+        "operations.parquet",
+        "samples.parquet",
+    ];
     /// Names of those files that not every run has.
-    pub const OPTIONAL: [&str; 1] = ["final_state.parquet"];
+    pub const OPTIONAL: [&str; 2] = ["app.parquet", "final_state.parquet"];
     /// Names of the files in the format of the older scripts, which are derived from the recorded ones.
     pub const OLDER: [&str; 5] = ["anomaly.log", "latency.log", "metadata.txt", "summary.txt", "throughput.csv"];
 }
@@ -242,6 +254,7 @@ mod tests {
         let results = tempfile::tempdir().unwrap();
         let run = RunFolder::create(results.path(), &Label::new("a").unwrap(), Default::default()).unwrap();
         let recorded = [
+            run.app_parquet(),
             run.faults_parquet(),
             run.final_state_parquet(),
             run.manifest_json(),

@@ -31,6 +31,7 @@ impl Condition {
             Target::Member(name) => name,
             Target::All => "every member",
             Target::AllButLeader => "every follower",
+            Target::Used => "the application's member",
         };
         let names: Vec<&str> = manifest.fault_targets.iter().map(|&member| manifest.member_name(member)).collect();
         let by_role = fault.effect.condition(&[role]);
@@ -53,5 +54,6 @@ pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
         };
         format!("sent {then} after {}", ms_as_typed(after_ms))
     });
-    [on_timeout, leases, lock, watchers].into_iter().flatten().map(|words| format!(", {words}")).collect()
+    let app = workload.app.as_ref().map(|app| format!("application {}", app.name));
+    [on_timeout, leases, lock, watchers, app].into_iter().flatten().map(|words| format!(", {words}")).collect()
 }

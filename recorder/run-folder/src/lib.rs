@@ -6,13 +6,14 @@
 //!
 //! Modules in the order of the data flow: the definition of a run ([`spec`]) and of a sweep ([`sweep`]), the run's
 //! folder ([`folder`], [`label`]) and manifest ([`manifest`]), its rows ([`operation`], [`fault`], [`sample`],
-//! [`final_state`]), writing ([`writer`], [`journal`], [`older_files`]) and reading ([`reader`], [`mod@recover`]).
+//! [`final_state`], [`app`]), writing ([`writer`], [`journal`], [`older_files`]) and reading ([`reader`], [`mod@recover`]).
 //! [`phases`] divides a run by its faults, [`disturbances`] judges what they did to the leader, [`other_clients`] sums up
 //! leases, locks and watches. [`lock`] and [`reserve`] handle killed recorders and full disks. [`output`]
 //! writes the other files of both programs, and [`units`] parses the quantities that users give them.
 //!
 //! The crate must work on all systems, not only on Linux, because recordings are copied and read elsewhere.
 
+pub mod app;
 mod checkpoint;
 mod checksum;
 pub mod disturbances;
@@ -49,6 +50,7 @@ mod tests;
 pub mod units;
 pub mod writer;
 
+pub use app::AppRow;
 pub use error::{Error, Result};
 pub use fault::FaultEvent;
 pub use final_state::FinalKey;
@@ -62,15 +64,15 @@ pub use recover::{Recovery, recover};
 pub use sample::Sample;
 pub use spec::RunSpec;
 pub use sweep::SweepManifest;
-pub use writer::{FaultsWriter, OperationsWriter, SamplesWriter};
+pub use writer::{AppWriter, FaultsWriter, OperationsWriter, SamplesWriter};
 
 /// Version of everything in a run folder. It is raised when a reader of the older version would misread the newer one;
 /// added columns and manifest fields do not raise it. Version 2 allows several faults in a run: a reader without `also`
 /// would take such a run for one with a single fault. Version 3 has maintenance and leases; version 4 has lists, locks,
 /// watches, repeated requests, Kubernetes' leases, upgrades and replaced members; version 5 has members on several hosts,
-/// and version 6 responses of members outside the endpoints. Each run is written in the lowest version that has all of it,
-/// so that older programs go on reading the others.
-pub const FORMAT_VERSION: u32 = 6;
+/// version 6 responses of members outside the endpoints, and version 7 applications. Each run is written in the lowest
+/// version that has all of it, so that older programs go on reading the others.
+pub const FORMAT_VERSION: u32 = 7;
 /// The lowest version that is written.
 pub const BASE_FORMAT_VERSION: u32 = 2;
 

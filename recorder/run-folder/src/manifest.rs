@@ -296,6 +296,9 @@ pub struct Rows {
     pub faults: u64,
     /// Rows of `samples.parquet`.
     pub samples: u64,
+    /// Rows of `app.parquet`; absent without an application.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub app: Option<u64>,
 }
 
 /// The key-value store before the first operation and after the last one, read linearizably.

@@ -13,7 +13,7 @@ use parquet::file::reader::ChunkReader;
 
 use crate::phases::Phases;
 use crate::table_row::TableRow;
-use crate::{Error, FaultEvent, FinalKey, Manifest, Operation, Result, RunFolder, Sample};
+use crate::{AppRow, Error, FaultEvent, FinalKey, Manifest, Operation, Result, RunFolder, Sample};
 
 /// Rows of a batch, unless the caller chooses.
 pub const BATCH_ROWS: usize = 16 * 1024;
@@ -59,6 +59,11 @@ pub fn each_operation(folder: &RunFolder, take: impl FnMut(Operation)) -> Result
 /// Calls `take` with each sample, in the order of time.
 pub fn each_sample(folder: &RunFolder, take: impl FnMut(Sample)) -> Result<()> {
     each_row(folder, &folder.samples_parquet(), take)
+}
+
+/// Calls `take` with each row of the application, in the order in which they were recorded. The run must have one.
+pub fn each_app_row(folder: &RunFolder, take: impl FnMut(AppRow)) -> Result<()> {
+    each_row(folder, &folder.app_parquet(), take)
 }
 
 /// Reads all of `faults.parquet`.
@@ -130,6 +135,9 @@ pub fn check(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
 pub fn check_but_operations(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     open::<Operation>(folder, &folder.operations_parquet())?;
     check_rows(folder, &folder.faults_parquet(), open::<FaultEvent>, manifest.rows.faults)?;
+    if let Some(rows) = manifest.rows.app {
+        check_rows(folder, &folder.app_parquet(), open::<AppRow>, rows)?;
+    }
     check_rows(folder, &folder.samples_parquet(), open::<Sample>, manifest.rows.samples)
 }
 

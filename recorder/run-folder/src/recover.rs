@@ -7,11 +7,13 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use serde::de::DeserializeOwned;
+
 use crate::journal::{lines, open_if_there};
 use crate::manifest::Rows;
 use crate::reserve::remove_if_there;
 use crate::table::{ROW_GROUP_ROWS, Table, TableWriter};
-use crate::{Error, FaultEvent, Manifest, Result, RunFolder, Sample, Status, lock, older_files, reader};
+use crate::{AppRow, Error, FaultEvent, Manifest, Result, RunFolder, Sample, Status, lock, older_files, reader};
 
 /// The result of a recovery.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -76,8 +78,10 @@ fn rebuild(folder: &RunFolder, manifest: &mut Manifest, journal: Option<&File>, 
         operations: operations::rebuild(folder, journal, group_rows, &mut found)?,
         faults: rebuild_faults(folder, &mut found)?,
         samples: rebuild_samples(folder, &mut found)?,
+        app: manifest.spec.workload.app.as_ref().map(|_| rebuild_app(folder, &mut found)).transpose()?,
     };
-    for table in [folder.operations_parquet(), folder.faults_parquet(), folder.samples_parquet()] {
+    for table in [folder.operations_parquet(), folder.faults_parquet(), folder.samples_parquet(), folder.app_parquet()]
+    {
         put_in_place(&table)?;
     }
     sync_dir(folder.dir());
@@ -132,18 +136,32 @@ fn rebuild_faults(folder: &RunFolder, found: &mut Found) -> Result<u64> {
     table.finish()
 }
 
-fn rebuild_samples(folder: &RunFolder, found: &mut Found) -> Result<u64> {
-    let path = folder.samples_parquet();
-    if !folder.samples_journal().exists() {
-        return keep_or_make_empty::<Sample>(folder, &path);
+/// Rebuilds the table at `path` from a journal with one line for each row.
+fn rebuild_from_lines<Row: Table + DeserializeOwned>(
+    folder: &RunFolder,
+    journal: &Path,
+    path: &Path,
+    found: &mut Found,
+    time_ns: fn(&Row) -> i64,
+) -> Result<u64> {
+    if !journal.exists() {
+        return keep_or_make_empty::<Row>(folder, path);
     }
-    let mut table = TableWriter::create(new(&path))?;
-    let unread_bytes = lines::read(&folder.samples_journal(), |sample: Sample| {
-        found.saw_time(sample.time_ns);
-        table.push(&[sample])
+    let mut table = TableWriter::create(new(path))?;
+    let unread_bytes = lines::read(journal, |row: Row| {
+        found.saw_time(time_ns(&row));
+        table.push(&[row])
     })?;
     found.dropped_bytes += unread_bytes.unwrap_or(0);
     table.finish()
+}
+
+fn rebuild_samples(folder: &RunFolder, found: &mut Found) -> Result<u64> {
+    rebuild_from_lines(folder, &folder.samples_journal(), &folder.samples_parquet(), found, |row: &Sample| row.time_ns)
+}
+
+fn rebuild_app(folder: &RunFolder, found: &mut Found) -> Result<u64> {
+    rebuild_from_lines(folder, &folder.app_journal(), &folder.app_parquet(), found, |row: &AppRow| row.end_ns)
 }
 
 /// Without a journal, a table is either complete and kept, or it was never begun and is created empty.

@@ -39,6 +39,7 @@ impl RunFolder {
     pub fn remove_journals(&self) -> Result<()> {
         // The operations journal goes last: its presence marks a run that a recovery has to complete.
         for file in [
+            self.app_journal(),
             self.samples_journal(),
             self.faults_journal(),
             checkpoint::unfinished(self),

@@ -1,6 +1,7 @@
 //! Defines a run by one value, [`RunSpec`]. The recorder runs it, the manifest contains it exactly as run, and
 //! `analyze` groups runs by its fields. Units are at the end of names.
 
+mod app;
 mod effect;
 mod etcd;
 mod fault;
@@ -12,6 +13,7 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
 
+pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, Time};
 pub use self::effect::{Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
@@ -52,7 +54,9 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if self.cluster.backend == Backend::Hosts {
+        if workload.app.is_some() {
+            7
+        } else if self.cluster.backend == Backend::Hosts {
             5
         } else if workload.mix.list > 0 || has_kubernetes_leases || has_others || self.faults().any(changes_member) {
             4
@@ -257,6 +261,9 @@ pub struct WorkloadSpec {
     /// What clients do when an answer takes too long; absent if they wait for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_timeout: Option<TimeoutSpec>,
+    /// The application that runs concurrently with the operations; absent without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub app: Option<Box<AppSpec>>,
 }
 
 impl WorkloadSpec {

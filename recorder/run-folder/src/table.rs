@@ -11,7 +11,7 @@ use parquet::file::properties::{EnabledStatistics, WriterProperties};
 use crate::checkpoint::Checkpoint;
 use crate::checksum::ChecksummedFile;
 use crate::table_row::TableRow;
-use crate::{Error, FaultEvent, FinalKey, Operation, Result, Sample};
+use crate::{AppRow, Error, FaultEvent, FinalKey, Operation, Result, Sample};
 
 /// Rows that are converted to columns at once: few, so that encoding takes a few milliseconds beside a measured etcd.
 const BATCH_ROWS: usize = 8192;
@@ -62,6 +62,11 @@ impl Table for Operation {
 
 impl Table for FaultEvent {
     const IS_COMPRESSED: bool = false;
+}
+
+impl Table for AppRow {
+    const DELTAS: &'static [&'static str] = &["intended_ns", "end_ns"];
+    const DICTIONARIES: &'static [&'static str] = &["kind", "name", "program", "outcome", "detail"];
 }
 
 impl Table for FinalKey {

@@ -4,7 +4,7 @@
 //! no queue and nothing is asynchronous: the recorder calls the writers from one thread.
 //!
 //! Call order in a run: [`OperationsWriter::create`] right after the folder is created (it takes the lock that marks a
-//! live recorder), rows, `finish` of all three writers, [`crate::older_files::write`], the manifest, and last
+//! live recorder), rows, `finish` of all writers, [`crate::older_files::write`], the manifest, and last
 //! [`RunFolder::remove_journals`].
 
 use std::collections::BTreeMap;
@@ -13,7 +13,7 @@ use crate::journal::lines::LinesJournal;
 use crate::journal::operations::OperationsJournal;
 use crate::lock::RunLock;
 use crate::table::{ROW_GROUP_ROWS, TableWriter};
-use crate::{FaultEvent, Operation, Result, RunFolder, Sample};
+use crate::{AppRow, FaultEvent, Operation, Result, RunFolder, Sample};
 
 /// Writes `operations.journal`, `operations.checkpoint` and `operations.parquet`.
 pub struct OperationsWriter {
@@ -128,6 +128,31 @@ impl SamplesWriter {
     pub fn push(&mut self, samples: &[Sample]) -> Result<()> {
         self.journal.append(samples)?;
         self.table.push(samples)
+    }
+
+    /// Completes the table and returns its number of rows.
+    pub fn finish(self) -> Result<u64> {
+        self.table.finish()
+    }
+}
+
+/// Writes `app.journal` and `app.parquet`.
+pub struct AppWriter {
+    journal: LinesJournal,
+    table: TableWriter<AppRow>,
+}
+
+impl AppWriter {
+    /// Creates the journal and the table.
+    pub fn create(folder: &RunFolder) -> Result<Self> {
+        let journal = LinesJournal::create(folder.app_journal())?;
+        Ok(Self { journal, table: TableWriter::create(folder.app_parquet())? })
+    }
+
+    /// Adds rows. One call costs one `write()`.
+    pub fn push(&mut self, rows: &[AppRow]) -> Result<()> {
+        self.journal.append(rows)?;
+        self.table.push(rows)
     }
 
     /// Completes the table and returns its number of rows.

@@ -115,6 +115,7 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
                 leases: None,
                 lock: None,
                 watchers: 0,
+                app: None,
                 on_timeout: None,
             },
             fault: None,

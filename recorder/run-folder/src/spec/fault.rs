@@ -162,6 +162,8 @@ pub enum Target {
     All,
     /// Every member except the one that leads when the fault is injected.
     AllButLeader,
+    /// The member that the application's active copy is connected to when the fault is injected.
+    Used,
 }
 
 /// The other member of a fault that hits one link between members; resolved when the fault is injected.

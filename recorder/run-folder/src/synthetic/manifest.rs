@@ -90,6 +90,7 @@ fn spec(run: &Shape) -> RunSpec {
             leases: None,
             lock: None,
             watchers: 0,
+            app: None,
             on_timeout: None,
         },
         fault: run.fault.map(|fault| FaultSpec {
