@@ -62,13 +62,7 @@ fn options() -> AccessOptions {
 
 /// Returns the variables of etcdctl that say the same as the options of this process.
 pub fn variables() -> Vec<(&'static str, String)> {
-    let AccessOptions { cacert, cert, key, insecure_skip_tls_verify, user, password } = options();
-    let files = [("ETCDCTL_CACERT", cacert), ("ETCDCTL_CERT", cert), ("ETCDCTL_KEY", key)];
-    let files = files.into_iter().filter_map(|(name, file)| Some((name, file?.display().to_string())));
-    let secrets = [("ETCDCTL_USER", user), ("ETCDCTL_PASSWORD", password)];
-    let secrets = secrets.into_iter().filter_map(|(name, secret)| Some((name, secret?.0)));
-    let skips = insecure_skip_tls_verify.then(|| ("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true".to_owned()));
-    files.chain(secrets).chain(skips).collect()
+    options().variables()
 }
 
 /// Whether an option for TLS is given, which then applies to endpoints without a scheme.
@@ -82,6 +76,7 @@ pub fn is_tls_asked() -> bool {
 pub struct Access {
     tls: Option<Arc<Tls>>,
     user: Option<Arc<User>>,
+    options: Arc<AccessOptions>,
 }
 
 impl Access {
@@ -92,7 +87,7 @@ impl Access {
     }
 
     /// Returns the access to members that the recorder started at these addresses with these flags. Their certificates are
-    /// made by etcd itself, so that there is nothing to check.
+    /// made for the run, so that there is nothing to check.
     pub fn to_own(
         flags: &[String],
         clients: impl Iterator<Item = SocketAddr>,
@@ -107,7 +102,39 @@ impl Access {
 
     fn new(options: &AccessOptions, hosts: HashMap<Address, String>) -> Result<Self> {
         let tls = if hosts.is_empty() { None } else { Some(Arc::new(Tls::new(options, hosts)?)) };
-        Ok(Self { tls, user: User::new(options)?.map(Arc::new) })
+        Ok(Self { tls, user: User::new(options)?.map(Arc::new), options: Arc::new(options.clone()) })
+    }
+
+    /// Returns the access to a server that is no member, with TLS at these addresses, whose certificate is not checked.
+    pub fn unverified(hosts: HashMap<Address, String>) -> Result<Self> {
+        Self::new(&AccessOptions { insecure_skip_tls_verify: true, ..AccessOptions::default() }, hosts)
+    }
+
+    /// Returns the options that another program needs to reach the members, with the password apart from the user.
+    pub fn credentials(&self) -> AccessOptions {
+        let options = if self.tls.is_some() {
+            AccessOptions::clone(&self.options)
+        } else {
+            AccessOptions {
+                user: self.options.user.clone(),
+                password: self.options.password.clone(),
+                ..Default::default()
+            }
+        };
+        match options.user.as_ref().and_then(|user| user.0.split_once(':')).filter(|_| options.password.is_none()) {
+            Some((user, password)) => {
+                AccessOptions { user: Some(Secret(user.into())), password: Some(Secret(password.into())), ..options }
+            }
+            None => options,
+        }
+    }
+
+    /// Returns the URL of an address with the host name that its certificate must have.
+    pub fn verifiable_url(&self, address: Address) -> String {
+        match (self.tls.as_ref().and_then(|tls| tls.dns_name(address)), address.tcp()) {
+            (Some(name), Some(socket)) => self.url(format_args!("{name}:{}", socket.port()), address),
+            _ => self.url(address, address),
+        }
     }
 
     /// Returns the same access with tokens of its own, for a place where an address leads to another member.

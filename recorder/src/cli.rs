@@ -16,11 +16,13 @@ mod tune;
 pub mod up;
 pub mod values;
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Parser, Subcommand, ValueEnum};
 use run_folder::DEFAULT_RESULTS_DIR;
 
+use crate::app::definition::SHIPPED;
 use crate::system::access_options::AccessOptions;
 use bench::BenchCommand;
 use cluster_test::TestCommand;
@@ -115,9 +117,18 @@ pub enum Command {
     Reproduce {
         /// The run folder to repeat
         run: PathBuf,
+        /// Start the commands of the run's application, although it is not a shipped one
+        #[arg(long)]
+        trust_app: bool,
         /// Places that the run needs on this machine.
         #[command(flatten)]
         places: Places,
+    },
+    /// List the shipped applications of --app, or print the file of one as a start for your own
+    App {
+        /// The application to print
+        #[arg(value_parser = SHIPPED.map(|(name, _)| name))]
+        name: Option<String>,
     },
     /// Complete the folder of a killed run from its journals
     Recover {
@@ -172,6 +183,19 @@ pub enum Command {
     /// Run a fault until standard input closes or the deadline passes (started by the recorder itself)
     #[command(hide = true)]
     Hold,
+    /// Run a program of an application until standard input closes (started by the recorder itself)
+    #[command(hide = true)]
+    Keep {
+        /// User id that the program sees
+        #[arg(long, requires = "gid")]
+        uid: Option<u32>,
+        /// Group id that the program sees
+        #[arg(long)]
+        gid: Option<u32>,
+        /// The program and its arguments
+        #[arg(last = true, required = true)]
+        command: Vec<OsString>,
+    },
     /// Answer a member's fsync calls, with a delay during a fault (started by the recorder itself)
     #[command(hide = true)]
     Supervise,

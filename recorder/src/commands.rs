@@ -1,5 +1,6 @@
 //! The subcommands, a module each.
 
+pub mod app;
 pub mod bench;
 pub mod client_host;
 pub mod cluster_test;

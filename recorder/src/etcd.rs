@@ -1,6 +1,7 @@
 //! etcd programs, the flags that their members get, and the members' processes.
 
 pub mod action;
+pub(crate) mod authority;
 pub mod filled_data;
 mod flags;
 pub mod installed;

@@ -7,6 +7,7 @@
 //! - [`plan`]: turns arguments and plan files into run specs
 //! - [`cli`]: the command line
 //! - [`workload`]: the load generator
+//! - [`app`]: real applications on the cluster, and what they do
 //! - [`recording`]: writes rows, and samples the members
 //! - [`cluster`]: a running cluster, and the backends that its members run on
 //! - [`hosts`]: other machines, reached over SSH
@@ -22,6 +23,7 @@
 
 pub mod access;
 pub mod agent;
+pub mod app;
 pub mod cli;
 pub mod cluster;
 pub mod commands;

@@ -5,21 +5,23 @@ use std::process::ExitCode;
 use clap::Parser;
 use recorder::cli::{Cli, Command, HostsCommand};
 use recorder::commands::{
-    bench, client_host, cluster_test, doctor, hosts, random_faults, reproduce, severity_search, status, sweep, tune, up,
+    self, bench, client_host, cluster_test, doctor, hosts, random_faults, reproduce, severity_search, status, sweep,
+    tune, up,
 };
 use recorder::etcd::action::MemberAction;
 use recorder::faults::{fault_process, leftovers, seccomp};
 use recorder::run::invocation;
 use recorder::system::error::{Error, Result};
 use recorder::system::{debug_log, terminal};
-use recorder::{access, agent, plan};
+use recorder::{access, agent, app, plan};
 use run_folder::RunFolder;
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
+    app::launcher::remember_user();
     // Helper processes inherit the variable from a recorder that has warned already.
     if let Err(warning) = debug_log::init()
-        && !matches!(cli.command, Command::Hold | Command::Supervise)
+        && !matches!(cli.command, Command::Hold | Command::Supervise | Command::Keep { .. })
     {
         terminal::line(format_args!("warning: {warning}"));
     }
@@ -49,7 +51,11 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Torture(typed) => random_faults::record(typed),
         Command::Tune(typed) => tune::record(typed),
         Command::Bench(typed) => bench::record(typed),
-        Command::Reproduce { run, places } => reproduce::record(run, places),
+        Command::Reproduce { run, trust_app, places } => reproduce::record(run, *trust_app, places),
+        Command::App { name } => {
+            commands::app::print(name.as_deref());
+            Ok(0)
+        }
         Command::Recover { run } => {
             // The run's recorder was killed, and its fault processes may have been too.
             leftovers::heal_leftovers();
@@ -73,6 +79,7 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Faults(typed) => up::faults::execute(typed),
         Command::Supervise => Ok(seccomp::serve::serve()),
         Command::Hold => Ok(fault_process::serve::serve()),
+        Command::Keep { uid, gid, command } => Ok(app::keeper::keep(uid.zip(*gid), command)),
         Command::Host => recorder::hosts::serve::serve(),
         Command::Agent { folder, name, keep_offloads } => agent::serve::serve(folder, name, *keep_offloads),
     }

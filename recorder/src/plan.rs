@@ -1,5 +1,6 @@
 //! Turns command-line arguments and plan files into validated run specs ([`RunSpec`]).
 
+mod app;
 pub mod bench;
 pub mod etcd;
 mod fault;
@@ -83,6 +84,8 @@ const SLOW_LEADER_DEFAULT_MS: u64 = 120_000;
 /// Number of puts in a slow-leader run.
 const SLOW_LEADER_OPERATIONS: u64 = 10_000;
 const RUN_DEFAULT_MS: u64 = 30_000;
+/// The default load next to an application: enough to measure etcd, and too little to disturb it.
+const APP_RATE_PER_S: f64 = 20.0;
 /// Limits that keep memory use and arithmetic safe, far beyond what one machine can generate.
 const OPERATIONS_MAX: u64 = 10_000_000_000;
 const RATE_PER_S_MAX: u64 = 1_000_000;
@@ -112,7 +115,10 @@ pub fn run_with_faults(label: &Label, options: &RunOptions, faults: Vec<FaultSpe
 }
 
 fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
-    let RunOptions { operations, rate, load, .. } = *options;
+    let RunOptions { operations, load, .. } = *options;
+    let has_app = options.shared.app.is_some();
+    let sets_load = options.pacing.is_some() || operations.is_some() || load.is_some();
+    let rate = options.rate.or((has_app && !sets_load).then_some(APP_RATE_PER_S));
     let rate_option = match (rate, load) {
         (Some(_), Some(_)) => {
             return Err(OptionError::new("--load", "cannot be used with --rate").hint("leave one out"));
@@ -127,6 +133,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
         }
         Some(Millis(duration_ms)) => Some(duration_ms),
         None if operations.is_some() && rate_option.is_none() => None,
+        None if has_app => Some(default_app_run_ms(options)),
         None => Some(RUN_DEFAULT_MS),
     };
     check_operations(operations)?;
@@ -167,11 +174,17 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
         load: load.map(|Percent(percent)| Load { percent, capacity_per_s: 0.0, capacity_run: String::new() }),
         ..workload(pacing, Attachment::RoundRobin, &options.shared)?
     };
-    let needs_end = workload.leases.map(|_| "--leases").or(workload.lock.map(|_| "--candidates"));
+    let needs_end =
+        workload.leases.map(|_| "--leases").or(workload.lock.map(|_| "--candidates")).or(has_app.then_some("--app"));
     if let (Some(option), None) = (needs_end, duration_ms) {
         return Err(OptionError::new(option, "needs a run whose end is known").hint("add --duration 30"));
     }
     Ok(workload)
+}
+
+/// Returns the default length of a run with an application, which may suffer long after the fault.
+fn default_app_run_ms(options: &RunOptions) -> u64 {
+    options.at.unwrap_or_default().0 + options.lasting.unwrap_or_default().0 + RUN_DEFAULT_MS
 }
 
 fn check_operations(operations: Option<u64>) -> Result<(), OptionError> {
@@ -247,6 +260,7 @@ fn planned(
     shared: &SharedOptions,
     names: WindowOptions,
 ) -> Result<PlannedRun, OptionError> {
+    app::check_used_targets(&mut faults, &workload, shared)?;
     fault::check_windows(&faults, workload.duration_ms, names)?;
     if let Some(fault) = faults.iter().find(|fault| matches!(fault.target, Target::All | Target::AllButLeader))
         && workload.attachment == Attachment::HealthyFollower

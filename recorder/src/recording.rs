@@ -13,7 +13,10 @@ use std::thread::JoinHandle;
 use std::time::Duration;
 
 use run_folder::manifest::Rows;
-use run_folder::{FaultEvent, FaultsWriter, Operation, OperationsWriter, RunFolder, RunLock, Sample, SamplesWriter};
+use run_folder::{
+    AppRow, AppWriter, FaultEvent, FaultsWriter, Operation, OperationsWriter, RunFolder, RunLock, RunSpec, Sample,
+    SamplesWriter,
+};
 use tokio::sync::watch;
 use tracing::{debug, trace};
 
@@ -40,6 +43,7 @@ enum Note {
 struct Shared {
     /// Not a bounded channel, which would touch all its memory at the start, and put each row where no cache has it.
     operations: Mutex<Vec<Operation>>,
+    app_rows: Mutex<Vec<AppRow>>,
     lost: AtomicU64,
     closing: AtomicBool,
     error_examples: Mutex<Vec<String>>,
@@ -57,11 +61,12 @@ pub struct Recording {
 
 impl Recording {
     /// Opens the tables of `folder` and starts the writer thread.
-    pub fn start(folder: &RunFolder) -> Result<Self> {
+    pub fn start(folder: &RunFolder, spec: &RunSpec) -> Result<Self> {
         let writers = Writers {
             operations: OperationsWriter::create(folder)?,
             faults: FaultsWriter::create(folder)?,
             samples: SamplesWriter::create(folder)?,
+            app: spec.workload.app.as_ref().map(|_| AppWriter::create(folder)).transpose()?,
         };
         let lock = writers.operations.lock()?;
         debug!(folder = %folder.dir().display(), "opened the tables");
@@ -132,9 +137,18 @@ pub struct RowSink {
 impl RowSink {
     /// Records an operation.
     pub fn operation(&self, operation: Operation) {
-        let mut waiting = lock(&self.shared.operations);
+        self.enqueue(&self.shared.operations, operation);
+    }
+
+    /// Records a row of the application.
+    pub fn app(&self, row: AppRow) {
+        self.enqueue(&self.shared.app_rows, row);
+    }
+
+    fn enqueue<Row>(&self, queue: &Mutex<Vec<Row>>, row: Row) {
+        let mut waiting = lock(queue);
         if waiting.len() < OPERATIONS_WAITING_MAX {
-            waiting.push(operation);
+            waiting.push(row);
         } else {
             self.shared.lost.fetch_add(1, Ordering::Relaxed);
         }
@@ -175,6 +189,7 @@ struct Writers {
     operations: OperationsWriter,
     faults: FaultsWriter,
     samples: SamplesWriter,
+    app: Option<AppWriter>,
 }
 
 impl Writers {
@@ -200,6 +215,10 @@ impl Writers {
                 shared.live.take_in(&batch);
                 trace!(rows = batch.len(), "wrote operations");
             }
+            if let Some(app) = &mut self.app {
+                let rows = std::mem::take(&mut *lock(&shared.app_rows));
+                app.push(&rows)?;
+            }
             if closing {
                 break;
             }
@@ -209,6 +228,7 @@ impl Writers {
             operations: self.operations.finish()?,
             faults: self.faults.finish()?,
             samples: self.samples.finish()?,
+            app: self.app.map(AppWriter::finish).transpose()?,
         })
     }
 }

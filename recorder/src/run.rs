@@ -1,5 +1,6 @@
 //! Records one run: starts the cluster, runs the workload concurrently with faults and observers, and stops the cluster.
 
+mod app;
 pub mod cluster_choice;
 pub mod external;
 mod host_guard;
@@ -20,6 +21,7 @@ use tracing::debug;
 use self::scenario::Scenario;
 pub use self::start::Setting;
 use self::timeline::Ready;
+use crate::app::App;
 use crate::cluster::Cluster;
 use crate::plan::PlannedRun;
 use crate::system::error::Result;
@@ -35,7 +37,7 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
     manifest::cluster(&mut manifest, &cluster);
 
     let scenario = Scenario { spec: &planned.spec, cluster: &cluster, folder: &folder, recording: &recording, setting };
-    let result = execute(&scenario, faults, &mut manifest).await;
+    let result = execute(planned, &scenario, faults, &mut manifest).await;
     let tables = recording.finish();
     output::record_final_state(&planned.spec, &cluster, &folder, &mut manifest, setting.signals.clone()).await;
     manifest::cluster_at_end(&mut manifest, &cluster).await;
@@ -50,12 +52,35 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
     Ok(folder)
 }
 
+/// Runs the scenario, between the start and the end of its application.
+async fn execute(
+    planned: &PlannedRun,
+    scenario: &Scenario<'_>,
+    faults: Option<Ready>,
+    manifest: &mut Manifest,
+) -> Result<()> {
+    let Some(app) = scenario.prepare_app(planned).await? else {
+        return measure(scenario, None, faults, manifest).await;
+    };
+    let result = match scenario.start_app(&app).await {
+        Ok(()) => measure(scenario, Some(&app), faults, manifest).await,
+        Err(error) => Err(error),
+    };
+    manifest.warnings.extend(scenario.stop_app(app).await);
+    result
+}
+
 /// Runs everything from the first operation to the last one.
-async fn execute(scenario: &Scenario<'_>, faults: Option<Ready>, manifest: &mut Manifest) -> Result<()> {
+async fn measure(
+    scenario: &Scenario<'_>,
+    app: Option<&App>,
+    faults: Option<Ready>,
+    manifest: &mut Manifest,
+) -> Result<()> {
     let leader = scenario.find_leader().await?;
     let clients = scenario.prepare_clients(leader, manifest).await?;
     let clock = scenario.start_clock(leader, manifest)?;
     let observers = scenario.start_observers(leader, clock)?;
-    let outcome = scenario.run(clients, faults.as_ref(), &observers, clock).await;
+    let outcome = scenario.run(clients, app, faults.as_ref(), &observers, clock).await;
     scenario.finish(outcome, faults, observers, clock, manifest).await
 }

@@ -84,6 +84,8 @@ impl ParentDeathSignal {
 /// Moves this process into new namespaces; only its children enter the pid namespace.
 fn enter_namespaces() -> Result<()> {
     let needed = CloneFlags::CLONE_NEWNS | CloneFlags::CLONE_NEWPID | CloneFlags::CLONE_NEWNET;
+    // Removes the shared memory of an application that is killed, such as PostgreSQL.
+    let needed = needed | CloneFlags::CLONE_NEWIPC;
     let (uid, gid) = (geteuid(), getegid());
     // Root needs no user namespace. Root without `CAP_SYS_ADMIN`, as in many containers, creates one like any other
     // user.

@@ -94,7 +94,7 @@ pub(crate) async fn record(cluster: &Cluster, place: &Path, workload: WorkloadSp
         also: Vec::new(),
     };
     let folder = RunFolder::create(place, &spec.label, chrono::Utc::now())?;
-    let recording = Recording::start(&folder)?;
+    let recording = Recording::start(&folder, &spec)?;
     let route = Arc::new(Route::RoundRobin(cluster.members.len()));
     let workload = Workloads::prepare(&spec, cluster, route, recording.sink().clone()).await?;
     let clock = RunClock::starting_in(lead);

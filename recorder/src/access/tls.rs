@@ -97,6 +97,11 @@ impl Tls {
         Ok(Self { grpc: for_protocol(&[b"h2"]), http: for_protocol(&[]), hosts })
     }
 
+    /// Returns the host name that the certificate at an address must have, unless it is to name an IP address.
+    pub(super) fn dns_name(&self, address: Address) -> Option<&str> {
+        if let ServerName::DnsName(name) = self.hosts.get(&address)? { Some(name.as_ref()) } else { None }
+    }
+
     pub(super) fn is_spoken_at(&self, address: Address) -> bool {
         self.hosts.contains_key(&address)
     }

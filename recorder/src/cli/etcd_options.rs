@@ -24,7 +24,7 @@ pub struct EtcdOptions {
         help_heading = "Cluster"
     )]
     pub flags: Vec<String>,
-    /// Encrypt all connections, with certificates that etcd makes; short for --etcd-flag auto-tls=true --etcd-flag peer-auto-tls=true
+    /// Encrypt all connections, with certificates that are generated for the cluster; short for --etcd-flag auto-tls=true --etcd-flag peer-auto-tls=true
     #[arg(long = "tls", help_heading = "Cluster")]
     pub is_tls: bool,
     /// Ask clients for a user, which is root with the password laggard; short for --etcd-flag auth-token=simple

@@ -21,7 +21,7 @@ pub(super) const RUN_HELP: &str = "\
 Examples:
   recorder run delay20 --fault delay --value 20ms --at 10 --for 10
   recorder run defrag --db-size 1GB --rate 200 --duration 60 --do 'defrag target=leader at=20s'
-  recorder run patroni --profile patroni --rate 200 --duration 90 --fault pause --at 10 --for 60
+  recorder run k8s --app kubernetes --fault pause --target used --at 10 --for 60
   recorder run slow --fault delay --value 1ms..1000ms --find 50% --attach target
   recorder run thin --fault rate --value 100mbit..100kbit --find 90% --repeat 5 --tolerance 5%
   recorder run slow --fault delay --value 1ms..100ms --find p99=50ms --rate 200
@@ -66,7 +66,8 @@ options! {
         /// Length of the fault [default: to the end of the workload]
         #[arg(long = "for", value_name = "TIME", help_heading = "Fault")]
         pub lasting: Option<Millis>,
-        /// Member to slow down: leader, follower (the second member, or the third if that one leads), all, all-but-leader, or a name
+        /// Member to slow down: leader, follower (the second member, or the third if that one leads), all, all-but-leader, used
+        /// (the one that the active copy of --app is connected to), or a name
         #[arg(long, value_name = "MEMBER", default_value = "follower", value_parser = Target::from_text, help_heading = "Fault")]
         pub target: Target,
         /// Another fault of the same run, as in 'pause target=etcd2 at=5s for=3s': KIND [VALUE] and any of target, at, for, scope, peer,
@@ -77,7 +78,7 @@ options! {
         /// upgrade VERSION or replace, and any of target and at; several by ';' or by repeating the option
         #[arg(long = "do", value_name = "TASK", value_delimiter = ';', help_heading = "Fault")]
         pub tasks: Vec<Task>,
-        /// Length of the measurement [default: 30s unless --operations is given]
+        /// Length of the measurement [default: 30s unless --operations is given; with --app, until 30s after --at and --for]
         #[arg(long, value_name = "TIME", help_heading = "Workload")]
         pub duration: Option<Millis>,
         /// Number of operations, warm-up not counted
@@ -276,6 +277,22 @@ options! {
         /// Seed for random numbers [default: random, and kept in the manifest]
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub seed: Option<u64>,
+        /// Application to run on the cluster: kubernetes, kubernetes-external, patroni, a .toml file, or a command as in
+        /// './server --etcd {endpoints}'; lowers the default load to --rate 20
+        #[arg(long, value_name = "APP", help_heading = "Application")]
+        pub app: Option<String>,
+        /// URL or command that succeeds once the command of --app is ready
+        #[arg(long, value_name = "PROBE", help_heading = "Application")]
+        pub ready: Option<String>,
+        /// Time limit for the application to get ready [default: 60s, or what its file says]
+        #[arg(long, value_name = "TIME", help_heading = "Application")]
+        pub ready_timeout: Option<Millis>,
+        /// URL that is requested 10 times a second, or command that is run twice a second; may be repeated
+        #[arg(long, value_name = "PROBE", help_heading = "Application")]
+        pub probe: Vec<String>,
+        /// Regular expression; each matching line of the application's output is recorded as an event; may be repeated
+        #[arg(long, value_name = "PATTERN", help_heading = "Application")]
+        pub event: Vec<String>,
         /// Fill the database to this size before the run, as in 1GB
         #[arg(long, value_name = "SIZE", help_heading = "Cluster")]
         pub db_size: Option<Size>,

@@ -82,6 +82,7 @@ impl FromText for Target {
             "follower" => Self::Follower,
             "all" => Self::All,
             "all-but-leader" => Self::AllButLeader,
+            "used" => Self::Used,
             name => Self::Member(name.to_owned()),
         })
     }

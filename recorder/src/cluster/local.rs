@@ -11,6 +11,7 @@ use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
 use crate::access::Access;
 use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
+use crate::etcd::authority::Authority;
 use crate::etcd::filled_data::FilledData;
 use crate::etcd::member_name;
 use crate::etcd::member_processes::MemberProcesses;
@@ -23,7 +24,7 @@ use crate::sandbox::network::{Host, Network};
 use crate::system::address::Address;
 use crate::system::data_dir::DataDir;
 use crate::system::error::Result;
-use crate::system::{CLIENT_PORT, PEER_PORT, host_info, terminal};
+use crate::system::{CLIENT_PORT, PEER_PORT, etcd_flags, host_info, terminal};
 use crate::transport::http;
 
 /// Time limit for a started member to answer its peers before the next one is started anyway.
@@ -36,6 +37,7 @@ const PEER_PORT_POLL: Duration = Duration::from_millis(5);
 struct Local {
     network: Network,
     access: Access,
+    authority: Option<Authority>,
     processes: MemberProcesses,
     data: DataDir,
 }
@@ -73,6 +75,8 @@ impl Local {
         }
         let network = Network::build(programs.len() as u8)?;
         let access = access(programs, &network)?;
+        let has_tls = programs.iter().any(|program| etcd_flags::is_set(program.flags(), etcd_flags::TLS));
+        let authority = has_tls.then(Authority::generate).transpose()?;
         let addresses: Vec<_> = network.members.iter().map(|host| host.address).collect();
         let mut processes = Vec::new();
         let mut members = Vec::new();
@@ -80,7 +84,8 @@ impl Local {
             let name = member_name(index);
             let flags = program.flags_of(&addresses, index, &data.path().join(&name));
             let log = data.path().join(format!("{name}.log"));
-            processes.push(Process::start(program, Some(&host.namespace), &name, flags, log)?);
+            let certificate = authority.as_ref().map(|authority| authority.issue(&name, host.address)).transpose()?;
+            processes.push(Process::start(program, Some(&host.namespace), &name, flags, log, certificate)?);
             let member = Member {
                 location: NetworkLocation::at(host, &name, &access.with_own_tokens(), 1)?,
                 name,
@@ -95,7 +100,7 @@ impl Local {
             }
             members.push(member);
         }
-        Ok((Self { network, access, processes: MemberProcesses::new(processes), data }, members))
+        Ok((Self { network, access, authority, processes: MemberProcesses::new(processes), data }, members))
     }
 
     fn client_at(&self, host: &Host) -> Result<NetworkLocation> {
@@ -150,6 +155,10 @@ impl Platform for Local {
 
     fn client_location(&self, member: usize) -> Result<Option<NetworkLocation>> {
         self.client_at(&self.network.members[member]).map(Some)
+    }
+
+    fn authority(&self) -> Option<String> {
+        self.authority.as_ref().map(Authority::certificate)
     }
 
     fn child_processes(&self) -> Option<&MemberProcesses> {

@@ -2,16 +2,21 @@
 //! have entered its namespace; for a container they have not, and an agent there lends them its sockets.
 
 use std::future::Future;
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use nix::sys::signal::{SigSet, Signal};
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 use crate::access::Access;
-use crate::sandbox::network::Host;
+use crate::sandbox::network::{Host, NetNamespace};
 use crate::system::error::{Error, Result};
+use crate::system::scheduling::wake_promptly;
 use crate::transport::sockets::Sockets;
+
+const NAMESPACE_LINK: &str = "/proc/thread-self/ns/net";
 
 /// A network location. Dropping the last clone ends its tasks.
 #[derive(Debug, Clone)]
@@ -33,26 +38,47 @@ impl NetworkLocation {
     pub fn at(host: &Host, name: &str, access: &Access, threads: usize) -> Result<Self> {
         let namespace = host.namespace.clone();
         // Connections from the wrong namespace would bypass the fault and falsify the run.
-        let enter = move || namespace.enter().expect("a thread may enter a namespace that this process made");
-        Self::with_threads(name, threads, Sockets::own(access.clone()), enter)
+        Self::with_threads(name, threads, Sockets::own(access.clone()), move || {
+            namespace.enter().expect("a thread may enter a namespace that this process made");
+            wake_promptly();
+        })
     }
 
     /// Creates a location whose threads stay in this process's namespace and take their sockets from `sockets`.
     pub fn with_sockets(sockets: Sockets, name: &str, threads: usize) -> Result<Self> {
-        Self::with_threads(name, threads, sockets, || ())
+        Self::with_threads(name, threads, sockets, wake_promptly)
+    }
+
+    /// Creates a location in the same network with one thread, whose child processes are in that network too. The thread
+    /// has the usual scheduling, because they inherit it.
+    pub async fn for_programs(&self, name: &str) -> Result<Self> {
+        let sockets = self.sockets.clone();
+        let own_namespace = std::fs::read_link(NAMESPACE_LINK).ok();
+        let namespace = self.run(async move {
+            if !sockets.is_lent() && std::fs::read_link(NAMESPACE_LINK).ok() == own_namespace {
+                return Ok(None);
+            }
+            NetNamespace::from_socket(&sockets.tcp((Ipv4Addr::LOCALHOST, 0).into())?).map(Some)
+        });
+        let namespace = namespace.await?.map_err(cannot_enter)?;
+        let location = Self::with_threads(name, 1, Sockets::own(self.sockets.access().clone()), || ())?;
+        // Threads that this one starts inherit both.
+        let entered = location.run(async move {
+            // Older kernels report the exits of children only by this signal.
+            SigSet::from(Signal::SIGCHLD).thread_unblock()?;
+            namespace.map_or(Ok(()), |namespace| namespace.enter())
+        });
+        entered.await?.map_err(cannot_enter)?;
+        Ok(location)
     }
 
     fn with_threads(
         name: &str,
         threads: usize,
         sockets: Sockets,
-        enter: impl Fn() + Send + Sync + 'static,
+        prepare_thread: impl Fn() + Send + Sync + 'static,
     ) -> Result<Self> {
-        let prepare_thread = Arc::new(move || {
-            enter();
-            // How promptly tasks here wake, on an answer or a timer, is part of what is measured.
-            crate::system::scheduling::wake_promptly();
-        });
+        let prepare_thread = Arc::new(prepare_thread);
         // tokio's runtime for a single thread runs tasks in the order in which they became ready, so that a connection
         // writes all their requests at once.
         let single = threads == 1;
@@ -95,6 +121,12 @@ impl NetworkLocation {
     {
         self.spawn(task).await.map_err(|error| Error::run(format!("a task of the recorder failed: {error}")))
     }
+}
+
+fn cannot_enter(error: std::io::Error) -> Error {
+    Error::environment(format!(
+        "programs cannot be started in the clients' network: {error}; take --client-at host or --cluster sandbox"
+    ))
 }
 
 #[cfg(test)]

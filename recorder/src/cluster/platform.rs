@@ -84,6 +84,11 @@ pub trait Platform: Debug + Send + Sync {
         None
     }
 
+    /// Returns the certificate, as PEM, of the authority that the recorder created for the members.
+    fn authority(&self) -> Option<String> {
+        None
+    }
+
     /// Whether a run goes ahead although members do not respond, or the leader is unknown.
     fn may_be_degraded(&self) -> bool {
         false

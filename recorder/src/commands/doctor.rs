@@ -10,6 +10,7 @@ use run_folder::known_faults::{self, version_numbers};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
+use crate::app::definition;
 use crate::cli::EtcdOptions;
 use crate::docker::Engine;
 use crate::docker::image::TOOLS_IMAGE;
@@ -67,6 +68,12 @@ pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
         Err(error) => Finding::Missing(format!("{error}; not needed, the sandbox does without")),
     };
     print("Docker", &docker);
+    for app in definition::shipped() {
+        match definition::check_installed(&app) {
+            Ok(()) => print("application", &Finding::Yes(format!("--app {}", app.name))),
+            Err(error) => print("application", &Finding::Missing(error.to_string())),
+        };
+    }
     // The other tests run in the sandbox; its exit code shows whether everything required works there.
     match sandbox::run_inside(examine_inside) {
         Ok(code) => ready &= code == 0,

@@ -2,9 +2,10 @@
 
 use std::path::Path;
 
-use run_folder::spec::{Backend, ClientPlace, ClusterSpec, EtcdSpec, Mechanism};
+use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
 
+use crate::app::definition;
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
 use crate::cluster::consent::{self, Intent};
@@ -14,7 +15,7 @@ use crate::system::error::{Error, Result};
 use crate::system::terminal;
 
 /// Records the run again and returns the exit code. Must be called while the process has a single thread.
-pub fn record(run: &Path, places: &Places) -> Result<u8> {
+pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
     let original = RunFolder::open(run)?;
     let manifest = original.manifest()?;
     if let Some(imported) = &manifest.imported {
@@ -31,6 +32,9 @@ pub fn record(run: &Path, places: &Places) -> Result<u8> {
             return Err(Error::usage(format!("{dir}: the run is not finished; `recorder recover` says how it ended")));
         }
         Status::Failed { reason, .. } => terminal::line(format_args!("warning: the original failed: {reason}")),
+    }
+    if let Some(app) = &manifest.spec.workload.app {
+        check_app(app, trust_app, &original)?;
     }
     let mut spec = manifest.spec.clone();
     if places.endpoints.is_none() {
@@ -90,6 +94,23 @@ pub fn record(run: &Path, places: &Places) -> Result<u8> {
         terminal::line(format_args!("whether the two agree: analyze compare {original} {made}"));
     }
     Ok(code)
+}
+
+/// Refuses to start commands from a manifest, which anyone may have written, unless the user trusts it.
+fn check_app(app: &AppSpec, is_trusted: bool, original: &RunFolder) -> Result<()> {
+    let manifest = original.manifest_json();
+    definition::check(app)
+        .map_err(|problem| Error::usage(format!("{}: spec.workload.app: {problem}", manifest.display())))?;
+    if is_trusted
+        || definition::shipped().any(|shipped| AppSpec { ready_timeout: app.ready_timeout, ..shipped } == *app)
+    {
+        return Ok(());
+    }
+    Err(Error::usage(format!(
+        "the run's application is not a shipped one, and its commands would run as you; read spec.workload.app in {}, then \
+         add --trust-app",
+        manifest.display()
+    )))
 }
 
 /// Returns the error for a cluster that the recorder did not create: its manifest does not describe how to create it.

@@ -13,6 +13,7 @@ use nix::unistd::Pid;
 use tracing::debug;
 
 use super::action::Condition;
+use super::authority::MemberCertificate;
 use super::problem::Problem;
 use super::{Program, installed};
 use crate::docker::logs;
@@ -40,6 +41,7 @@ pub(crate) struct Process {
     pub(super) log: PathBuf,
     /// Offset in the log where the current process began to write.
     log_start: u64,
+    certificate: Option<MemberCertificate>,
     child: Child,
     /// Answers its fsync calls, where they are supervised. Must be dropped after the member has ended.
     supervisor: Option<Supervisor>,
@@ -53,11 +55,14 @@ impl Process {
         name: &str,
         flags: Vec<String>,
         log: PathBuf,
+        certificate: Option<MemberCertificate>,
     ) -> Result<Self> {
+        install(certificate.as_ref(), &flags)
+            .map_err(|error| Error::run(format!("{name}: its certificate cannot be written: {error}")))?;
         let (program, namespace) = (program.clone(), namespace.cloned());
         let supervisor = program.supervised.then(|| Supervisor::start(name)).transpose()?;
         let child = spawn(&program, namespace.as_ref(), name, &flags, &log, supervisor.as_ref())?;
-        Ok(Self { name: name.to_owned(), program, namespace, flags, log, log_start: 0, child, supervisor })
+        Ok(Self { name: name.to_owned(), program, namespace, flags, log, log_start: 0, certificate, child, supervisor })
     }
 
     /// Its process id, and that of the group it leads.
@@ -153,8 +158,8 @@ impl Process {
 
     /// Makes the next start that of a new member, which copies the data from the others.
     pub(super) fn forget_data(&mut self) -> io::Result<()> {
-        let data = self.flags.iter().find_map(|flag| flag.strip_prefix("--data-dir="));
-        data.map_or(Ok(()), std::fs::remove_dir_all)?;
+        data_dir(&self.flags).map_or(Ok(()), std::fs::remove_dir_all)?;
+        install(self.certificate.as_ref(), &self.flags)?;
         self.flags.retain(|flag| !flag.starts_with(CLUSTER_STATE));
         self.flags.push(format!("{CLUSTER_STATE}existing"));
         Ok(())
@@ -181,6 +186,14 @@ impl Drop for Process {
         // Its data are deleted, so a clean shutdown is not needed.
         let _ = self.kill();
     }
+}
+
+fn data_dir(flags: &[String]) -> Option<&Path> {
+    flags.iter().find_map(|flag| flag.strip_prefix("--data-dir=")).map(Path::new)
+}
+
+fn install(certificate: Option<&MemberCertificate>, flags: &[String]) -> io::Result<()> {
+    certificate.zip(data_dir(flags)).map_or(Ok(()), |(certificate, data_dir)| certificate.install(data_dir))
 }
 
 fn spawn(

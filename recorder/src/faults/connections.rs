@@ -35,6 +35,8 @@ const BYTES_SENT: usize = 200;
 pub struct Connection {
     /// The kernel's identifier of the connection, which is never reused.
     pub cookie: u64,
+    /// Inode of its socket, by which the process that has it can be found.
+    pub inode: u32,
     /// Local address.
     pub local: SocketAddr,
     /// Remote address.
@@ -116,6 +118,7 @@ fn connection_of(entry: &[u8]) -> Option<Connection> {
     let acked = number(BYTES_ACKED)?;
     Some(Connection {
         cookie: entry.get(44..52)?.try_into().ok().map(u64::from_ne_bytes)?,
+        inode: entry.get(68..72)?.try_into().ok().map(u32::from_ne_bytes)?,
         local: (address(8)?, port(4)?).into(),
         remote: (address(24)?, port(6)?).into(),
         // Kernels before 4.19 do not count retransmitted bytes.
@@ -251,6 +254,7 @@ mod tests {
         let (local, remote) = ("10.0.0.1:2380".parse().unwrap(), remote.parse().unwrap());
         Connection {
             cookie,
+            inode: 0,
             local,
             remote,
             sent,

@@ -215,7 +215,7 @@ fn act(member: &OnceLock<MemberProcesses>, tasks: &Receiver<(u32, Request)>, log
 fn start_member(start: Start, log: PathBuf) -> Result<MemberProcesses> {
     let program = etcd::Program::find(Some(&start.program), None)?;
     let program = if start.is_supervised { program.with_supervised_disk() } else { program };
-    Ok(MemberProcesses::new(vec![Process::start(&program, None, &start.name, start.flags, log)?]))
+    Ok(MemberProcesses::new(vec![Process::start(&program, None, &start.name, start.flags, log, None)?]))
 }
 
 fn act_on(member: Option<&MemberProcesses>, action: MemberAction) -> Result<(i32, Option<ForcedKill>)> {

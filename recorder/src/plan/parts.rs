@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, Mix, Pacing, WorkloadSpec};
 
-use super::{first_given, other_clients, value_size};
+use super::{app, first_given, other_clients, value_size};
 use crate::cli::{ClusterKind, SharedOptions};
 use crate::system::error::OptionError;
 use crate::system::units::{ByteCount, Millis, Size, bytes_in_words};
@@ -92,6 +92,7 @@ pub(super) fn workload(
         lock: other_clients::lock(shared)?,
         watchers: other_clients::watchers(shared)?,
         on_timeout: other_clients::on_timeout(shared)?,
+        app: app::spec(shared)?,
     })
 }
 

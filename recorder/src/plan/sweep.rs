@@ -152,6 +152,7 @@ pub fn capacity_run(spec: &RunSpec) -> RunSpec {
             load: None,
             warm_up_ms: CAPACITY_WARM_UP_MS,
             attachment: spec.attachment_without_fault(),
+            app: None,
             ..spec.workload.clone()
         },
         fault: None,

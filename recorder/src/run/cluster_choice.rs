@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use nix::unistd::geteuid;
 use run_folder::RunSpec;
 use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, Effect, EtcdSpec, FaultSpec, Maintenance, Peer, Scope, Target,
@@ -131,8 +132,10 @@ impl Choice {
     /// compared.
     pub fn apply<'a>(&self, specs: impl Iterator<Item = &'a mut RunSpec>) -> Result<()> {
         let mut specs: Vec<_> = specs.collect();
+        for spec in specs.iter_mut().filter(|spec| self.external.is_some() || spec.workload.app.is_some()) {
+            external::keep_to_own_keys(&mut spec.workload);
+        }
         if let Some(places) = &self.external {
-            specs.iter_mut().for_each(|spec| external::keep_to_own_keys(&mut spec.workload));
             if self.backend == Backend::Endpoints {
                 let found = external::find(places)?;
                 let names = found.members.endpoints.iter().map(|endpoint| endpoint.name.clone()).collect();
@@ -147,6 +150,8 @@ impl Choice {
         let shapes = |spec: &&mut RunSpec| spec.faults().any(|fault| fault.mechanism == Some(Mechanism::Queue));
         // The queue shaper cannot be placed between the host and a container.
         let needs_own = self.is_rootless || !self.mechanisms.contains(&Mechanism::Netem) || specs.iter().any(shapes);
+        // Only root can start programs in the network of a container.
+        let app_needs_host = !geteuid().is_root() && specs.iter().any(|spec| spec.workload.app.is_some());
         for spec in &mut specs {
             spec.cluster.backend = self.backend;
             // Without a requested number, it is the number of running members.
@@ -169,12 +174,19 @@ impl Choice {
             let at = &mut spec.workload.client_at;
             match (self.backend, &at) {
                 (Backend::Sandbox, ClientPlace::Auto) => *at = ClientPlace::Own,
-                (Backend::Docker, ClientPlace::Auto) if needs_own => *at = ClientPlace::Own,
+                (Backend::Docker, ClientPlace::Auto) if needs_own && !app_needs_host => *at = ClientPlace::Own,
                 (Backend::Docker | Backend::Hosts, ClientPlace::Auto) => *at = ClientPlace::Host,
                 (Backend::Hosts, ClientPlace::Own | ClientPlace::Target | ClientPlace::Member(_)) => {
                     return Err(Error::usage(
                         "--client-at: with --hosts, all runs have their clients in one place: name a host there, in a plan under [run], or \
                          leave it out, and they are on this machine",
+                    ));
+                }
+                (Backend::Docker, ClientPlace::Own | ClientPlace::Target | ClientPlace::Member(_))
+                    if app_needs_host =>
+                {
+                    return Err(Error::usage(
+                        "--client-at: only root can start --app in the network of a container; take --client-at host",
                     ));
                 }
                 (Backend::Sandbox, ClientPlace::Host) => {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::OptionFuture;
 use run_folder::spec::{FaultSpec, RunSpec, Scope};
 use tokio::sync::watch;
 
@@ -9,6 +10,7 @@ use super::manifest::Usage;
 use super::progress::{FaultPhase, Progress, SweepProgress};
 use super::start::is_quota_watched;
 use super::timeline::probe::Probes;
+use crate::app::App;
 use crate::cluster::Cluster;
 use crate::cluster::quota::QuotaWatch;
 use crate::faults::placement;
@@ -56,6 +58,7 @@ impl Observers {
         &self,
         spec: &RunSpec,
         cluster: &Cluster,
+        app: Option<&App>,
         recording: &Recording,
         signals: Signals,
     ) -> Error {
@@ -63,6 +66,7 @@ impl Observers {
             error = member_failure(cluster) => error,
             error = quota_exhaustion(cluster), if is_quota_watched(spec, cluster) => error,
             error = reported(recording.failure()) => error,
+            Some(error) = OptionFuture::from(app.map(|app| reported(app.failure()))) => error,
             error = reported(self.stall_detector.trouble()) => error,
             signal = first_signal(signals) => Error::Interrupted(format!("interrupted by {signal}")),
         }

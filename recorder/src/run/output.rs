@@ -30,7 +30,7 @@ pub(super) fn create(planned: &PlannedRun) -> Result<(RunFolder, Recording, Mani
 /// Opens the folder's tables and its manifest.
 fn begin(planned: &PlannedRun, folder: &RunFolder) -> Result<(Recording, Manifest)> {
     // First, because its lock shows `recorder recover` that this run is alive.
-    let recording = Recording::start(folder)?;
+    let recording = Recording::start(folder, &planned.spec)?;
     let manifest = manifest::manifest(planned);
     manifest.write(&folder.manifest_json())?;
     folder.reserve_space()?;

@@ -4,12 +4,14 @@ use std::path::{Path, PathBuf};
 
 use run_folder::spec::{Backend, ClusterSpec};
 
+use crate::app::definition;
 use crate::cli::EtcdOptions;
 use crate::etcd::{self, member_name};
 use crate::faults;
 use crate::plan::{self, PlannedRun};
 use crate::run::external::{self, RunningMembers};
 use crate::system::error::{Error, Result};
+use crate::system::etcd_flags;
 
 /// Where a run's cluster comes from: its backend, with what is needed to start or to reach the members.
 #[derive(Debug, Clone)]
@@ -47,6 +49,10 @@ pub fn check(planned: &PlannedRun) -> Result<ClusterSource> {
 /// Checks that the programs for a planned run are installed.
 pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
     plan::value_size::check_request_limit(&planned.spec)?;
+    if let Some(app) = &planned.spec.workload.app {
+        definition::check_installed(app)?;
+        check_app_can_verify(&planned.spec.cluster)?;
+    }
     match planned.spec.cluster.backend {
         Backend::Docker => return Ok(ClusterSource::Containers),
         Backend::Endpoints => {
@@ -63,6 +69,17 @@ pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
         faults::check_programs(fault.mechanism, fault.effect)?;
     }
     Ok(ClusterSource::Programs(programs))
+}
+
+/// Refuses TLS where each member signs its certificate itself: an application may then use only some members, silently.
+fn check_app_can_verify(cluster: &ClusterSpec) -> Result<()> {
+    let has_tls = cluster.etcd.flags(&member_name(0)).get(etcd_flags::TLS).is_some_and(|value| *value != "false");
+    if has_tls && cluster.backend != Backend::Sandbox {
+        return Err(Error::usage(
+            "--tls: only the members of a sandbox have certificates that --app can verify; take --cluster sandbox",
+        ));
+    }
+    Ok(())
 }
 
 /// Checks that the programs for a cluster in a sandbox are installed, and returns the etcd of each member.

@@ -13,6 +13,7 @@ use super::manifest;
 use super::observers::Observers;
 use super::start::{self, Setting};
 use super::timeline::{self, EndSignals, Injected, PREPARE_AHEAD_NS, Ready};
+use crate::app::App;
 use crate::cluster::Cluster;
 use crate::plan;
 use crate::recording::Recording;
@@ -101,6 +102,7 @@ impl Scenario<'_> {
     pub(super) async fn run(
         &self,
         clients: Clients,
+        app: Option<&App>,
         faults: Option<&Ready>,
         observers: &Observers,
         clock: RunClock,
@@ -115,18 +117,26 @@ impl Scenario<'_> {
             debug!(?end_ns, "workload ended");
             end_ns
         };
+        let app_recording = async {
+            let Some(app) = app else { return Ok(()) };
+            app.record(clock, ms_to_ns(spec.workload.duration_ms.unwrap_or(0)), stopped.clone()).await
+        };
+        let load = async {
+            let (end_ns, recorded) = tokio::join!(load, app_recording);
+            recorded.and(end_ns)
+        };
         let faults = async {
             let Some(ready) = faults else { return (Vec::new(), Ok(())) };
             let Observers { probes, phase, .. } = observers;
             let context =
-                timeline::Context { spec, cluster, clock, sink: recording.sink(), route: &route, probes, phase };
+                timeline::Context { spec, cluster, clock, sink: recording.sink(), route: &route, probes, phase, app };
             let over = EndSignals { workload_ended, stopped: stopped.clone() };
             timeline::execute(ready, &context, &over, &stop).await
         };
         let mut running = std::pin::pin!(async { tokio::join!(load, faults) });
         let (trouble, (workload_end_ns, (injected, healed))) = tokio::select! {
             ended = &mut running => (None, ended),
-            trouble = observers.first_trouble(spec, cluster, recording, setting.signals.clone()) => {
+            trouble = observers.first_trouble(spec, cluster, app, recording, setting.signals.clone()) => {
                 stop.send_replace(true);
                 debug!(%trouble, "stopping the run early");
                 (Some(trouble), running.await)

@@ -25,6 +25,7 @@ use tracing::debug;
 
 use self::fault_processes::FaultProcesses;
 use self::probe::Probes;
+use crate::app::App;
 use crate::cluster::{Cluster, Member, PacketPath};
 use crate::faults::evidence::Other;
 use crate::faults::placement::{Site, collide};
@@ -87,6 +88,7 @@ pub(super) struct Context<'a> {
     pub(super) probes: &'a Probes,
     /// What the progress display shows.
     pub(super) phase: &'a watch::Sender<FaultPhase>,
+    pub(super) app: Option<&'a App>,
 }
 
 /// What became of a fault.

@@ -4,10 +4,11 @@
 
 use std::io::Write;
 use std::net::Ipv4Addr;
-use std::os::fd::{AsRawFd, OwnedFd};
+use std::os::fd::{AsRawFd, FromRawFd, OwnedFd};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, Stdio};
 
+use nix::errno::Errno;
 use nix::sched::{CloneFlags, setns, unshare};
 
 use super::offloads::Offloads;
@@ -30,6 +31,14 @@ impl NetNamespace {
             Ok(Err(error)) => Err(network_error(format!("a network namespace was refused: {error}"))),
             Err(_) => Err(network_error("the thread that makes a network namespace panicked".into())),
         }
+    }
+
+    /// Returns the namespace that a socket belongs to. Needs the right to administer that namespace.
+    pub fn from_socket(socket: &impl AsRawFd) -> std::io::Result<Self> {
+        /// From the kernel's `include/uapi/linux/sockios.h`.
+        const SIOCGSKNS: libc::Ioctl = 0x894C;
+        // SAFETY: the request takes no argument, and returns a new descriptor.
+        unsafe { Ok(Self(OwnedFd::from_raw_fd(Errno::result(libc::ioctl(socket.as_raw_fd(), SIOCGSKNS))?))) }
     }
 
     /// Moves the calling thread into the namespace. Existing sockets stay in the old one.

@@ -34,6 +34,17 @@ pub struct AccessOptions {
 }
 
 impl AccessOptions {
+    /// Returns the variables of etcdctl that say the same.
+    pub fn variables(self) -> Vec<(&'static str, String)> {
+        let Self { cacert, cert, key, insecure_skip_tls_verify, user, password } = self;
+        let files = [("ETCDCTL_CACERT", cacert), ("ETCDCTL_CERT", cert), ("ETCDCTL_KEY", key)];
+        let files = files.into_iter().filter_map(|(name, file)| Some((name, file?.display().to_string())));
+        let secrets = [("ETCDCTL_USER", user), ("ETCDCTL_PASSWORD", password)];
+        let secrets = secrets.into_iter().filter_map(|(name, secret)| Some((name, secret?.0)));
+        let skips = insecure_skip_tls_verify.then(|| ("ETCDCTL_INSECURE_SKIP_TLS_VERIFY", "true".to_owned()));
+        files.chain(secrets).chain(skips).collect()
+    }
+
     /// Returns the options with etcdctl's variables where nothing was typed.
     pub fn with_environment(self) -> Self {
         let of = |name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());

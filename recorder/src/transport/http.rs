@@ -1,13 +1,13 @@
-//! Plain HTTP requests to members, for data that gRPC does not offer.
+//! Plain HTTP requests: to members, for data that gRPC does not offer, and to applications.
 
-use http_body_util::{BodyExt, Empty, Limited};
+use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
 use tower::BoxError;
 
 use super::sockets::Sockets;
-use crate::access::Protocol;
+use crate::access::{Protocol, Stream};
 use crate::system::address::Address;
 
 /// Limit on a page, since an address that a user names may serve anything.
@@ -16,11 +16,15 @@ const PAGE_BYTES_MAX: usize = 32 << 20;
 /// Fetches a page over a new connection.
 pub async fn get(sockets: &Sockets, address: Address, path: &str) -> Result<Response<Bytes>, BoxError> {
     let stream = sockets.open(address, Protocol::Http).await?;
+    send(stream, Request::get(path).header("host", address.authority()).body(Bytes::new())?).await
+}
+
+/// Sends one request over a connection, and reads the whole response.
+pub async fn send(stream: Stream, request: Request<Bytes>) -> Result<Response<Bytes>, BoxError> {
     let (mut requests, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
-    let request = Request::get(path).header("host", address.authority()).body(Empty::<Bytes>::new())?;
     // Moves `requests`, because the connection ends when that is dropped.
     let exchange = async move {
-        let (head, body) = requests.send_request(request).await?.into_parts();
+        let (head, body) = requests.send_request(request.map(Full::new)).await?.into_parts();
         let body = Limited::new(body, PAGE_BYTES_MAX).collect().await?;
         Ok(Response::from_parts(head, body.to_bytes()))
     };

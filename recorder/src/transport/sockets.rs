@@ -68,6 +68,11 @@ impl Sockets {
         Self { user_timeout, ..self }
     }
 
+    /// Whether the sockets belong to an agent's namespace instead of the calling thread's.
+    pub fn is_lent(&self) -> bool {
+        self.agent.is_some()
+    }
+
     /// Returns how the members are spoken to.
     pub fn access(&self) -> &Access {
         &self.access

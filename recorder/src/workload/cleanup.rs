@@ -8,6 +8,7 @@ use super::failover::Failover;
 use super::initial_keys::PAGE_KEYS;
 use crate::access::Access;
 use crate::discovery::query;
+use crate::system::address::Address;
 use crate::transport;
 use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
@@ -36,9 +37,14 @@ impl std::fmt::Display for Left {
 
 /// Removes every key that begins with `prefix`.
 pub async fn remove(endpoints: &[Endpoint], access: &Access, prefix: &str) -> Result<(), Left> {
-    let sockets = &Sockets::own(access.clone());
+    let members: Vec<_> = endpoints.iter().map(|endpoint| (endpoint.name.clone(), endpoint.address)).collect();
+    remove_at(&members, &Sockets::own(access.clone()), prefix).await
+}
+
+/// As [`remove`], at the members with these names and addresses.
+pub async fn remove_at(members: &[(String, Address)], sockets: &Sockets, prefix: &str) -> Result<(), Left> {
     let removed = async {
-        let serving = serving(endpoints, sockets).await.map_err(Left::Unserved)?;
+        let serving = serving(members, sockets).await.map_err(Left::Unserved)?;
         tracing::debug!(prefix, members = serving.len(), "removing the keys");
         remove_pages(&serving, sockets, prefix).await.map_err(Left::Unremoved)
     };
@@ -47,17 +53,18 @@ pub async fn remove(endpoints: &[Endpoint], access: &Access, prefix: &str) -> Re
 }
 
 /// Returns the members that answer and know a leader; the others would delay the removal.
-async fn serving<'a>(endpoints: &'a [Endpoint], sockets: &Sockets) -> Result<Vec<&'a Endpoint>, String> {
+async fn serving(members: &[(String, Address)], sockets: &Sockets) -> Result<Vec<Address>, String> {
     let deadline = Instant::now() + LEADER_TIMEOUT;
+    let addresses: Vec<Address> = members.iter().map(|(_, address)| *address).collect();
     loop {
-        let answers = query::ask_all(sockets, endpoints.iter().map(|endpoint| endpoint.address)).await;
+        let answers = query::ask_all(sockets, addresses.iter().copied()).await;
         let (mut serving, mut problems) = (Vec::new(), Vec::new());
         let may_change = answers.iter().any(Result::is_ok) && Instant::now() < deadline;
-        for (endpoint, answer) in endpoints.iter().zip(answers) {
+        for ((name, address), answer) in members.iter().zip(answers) {
             match answer {
-                Ok(answer) if answer.status.leader() != 0 => serving.push(endpoint),
-                Ok(_) => problems.push(format!("{} knows no leader", endpoint.name)),
-                Err(problem) => problems.push(format!("{}: {problem}", endpoint.name)),
+                Ok(answer) if answer.status.leader() != 0 => serving.push(*address),
+                Ok(_) => problems.push(format!("{name} knows no leader")),
+                Err(problem) => problems.push(format!("{name}: {problem}")),
             }
         }
         if !serving.is_empty() {
@@ -71,10 +78,10 @@ async fn serving<'a>(endpoints: &'a [Endpoint], sockets: &Sockets) -> Result<Vec
 }
 
 /// Removes the keys in pages: a member that applies a removal does nothing else, and the cluster has other users.
-async fn remove_pages(endpoints: &[&Endpoint], sockets: &Sockets, prefix: &str) -> Result<(), String> {
+async fn remove_pages(addresses: &[Address], sockets: &Sockets, prefix: &str) -> Result<(), String> {
     let mut members = Vec::new();
-    for endpoint in endpoints {
-        let client = transport::client(sockets, endpoint.address).await.map_err(|error| error.to_string())?;
+    for address in addresses {
+        let client = transport::client(sockets, *address).await.map_err(|error| error.to_string())?;
         members.push(client.kv_client());
     }
     let mut asked = Failover::new(members);

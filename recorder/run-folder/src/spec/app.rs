@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::ms_as_typed;
-use crate::units::{self, Unit};
+use crate::units::{Quantity, Unit};
 
 /// Programs that use the cluster, and how their health is measured. Texts may contain placeholders.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -204,8 +204,9 @@ impl TryFrom<String> for Time {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        match units::parse_in(&text, Unit::MICROSECOND).map(|us| us / 1e3) {
-            Ok(ms) if (0.0..=Self::MAX_MS).contains(&ms) => Ok(Self { ms: ms.ceil() as u32 }),
+        let quantity = Quantity::parse_non_negative(&text).filter(|quantity| !quantity.is_bare());
+        match quantity.and_then(|quantity| quantity.number_in(Unit::MICROSECOND)).map(|us| us / 1e3) {
+            Some(ms) if (0.0..=Self::MAX_MS).contains(&ms) => Ok(Self { ms: ms.ceil() as u32 }),
             _ => Err(format!("{text:?} is not a time from 0s to 1h, such as \"500ms\" or \"1m30s\"")),
         }
     }

@@ -293,6 +293,7 @@ fn what_changes_its_strength_is_judged_by_its_peak() {
 fn sending(acked: f64) -> Vec<Reading> {
     let connection = |second: u64| Connection {
         cookie: 1,
+        inode: 0,
         local: "10.0.0.2:2380".parse().unwrap(),
         remote: "10.9.9.9:40000".parse().unwrap(),
         sent: 100_000 * second,

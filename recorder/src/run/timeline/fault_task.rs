@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use run_folder::FaultEvent;
-use run_folder::spec::{Attachment, Effect, FaultSpec, Peer, Scope};
+use run_folder::spec::{Attachment, Effect, FaultSpec, Peer, Scope, Target};
 
 use super::window::{self, Stretch, WindowResult};
 use super::{Context, EndSignals, Injected, PREPARE_AHEAD_NS, Run, maintenance, sites};
@@ -142,7 +142,8 @@ pub(super) async fn choose_targets<'a>(
     over: &EndSignals,
     injected: &mut Injected,
 ) -> Result<Stretch<'a>> {
-    let (fault, context) = (stretch.fault, run.context);
+    let context = run.context;
+    let fault = &with_used_member(stretch.fault, context, injected).await?;
     let names = context.cluster.names();
     let until_ns = fault.for_ms.map_or(i64::MAX, |for_ms| ms_to_ns(fault.at_ms + for_ms));
     let deadline_ns = (context.clock.now_ns() + LEADER_WAIT_NS).min(until_ns);
@@ -171,6 +172,19 @@ pub(super) async fn choose_targets<'a>(
     }
     attach_clients(&stretch, &names, context, injected)?;
     Ok(stretch)
+}
+
+/// Returns the fault with the name of the application's member instead of `--target used`.
+async fn with_used_member(fault: &FaultSpec, context: &Context<'_>, injected: &mut Injected) -> Result<FaultSpec> {
+    let Some(app) = context.app.filter(|_| fault.target == Target::Used) else { return Ok(fault.clone()) };
+    let used = app.used_member(context.cluster).await?;
+    let name = context.cluster.members[used.member].name.clone();
+    if used.is_one_of_several {
+        injected
+            .warnings
+            .push(format!("--target used: the application uses several members, of which {name} was the busiest"));
+    }
+    Ok(FaultSpec { target: Target::Member(name), ..fault.clone() })
 }
 
 /// Attaches the clients to the target with `--attach target`, and warns if the fault affects clients although that was

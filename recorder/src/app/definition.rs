@@ -1,0 +1,299 @@
+//! Reads and checks the definitions of applications: shipped ones, TOML files, and command lines.
+
+use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
+use std::path::Path;
+
+use itertools::Itertools;
+use run_folder::spec::{AppSpec, Copies, ProbeSpec, ProgramSpec};
+
+use super::launcher::find_program;
+use super::{log, placeholders};
+use crate::system::error::{Error, Result, ValueError};
+
+/// The names and files of the applications that come with the recorder.
+pub const SHIPPED: [(&str, &str); 3] = [
+    ("kubernetes", include_str!("shipped/kubernetes.toml")),
+    ("kubernetes-external", include_str!("shipped/kubernetes-external.toml")),
+    ("patroni", include_str!("shipped/patroni.toml")),
+];
+
+const FILE_MIB_MAX: u64 = 1;
+/// Limit on programs, on probes, on events, and on the copies of each.
+const ITEMS_MAX: usize = 32;
+const RATE_PER_S: RangeInclusive<f64> = 0.01..=1000.0;
+
+/// Returns the shipped applications.
+pub fn shipped() -> impl Iterator<Item = AppSpec> {
+    SHIPPED.iter().map(|(name, text)| parse(name, text).expect("shipped applications are valid"))
+}
+
+/// Reads the value of `--app`: a shipped application, a file, or a command. Returns whether it is a command.
+pub fn load(source: &str) -> Result<(AppSpec, bool), ValueError> {
+    if let Some((name, text)) = SHIPPED.iter().find(|(name, _)| *name == source) {
+        return Ok((parse(name, text).map_err(ValueError::new)?, false));
+    }
+    let path = Path::new(source);
+    // A command may end in the name of its configuration file.
+    if source.ends_with(".toml") && (path.exists() || !source.contains(' ')) {
+        let spec = run_folder::input::read_text(path, FILE_MIB_MAX)
+            .map_err(|error| error.to_string())
+            .and_then(|text| parse(&plain_name(source.trim_end_matches(".toml")), &text))
+            .map_err(|problem| {
+                ValueError::new(format!("{source}: {problem}")).hint("`recorder app patroni` prints an example")
+            })?;
+        return Ok((spec, false));
+    }
+    let command = split_command(source)?;
+    let name = plain_name(&command[0]);
+    let program = ProgramSpec { name: name.clone(), command, ..ProgramSpec::default() };
+    Ok((AppSpec { name, programs: vec![program], ..AppSpec::default() }, true))
+}
+
+/// Parses the value of `--probe` or `--ready`: a URL, or a command.
+pub fn probe(text: &str) -> Result<ProbeSpec, ValueError> {
+    let probe = if is_url(text) {
+        ProbeSpec { name: text.to_owned(), url: Some(text.to_owned()), ..ProbeSpec::default() }
+    } else {
+        ProbeSpec { name: text.to_owned(), command: split_command(text)?, ..ProbeSpec::default() }
+    };
+    check_probe(&probe).map_err(ValueError::new)?;
+    Ok(probe)
+}
+
+/// Checks the value of `--event`.
+pub fn check_pattern(pattern: &str) -> Result<(), String> {
+    if log::compile(pattern)?.is_match(b"") {
+        return Err(format!("{pattern:?} matches an empty line; give text that only the event's lines have"));
+    }
+    Ok(())
+}
+
+fn is_url(text: &str) -> bool {
+    text.starts_with("http://") || text.starts_with("https://")
+}
+
+/// Splits a command into words as a shell would, without running one.
+fn split_command(text: &str) -> Result<Vec<String>, ValueError> {
+    let words = shlex::split(text).ok_or_else(|| ValueError::new("a quote is not closed"))?;
+    if let Some(operator) = words.iter().find(|word| ["|", "||", "&", "&&", ">", "<", "2>&1"].contains(&word.as_str()))
+    {
+        return Err(ValueError::new(format!("{operator} needs a shell, and none is used"))
+            .hint("put the command into a script"));
+    }
+    check_command(&words).map_err(ValueError::new)?;
+    Ok(words)
+}
+
+/// Returns the last part of a path, with only the characters of names.
+fn plain_name(path: &str) -> String {
+    let name = path.rsplit('/').next().unwrap_or_default().replace(|c| !is_name_character(c), "_");
+    if name.is_empty() { "app".to_owned() } else { name.chars().take(64).collect() }
+}
+
+fn is_name_character(c: char) -> bool {
+    c.is_ascii_alphanumeric() || "-_.".contains(c)
+}
+
+fn parse(default_name: &str, text: &str) -> Result<AppSpec, String> {
+    let text = text.trim_start_matches('\u{feff}');
+    let mut spec: AppSpec = toml::from_str(text).map_err(|error| {
+        let start = error.span().map_or(0, |span| span.start);
+        let line = text.bytes().take(start).filter(|byte| *byte == b'\n').count() + 1;
+        format!("line {line}: {}", error.message())
+    })?;
+    if spec.name.is_empty() {
+        default_name.clone_into(&mut spec.name);
+    }
+    for program in spec.programs.iter_mut().filter(|program| program.name.is_empty()) {
+        program.name = plain_name(program.command.first().map_or("", String::as_str));
+    }
+    check(&spec)?;
+    Ok(spec)
+}
+
+/// Checks everything that does not depend on the machine.
+pub fn check(spec: &AppSpec) -> Result<(), String> {
+    if spec.programs.is_empty() {
+        return Err("there is no [[program]]".into());
+    }
+    for (what, count) in
+        [("programs", spec.programs.len()), ("probes", spec.probes.len()), ("events", spec.events.len())]
+    {
+        if count > ITEMS_MAX {
+            return Err(format!("there are {count} {what}, and the limit is {ITEMS_MAX}"));
+        }
+    }
+    check_unique("programs", spec.programs.iter().map(|program| &program.name))?;
+    check_unique("probes", spec.probes.iter().map(|probe| &probe.name))?;
+    if spec.programs.iter().filter(|program| program.election.is_some()).count() > 1 {
+        return Err("only one program can have an election".into());
+    }
+    if spec.too_slow.ms == 0 || spec.too_slow.ms > spec.deadline.ms {
+        return Err("too-slow must be longer than 0, and no longer than deadline".into());
+    }
+    for pattern in &spec.path {
+        glob::Pattern::new(pattern).map_err(|error| format!("path: {pattern:?}: {}", error.msg))?;
+    }
+    check_variables(&spec.env)?;
+    spec.setup.iter().try_for_each(|command| check_command(command)).map_err(|problem| format!("setup: {problem}"))?;
+    for (name, pattern) in &spec.events {
+        check_pattern(pattern).map_err(|problem| format!("event {name:?}: {problem}"))?;
+    }
+    for program in &spec.programs {
+        check_program(program).map_err(|problem| format!("program {:?}: {problem}", program.name))?;
+    }
+    for probe in &spec.probes {
+        let checked = if probe.name.is_empty() { Err("it needs a name".into()) } else { check_probe(probe) };
+        checked.map_err(|problem| format!("probe {:?}: {problem}", probe.name))?;
+    }
+    Ok(())
+}
+
+fn check_unique<'a>(what: &str, names: impl Iterator<Item = &'a String>) -> Result<(), String> {
+    match names.sorted().tuple_windows().find(|(name, next)| name == next) {
+        Some((name, _)) => Err(format!("two {what} have the name {name:?}")),
+        None => Ok(()),
+    }
+}
+
+fn check_program(program: &ProgramSpec) -> Result<(), String> {
+    if !program.name.chars().all(is_name_character) {
+        return Err("a name may have letters, digits, '-', '_' and '.'".into());
+    }
+    check_command(&program.command)?;
+    check_copies(program.copies)?;
+    check_variables(&program.env)?;
+    for (name, content) in &program.files {
+        if !name.replace("{copy}", "0").chars().all(is_name_character) {
+            return Err(format!("file {name:?}: its name may have letters, digits, '-', '_', '.' and {{copy}}"));
+        }
+        placeholders::check(content).map_err(|problem| format!("file {name:?}: {problem}"))?;
+    }
+    if let Some(election) = &program.election {
+        [&election.active].into_iter().chain(&election.inactive).try_for_each(|pattern| check_pattern(pattern))?;
+    }
+    program.ready.iter().try_for_each(check_probe).map_err(|problem| format!("ready: {problem}"))
+}
+
+fn check_probe(probe: &ProbeSpec) -> Result<(), String> {
+    check_copies(probe.copies)?;
+    if probe.rate.is_some_and(|rate| !RATE_PER_S.contains(&rate)) {
+        return Err(format!("rate must be between {} and {} a second", RATE_PER_S.start(), RATE_PER_S.end()));
+    }
+    let has_http_keys = probe.method.is_some() || !probe.headers.is_empty() || !probe.body.is_empty();
+    match (&probe.url, probe.command.is_empty()) {
+        (Some(url), true) if is_url(url) => {
+            let mut texts = [url, &probe.body].into_iter().chain(probe.headers.values());
+            texts.try_for_each(|text| placeholders::check(text).map(drop))
+        }
+        (Some(url), true) => Err(format!("{url:?} begins with neither http:// nor https://")),
+        (None, false) if has_http_keys => Err("method, headers and body need a url".into()),
+        (None, false) => check_command(&probe.command),
+        _ => Err("it needs either a url or a command".into()),
+    }
+}
+
+fn check_command(words: &[String]) -> Result<(), String> {
+    if words.first().is_none_or(String::is_empty) {
+        return Err("the command is empty".into());
+    }
+    words.iter().try_for_each(|word| placeholders::check(word).map(drop))
+}
+
+fn check_copies(copies: Copies) -> Result<(), String> {
+    if (1..=ITEMS_MAX).contains(&copies.count(1)) { Ok(()) } else { Err(format!("copies must be 1 to {ITEMS_MAX}")) }
+}
+
+fn check_variables(variables: &BTreeMap<String, String>) -> Result<(), String> {
+    for (name, value) in variables {
+        placeholders::check(value).map_err(|problem| format!("env: {name}: {problem}"))?;
+    }
+    Ok(())
+}
+
+/// Returns all commands of an application.
+pub fn commands(spec: &AppSpec) -> impl Iterator<Item = &Vec<String>> {
+    let probes = spec.programs.iter().filter_map(|program| program.ready.as_ref()).chain(&spec.probes);
+    let programs = spec.programs.iter().map(|program| &program.command);
+    spec.setup.iter().chain(programs).chain(probes.map(|probe| &probe.command)).filter(|command| !command.is_empty())
+}
+
+/// Whether an application is told to keep its keys below `{prefix}`.
+pub fn uses_prefix(spec: &AppSpec) -> bool {
+    let texts = spec.programs.iter().flat_map(|program| program.env.values().chain(program.files.values()));
+    texts.chain(spec.env.values()).chain(commands(spec).flatten()).any(|text| placeholders::has_prefix(text))
+}
+
+/// Checks that the programs of an application are installed.
+pub fn check_installed(spec: &AppSpec) -> Result<()> {
+    // The path of a program with a placeholder is known only during the run.
+    let names = commands(spec).map(|command| &command[0]).filter(|name| placeholders::check(name) == Ok(false));
+    let missing =
+        names.chain(&spec.needs).filter(|name| find_program(spec, name).is_none()).sorted().dedup().join(", ");
+    if missing.is_empty() {
+        return Ok(());
+    }
+    let hint = if spec.install.is_empty() {
+        let shipped = SHIPPED.map(|(name, _)| name).join(", ");
+        format!("name a program on PATH, the path of an executable file, a .toml file, or one of {shipped}")
+    } else {
+        spec.install.clone()
+    };
+    Err(Error::environment(format!("--app {}: not found: {missing}; {hint}", spec.name)))
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+
+    use super::*;
+
+    #[test]
+    fn shipped_applications_survive_the_manifest_and_keep_to_their_prefix() {
+        for spec in shipped() {
+            assert_eq!(serde_json::from_value::<AppSpec>(serde_json::to_value(&spec).unwrap()).unwrap(), spec);
+            assert!(uses_prefix(&spec) && spec.elected().is_some(), "{}", spec.name);
+        }
+    }
+
+    #[test]
+    fn invalid_files_are_refused_with_the_place_and_the_cause() {
+        let program = "[[program]]\ncommand = ['server']\n";
+        let endings = [
+            "copies = 0",
+            "copies = 'all'",
+            "restart = '5'",
+            "files = { '../x' = '' }",
+            "env = { A = '{endpont}' }",
+            "election = { role = 'x', active = '(' }",
+            "[[program]]\ncommand = ['/bin/server']",
+            "[[probe]]\nname = 'p'\nurl = 'localhost:80'",
+            "[[probe]]\nname = 'p'\ncommand = ['true']\nbody = 'x'",
+            "[events]\nall = '.*'",
+        ];
+        let errors = endings.map(|ending| parse("mine", &format!("{program}{ending}")).unwrap_err());
+        insta::assert_snapshot!(errors.join("\n"));
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(42), failure_persistence: None, cases: 64, ..Default::default() })]
+
+        #[test]
+        fn quoted_words_stay_words(words in prop::collection::vec(r#"[a-z][a-z '"$;*\\é]{0,8}"#, 1..5)) {
+            let line = shlex::try_join(words.iter().map(String::as_str)).unwrap();
+            prop_assert_eq!(split_command(&line).unwrap(), words);
+        }
+
+        #[test]
+        fn damaged_files_never_panic(file in 0..SHIPPED.len(), start in 0..3000_usize, length in 0..40_usize, junk in "\\PC{0,5}") {
+            let text = SHIPPED[file].1;
+            let start = start % text.len();
+            let damaged = format!("{}{junk}{}", &text[..start], &text[(start + length).min(text.len())..]);
+            if let Ok(spec) = parse("mine", &damaged) {
+                prop_assert!(spec.programs.iter().all(|program| !program.command.is_empty()));
+            }
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Starts and stops the application of a run, and removes its keys from a cluster that outlives it.
+
+use super::scenario::Scenario;
+use crate::app::{App, KEY_PREFIX, definition};
+use crate::plan::PlannedRun;
+use crate::system::error::Result;
+use crate::system::signals::unless_interrupted;
+use crate::system::terminal;
+use crate::workload::cleanup;
+
+impl Scenario<'_> {
+    /// Prepares the run's application, if it has one.
+    pub(super) async fn prepare_app(&self, planned: &PlannedRun) -> Result<Option<App>> {
+        let Some(spec) = &self.spec.workload.app else { return Ok(None) };
+        let files = planned.data_folder().join(format!("{}_app{}", self.folder.stamp(), std::process::id()));
+        App::new(spec, self.cluster, self.folder, &files, self.recording.sink()).await.map(Some)
+    }
+
+    /// Starts the application, and waits until it is ready.
+    pub(super) async fn start_app(&self, app: &App) -> Result<()> {
+        if self.setting.sweep_progress.is_none() {
+            terminal::line("starting the application");
+        }
+        let starting = async {
+            // A killed recorder may have left some.
+            if let Some(warning) = self.remove_app_keys().await {
+                terminal::line(format_args!("warning: {warning}"));
+            }
+            app.start().await
+        };
+        unless_interrupted(&self.setting.signals, starting).await
+    }
+
+    /// Stops the application, and returns warnings.
+    pub(super) async fn stop_app(&self, app: App) -> Vec<String> {
+        let mut warnings = app.stop().await;
+        warnings.extend(self.remove_app_keys().await);
+        warnings
+    }
+
+    /// Returns a warning if keys may be left.
+    async fn remove_app_keys(&self) -> Option<String> {
+        let cluster = self.cluster;
+        let is_shared = cluster.adopted || cluster.platform.may_have_other_users();
+        let is_reused = cluster.served_runs > 0 || self.setting.keeps_cluster;
+        if !(is_shared || is_reused) || !self.spec.workload.app.as_deref().is_some_and(definition::uses_prefix) {
+            return None;
+        }
+        let members: Vec<_> =
+            cluster.members.iter().map(|member| (member.name.clone(), member.client_address)).collect();
+        let sockets = cluster.client.sockets().clone();
+        let problem =
+            match cluster.client.run(async move { cleanup::remove_at(&members, &sockets, KEY_PREFIX).await }).await {
+                Ok(removed) => removed.err()?.to_string(),
+                Err(error) => error.to_string(),
+            };
+        Some(format!(
+            "the application's keys may be left in the cluster ({problem}); `etcdctl del --prefix {KEY_PREFIX}` removes them"
+        ))
+    }
+}
