@@ -45,13 +45,12 @@ pub fn assess(
     noise: impl Fn(Quantity) -> Option<f64>,
 ) -> Vec<Finding> {
     let findings = quantities(runs, &[]).into_iter().map(|quantity| {
-        let compared = if quantity == Quantity::FailedAfter { Quantity::Failed } else { quantity };
-        let sides = Sides::new(quantity, runs, compared, reference);
+        let sides = Sides::new(quantity, runs, quantity.during(), reference);
         match quantity.scale() {
             Scale::Ratio { large } => {
                 sides.judge_ratio(large, RatioRule { margin: MARGIN, alpha: ALPHA, noise: noise(quantity) })
             }
-            Scale::Difference { margin } if compared == Quantity::Failed => sides.judge_failures(margin),
+            Scale::Difference { margin } if quantity.is_failed_share() => sides.judge_failures(margin),
             Scale::Difference { margin } => sides.judge_observed(|run| run.value > margin, margin),
             Scale::Sampled => sides.judge_observed(|run| run.is_raised, 0.0),
         }
@@ -259,6 +258,8 @@ impl Sides {
         let highest = stats::probability_at_most(level.events(), level.count());
         let answer = if is_more || (usual == 0.0 && level.value > margin) {
             Answer::Worse(Certainty::Observed)
+        } else if level.is_lower_bound() {
+            Answer::cannot_tell(Doubt::LowerBound)
         } else if usual - highest > margin {
             Answer::Better(Certainty::Observed)
         } else if highest - usual <= margin && usual - lowest <= margin {

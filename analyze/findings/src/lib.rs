@@ -2,7 +2,8 @@
 //!
 //! In the order of the data flow:
 //!
-//! 1. [`summary`] and [`bootstrap`] reduce a run's operations to numbers and intervals for each phase.
+//! 1. [`summary`] and [`bootstrap`] reduce a run's operations to numbers and intervals for each phase, and [`app`]
+//!    does the same for the rows of its application.
 //! 2. [`Observations`] hold one value of each [`Quantity`] for a run.
 //! 3. [`assess`] (a fault against its reference) and [`compare`] (one variant against another) turn the observations of
 //!    repeats into [`Finding`]s, most harmful first. [`Contrast`] is the effect over repeats.
@@ -10,6 +11,7 @@
 //!
 //! [`recording`] does all of this for one run folder.
 
+pub mod app;
 mod assessment;
 pub mod bootstrap;
 mod contrast;
@@ -23,5 +25,5 @@ pub mod text;
 pub use assessment::{MARGIN, Reference, assess, compare};
 pub use contrast::{Contrast, REPEATS_MAX};
 pub use finding::{Answer, Certainty, Doubt, Finding, Level};
-pub use observations::{Observation, Observations, PhaseLevels};
+pub use observations::{Observation, Observations, Onset, PhaseLevels};
 pub use quantity::{Quantity, Unit};

@@ -29,6 +29,21 @@ pub struct Observation {
     pub recorded_ms: Option<f64>,
     /// For the members' own measurements: whether the value is well above its reference.
     pub is_raised: bool,
+    /// For an application: the programs that exited, the events, or the role of the active copy.
+    pub names: Vec<String>,
+    /// When the first of the counted incidents happened.
+    pub onset: Option<Onset>,
+    /// The same quantity before the fault's start, which is reported but not attributed to the fault.
+    pub earlier: Option<Box<Observation>>,
+}
+
+/// When something first happened.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub struct Onset {
+    /// Time since the fault's start; without a fault, since time 0.
+    pub delay_ms: f64,
+    /// Whether the fault had ended by then.
+    pub is_after_fault: bool,
 }
 
 impl Observation {
@@ -40,6 +55,10 @@ impl Observation {
     /// Creates the share of `events` among `count` operations or leases; `None` if there are none.
     pub fn share(events: u64, count: u64) -> Option<Self> {
         (count > 0).then(|| Self { count, ..Self::new(events as f64 / count as f64) })
+    }
+
+    pub(crate) fn with_earlier(self, earlier: Option<Self>) -> Self {
+        Self { earlier: earlier.map(Box::new), ..self }
     }
 }
 

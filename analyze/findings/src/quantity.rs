@@ -5,6 +5,20 @@
 pub enum Quantity {
     /// Responses that violate etcd's guarantees.
     WrongAnswers,
+    /// Exits of the application's programs from the fault's start on.
+    AppExits,
+    /// Time in which no copy of the application's elected program was active.
+    AppInactive,
+    /// How often a copy became active in place of another one.
+    AppFailovers,
+    /// Log lines of the application that matched the pattern of an event.
+    AppEvents,
+    /// Share of the application's requests that failed or were too slow during the fault.
+    AppFailed,
+    /// The same after the fault.
+    AppFailedAfter,
+    /// Median latency of the application's requests.
+    AppMedian,
     /// 1 if a member was still behind the leader when the recording ended.
     MemberNotRecovered,
     /// How often a holder lost the lock.
@@ -111,6 +125,13 @@ impl Quantity {
     fn describe(self) -> (&'static str, &'static str, Unit) {
         match self {
             Self::WrongAnswers => ("wrong_answers", "wrong answers", Unit::Count),
+            Self::AppExits => ("app_exits", "app exits", Unit::Count),
+            Self::AppInactive => ("app_inactive", "app inactive", Unit::Ms),
+            Self::AppFailovers => ("app_failovers", "app failovers", Unit::Count),
+            Self::AppEvents => ("app_events", "app events", Unit::Count),
+            Self::AppFailed => ("app_failed", "app failed", Unit::Share),
+            Self::AppFailedAfter => ("app_failed_after", "app failed afterwards", Unit::Share),
+            Self::AppMedian => ("app_p50", "app median", Unit::Ms),
             Self::MemberNotRecovered => ("member_not_recovered", "member not recovered", Unit::Count),
             Self::LockLost => ("lock_lost", "lock lost", Unit::Count),
             Self::LeasesLost => ("leases_lost", "leases lost", Unit::Share),
@@ -141,11 +162,16 @@ impl Quantity {
         match self {
             // Between two healthy phases, the tail differs severalfold and the median by up to a half.
             Self::P99 | Self::P90 => Scale::Ratio { large: [6.0, 3.0, 2.0] },
-            Self::Median | Self::Throughput => Scale::Ratio { large: [2.5, 2.0, 1.5] },
-            Self::Failed | Self::FailedAfter | Self::LeasesLost => Scale::Difference { margin: 0.01 },
-            Self::LockFree | Self::Leaderless => Scale::Difference { margin: 250.0 },
+            Self::Median | Self::AppMedian | Self::Throughput => Scale::Ratio { large: [2.5, 2.0, 1.5] },
+            Self::Failed | Self::FailedAfter | Self::AppFailed | Self::AppFailedAfter | Self::LeasesLost => {
+                Scale::Difference { margin: 0.01 }
+            }
+            Self::LockFree | Self::Leaderless | Self::AppInactive => Scale::Difference { margin: 250.0 },
             Self::LongestGap | Self::WatchLate | Self::CatchUp | Self::Recovery => Scale::Difference { margin: 1000.0 },
             Self::WrongAnswers
+            | Self::AppExits
+            | Self::AppFailovers
+            | Self::AppEvents
             | Self::MemberNotRecovered
             | Self::LockLost
             | Self::WatchMissed
@@ -160,12 +186,31 @@ impl Quantity {
         self.scale() != Scale::Sampled
     }
 
+    /// Whether it is about the run's application, not about etcd or the recorder's own clients.
+    pub fn is_app(self) -> bool {
+        (Self::AppExits..=Self::AppMedian).contains(&self)
+    }
+
+    /// Returns the same quantity during the fault for one that is measured after it, and any other unchanged.
+    pub(crate) fn during(self) -> Self {
+        match self {
+            Self::FailedAfter => Self::Failed,
+            Self::AppFailedAfter => Self::AppFailed,
+            other => other,
+        }
+    }
+
+    /// Whether it is a share of failed requests.
+    pub(crate) fn is_failed_share(self) -> bool {
+        matches!(self.during(), Self::Failed | Self::AppFailed)
+    }
+
     /// Returns the quantile of response times that it is, if any.
     pub(crate) fn quantile(self) -> Option<f64> {
         match self {
             Self::P99 => Some(0.99),
             Self::P90 => Some(0.9),
-            Self::Median => Some(0.5),
+            Self::Median | Self::AppMedian => Some(0.5),
             _ => None,
         }
     }

@@ -8,6 +8,7 @@ use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Pacing;
 use run_folder::{Manifest, Result, RunFolder, reader};
 
+use crate::app::AppSummary;
 use crate::bootstrap::{Bootstrap, PhaseIntervals};
 use crate::summary::{PhaseSummary, Summarizer, Timing};
 use crate::{Finding, Observations, PhaseLevels, Quantity, Reference, assess};
@@ -66,8 +67,8 @@ impl RunSummary {
     }
 }
 
-/// Returns what a run's clients experienced, and the kind of its operations. The findings lack what only the analyzer
-/// computes: wrong answers, recovery, elections and the members' own measurements.
+/// Returns what a run's application and clients experienced, and the kind of its operations. The findings lack what
+/// only the analyzer computes: wrong answers, recovery, elections and the members' own measurements.
 ///
 /// # Errors
 /// When the folder cannot be read.
@@ -86,6 +87,10 @@ pub fn client_findings(folder: &RunFolder, manifest: &Manifest) -> Result<(Vec<F
         observations.set(Quantity::FailedAfter, after.failed());
     }
     observations.set_other_clients(&OtherClients::of(folder, manifest)?);
-    let before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop)).unwrap_or_default();
+    let mut before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop)).unwrap_or_default();
+    if let Some(app) = AppSummary::read(folder, manifest, phases)? {
+        app.observe(&mut observations);
+        app.observe_requests(Phase::Before, &mut before);
+    }
     Ok((assess(&[observations], Reference::Paired(&[before]), |_| None), run.kind))
 }

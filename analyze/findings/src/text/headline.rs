@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::list::{doubt, every_run, in_runs, is_listed, recorded};
 use super::numbers::{self, counted, factor, times};
-use super::{Subject, enumerate, join};
+use super::{Subject, app, enumerate, join};
 use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity};
 
 /// The most findings in a headline.
@@ -16,17 +16,63 @@ pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
         "" => "without an injected fault".to_owned(),
         condition => format!("when {condition}"),
     };
+    if findings.iter().any(|finding| finding.quantity.is_app()) {
+        app_headline(findings, subject, &setting)
+    } else {
+        etcd_headline(findings, subject, &setting)
+    }
+}
+
+/// Leads with wrong answers and the application's outcome. The rest follows if these are not two harms already.
+fn app_headline(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String {
+    let (leading, others): (Vec<Finding>, Vec<Finding>) = findings
+        .iter()
+        .cloned()
+        .partition(|finding| finding.quantity.is_app() || finding.quantity == Quantity::WrongAnswers);
+    let mut sentences = harm_sentences(&leading, subject, setting);
+    let harms = worst_harms(&leading);
+    let has_survived = !leading.iter().any(|finding| {
+        finding.is_harm()
+            && !matches!(finding.quantity, Quantity::WrongAnswers | Quantity::AppEvents | Quantity::AppMedian)
+    });
+    if has_survived && sentences.is_empty() {
+        sentences.push(format!("{}, {}.", capitalized(setting), app::survival(&leading)));
+    } else if has_survived {
+        sentences.push(format!("{}.", capitalized(&app::survival(&leading))));
+    }
+    let mut earlier: Vec<Finding> = leading.iter().filter_map(app::earlier).collect();
+    earlier.sort_by_key(|finding| finding.quantity);
+    let clauses: Vec<String> = earlier.iter().filter_map(|finding| clause(finding, subject)).take(NAMED_MAX).collect();
+    if !clauses.is_empty() {
+        sentences.push(format!("Before the fault, {}.", clauses.join(", and ")));
+    }
+    if harms.len() < NAMED_MAX || has_survived {
+        sentences.push(etcd_headline(&others, subject, "at etcd itself"));
+    }
+    sentences.join(" ")
+}
+
+fn etcd_headline(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String {
+    let sentences = harm_sentences(findings, subject, setting);
+    if sentences.is_empty() { no_harm(findings, subject, setting) } else { sentences.join(" ") }
+}
+
+fn worst_harms(findings: &[Finding]) -> Vec<&Finding> {
     let mut harms: Vec<&Finding> = findings.iter().filter(|finding| finding.is_harm()).collect();
     // Failures that outlast the fault are no second kind of harm.
-    harms.dedup_by_key(
-        |finding| if finding.quantity == Quantity::FailedAfter { Quantity::Failed } else { finding.quantity },
-    );
+    harms.dedup_by_key(|finding| finding.quantity.during());
     harms.truncate(NAMED_MAX);
+    harms
+}
+
+/// Returns a sentence about the worst harms, and one about suspected harm, as far as there are any.
+fn harm_sentences(findings: &[Finding], subject: Subject<'_>, setting: &str) -> Vec<String> {
+    let harms = worst_harms(findings);
     let suspect = findings.iter().find(|finding| finding.is_suspect() && !subject.condition.is_empty());
     let mut sentences = Vec::new();
     if !harms.is_empty() {
         let clauses: Vec<String> = harms.iter().filter_map(|finding| clause(finding, subject)).collect();
-        sentences.push(format!("{}, {}.", capitalized(&setting), clauses.join(", and ")));
+        sentences.push(format!("{}, {}.", capitalized(setting), clauses.join(", and ")));
     }
     if let Some(suspect) = suspect.filter(|suspect| harms.len() < NAMED_MAX || suspect.quantity < harms[0].quantity) {
         let opening = if harms.is_empty() { format!("Possible harm {setting}") } else { "Possibly also".to_owned() };
@@ -34,7 +80,7 @@ pub fn fault_headline(findings: &[Finding], subject: Subject<'_>) -> String {
             clause(suspect, subject).map(|clause| format!("{opening}: {clause} (not certain: {}).", doubt(suspect))),
         );
     }
-    if sentences.is_empty() { no_harm(findings, subject, &setting) } else { sentences.join(" ") }
+    sentences
 }
 
 fn no_harm(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String {
@@ -78,6 +124,13 @@ fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
     let member = level.member().unwrap_or("a member");
     Some(match finding.quantity {
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
+        Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents => app::incidents(finding, level),
+        Quantity::AppInactive => format!("no {} was active for {}", app::role(level), longest(finding, level)),
+        Quantity::AppFailed => format!("{size} of the application's requests failed or were too slow"),
+        Quantity::AppFailedAfter => {
+            format!("{size} of the application's requests failed or were too slow after the fault")
+        }
+        Quantity::AppMedian => format!("the application's median request took {}", change(finding, level)),
         Quantity::MemberNotRecovered => {
             format!("{member} did not catch up within the {} recorded afterwards{runs}", recorded(level))
         }

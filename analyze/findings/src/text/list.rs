@@ -1,5 +1,6 @@
 //! Renders each finding as one line of a list.
 
+use super::app;
 use super::numbers::{self, counted, factor};
 use crate::quantity::Scale;
 use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity, Unit};
@@ -13,6 +14,12 @@ pub fn is_listed(finding: &Finding) -> bool {
     let is_routine = matches!(
         finding.quantity,
         WrongAnswers
+            | AppExits
+            | AppInactive
+            | AppFailovers
+            | AppEvents
+            | AppFailed
+            | AppMedian
             | LockLost
             | LeasesLost
             | Failed
@@ -57,6 +64,10 @@ pub fn describe(finding: &Finding) -> String {
             text += &format!(" (95 % interval {} to {})", factor(low), factor(high));
         }
     }
+    // Failed requests have the time before the fault as their reference.
+    if let Some(earlier) = app::earlier(finding).and_then(|earlier| earlier.level).filter(|_| reference.is_none()) {
+        text += &format!(" (before the fault: {})", numbers::level(quantity, &earlier));
+    }
     match finding.answer {
         Answer::Worse(Certainty::EveryRun) => format!("{text} ({})", every_run(finding)),
         Answer::Better(Certainty::EveryRun) => format!("{text} ({}): better", every_run(finding)),
@@ -90,7 +101,11 @@ fn observed(finding: &Finding, level: &Level) -> String {
         }
         Quantity::Recovery | Quantity::CatchUp => format!("{size} after the fault"),
         Quantity::WatchLate => format!("up to {highest}"),
-        Quantity::Failed | Quantity::FailedAfter if level.events() > 0 => {
+        Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents if level.events() > 0 => {
+            app::incidents(finding, level)
+        }
+        Quantity::AppInactive if level.value == 0.0 && !level.is_lower_bound() => "never".to_owned(),
+        _ if quantity.is_failed_share() && level.events() > 0 => {
             format!("{} of {} ({size})", level.events(), level.count())
         }
         _ if !quantity.is_harm() => sampled(finding, level),

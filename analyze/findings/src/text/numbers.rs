@@ -78,7 +78,7 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
     let at_least = if level.is_lower_bound() { "at least " } else { "" };
     match quantity {
         Quantity::LeasesLost => format!("{} of {}", level.events(), level.count()),
-        Quantity::Failed | Quantity::FailedAfter if level.events() == 0 => format!("0 of {}", level.count()),
+        _ if quantity.is_failed_share() && level.events() == 0 => format!("{at_least}0 of {}", level.count()),
         Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered => {
             format!("{} of {}", level.events(), counted(level.runs() as u64, "run"))
         }

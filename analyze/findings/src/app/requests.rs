@@ -1,0 +1,96 @@
+//! Counts an application's requests, and keeps their latencies.
+
+use run_folder::AppRow;
+use run_folder::app::AppOutcome;
+use run_folder::spec::AppSpec;
+use stats::sorted::{Sorted, Values};
+
+/// Probes, and operations that programs reported.
+#[derive(Debug, Clone, Default)]
+pub struct Requests {
+    /// All that were due.
+    pub count: u64,
+    /// Those for which [`is_failed`] holds.
+    pub failed: u64,
+    /// Those of the failed ones that succeeded, but too late.
+    pub too_slow: u64,
+    /// Those whose outcome is unknown, because the run was stopped.
+    pub interrupted: u64,
+    /// The longest latency, whatever the outcome.
+    pub max_ns: Option<i64>,
+    /// Latencies of those that succeeded, in time or not.
+    ok_ns: Sorted,
+}
+
+impl Requests {
+    /// Adds other requests.
+    pub fn add(&mut self, other: &Self) {
+        self.count += other.count;
+        self.failed += other.failed;
+        self.too_slow += other.too_slow;
+        self.interrupted += other.interrupted;
+        self.max_ns = self.max_ns.max(other.max_ns);
+        self.ok_ns.add(&other.ok_ns);
+    }
+
+    /// Returns the share that failed or was too slow; `None` without requests. It is a lower bound if some were
+    /// interrupted.
+    pub fn failed_share(&self) -> Option<f64> {
+        (self.count > 0).then(|| self.failed as f64 / self.count as f64)
+    }
+
+    /// Returns how many succeeded, in time or not.
+    pub fn ok(&self) -> u64 {
+        self.ok_ns.len() as u64
+    }
+
+    /// Returns a quantile of the latencies of those that succeeded.
+    pub fn quantile_ms(&self, quantile: f64) -> Option<f64> {
+        self.ok_ns.quantile(quantile).map(|ns| ns as f64 / 1e6)
+    }
+
+    /// Whether so many did not succeed that this quantile of all requests falls among them.
+    pub fn is_lower_bound(&self, quantile: f64) -> bool {
+        stats::nearest_rank(self.count as usize, quantile).is_some_and(|rank| rank >= self.ok_ns.len())
+    }
+}
+
+/// Whether a request did not succeed, or took longer than the application's `too-slow`. An interrupted one is unknown.
+pub fn is_failed(spec: &AppSpec, row: &AppRow) -> bool {
+    match row.outcome {
+        Some(AppOutcome::Ok) => latency_ns(row) > spec.too_slow.ns(),
+        Some(AppOutcome::Failed | AppOutcome::TimedOut | AppOutcome::Unsent) => true,
+        Some(AppOutcome::Interrupted) | None => false,
+    }
+}
+
+fn latency_ns(row: &AppRow) -> i64 {
+    row.end_ns.saturating_sub(row.intended_ns)
+}
+
+/// [`Requests`] whose latencies are not sorted yet.
+#[derive(Default)]
+pub(super) struct RequestCounter {
+    requests: Requests,
+    ok_ns: Values,
+}
+
+impl RequestCounter {
+    pub(super) fn add(&mut self, spec: &AppSpec, row: &AppRow) {
+        let requests = &mut self.requests;
+        let has_failed = is_failed(spec, row);
+        requests.count += 1;
+        requests.failed += u64::from(has_failed);
+        requests.max_ns = requests.max_ns.max(Some(latency_ns(row)));
+        if row.outcome == Some(AppOutcome::Ok) {
+            requests.too_slow += u64::from(has_failed);
+            self.ok_ns.push(latency_ns(row));
+        } else if !has_failed {
+            requests.interrupted += 1;
+        }
+    }
+
+    pub(super) fn finish(self) -> Requests {
+        Requests { ok_ns: Sorted::new(self.ok_ns), ..self.requests }
+    }
+}
