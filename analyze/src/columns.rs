@@ -13,8 +13,8 @@ use crate::output::markdown;
 use crate::output::text::{TextTable, wrapped};
 use crate::tables::table_row::{Documented, TableRow, table_row};
 use crate::tables::{
-    causes, cdf, compare, delta, detection, factors, latency, levels, placement, recovery, runs, samples, severity,
-    summary, throughput, timeouts,
+    app, causes, cdf, compare, delta, detection, factors, latency, levels, placement, recovery, runs, samples,
+    severity, summary, throughput, timeouts,
 };
 use crate::{grouped, sql};
 
@@ -96,6 +96,11 @@ pub const TABLES: &[DocumentedTable] = &[
         .with(&[("{time}", &["recovery", "member_caught_up"])]),
     table_of("causes", "analyze causes", "one row a run, member and sampled metric",
         &[factors::COLUMNS, causes::CausesRow::COLUMNS]),
+    table_of("app", "analyze app",
+        "one row a label (with --by run a run), name and phase; the table app_summary of SQL, whose app is app.parquet",
+        &[factors::COLUMNS, app::AppSummaryRow::COLUMNS]),
+    table_of("app-severity", "analyze plot --kind app-severity --format csv",
+        "one row an application, fault, target and value of the fault", &[app::severity::AppSeverityRow::COLUMNS]),
     table_of("verdict", "analyze verdict", "one row a label, a run or a sweep, as --by says",
         &[factors::COLUMNS, VERDICT.0, verdict::EFFECT_COLUMNS, VERDICT_EFFECTS.0, verdict::TIME_COLUMNS,
             VERDICT_EFFECTS.1, verdict::SweepVerdictRow::COLUMNS])
@@ -117,6 +122,9 @@ pub const TABLES: &[DocumentedTable] = &[
         &[files::FAULTS, sql::recorded::FAULTS]),
     table_of("samples.parquet", "samples.parquet of a run folder", "one row a measured value; the table samples of SQL",
         &[files::SAMPLES, sql::recorded::SAMPLES]),
+    table_of("app.parquet", "app.parquet of a run folder",
+        "one row a request to the application, or something that happened to it; the table app of SQL",
+        &[files::APP, sql::recorded::APP]),
     table_of("final_state", "final_state.parquet of a run folder", "one row a key that was there at the end",
         &[files::FINAL_STATE]),
 ];
@@ -268,6 +276,7 @@ mod tests {
             ("operations", operation::schema()),
             ("faults", fault::schema()),
             ("samples.parquet", sample::schema()),
+            ("app.parquet", run_folder::app::schema()),
             ("final_state", final_state::schema()),
         ] {
             let documented = TABLES.iter().find(|known| known.name == table).expect(table).names();

@@ -1,5 +1,6 @@
 //! Runs the commands: each finds runs, makes a table of each run, combines the tables, and writes the result.
 
+mod app;
 mod bundle;
 mod causes;
 mod check;
@@ -40,6 +41,7 @@ use crate::tables::table_row::TableRow;
 use crate::{Error, Messages, OptionName, Result, text};
 
 pub use crate::gate::rule::Rule as GateRule;
+pub use app::{App, AppBy};
 pub use causes::Causes;
 pub use check::Check;
 pub use columns::describe_columns;
@@ -153,6 +155,9 @@ pub(crate) enum TableCommand {
     /// Show which measurements of the members changed during a fault
     #[command(after_help = with_exit_codes(causes::HELP))]
     Causes(Table<causes::Causes>),
+    /// Show what applications did: failed and slow requests, exits, events, failovers, time without an active copy
+    #[command(after_help = with_exit_codes(app::HELP))]
+    App(Table<app::App>),
     /// Describe the effect of a fault in one sentence and a list of findings, by run, label or sweep
     #[command(after_help = with_exit_codes(verdict::HELP))]
     Verdict(Table<verdict::Verdict>),
@@ -178,6 +183,7 @@ impl TableCommand {
             Self::Detection(table) => table.parts(),
             Self::Etcd(table) => table.parts(),
             Self::Causes(table) => table.parts(),
+            Self::App(table) => table.parts(),
             Self::Verdict(table) => table.parts(),
             Self::Check(table) => table.parts(),
         }

@@ -1,5 +1,6 @@
 //! Finds and reads runs. Only this module, [`crate::bundle`] and [`crate::import`] access run folders.
 
+mod app;
 mod factors;
 mod for_checks;
 mod frames;

@@ -3,6 +3,7 @@
 //! Colours are those of M. Okabe and K. Ito, "Color Universal Design" (2008), which people with any colour vision can
 //! distinguish. Lines are labelled beside the plot, so that it can also be read when printed in grey.
 
+pub(crate) mod app;
 mod axis;
 mod canvas;
 pub mod cdf;

@@ -16,13 +16,14 @@ mod tables;
 
 use maud::Markup;
 use polars::prelude::*;
-use run_folder::SweepManifest;
+use run_folder::{AppRow, SweepManifest};
 
 use crate::conclusions::check::CheckRow;
 use crate::conclusions::observed::RunContext;
 use crate::load::Listed;
 use crate::plots::PlottedRun;
 use crate::plots::members::Sampled;
+use crate::tables::app::AppRun;
 use crate::tables::detection::DetectionRow;
 use crate::tables::latency::LatencyRow;
 use crate::tables::recovery::RecoveryRow;
@@ -72,6 +73,9 @@ pub(crate) struct ReportedRun {
     pub(crate) cdf: DataFrame,
     /// Data of its members, for runs whose members are shown.
     pub(crate) members: Option<Sampled>,
+    pub(crate) app: Option<AppRun>,
+    /// The rows of its application, for runs whose application is drawn.
+    pub(crate) app_rows: Option<Vec<AppRow>>,
     pub(crate) recovery: Vec<RecoveryRow>,
     /// The curve around the fault's end; empty where there is no recovery.
     pub(crate) recovery_curve: Vec<CurveRow>,

@@ -4,6 +4,7 @@
 //! Column names end in their unit. Missing is null, never zero and never NaN. Functions fail where a frame lacks a
 //! column or holds what the format does not allow.
 
+pub(crate) mod app;
 pub mod causes;
 pub mod cdf;
 pub mod compare;

@@ -1,5 +1,6 @@
 //! Formats tables for the terminal, one module per table. Reports show the same text tables.
 
+pub(crate) mod app;
 pub(crate) mod causes;
 pub mod cdf;
 pub(crate) mod check;

@@ -28,8 +28,8 @@ mod _core {
     use crate::pictures::{Picture, draw, report};
     #[pymodule_export]
     use crate::queries::{
-        causes, cdf, check, columns, compare, delta, detection, etcd, findings, gate, list_runs, placement, query,
-        recovery, samples, severity, summary, throughput, verdict,
+        app_summary, causes, cdf, check, columns, compare, delta, detection, etcd, findings, gate, list_runs,
+        placement, query, recovery, samples, severity, summary, throughput, verdict,
     };
     #[pymodule_export]
     use crate::recorded::Rows;

@@ -76,6 +76,11 @@ pub(crate) fn detection(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
 }
 
 #[pyfunction]
+pub(crate) fn app_summary(py: Python<'_>, runs: &Selection, by: &str) -> PyResult<Answer> {
+    answer(py, runs, commands::App { by: choice(py, "by", by)? })
+}
+
+#[pyfunction]
 pub(crate) fn causes(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
     answer(py, runs, commands::Causes::default())
 }

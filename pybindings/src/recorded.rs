@@ -60,11 +60,12 @@ impl Rows {
             "faults" => RecordedTable::Faults,
             "samples" => RecordedTable::Samples,
             "final_state" => RecordedTable::FinalState,
+            "app" => RecordedTable::App,
             _ => {
                 return Err(errors::named(
                     py,
                     "ArgumentError",
-                    format!("{table}: no such table; there are operations, faults, samples and final_state"),
+                    format!("{table}: no such table; there are operations, faults, samples, final_state and app"),
                 ));
             }
         };

@@ -176,6 +176,9 @@ fn files_of(
             left_out.push(format!("{run}/{name}: is not there"));
         }
     }
+    if folder.app_logs().file_name().is_some_and(|logs| there.remove(logs.to_string_lossy().as_ref())) {
+        left_out.push(format!("{run}/app: the application's logs may hold secrets"));
+    }
     left_out.extend(there.into_iter().map(|name| format!("{run}/{name}: is no part of a recording")));
     Ok(())
 }

@@ -33,9 +33,13 @@ impl Run {
         })
     }
 
-    /// Returns why the run's own clients wrote more than its operations.
+    /// Returns why the run's own clients wrote more than its operations. They use other keys, so that the checks of
+    /// single keys still hold.
     fn more_writes(&self) -> Option<&'static str> {
         let workload = &self.listed.manifest.spec.workload;
+        if workload.app.is_some() {
+            return Some("the application writes too");
+        }
         let updates = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
         (updates || workload.lock.is_some()).then_some("candidates and leases write too")
     }

@@ -35,7 +35,7 @@ pub(super) const FAULTS: &[Documented] = documented! {
     "packets_percent", "percent", "share of packets asked for; of duplicate, reorder and corrupt";
     "cpu_percent", "percent", "CPU time asked for, 100 being one CPU; of cpu";
     "rate_bit_per_s", "bit/s", "rate asked for";
-    "target_asked", "text", "target as asked: leader, follower, all, all-but-leader or a member's name";
+    "target_asked", "text", "target as asked: leader, follower, all, all-but-leader, used or a member's name";
     "target", "number", "member that was hit, as an index into the manifest's members";
     "role", "text", "role of that member at injection: leader or follower; empty where the leader was not known";
     "scope", "text", "all, peers or clients; empty of faults that are not on packets";
@@ -92,6 +92,17 @@ pub(super) const SAMPLES: &[Documented] = documented! {
     "metric", "text", "what was measured; metrics of a member's /metrics page keep etcd's own names";
     "label", "text", "etcd's labels where the metric has them, as in le=0.001";
     "value", "number", "the value, in the metric's own unit";
+};
+
+pub(super) const APP: &[Documented] = documented! {
+    "kind", "text", "requests: probe, or operation (reported by a program); else event, exit, restart, active or inactive";
+    "name", "text", "name of the probe, operation or event; for other kinds, of the program";
+    "program", "text", "the program that reported it; null for probes";
+    "copy", "number", "number of the program's or probe's copy, from 0";
+    "intended_ns", "ns", "when the probe was due, the operation began, or the event was seen, after time 0";
+    "end_ns", "ns", "when the request ended; for other kinds, equal to intended_ns";
+    "outcome", "text", "ok, failed, timed_out, unsent or interrupted; null for other kinds than requests";
+    "detail", "text", "why a request failed, or how a program exited";
 };
 
 pub(super) const FINAL_STATE: &[Documented] = documented! {

@@ -66,6 +66,7 @@ fn find_tables(name: Option<&str>) -> Result<Vec<&'static DocumentedTable>> {
     let documented_as = match name {
         "runs" => "list",
         "samples_by_second" => "samples",
+        "app_summary" => "app",
         name => name,
     };
     if let Some(table) = TABLES.iter().find(|table| table.name == documented_as) {

@@ -29,7 +29,7 @@ A rule is QUANTITY OP LIMIT:
   during.throughput >= 0.8 * baseline        error_rate <= 0.1%
   leader_changes == 0                        fsync.p99 < 10ms
 
-  QUANTITY  [PHASE.][KIND.][TIME.]METRIC, or [PHASE.]HEALTH
+  QUANTITY  [PHASE.][KIND.][TIME.]METRIC, or [PHASE.]HEALTH, or [PHASE.]app.APP
     PHASE   before, during, after (the fault), all; default all
     KIND    put, get, get_serializable, txn, delete, list, all; default all of these;
             lease, lock, watch, and put_attempt and the like, which are in no total
@@ -44,6 +44,9 @@ A rule is QUANTITY OP LIMIT:
             the whole run and the time under the fault; only these two take a FACTOR;
             of no PHASE, see `analyze verdict`:
             leases_lost, lock_lost, lock_free_s, watch_late_s, watch_missed
+    APP     see `analyze app`: exits, restarts, events, failovers, inactive_s,
+            failed (the share of requests that failed or were too slow);
+            p50, p99 (ms), which take a FACTOR
   OP        <=, <, >=, >, ==
   LIMIT     a number with or without a unit (us, ms, s, ops/s, %),
             or FACTOR * PHASE, or FACTOR * baseline
@@ -51,7 +54,7 @@ A rule is QUANTITY OP LIMIT:
 A rules file is TOML, with at most 1 MiB and 1000 rules. Keys above the first rule are defaults:
 
   of = \"run\"              # each run by itself (the default), or \"label\": its repeats pooled
-                           # (longest_gap, unavailable, ops_lost, HEALTH: the worst of them)
+                           # (longest_gap, unavailable, ops_lost, HEALTH, APP: the worst of them)
   [[rule]]
   rule = \"during.put.p99 <= 3 * before\"
   name = \"puts stay usable\"
@@ -60,7 +63,7 @@ A rules file is TOML, with at most 1 MiB and 1000 rules. Keys above the first ru
   sure = true             # the whole 95 % interval over repeats has to keep the limit
 
 pass: the limit is kept. fail: it is not. cannot tell: there is no value (no such part or operation, nothing \
-acknowledged, no baseline, no run, a run that failed or is unfinished, a member or leader that was not sampled), \
+acknowledged, no baseline, no application, no run, a run that failed or is unfinished, a member or leader that was not sampled), \
 only a lower bound that does not decide, a limit inside the bucket of etcd's histogram that holds the p99, a latency \
 whose response_due is a lower bound, a label of which some run cannot be judged or was not seen to end, or, with `sure`, an \
 interval around the limit. The exit code says which: 0, 4 or 5.";

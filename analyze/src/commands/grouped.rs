@@ -18,6 +18,7 @@ pub(super) fn table(
     messages: &mut Messages,
     compute: impl Fn(&[PooledRun<'_>], &Grouping) -> Result<DataFrame> + Sync,
 ) -> Result<DataFrame> {
+    let grouping = &grouping.with_apps_apart(runs);
     all(map(&grouping.pools(runs)?, messages, |pool| pool.table(|runs| compute(runs, grouping)))?)
 }
 

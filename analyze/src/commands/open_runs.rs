@@ -141,12 +141,16 @@ pub(super) fn measure_rows(
     leader_changes: usize,
     is_shown: bool,
 ) -> Result<(Measured, Vec<SummaryRow>)> {
+    let app = run.app_summary(facts.phases)?;
     let facts = as_if_faulted(run, facts);
     let rows = [summary::rows(operations, &facts)?, rows_not_of_mix(run, &facts)?].concat();
     let summary = SummaryRow::frame(&rows)?;
     let within = delta::within(operations, &facts, run.factors.fault.is_none())?;
     let (run, factors) = (run.listed.run.clone(), run.factors.clone());
-    Ok((Measured { run, factors, group: delta::Group::default(), leader_changes, is_shown, summary, within }, rows))
+    Ok((
+        Measured { run, factors, group: delta::Group::default(), leader_changes, is_shown, summary, within, app },
+        rows,
+    ))
 }
 
 /// Returns the summary of the kinds of operation that are not of the mix, which are in no total.

@@ -3,6 +3,7 @@
 //! Each kind of plot is a function in [`kinds`] that returns [`Drawn`]s. Where they are written, and whether the
 //! picture, its data or both, is the same for all kinds and decided here.
 
+mod app;
 mod groups;
 mod kinds;
 

@@ -5,7 +5,7 @@ use polars::prelude::DataFrame;
 
 use super::open_runs::select;
 use super::{
-    Answer, Causes, Cdf, Delta, Detection, Etcd, List, Placements, Query, Recovery, Samples, Severity, Summary,
+    Answer, App, Causes, Cdf, Delta, Detection, Etcd, List, Placements, Query, Recovery, Samples, Severity, Summary,
     Throughput, Verdict,
 };
 use crate::load::{CapacityRuns, Run, Selection};
@@ -14,10 +14,11 @@ use crate::sql::{self, factors};
 use crate::{Messages, Result};
 
 pub(super) const HELP: &str = "\
-Recorded tables: operations, samples and faults, with the columns of their files and derived ones such as run, phase, \
+Recorded tables: operations, samples, faults and app, with the columns of their files and derived ones such as run, phase, \
 response_ms and member_name. Tables of runs: runs (as in `analyze list`) and factors. Computed tables, as their commands \
 print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, causes, \
-verdict, findings, and samples_by_second (`analyze samples`). `analyze columns TABLE` describes the columns.
+verdict, findings, samples_by_second (`analyze samples`) and app_summary (`analyze app`). \
+`analyze columns TABLE` describes the columns.
 
 Queries use the SQL dialect of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' equals the p99 of `analyze summary`. \
 Only the columns that a query uses are read, and a GROUP BY that includes run holds one run at a time in memory.
@@ -29,7 +30,7 @@ Example:
 type Compute = fn(&Selection, &mut Messages) -> Result<Answer>;
 
 /// The tables that commands compute.
-const COMPUTED: [(&str, Compute); 14] = [
+const COMPUTED: [(&str, Compute); 15] = [
     ("runs", with_defaults::<List>),
     ("summary", with_defaults::<Summary>),
     ("throughput", with_defaults::<Throughput>),
@@ -44,6 +45,7 @@ const COMPUTED: [(&str, Compute); 14] = [
     ("verdict", with_defaults::<Verdict>),
     ("findings", |selection, messages| Verdict { findings: true, ..Verdict::default() }.answer(selection, messages)),
     ("samples_by_second", with_defaults::<Samples>),
+    ("app_summary", with_defaults::<App>),
 ];
 
 fn with_defaults<Options: Query + Default>(selection: &Selection, messages: &mut Messages) -> Result<Answer> {

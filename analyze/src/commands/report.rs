@@ -20,6 +20,7 @@ use super::plot;
 use super::recovery::of_run as recovery_of_run;
 use crate::load::{self, CapacityRuns, Run, RunInfo, Selection, SweepChoice};
 use crate::report::{self, Part, ReportedRun, Tables};
+use crate::tables::app::AppRun;
 use crate::tables::causes::Seen;
 use crate::tables::delta::{self, Measured};
 use crate::tables::recovery::{self, Rule, curve};
@@ -149,7 +150,7 @@ impl Compared {
     }
 }
 
-/// `is_example` includes the data for the picture of its members.
+/// `is_example` includes the data for the pictures of its members and its application.
 fn reported(run: &Run, bin_ns: i64, is_example: bool) -> Result<(ReportedRun, Compared)> {
     let operations = run.operations(&columns_needed())?;
     let facts = run.facts(&operations)?;
@@ -157,6 +158,12 @@ fn reported(run: &Run, bin_ns: i64, is_example: bool) -> Result<(ReportedRun, Co
     let as_if = as_if_faulted(run, facts.clone());
     let rule = Rule::default();
     let checks = findings(run)?;
+    let app = compared.measured.app.clone().map(|summary| AppRun {
+        run: run.listed.run.clone(),
+        factors: run.factors.clone(),
+        leader_changes: compared.measured.leader_changes,
+        summary,
+    });
     let reported = ReportedRun {
         listed: run.listed.clone(),
         plotted: plot::plotted(run, &operations, &facts, ())?,
@@ -168,6 +175,8 @@ fn reported(run: &Run, bin_ns: i64, is_example: bool) -> Result<(ReportedRun, Co
         latency: latency::rows(&operations, &facts, bin_ns)?,
         cdf: compared.cdf.clone(),
         members: is_example.then(|| plot::sampled(run, &operations, &facts)).transpose()?,
+        app_rows: (is_example && app.is_some()).then(|| run.app_rows()).transpose()?,
+        app,
         recovery: recovery_of_run(run, &operations, &as_if, &rule)?,
         recovery_curve: curve::rows(&operations, &as_if, &rule)?,
         detection: detection_of_run(run, &operations, &as_if)?,

@@ -71,6 +71,9 @@ impl Tables<'_> {
         observations.set(Quantity::WrongAnswers, context.wrong_answers.map(|count| Observation::new(count as f64)));
         observations.set_other_clients(&context.other_clients);
         self.add_samples(&mut observations, context);
+        if let Some(app) = self.run(context).and_then(|run| run.app.as_ref()) {
+            app.observe(&mut observations);
+        }
         let Some(run) = self.run(context).filter(|_| context.factors.fault.is_some()) else { return Ok(observations) };
         if let Some(after) = levels(run, Phase::After)? {
             observations.set(Quantity::FailedAfter, after.failed());
@@ -85,7 +88,7 @@ impl Tables<'_> {
     /// Returns the observations of the operations of one phase; `None` if the run has no such phase.
     pub fn operations(&self, context: &RunContext, phase: Phase) -> PolarsResult<Option<Observations>> {
         let Some(run) = self.run(context) else { return Ok(None) };
-        Ok(levels(run, phase)?.map(|levels| Observations::from_phase(&levels, context.is_closed_loop)))
+        observe_requests(run, phase, context.is_closed_loop)
     }
 
     /// Returns the observations of each baseline that a run can be compared with.
@@ -93,8 +96,7 @@ impl Tables<'_> {
         let mut baselines = Vec::new();
         for run in self.measured {
             if delta::is_reference(run) && run.factors.comparable() == context.factors.comparable() {
-                let levels = levels(run, Phase::All)?;
-                baselines.extend(levels.map(|levels| Observations::from_phase(&levels, context.is_closed_loop)));
+                baselines.extend(observe_requests(run, Phase::All, context.is_closed_loop)?);
             }
         }
         Ok(baselines)
@@ -128,6 +130,16 @@ impl Tables<'_> {
             observations.set(quantity, worst.filter(|worst| worst.is_raised || is_complete));
         }
     }
+}
+
+/// Returns the observations of the operations, and of the application's requests, in a phase that the run has.
+fn observe_requests(run: &Measured, phase: Phase, is_closed_loop: bool) -> PolarsResult<Option<Observations>> {
+    let Some(levels) = levels(run, phase)? else { return Ok(None) };
+    let mut observations = Observations::from_phase(&levels, is_closed_loop);
+    if let Some(app) = &run.app {
+        app.observe_requests(phase, &mut observations);
+    }
+    Ok(Some(observations))
 }
 
 /// Returns for each group of runs its rows of a table, in their order. `run_name` returns the run of a row.

@@ -8,6 +8,7 @@
 //! Repeats pass together only where each of them could be judged and was observed to its end. A latency of acknowledged
 //! operations passes only where the unacknowledged ones could not have been this quantile.
 
+mod app;
 mod health;
 mod pooled;
 mod readings;

@@ -82,7 +82,7 @@ pub(crate) enum Source {
     Health(HealthMetric),
 }
 
-/// A metric of the cluster's leader or disks, or of its clients' leases, lock or watches.
+/// A metric of the cluster's leader or disks, of its clients' leases, lock or watches, or of the application.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HealthMetric {
     LeaderChanges,
@@ -94,16 +94,31 @@ pub(crate) enum HealthMetric {
     LockFree,
     WatchLate,
     WatchMissed,
+    App(AppMetric),
+}
+
+/// A metric of a run's application.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum AppMetric {
+    Exits,
+    Restarts,
+    Events,
+    Failovers,
+    Inactive,
+    /// The share of requests that failed or were too slow.
+    Failed,
+    P50,
+    P99,
 }
 
 impl HealthMetric {
-    /// Only the latencies of disks can be compared with a reference: the other metrics are normally 0.
-    fn is_disk(self) -> bool {
-        matches!(self, Self::FsyncP99 | Self::CommitP99)
+    /// Only latencies can be compared with a reference: the other metrics are normally 0.
+    fn is_latency(self) -> bool {
+        matches!(self, Self::FsyncP99 | Self::CommitP99 | Self::App(AppMetric::P50 | AppMetric::P99))
     }
 
     fn has_phases(self) -> bool {
-        self.is_disk() || matches!(self, Self::LeaderChanges | Self::Leaderless)
+        self.is_latency() || matches!(self, Self::LeaderChanges | Self::Leaderless | Self::App(_))
     }
 }
 

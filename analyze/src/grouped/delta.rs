@@ -57,6 +57,7 @@ pub fn measure(
             ))?;
         }
         measured.push(Measured {
+            app: None,
             run: run.info.run.clone(),
             factors: run.run.factors.clone(),
             group: group(run, grouping, group_keys)?,

@@ -2,7 +2,7 @@
 
 use polars::prelude::*;
 
-use super::{Grouping, OperationKey};
+use super::{Grouping, Key, OperationKey};
 use crate::load::{Kinds, Run, RunInfo, reading_order};
 use crate::sql::factors::{self, Factor};
 use crate::sql::recorded::Recorded;
@@ -36,6 +36,15 @@ impl Grouping {
             factors.splice(0..0, names.into_iter().filter_map(Factor::find));
         }
         factors
+    }
+
+    /// Adds the key `app` where pools could mix runs with different applications, or with and without one.
+    pub fn with_apps_apart(&self, runs: &[Run]) -> Self {
+        let mut grouping = self.clone();
+        if self.pools_runs() && runs.windows(2).any(|pair| pair[0].app_name() != pair[1].app_name()) {
+            grouping.by.extend(Factor::find("app").map(Key::Factor));
+        }
+        grouping
     }
 
     /// Divides runs into pools. Single runs keep their order; larger pools are ordered by their factors.

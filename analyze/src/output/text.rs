@@ -341,11 +341,16 @@ fn cell(value: &AnyValue<'_>) -> String {
         AnyValue::Null => MISSING.to_owned(),
         AnyValue::Boolean(true) => "yes".to_owned(),
         AnyValue::Boolean(false) => "no".to_owned(),
-        AnyValue::String(text) => (*text).to_owned(),
-        AnyValue::StringOwned(text) => text.to_string(),
+        AnyValue::String(text) => printable(text),
+        AnyValue::StringOwned(text) => printable(text),
         AnyValue::Float64(value) => number(*value),
         other => other.to_string(),
     }
+}
+
+/// Texts of applications may have escape sequences, which a terminal would obey.
+fn printable(text: &str) -> String {
+    text.replace(|c: char| c.is_control() && c != '\n', " ")
 }
 
 #[cfg(test)]

@@ -1,5 +1,6 @@
 //! The sections of a part.
 
+mod app;
 pub(super) mod appendix;
 mod experiment;
 mod results;
@@ -20,6 +21,7 @@ pub(super) const OF_A_PART: &[(&str, &str, Make)] = &[
     ("short", "In short", summary::section),
     ("verdicts", "Verdicts", results::verdicts),
     ("experiment", "The experiment", experiment::section),
+    ("app", "The application", app::section),
     ("effects", "What the faults changed", results::effects),
     ("severity", "Severity and the danger zone", results::severity),
     ("detection", "Detection", results::detection),

@@ -58,7 +58,7 @@ factors! {
     "window", "text", "full for a fault from the start to the end of the run, otherwise mid", Computed(window);
     "at_ms" ("at"), "ms", "start of the first fault", Spec("/fault/at_ms");
     "for_ms" ("for"), "ms", "its length", Spec("/fault/for_ms");
-    "target_asked" ("target"), "text", "its target: leader, follower, all, all-but-leader or a name",
+    "target_asked" ("target"), "text", "its target: leader, follower, all, all-but-leader, used or a name",
         Computed(|run| known(run, "spec.fault.target", fault(run).map(|fault| fault.target.to_string())));
     "also", "text", "further faults", Computed(|run| further_faults(run, false));
     "tasks" ("do"), "text", "maintenance tasks", Computed(|run| further_faults(run, true));
@@ -73,6 +73,7 @@ factors! {
         Computed(|run| fault(run).map(|fault| fault.follow_leader).into());
     "mechanism", "text", "the mechanism that made the fault",
         Computed(|run| run.listed.first_fault().map(|fault| fault.mechanism.as_str()).filter(|name| !name.is_empty()).into());
+    "app", "text", "name of the application", Computed(|run| run.app_name().into());
     "duration_ms" ("duration"), "ms", "planned length of the workload", Spec("/workload/duration_ms");
     "operations", "count", "planned number of operations", Spec("/workload/operations");
     "pacing", "text", "closed, even, constant or poisson", Spec("/workload/pacing");

@@ -2,10 +2,11 @@
 
 use std::iter;
 
+use findings::app::row_phase;
 use polars::prelude::*;
 use run_folder::phases::Phase;
 use run_folder::spec::Effect;
-use run_folder::{fault, operation, sample};
+use run_folder::{app, fault, operation, sample};
 
 use super::factors::Factor;
 use crate::load::{Kinds, Run, RunInfo};
@@ -41,6 +42,14 @@ pub const FAULTS: &[Documented] = documented! {
     "member_name", "text", "in SQL only: name of the member that was hit (target)";
 };
 
+/// The derived columns of `app`.
+pub const APP: &[Documented] = documented! {
+    "run", "text", "in SQL only: name of the run folder";
+    "label", "text", "in SQL only: the run's label";
+    "phase", "text", "in SQL only: before, during or after, as in analyze app; all in a run without a fault; warm_up for requests only";
+    "response_ms", "ms", "in SQL only: end - intended, whatever the outcome; 0 for other kinds than requests";
+};
+
 /// The first and the last sample of the leader also stand for this much time outside of them.
 const SAMPLE_REACH_NS: u64 = 1_000_000_000;
 
@@ -50,16 +59,19 @@ pub(crate) enum Recorded {
     Operations,
     Samples,
     Faults,
+    /// Has no rows in a run without an application.
+    App,
 }
 
 impl Recorded {
-    pub(super) const ALL: [Self; 3] = [Self::Operations, Self::Samples, Self::Faults];
+    pub(super) const ALL: [Self; 4] = [Self::Operations, Self::Samples, Self::Faults, Self::App];
 
     pub(super) fn name(self) -> &'static str {
         match self {
             Self::Operations => "operations",
             Self::Samples => "samples",
             Self::Faults => "faults",
+            Self::App => "app",
         }
     }
 
@@ -68,6 +80,7 @@ impl Recorded {
             Self::Operations => operation::schema(),
             Self::Samples => sample::schema(),
             Self::Faults => fault::schema(),
+            Self::App => app::schema(),
         }
     }
 
@@ -87,6 +100,7 @@ impl Recorded {
             Self::Operations => OPERATIONS,
             Self::Samples => SAMPLES,
             Self::Faults => FAULTS,
+            Self::App => APP,
         };
         let derived = derived.iter().map(|column| {
             let dtype = match column.unit {
@@ -99,12 +113,13 @@ impl Recorded {
         recorded.chain(derived).collect()
     }
 
-    /// The column with the index of a row's member.
+    /// The column with the index of a row's member; of an application, which has none, that of the copy.
     fn member_index(self) -> &'static str {
         match self {
             Self::Operations => "endpoint",
             Self::Samples => "member",
             Self::Faults => "target",
+            Self::App => "copy",
         }
     }
 
@@ -117,6 +132,7 @@ impl Recorded {
                 _ if file_schema.index_of(column).is_ok() => needed.push(column),
                 "member_name" => needed.push(self.member_index()),
                 "phase" | "second" if self == Self::Samples => needed.push("time_ns"),
+                "phase" if self == Self::App => needed.extend(["kind", "intended_ns", "end_ns"]),
                 "phase" | "second" | "response_ms" => needed.extend(["intended_ns", "end_ns"]),
                 "service_ms" => needed.extend(["start_ns", "end_ns"]),
                 "role" => needed.extend(["endpoint", "intended_ns"]),
@@ -145,6 +161,7 @@ impl Recorded {
             Self::Operations => Box::new(run.operation_parts(&file_columns, kinds)?),
             Self::Samples => Box::new(iter::once(run.samples(&file_columns))),
             Self::Faults => Box::new(iter::once(run.faults())),
+            Self::App => Box::new(iter::once(run.app_frame(&file_columns))),
         };
         Ok(parts.map(move |part| {
             interruption::check()?;
@@ -208,6 +225,7 @@ impl Deriver<'_> {
             (Recorded::Samples, "second") => {
                 Ok(integers(rows, "time_ns")?.apply_values(|time_ns| time_ns.div_euclid(NS_PER_S)).into_column())
             }
+            (Recorded::App, "phase") => texts(&phase_names, self.app_phases(rows)?),
             (_, "phase") => {
                 let indices = due_and_end(rows)?.map(|(due_ns, end_ns)| phases.of_operation(due_ns, end_ns) as IdxSize);
                 texts(&phase_names, IdxCa::from_vec(name.into(), indices.collect()))
@@ -224,6 +242,15 @@ impl Deriver<'_> {
             (_, "role") => self.roles(rows),
             _ => polars_bail!(ColumnNotFound: "{name}"),
         }
+    }
+
+    fn app_phases(&self, rows: &DataFrame) -> PolarsResult<IdxCa> {
+        let spec = self.run.listed.manifest.spec.workload.app.as_deref();
+        let kinds = rows.column("kind")?.str()?;
+        let indices = kinds.iter().zip(due_and_end(rows)?).map(|(kind, (due_ns, end_ns))| {
+            Some(row_phase(spec?, &self.info.phases, kind?.parse().ok()?, due_ns..end_ns) as IdxSize)
+        });
+        Ok(indices.collect())
     }
 
     /// Returns the index of each row's member, where the manifest has that member.

@@ -37,6 +37,7 @@ mod within;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use findings::app::AppSummary;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
@@ -109,6 +110,8 @@ pub struct Measured {
     /// [`within`] of the run, with phase `all` where it is a baseline; empty where intervals of single runs are not
     /// needed.
     pub within: IntervalsWithin,
+    /// What its application did, by the run's real phases; absent without one, and for a part of the operations.
+    pub app: Option<Arc<AppSummary>>,
 }
 
 named_enum! {

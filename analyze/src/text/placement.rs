@@ -176,6 +176,7 @@ impl PlacementRow {
             role @ (Target::Leader | Target::Follower) => format!("the {role}"),
             Target::All => "all members".to_owned(),
             Target::AllButLeader => "all members but the leader".to_owned(),
+            Target::Used => "the application's member".to_owned(),
             Target::Member(name) => name.clone(),
         };
         let traffic = match (&placed.peer, placed.scope) {

@@ -43,6 +43,7 @@ pub(super) fn measured(
     let cohort = format!("{experiment:04}");
     let is_baseline = label == "baseline";
     Measured {
+        app: None,
         group: Default::default(),
         run: format!("{cohort}_{run:02}_{label}"),
         factors: Factors {

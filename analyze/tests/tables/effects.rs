@@ -77,6 +77,7 @@ fn measured_of(planted: Planted, rows: &[Row]) -> Measured {
     };
     let digits: String = planted.label.chars().filter(char::is_ascii_digit).collect();
     Measured {
+        app: None,
         group: Default::default(),
         run: planted.run.to_owned(),
         factors: Factors {

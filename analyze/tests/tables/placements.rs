@@ -94,6 +94,7 @@ fn all(planted: &[Planted]) -> (Vec<Measured>, Vec<Placement>) {
         };
         let is_baseline = planted.fault.is_none();
         runs.push(Measured {
+            app: None,
             run: run.clone(),
             factors,
             group: Default::default(),

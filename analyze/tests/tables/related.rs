@@ -39,6 +39,7 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Mea
     };
     let summary = summary::table(&operations(&rows), &facts).expect("a summary");
     Measured {
+        app: None,
         run: name,
         factors,
         group: Default::default(),

@@ -40,6 +40,7 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     let aim = Aim { run: name.clone(), target: "leader".to_owned(), fault_kind: "delay", faults: String::new() };
     (
         Measured {
+            app: None,
             run: name,
             factors,
             group: Default::default(),

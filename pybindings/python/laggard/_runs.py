@@ -161,6 +161,23 @@ class Run(Tables):
         """
         return self._recorded("samples", columns, rows)
 
+    def app(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
+        """One row for each request to the run's application, and for each exit, restart, event and change of the active copy.
+
+        By phase, as `analyze app` has them: :meth:`app_summary`.
+
+        Args:
+            columns, rows: As in :meth:`operations`.
+
+        Raises:
+            NoRunsError: The run has no application.
+            ArgumentError: There is no such column, or no such rows.
+            UnreadableRunError: The file is damaged or gone.
+        """
+        if "app" not in self.manifest["rows"]:
+            raise NoRunsError(f"run {self.name} has no application; record one with `recorder run --app`")
+        return self._recorded("app", columns, rows)
+
     def final_state(self) -> Table:
         """One row for each key that was there at the end of the run; older recordings have none.
 

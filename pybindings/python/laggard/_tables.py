@@ -132,7 +132,7 @@ class Tables:
     def query(self, sql: str) -> Table:
         """The result of an SQL ``SELECT`` over these runs, as in `analyze query`.
 
-        The tables are ``operations``, ``samples``, ``faults``, ``runs``, ``factors``, and computed ones such as ``summary``
+        The tables are ``operations``, ``samples``, ``faults``, ``app``, ``runs``, ``factors``, and computed ones such as ``summary``
         and ``delta``. :func:`laggard.columns` describes their columns.
 
         Raises:
@@ -220,6 +220,19 @@ class Tables:
         """
         return _table("causes", _core.causes(self._selected()))
 
+    def app_summary(self, by: str = "label") -> Table:
+        """What applications did, as in `analyze app`: requests, exits, events, failovers and inactive time by name and phase.
+
+        Args:
+            by: ``"label"`` or ``"run"``.
+
+        Raises:
+            NoRunsError: No run has an application.
+            UnreadableRunError: All runs are damaged.
+            ArgumentError: An argument is invalid.
+        """
+        return _table("app_summary", _core.app_summary(self._selected(), by))
+
     def verdict(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """Effect of the faults in one sentence per ``"run"``, ``"label"`` or ``"sweep"``, with its numbers.
 
@@ -297,7 +310,7 @@ class Tables:
 
         Args:
             kind: ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``, ``severity``, ``placement``,
-                ``timeouts``, or ``members``, which is of one run.
+                ``timeouts``, ``app-severity``, or ``members`` or ``app``, which are of one run.
             scale: Of a ``cdf``: ``"nines"`` or ``"linear"``.
             by, where: As in :meth:`summary`, with a line for each group; for ``throughput``, ``latency``, ``cdf`` and ``delta``.
 
@@ -305,9 +318,9 @@ class Tables:
             ArgumentError: No such kind, a kind of one run for several, an invalid grouping, or too many lines.
             NoRunsError: No run has what is drawn.
         """
-        if kind == "members" and isinstance(self, Sized) and len(self) != 1:
+        if kind in ("members", "app") and isinstance(self, Sized) and len(self) != 1:
             raise ArgumentError(
-                f"plot('members') draws one run, and these are {len(self)}; choose one, as in runs[0].plot('members')"
+                f"plot({kind!r}) draws one run, and these are {len(self)}; choose one, as in runs[0].plot({kind!r})"
             )
         pictures, notes, unreadable = _core.draw(self._selected(), kind, scale, _keys(by), where)
         for message in unreadable:

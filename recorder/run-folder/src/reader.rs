@@ -51,6 +51,12 @@ pub fn samples(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Ite
     batches(folder, &path, columns, BATCH_ROWS, open::<Sample>(folder, &path)?)
 }
 
+/// Reads `app.parquet` in the same way as [`operations`]. The run must have an application.
+pub fn app(folder: &RunFolder, columns: &[&str]) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<>> {
+    let path = folder.app_parquet();
+    batches(folder, &path, columns, BATCH_ROWS, open::<AppRow>(folder, &path)?)
+}
+
 /// Calls `take` with each operation, in the order in which operations ended.
 pub fn each_operation(folder: &RunFolder, take: impl FnMut(Operation)) -> Result<()> {
     each_row(folder, &folder.operations_parquet(), take)

@@ -16,7 +16,7 @@ use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 
 use crate::reader::{self, damaged};
-use crate::{Error, FaultEvent, FinalKey, Operation, Result, RunFolder, Sample};
+use crate::{AppRow, Error, FaultEvent, FinalKey, Operation, Result, RunFolder, Sample};
 
 /// A table of a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,6 +29,8 @@ pub enum RecordedTable {
     Samples,
     /// One row for each key at the end of the run; older folders have none.
     FinalState,
+    /// One row for each request and incident of the application; runs without one have none.
+    App,
 }
 
 impl RecordedTable {
@@ -39,6 +41,7 @@ impl RecordedTable {
             Self::Faults => folder.faults_parquet(),
             Self::Samples => folder.samples_parquet(),
             Self::FinalState => folder.final_state_parquet(),
+            Self::App => folder.app_parquet(),
         }
     }
 
@@ -48,6 +51,7 @@ impl RecordedTable {
             Self::Faults => reader::open::<FaultEvent>(folder, path),
             Self::Samples => reader::open::<Sample>(folder, path),
             Self::FinalState => reader::open::<FinalKey>(folder, path),
+            Self::App => reader::open::<AppRow>(folder, path),
         }
     }
 }

@@ -17,6 +17,7 @@ const BINS: usize = 60;
 pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, messages: &mut Messages) -> Result<Drawn> {
     let mut runs = select(selection, CapacityRuns::LeaveOut, messages)?;
     runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
+    let grouping = &grouping.with_apps_apart(&runs);
     let (name, table) = match chart {
         Chart::Latency => {
             let longest_ns = runs.iter().map(|run| run.listed.manifest.clock.workload_end_ns).max().unwrap_or(0);

@@ -5,7 +5,7 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::{Data, Drawn, groups, notes, subject};
+use super::{Data, Drawn, app, groups, notes, subject};
 use crate::commands::grouped;
 use crate::commands::open_runs::{all, as_if_faulted, map, map_compared, measured, select};
 use crate::commands::placement::{NOTHING as NO_PLACEMENT, placements};
@@ -56,6 +56,10 @@ pub enum PlotKind {
     Placement,
     /// Needless elections, and how long writes wait after a leader's death, over etcd's election timeout
     Timeouts,
+    /// An application's requests, active copies, exits and events over time: one picture per run
+    App,
+    /// An application's failed requests, exits, failovers and inactive time at each value of a fault
+    AppSeverity,
 }
 
 impl fmt::Display for PlotKind {
@@ -110,6 +114,8 @@ pub fn draw(
         PlotKind::Severity => draw_severity,
         PlotKind::Placement => draw_placement,
         PlotKind::Timeouts => draw_timeouts,
+        PlotKind::App => return app::draw_runs(selection, messages),
+        PlotKind::AppSeverity => app::draw_severity,
     };
     Ok(vec![draw(selection, messages)?])
 }
@@ -352,16 +358,12 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     Ok(Drawn { svg, run: None, tables, notes })
 }
 
-/// Draws one picture a run: lines of three members of three repeats in one panel could not be read.
-fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Drawn>> {
+/// Checks the number of runs for a kind that draws one picture for each.
+pub(super) fn check_picture_count(kind: PlotKind, runs: usize) -> Result<()> {
     /// More pictures are probably a mistake.
     const PICTURES_MAX: usize = 200;
-    /// Columns of the operations that throughput and latency need.
-    const COLUMNS_NEEDED: [&str; 6] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"];
-    let opened = selected(selection, messages)?;
-    if opened.len() > PICTURES_MAX {
-        let problem =
-            format!(" members draws one picture a run, and {} runs match (at most {PICTURES_MAX}); ", opened.len());
+    if runs > PICTURES_MAX {
+        let problem = format!(" {kind} draws one picture a run, and {runs} runs match (at most {PICTURES_MAX}); ");
         let advice = Message::from("choose with ")
             + OptionName::Pattern
             + " or "
@@ -370,6 +372,15 @@ fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Dr
             + OptionName::Dir;
         return Err(Error::usage(OptionName::Kind + problem + advice));
     }
+    Ok(())
+}
+
+/// Draws one picture a run: lines of three members of three repeats in one panel could not be read.
+fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Drawn>> {
+    /// Columns of the operations that throughput and latency need.
+    const COLUMNS_NEEDED: [&str; 6] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"];
+    let opened = selected(selection, messages)?;
+    check_picture_count(PlotKind::Members, opened.len())?;
     map(&opened, messages, |run| {
         let operations = run.operations(&COLUMNS_NEEDED)?;
         let facts = run.facts(&operations)?;

@@ -1,4 +1,5 @@
-//! Rules about the health of the cluster: its leader, its disks, and its clients' leases, lock and watches.
+//! Rules about the health of the cluster: its leader, its disks, its clients' leases, lock and watches, and its
+//! application.
 //!
 //! A label is as healthy as its worst repeat, and a disk metric is that of the slowest member.
 
@@ -12,7 +13,7 @@ use run_folder::phases::Phase;
 
 use super::pooled::{values, without_all};
 use super::references::{NO_BASELINE, References};
-use super::{GateRow, Verdict, decide};
+use super::{GateRow, Verdict, app, decide};
 use crate::gate::rule::{HealthMetric, Limit, Reference, Rule};
 use crate::load::RunInfo;
 use crate::numbers::number;
@@ -40,7 +41,7 @@ pub(crate) struct Health {
 
 /// The range that contains a true value.
 #[derive(Debug, Clone)]
-struct Bounds {
+pub(super) struct Bounds {
     low: f64,
     high: f64,
     /// Where the lower bound comes from.
@@ -50,11 +51,11 @@ struct Bounds {
 }
 
 impl Bounds {
-    fn exact(value: f64) -> Self {
+    pub(super) fn exact(value: f64) -> Self {
         Self { low: value, high: value, origin: None, why_open: None }
     }
 
-    fn at_least(low: f64, why: String) -> Self {
+    pub(super) fn at_least(low: f64, why: String) -> Self {
         Self { low, high: f64::INFINITY, origin: Some(why.clone()), why_open: Some(why) }
     }
 
@@ -65,7 +66,7 @@ impl Bounds {
     }
 }
 
-fn not_measured(why: impl Into<String>) -> Error {
+pub(super) fn not_measured(why: impl Into<String>) -> Error {
     Error::nothing(why.into())
 }
 
@@ -76,6 +77,7 @@ impl Health {
         let lock = self.other_clients.lock.ok_or_else(|| not_measured("the run has no lock"));
         let watches = self.other_clients.watches.ok_or_else(|| not_measured("the run has no watchers"));
         let value = match metric {
+            HealthMetric::App(metric) => return app::measure(metric, phase, measured),
             HealthMetric::FsyncP99 => return self.disk_p99(&self.fsyncs, "fsyncs", phase),
             HealthMetric::CommitP99 => return self.disk_p99(&self.commits, "commits", phase),
             HealthMetric::LeaderChanges => {

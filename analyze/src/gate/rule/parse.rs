@@ -16,7 +16,7 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::{Condition, HealthMetric, Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
+use super::{AppMetric, Condition, HealthMetric, Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
 use run_folder::operation::Kind;
 use run_folder::phases::Phase;
 use run_folder::units::{self, ParseError};
@@ -69,8 +69,8 @@ const METRICS: [(&str, Source, &str, Unit); 19] = [
     ("ops_lost", Source::Recovery, "ops_lost", Unit::Count),
 ];
 
-/// The metrics of the cluster, named like the columns of `analyze verdict` and the rows of `analyze causes`.
-const HEALTH_METRICS: [(&str, HealthMetric, Unit); 11] = [
+/// The metrics of the cluster and the application, named as in `analyze verdict`, `causes` and `app`.
+const HEALTH_METRICS: [(&str, HealthMetric, Unit); 19] = [
     ("leader_changes", HealthMetric::LeaderChanges, Unit::Events),
     ("leaderless", HealthMetric::Leaderless, Unit::S),
     ("fsync.p99", HealthMetric::FsyncP99, Unit::Ms),
@@ -82,6 +82,14 @@ const HEALTH_METRICS: [(&str, HealthMetric, Unit); 11] = [
     ("lock_free", HealthMetric::LockFree, Unit::S),
     ("watch_late", HealthMetric::WatchLate, Unit::S),
     ("watch_missed", HealthMetric::WatchMissed, Unit::Events),
+    ("app.exits", HealthMetric::App(AppMetric::Exits), Unit::Events),
+    ("app.restarts", HealthMetric::App(AppMetric::Restarts), Unit::Events),
+    ("app.events", HealthMetric::App(AppMetric::Events), Unit::Events),
+    ("app.failovers", HealthMetric::App(AppMetric::Failovers), Unit::Events),
+    ("app.inactive", HealthMetric::App(AppMetric::Inactive), Unit::S),
+    ("app.failed", HealthMetric::App(AppMetric::Failed), Unit::Share),
+    ("app.p50", HealthMetric::App(AppMetric::P50), Unit::Ms),
+    ("app.p99", HealthMetric::App(AppMetric::P99), Unit::Ms),
 ];
 
 /// Returns the kinds of operation, and `all`.
@@ -107,7 +115,7 @@ impl FromStr for Condition {
         let has_reference = match quantity.source {
             Source::Summary | Source::NotOkShare => true,
             Source::Recovery => false,
-            Source::Health(metric) => metric.is_disk(),
+            Source::Health(metric) => metric.is_latency(),
         };
         if let (Limit::Relative { to, .. }, false) = (limit, has_reference) {
             let examples = quantity.unit.examples();
@@ -196,6 +204,10 @@ fn parse_health(parts: &[&str], phase: Option<Phase>) -> Result<Option<Quantity>
     }
     match parts {
         [disk @ ("fsync" | "commit"), ..] => Err(format!("has {:?}; expected {disk}.p99", parts.join("."))),
+        ["app", ..] => {
+            let known = HEALTH_METRICS.into_iter().filter(|(_, metric, _)| matches!(metric, HealthMetric::App(_)));
+            Err(unknown("a metric of an application", &parts.join("."), known.map(|(name, ..)| name)))
+        }
         _ => Ok(None),
     }
 }
@@ -428,6 +440,9 @@ mod tests {
             ("leader_changes <= 1s", "does not fit leader_changes; expected 0 or 3"),
             ("during.leader_changes <= before", "compares leader_changes with before, which has none"),
             ("during.leases_lost == 0", "covers the whole run; expected leases_lost"),
+            ("app.exit <= 0", "did you mean app.exits?"),
+            ("app.during.exits <= 0", "not a metric of an application; expected one of app.exits, "),
+            ("during.app.exits <= before", "compares app.exits with before, which has none"),
             ("fsync.p50 < 10ms", "\"fsync.p50\"; expected fsync.p99"),
             ("fsync.p99 <= 3 * before", "expected a phase in front"),
             ("p98 <= 1", "\"p98\", which is not a metric; expected one of p50, p90"),

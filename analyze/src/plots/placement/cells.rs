@@ -162,6 +162,7 @@ fn slow(target: &Target) -> String {
     match target {
         Target::All => "all slow".to_owned(),
         Target::AllButLeader => "all slow but the leader".to_owned(),
+        Target::Used => "the application's member slow".to_owned(),
         target => format!("slow {target}"),
     }
 }

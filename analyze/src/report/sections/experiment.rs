@@ -231,6 +231,7 @@ fn placed(fault: &FaultSpec) -> String {
         Target::Leader | Target::Follower => format!("the {}", fault.target),
         Target::All => "all members".to_owned(),
         Target::AllButLeader => "all members but the leader".to_owned(),
+        Target::Used => "the application's member".to_owned(),
         Target::Member(name) => name.clone(),
     };
     let peer = fault.peer.as_ref().map_or(String::new(), |peer| match peer {

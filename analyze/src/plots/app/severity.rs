@@ -1,0 +1,211 @@
+//! Draws an application's outcome over the value of a fault, with a column of panels for each fault and target.
+
+use plotters::style::RGBColor;
+use run_folder::spec::SeverityScale;
+
+use super::shortened;
+use crate::Result;
+use crate::numbers::counted;
+use crate::plots::axis::{Tick, linear_ticks};
+use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, PAPER, Stroke, VERMILLION, text_width, wrapped};
+use crate::plots::panels::{Heading, LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, height_with, join_notes};
+use crate::plots::{distinct, shared};
+use crate::tables::app::severity::AppSeverityRow;
+
+const COLUMNS_MAX: usize = 3;
+const PANEL_HEIGHT: f64 = 96.0;
+/// Above each panel, for its title.
+const GAP: f64 = 34.0;
+/// Left of each panel, for the labels of its axis.
+const AXIS_WIDTH: f64 = 44.0;
+/// Above a column for its title, and below it for the values of the fault.
+const TITLE_HEIGHT: f64 = 2.0 * NOTE_LINE;
+const FOOT_HEIGHT: f64 = 44.0;
+const NAME: Font = Font::new(12.0, INK);
+const NOTES: &str = "Marks: mean over the runs; bars: lowest to highest run. Requests count during the fault, the rest from its \
+                     start to the end of the run. The values of a fault are spaced evenly.";
+const CENSORED_NOTE: &str = "≥: a recording ended while no copy was active.";
+
+/// The rows of one fault and target.
+type Curve<'a> = &'a [AppSeverityRow];
+
+/// What a panel shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Outcome {
+    Failed,
+    Incidents,
+    Inactive,
+}
+
+/// A mean with the range of its runs.
+struct Point {
+    mean: f64,
+    range: Option<(f64, f64)>,
+}
+
+/// Draws the rows as SVG. `subject` says which runs these are.
+pub(crate) fn draw_svg(rows: &[AppSeverityRow], subject: &str) -> Result<String> {
+    let curves: Vec<Curve<'_>> = rows.chunk_by(|a, b| a.curve == b.curve).collect();
+    let mut outcomes = vec![Outcome::Failed, Outcome::Incidents, Outcome::Inactive];
+    outcomes.retain(|outcome| rows.iter().any(|row| outcome.point(row).is_some()));
+    let app = shared(rows.iter().map(|row| row.app.as_str()));
+    let title = format!("What slow etcd does to {}", app.map_or("applications".to_owned(), shortened));
+    let description: Vec<String> = rows.iter().map(describe).collect();
+    let mut repeats = distinct(rows.iter().filter(|row| row.fault_value.is_some()).map(|row| row.runs as usize));
+    repeats.sort_unstable();
+    let least = if repeats.len() > 1 { format!("{} to ", repeats[0]) } else { String::new() };
+    let most = counted(repeats.last().copied().unwrap_or(0), "run");
+    let heading = Heading::new(&title, description.join(" "), WIDTH);
+    let heading = heading.line(&format!("{least}{most} at each value: {subject}"));
+    let is_censored = rows.iter().any(|row| row.inactive_censored == Some(true));
+    let notes = join_notes([Some(NOTES), is_censored.then_some(CENSORED_NOTE)]);
+
+    let columns = curves.len().clamp(1, COLUMNS_MAX);
+    let column_width = (WIDTH - 2.0 * MARGIN) / columns as f64;
+    let block_height = TITLE_HEIGHT + outcomes.len() as f64 * (PANEL_HEIGHT + GAP) + FOOT_HEIGHT;
+    let bottom = heading.bottom() + curves.len().div_ceil(columns) as f64 * block_height;
+    heading.draw(height_with(bottom - 20.0, &notes), &notes, |canvas| {
+        for (index, curve) in curves.iter().enumerate() {
+            let left = MARGIN + (index % columns) as f64 * column_width + AXIS_WIDTH;
+            let top = heading.bottom() + (index / columns) as f64 * block_height + TITLE_HEIGHT;
+            let width = column_width - AXIS_WIDTH - 8.0;
+            let lines = wrapped(&curve_title(&curve[0], &curves), LABEL, width);
+            for (line, above) in lines.iter().take(2).rev().zip(0..) {
+                canvas.text((left, top - 2.0 - f64::from(above) * NOTE_LINE), Anchor::Left, LABEL, line)?;
+            }
+            for (row, &outcome) in outcomes.iter().enumerate() {
+                let top = top + GAP + row as f64 * (PANEL_HEIGHT + GAP);
+                let x = (-0.4, curve.len() as f64 - 0.6);
+                let panel = Panel::new((left, top), (width, PANEL_HEIGHT), x, (0.0, outcome.axis_end(rows)));
+                draw_panel(canvas, &panel, curve, outcome, row + 1 == outcomes.len())?;
+            }
+        }
+        Ok(())
+    })
+}
+
+impl Outcome {
+    fn point(self, row: &AppSeverityRow) -> Option<Point> {
+        Some(match self {
+            Self::Failed => Point {
+                mean: 100.0 * row.failed_share?,
+                range: row.failed_share_min.zip(row.failed_share_max).map(|(min, max)| (100.0 * min, 100.0 * max)),
+            },
+            Self::Incidents => Point { mean: row.exits, range: None },
+            Self::Inactive => Point { mean: row.inactive_s?, range: row.inactive_min_s.zip(row.inactive_max_s) },
+        })
+    }
+
+    /// Returns the upper end of the axis, which all columns share.
+    fn axis_end(self, rows: &[AppSeverityRow]) -> f64 {
+        let highest = rows.iter().filter_map(|row| match self {
+            Self::Failed => Some(100.0),
+            Self::Incidents => Some(row.exits.max(row.failovers.unwrap_or(0.0)).ceil()),
+            Self::Inactive => row.inactive_max_s.map(|inactive_s| 1.1 * inactive_s),
+        });
+        highest.fold(1.0, f64::max)
+    }
+}
+
+fn draw_panel(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>, outcome: Outcome, is_last: bool) -> Result<()> {
+    let y_ticks = linear_ticks(panel.y.values, 4);
+    panel.axes(canvas, &value_ticks(panel, curve), &y_ticks, Labelled { x: is_last, y: true })?;
+    let corner = (panel.left(), panel.top() - 15.0);
+    let title = match (outcome, &curve[0].role) {
+        (Outcome::Failed, _) => "requests that failed or were too slow, %".to_owned(),
+        (Outcome::Incidents, None) => "exits per run".to_owned(),
+        (Outcome::Incidents, Some(_)) => "exits (●) and failovers (□) per run".to_owned(),
+        (Outcome::Inactive, role) => {
+            format!("time without an active {}, s", shortened(role.as_deref().unwrap_or("copy")))
+        }
+    };
+    canvas.text(corner, Anchor::Left, NAME, &title)?;
+    if outcome == Outcome::Incidents {
+        draw_failovers(canvas, panel, curve)?;
+    }
+    let points: Vec<(f64, &AppSeverityRow, Point)> =
+        curve.iter().zip(0..).filter_map(|(row, x)| Some((f64::from(x), row, outcome.point(row)?))).collect();
+    if points.is_empty() {
+        return canvas.text(panel.at((0.0, panel.y.values.1 / 2.0)), Anchor::Left, TICK, "not measured");
+    }
+    let means: Vec<(f64, f64)> = points.iter().map(|(x, _, point)| (*x, point.mean)).collect();
+    panel.line(canvas, &means, (VERMILLION, Stroke::Solid), 1.0, 1.8)?;
+    for (x, row, point) in points {
+        if let Some((min, max)) = point.range {
+            panel.line(canvas, &[(x, min), (x, max)], (VERMILLION, Stroke::Solid), 0.7, 1.2)?;
+        }
+        let at = panel.at((x, point.mean));
+        canvas.dot(at, 3.5, VERMILLION)?;
+        canvas.hint_at(at, &describe(row));
+        if outcome == Outcome::Inactive && row.inactive_censored == Some(true) {
+            canvas.text((at.0 - 7.0, at.1 - 6.0), Anchor::Right, NAME, "≥")?;
+        }
+    }
+    Ok(())
+}
+
+fn draw_failovers(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>) -> Result<()> {
+    let means: Vec<(f64, f64)> =
+        curve.iter().zip(0..).filter_map(|(row, x)| Some((f64::from(x), row.failovers?))).collect();
+    panel.line(canvas, &means, (BLUE, Stroke::Dashed), 1.0, 1.5)?;
+    for mean in means {
+        draw_square(canvas, panel.at(mean), 6.0, BLUE)?;
+        draw_square(canvas, panel.at(mean), 4.7, PAPER)?;
+    }
+    Ok(())
+}
+
+fn draw_square(canvas: &Canvas<'_>, (x, y): (f64, f64), radius: f64, colour: RGBColor) -> Result<()> {
+    canvas.rectangle((x - radius, y - radius), (x + radius, y + radius), colour, 1.0)
+}
+
+/// Returns a tick for each value, labelled as far as there is room.
+fn value_ticks(panel: &Panel, curve: Curve<'_>) -> Vec<Tick> {
+    let labels: Vec<String> = curve.iter().map(value_label).collect();
+    let widest = labels.iter().map(|label| text_width(label, TICK)).fold(1.0, f64::max);
+    let step = (0.9 * widest / (panel.x.at(1.0) - panel.x.at(0.0))).ceil().max(1.0) as usize;
+    let ticks = labels.into_iter().enumerate();
+    ticks
+        .map(|(index, label)| Tick { value: index as f64, label: index.is_multiple_of(step).then_some(label) })
+        .collect()
+}
+
+fn value_label(row: &AppSeverityRow) -> String {
+    let Some(value) = row.fault_value else { return "none".to_owned() };
+    match SeverityScale::of_kind(row.fault_kind).map(|scale| scale.unit) {
+        Some("ms") if value >= 1000.0 => format!("{}s", value / 1000.0),
+        Some("ms") => format!("{value}ms"),
+        Some("percent") => format!("{value}%"),
+        _ => format!("{value}Mbit"),
+    }
+}
+
+/// Names a curve by its fault and target, and by whatever else tells it from the others.
+fn curve_title(row: &AppSeverityRow, curves: &[Curve<'_>]) -> String {
+    let mut title = format!("{} on {}", row.fault_kind, row.target);
+    if curves.iter().any(|curve| curve[0].app != row.app) {
+        title = format!("{}: {title}", shortened(&row.app));
+    }
+    let others = curves.iter().map(|curve| &curve[0]).filter(|other| other.curve != row.curve);
+    let alike: Vec<&AppSeverityRow> = others
+        .filter(|other| (&other.app, other.fault_kind, &other.target) == (&row.app, row.fault_kind, &row.target))
+        .collect();
+    if alike.iter().any(|other| other.family != row.family) {
+        title += &format!(", {}", row.family);
+    }
+    if alike.iter().any(|other| other.sweep != row.sweep) {
+        title += &format!(", {}", row.sweep.as_deref().unwrap_or("no sweep"));
+    }
+    title
+}
+
+/// Describes a row, for screen readers and under the pointer.
+fn describe(row: &AppSeverityRow) -> String {
+    let mut parts = vec![format!("{:.1} exits", row.exits)];
+    parts.extend(row.failovers.map(|failovers| format!("{failovers:.1} failovers")));
+    parts.extend(row.inactive_s.map(|inactive_s| {
+        format!("inactive for {}{inactive_s:.1} s", if row.inactive_censored == Some(true) { "at least " } else { "" })
+    }));
+    parts.extend(row.failed_share.map(|share| format!("{:.1} % failed", 100.0 * share)));
+    format!("{}, {} {} on {}: {}.", row.app, row.fault_kind, value_label(row), row.target, parts.join(", "))
+}

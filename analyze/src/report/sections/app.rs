@@ -1,0 +1,39 @@
+//! The section about the applications of a part's runs.
+
+use maud::{Markup, html};
+
+use crate::report::Part;
+use crate::report::figures::Numbers;
+use crate::tables::app::{self, AppRun};
+use crate::tables::severity::Aim;
+use crate::{Result, plots, text};
+
+pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+    let runs: Vec<AppRun> = part.runs.iter().filter_map(|run| run.app.clone()).collect();
+    if runs.is_empty() {
+        return Ok(None);
+    }
+    let aims: Vec<Aim> = part.runs.iter().filter_map(|run| Aim::of(&run.listed)).collect();
+    let points = app::severity::rows(&runs, &aims)?;
+    let severity =
+        (!points.is_empty()).then(|| plots::app::severity::draw_svg(&points, &part.subject())).transpose()?;
+    let severity = severity.map(|svg| numbers.figure(&svg, "The application's outcome at each value of the fault."));
+    let mut timelines = Vec::new();
+    for run in &part.runs {
+        let (Some(app), Some(rows)) = (&run.app, &run.app_rows) else { continue };
+        let svg = plots::app::draw_svg(&run.plotted, &app.summary, rows)?;
+        timelines.push((&app.run, numbers.figure(&svg, &format!("The application in {}.", app.run))));
+    }
+    Ok(Some(html! {
+        p {
+            "Real programs used the cluster. Their requests are the recorder's probes and the operations that they reported; \
+             one has failed if it did not succeed, or was too slow. The sections below are about the recorder's own requests to \
+             etcd. To draw any run: " code { "analyze plot --kind app --pattern LABEL" } "."
+        }
+        @if let Some(figure) = severity { (figure) }
+        @for (run, figure) in &timelines {
+            details open=[(timelines.len() == 1).then_some("open")] { summary { (run) } (figure) }
+        }
+        (numbers.table(&text::app::table(&app::by_label(&runs)?), "The application by label: repeats pooled."))
+    }))
+}

@@ -1,0 +1,56 @@
+//! Prints the table of applications.
+
+use crate::numbers::counted;
+use crate::output::text::{MISSING, TextTable};
+use crate::tables::app::AppSummaryRow;
+
+/// Returns the printed table, with a group of rows for each run or label.
+pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
+    let mut text = TextTable::of_groups(rows, title)
+        .text("name", |row| row.name.clone().unwrap_or_else(|| "(all)".to_owned()))
+        .text("phase", |row| row.phase.to_owned())
+        .count("count", |row| row.requests)
+        .under("requests")
+        .count("failed", |row| row.failed)
+        .under("requests")
+        .count("too slow", |row| row.too_slow)
+        .under("requests")
+        .number("p50", |row| row.p50_ms)
+        .under("latency, ms")
+        .number("p99", |row| row.p99_ms)
+        .under("latency, ms")
+        .number("max", |row| row.max_ms)
+        .under("latency, ms")
+        .count("exits", |row| row.exits)
+        .count("restarts", |row| row.restarts)
+        .count("events", |row| row.events)
+        .count("failovers", |row| row.failovers)
+        .right("inactive, s", inactive)
+        .table();
+    text.note("failed includes too slow; p50 and p99 are over the requests that succeeded, max is over all");
+    text.note("inactive: time in which no copy was active; >=: it lasted to the end of the recording");
+    if rows.iter().any(|row| row.runs > 1) {
+        text.note("of several runs, counts are sums and inactive is the longest");
+    }
+    let interrupted: u64 = rows.iter().filter(|row| row.name.is_none()).filter_map(|row| row.interrupted).sum();
+    if interrupted > 0 {
+        text.note(&format!(
+            "the outcome of {} is unknown: a run was stopped",
+            counted(interrupted as usize, "request")
+        ));
+    }
+    text
+}
+
+fn title(row: &AppSummaryRow) -> String {
+    let changed = if row.leader_changes > 0 { ", leader changed" } else { "" };
+    match &row.run {
+        Some(run) => format!("{run}: {}", row.app),
+        None => format!("{} ({}{changed}): {}", row.label, counted(row.runs as usize, "run"), row.app),
+    }
+}
+
+fn inactive(row: &AppSummaryRow) -> String {
+    let bound = if row.inactive_censored == Some(true) { ">= " } else { "" };
+    row.inactive_s.map_or(MISSING.to_owned(), |inactive_s| format!("{bound}{inactive_s:.1}"))
+}
