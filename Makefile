@@ -27,7 +27,8 @@ RUN_NEEDS := etcd=etcd-server ip=iproute2 iptables-restore=iptables
 TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
 	rsvg-convert=librsvg2-bin /usr/lib/python3/dist-packages/pandas=python3-pandas
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
-	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync
+	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync \
+	patroni=patroni /usr/lib/python3/dist-packages/etcd=python3-etcd /usr/share/doc/postgresql=postgresql
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
 
@@ -167,6 +168,7 @@ needs-test: needs-etcd
 
 needs-integration: needs-test
 	@.ci/need $(INTEGRATION_NEEDS) $(VM_NEEDS)
+	@{ .ci/kubernetes && tests/support/example-app; } >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 	@.ci/mermaid >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 
 bench-recording: ## Bytes and CPU time a recorded row, and memory, from 1 M to 60 M rows

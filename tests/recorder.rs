@@ -1,5 +1,6 @@
 //! Tests of `recorder` on real etcd.
 
+mod apps;
 mod clusters;
 mod commands;
 mod faults;

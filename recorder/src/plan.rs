@@ -133,8 +133,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
         }
         Some(Millis(duration_ms)) => Some(duration_ms),
         None if operations.is_some() && rate_option.is_none() => None,
-        None if has_app => Some(default_app_run_ms(options)),
-        None => Some(RUN_DEFAULT_MS),
+        None => Some(default_run_ms(options)),
     };
     check_operations(operations)?;
     if load.is_some_and(|load| load.0 <= 0.0) {
@@ -182,9 +181,10 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     Ok(workload)
 }
 
-/// Returns the default length of a run with an application, which may suffer long after the fault.
-fn default_app_run_ms(options: &RunOptions) -> u64 {
-    options.at.unwrap_or_default().0 + options.lasting.unwrap_or_default().0 + RUN_DEFAULT_MS
+/// Returns the default length of a run. With an application it counts from the fault's end, after which harm may come.
+fn default_run_ms(options: &RunOptions) -> u64 {
+    let fault_end_ms = options.at.unwrap_or_default().0 + options.lasting.unwrap_or_default().0;
+    RUN_DEFAULT_MS + if options.shared.app.is_some() { fault_end_ms } else { 0 }
 }
 
 fn check_operations(operations: Option<u64>) -> Result<(), OptionError> {

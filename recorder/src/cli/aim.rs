@@ -3,8 +3,11 @@
 //! Results are compared by *scores*: logarithms, so that a factor of 2 counts the same in both directions, with the
 //! sign chosen so that less is worse for every kind of target. A run without any answers has the score minus infinity.
 
+mod app_harm;
+
 use std::str::FromStr;
 
+pub use self::app_harm::AppHarm;
 use crate::system::error::ValueError;
 use crate::system::units::{Micros, Percent};
 
@@ -59,12 +62,17 @@ pub enum SearchTarget {
         /// The time.
         ms: f64,
     },
+    /// The application is harmed in half of the runs. A run's score is 0 with the harm, and 1 without.
+    App(AppHarm),
 }
 
 impl FromStr for SearchTarget {
     type Err = ValueError;
 
     fn from_str(text: &str) -> Result<Self, ValueError> {
+        if text.starts_with("app.") {
+            return text.parse().map(Self::App);
+        }
         let Some((name, time)) = text.split_once('=') else {
             let Ok(Percent(percent)) = text.parse() else {
                 return Err(ValueError::new(
@@ -94,20 +102,23 @@ impl SearchTarget {
         match self {
             Self::Throughput { share } => self.score_of(share),
             Self::ResponseTime { ms, .. } => self.score_of(ms),
+            Self::App(_) => 0.5,
         }
     }
 
-    /// Returns the score of a result: a ratio of throughputs, or milliseconds.
+    /// Returns the score of a result: a ratio of throughputs, milliseconds, or 1 for harm to the application.
     pub fn score_of(self, level: f64) -> f64 {
         match self {
             Self::Throughput { .. } => level.ln(),
             Self::ResponseTime { .. } => -level.ln(),
+            Self::App(_) => 1.0 - level,
         }
     }
 
     /// Formats a score as the ratio or time that it stands for.
     pub fn shown(self, score: f64) -> String {
         match self {
+            Self::App(_) => format!("{:.0} % of runs", (1.0 - score) * 100.0),
             Self::Throughput { .. } => format!("x{:.2}", score.exp()),
             Self::ResponseTime { .. } if score == f64::NEG_INFINITY => "no answer".to_owned(),
             Self::ResponseTime { .. } => match (-score).exp() {
@@ -123,6 +134,7 @@ impl SearchTarget {
         match self {
             Self::Throughput { share } => format!("x{share}"),
             Self::ResponseTime { ms, .. } => format!("{ms} ms"),
+            Self::App(_) => "half".to_owned(),
         }
     }
 
@@ -131,6 +143,7 @@ impl SearchTarget {
         match self {
             Self::Throughput { .. } => "throughput",
             Self::ResponseTime { name, .. } => name,
+            Self::App(_) => "harm",
         }
     }
 
@@ -140,6 +153,7 @@ impl SearchTarget {
             Self::Throughput { share: 0.5 } => "throughput halves".to_owned(),
             Self::Throughput { share } => format!("throughput falls to x{share}"),
             Self::ResponseTime { ms, .. } => format!("{} reaches {ms} ms", self.heading()),
+            Self::App(harm) => format!("{harm} in most runs"),
         }
     }
 
@@ -149,6 +163,7 @@ impl SearchTarget {
             Self::Throughput { share: 0.5 } => "throughput does not halve".to_owned(),
             Self::Throughput { share } => format!("throughput does not fall to x{share}"),
             Self::ResponseTime { ms, .. } => format!("{} does not reach {ms} ms", self.heading()),
+            Self::App(harm) => format!("{harm} in most runs at no value that was tried"),
         }
     }
 }

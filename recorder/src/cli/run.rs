@@ -94,7 +94,8 @@ options! {
         #[arg(long, value_name = "PERCENT", help_heading = "Workload")]
         pub load: Option<Percent>,
         /// Find the value, within --value 1ms..100ms, at which throughput falls to this share (50%) or a response time reaches this
-        /// limit (p99=100ms; also p50, p90 and p99.9)
+        /// limit (p99=100ms; also p50, p90 and p99.9), or --app is harmed (app.exits, app.failovers, app.events,
+        /// app.inactive=5s, app.failed=10%)
         #[arg(long, value_name = "AIM", requires = "value", help_heading = "Search")]
         pub find: Option<SearchTarget>,
         /// Runs at each value of a search; 3 or more tell an effect from noise [default: 3]

@@ -6,6 +6,7 @@ use super::first_given;
 use super::parts::named_members;
 use crate::app::definition;
 use crate::cli::SharedOptions;
+use crate::cli::aim::AppHarm;
 use crate::system::error::OptionError;
 use crate::system::units::Millis;
 
@@ -74,4 +75,17 @@ pub(super) fn check_used_targets(
         }
     }
     Ok(())
+}
+
+/// Refuses a search for harm that the application gives no way to see.
+pub(super) fn check_measures(app: Option<&AppSpec>, harm: AppHarm) -> Result<(), OptionError> {
+    let lacking = match (app, harm) {
+        (None, _) => "--app",
+        (Some(app), AppHarm::Failovers | AppHarm::Inactive(_)) if app.elected().is_none() => {
+            "an application with an election"
+        }
+        (Some(app), AppHarm::Events) if app.events.is_empty() => "--event",
+        _ => return Ok(()),
+    };
+    Err(OptionError::invalid("--find", format!("whether {harm} can be seen only with {lacking}")))
 }

@@ -6,11 +6,11 @@ mod tests;
 
 use run_folder::label::LABEL_CHARS_MAX;
 use run_folder::manifest::Role;
-use run_folder::spec::{Distribution, SeverityScale};
+use run_folder::spec::{Distribution, Pacing, SeverityScale};
 use run_folder::units::{Quantity, Scale};
 use run_folder::{Label, RunSpec};
 
-use super::{PlannedRun, RUN_DEFAULT_MS, drawn_seed, first_given};
+use super::{PlannedRun, app, default_run_ms, drawn_seed, first_given};
 use crate::cli::aim::SearchTarget;
 use crate::cli::{FaultKind, RunOptions, name_of};
 use crate::system::error::{Error, OptionError, Result};
@@ -84,7 +84,10 @@ impl SearchPlan {
                 label
             )));
         }
-        plan.run_at(mild, 0)?;
+        let (_, first) = plan.run_at(mild, 0)?;
+        if let SearchTarget::App(harm) = aim {
+            app::check_measures(first.spec.workload.app.as_deref(), harm)?;
+        }
         plan.run_at(severe, 0)?;
         Ok(plan)
     }
@@ -111,7 +114,7 @@ impl SearchPlan {
 
     /// Whether the runs use a closed loop.
     pub fn is_closed_loop(&self) -> bool {
-        self.options.rate.is_none() && self.options.load.is_none()
+        self.first().is_ok_and(|spec| spec.workload.pacing == Pacing::Closed)
     }
 
     /// Returns the run that measures the cluster's capacity, if the load is a share of it.
@@ -184,7 +187,7 @@ fn with_window(options: &RunOptions) -> Result<RunOptions, OptionError> {
         return Err(OptionError::new("--operations", "does not go with --find, which needs the length of the run")
             .hint("give --duration"));
     }
-    let duration = options.duration.unwrap_or(Millis(RUN_DEFAULT_MS));
+    let duration = options.duration.unwrap_or(Millis(default_run_ms(options)));
     let at = options.at.unwrap_or(Millis(duration.0 / 3));
     if at == Millis(0) {
         return Err(OptionError::new(

@@ -1,5 +1,6 @@
 //! Computes the result of one run of a search.
 
+use findings::app::AppSummary;
 use findings::recording::RunSummary;
 use run_folder::RunFolder;
 use run_folder::phases::Phase;
@@ -16,7 +17,7 @@ pub struct Measured {
     /// Acknowledged operations per second during the fault.
     pub during_per_s: f64,
     /// The measured effect: the ratio of both, or a response time in milliseconds, for which operations without an
-    /// answer count as the longest.
+    /// answer count as the longest, or 1 if the application was harmed.
     pub level: f64,
     /// Whether the leader at the end is another one than at the fault's beginning.
     pub leader_changed: bool,
@@ -40,6 +41,12 @@ impl Measured {
         }
         let level = match aim {
             SearchTarget::Throughput { .. } => during_per_s / before_per_s,
+            SearchTarget::App(harm) => {
+                let app = AppSummary::read(folder, &manifest, run.phases)?;
+                let happened = app.and_then(|app| harm.happened(&app.since_fault(), &app.totals(Phase::During)));
+                let unknown = || Error::run(format!("{}: the run does not show whether {harm}", folder.name()));
+                f64::from(happened.ok_or_else(unknown)?)
+            }
             SearchTarget::ResponseTime { quantile, .. } => {
                 match during.response_ns.censored_quantile(during.counts.due() as usize, quantile) {
                     Some(Censored::Exact(ns)) => ns as f64 / 1e6,

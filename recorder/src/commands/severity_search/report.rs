@@ -41,7 +41,8 @@ fn shown(aim: SearchTarget, estimate: &Estimate) -> String {
 
 /// Formats an interval, the lower end first.
 fn interval(aim: SearchTarget, estimate: &Estimate) -> Option<String> {
-    let (low, high) = estimate.interval?;
+    // A t interval says nothing about a few runs that each say yes or no.
+    let (low, high) = estimate.interval.filter(|_| !matches!(aim, SearchTarget::App(_)))?;
     // A low score is a long response time.
     let (first, second) = if matches!(aim, SearchTarget::Throughput { .. }) { (low, high) } else { (high, low) };
     Some(format!("{} to {}", aim.shown(first), aim.shown(second)))
@@ -50,7 +51,9 @@ fn interval(aim: SearchTarget, estimate: &Estimate) -> Option<String> {
 /// Returns on which side of the target the results of a value are.
 fn side(aim: SearchTarget, estimate: &Estimate) -> &'static str {
     match (aim, estimate.mean >= aim.score()) {
-        (SearchTarget::Throughput { .. }, true) | (SearchTarget::ResponseTime { .. }, false) => "above",
+        (SearchTarget::Throughput { .. }, true) | (SearchTarget::ResponseTime { .. } | SearchTarget::App(_), false) => {
+            "above"
+        }
         _ => "below",
     }
 }

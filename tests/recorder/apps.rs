@@ -1,0 +1,34 @@
+//! Tests of `--app`.
+
+mod bad_programs;
+mod clusters;
+mod recording;
+mod shipped;
+
+use std::os::unix::fs::PermissionsExt;
+
+use end_to_end::Workplace;
+use end_to_end::recorded::Recorded;
+use run_folder::AppRow;
+use run_folder::app::AppKind;
+
+/// Writes an executable shell script.
+fn script(place: &Workplace, name: &str, body: &str) {
+    let path = place.path().join(name);
+    std::fs::write(&path, format!("#!/bin/sh\n{body}\n")).unwrap();
+    std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o755)).unwrap();
+}
+
+fn rows(recorded: &Recorded, kind: AppKind) -> Vec<AppRow> {
+    let mut rows = Vec::new();
+    run_folder::reader::each_app_row(&recorded.folder, |row| rows.extend((row.kind == kind).then_some(row))).unwrap();
+    rows
+}
+
+fn log(recorded: &Recorded, name: &str) -> String {
+    std::fs::read_to_string(recorded.folder.app_logs().join(name)).unwrap()
+}
+
+fn seconds(time_ns: i64) -> f64 {
+    time_ns as f64 / 1e9
+}
