@@ -1,6 +1,6 @@
 module example/writer
 
-go 1.26
+go 1.26.0
 
 require go.etcd.io/etcd/client/v3 v3.7.4
 
