@@ -10,7 +10,8 @@ use end_to_end::{Workplace, run, skip, workspace};
 #[test]
 fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
     let place = Workplace::new();
-    run(&mut place.recorder("slow-follower 30ms 6 delay30_mid delay 3 --warm-up 1")).expect_code(0);
+    // More clients would take all CPU time from concurrent tests.
+    run(&mut place.recorder("slow-follower 200ms 6 delay200_mid delay 3 --warm-up 1 --concurrency 4")).expect_code(0);
     let recorded = Recorded::only_one_in(&place.results());
 
     let rows = place.table("summary");
@@ -19,7 +20,7 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
         found.unwrap_or_else(|| panic!("no phase {phase} in {rows:?}"))
     };
     let p50 = |phase: &str| row(phase)["service_p50_ms"].as_f64().expect("a number");
-    assert!(p50("during") > p50("before") + 25.0, "{} ms before, {} ms during", p50("before"), p50("during"));
+    assert!(p50("during") > p50("before") + 150.0, "{} ms before, {} ms during", p50("before"), p50("during"));
     assert_eq!(row("all")["count"].as_u64(), Some(recorded.due_after_warm_up() as u64));
     pandas_agrees(&recorded, row("all"));
 
@@ -28,15 +29,15 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
 
     let plot = run(&mut place.analyze("plot --pattern delay*_mid")).expect_code(0);
     let svg = std::fs::read_to_string(place.path().join(plot.stdout.trim())).expect("the printed path is a file");
-    assert!(svg.contains("delay30_mid") && svg.contains("ops/s"), "label and unit stand in the picture");
+    assert!(svg.contains("delay200_mid") && svg.contains("ops/s"), "label and unit stand in the picture");
 }
 
 #[test]
 fn recorder_and_verdict_measure_the_same_time_of_several_faults() {
     let place = Workplace::new();
     let mut record =
-        place.recorder("run two --fault delay --value 30ms --target leader --at 2 --for 1 --duration 6 --rate 200");
-    let recorded = run(record.args(["--also", "delay 30ms target=leader at=3.5s for=1.5s"])).expect_code(0);
+        place.recorder("run two --fault delay --value 200ms --target leader --at 2 --for 1.5 --duration 7 --rate 100");
+    let recorded = run(record.args(["--also", "delay 200ms target=leader at=4.5s for=1.5s"])).expect_code(0);
     let printed = recorded.stdout + &recorded.stderr;
     let headline = printed.lines().find(|line| line.starts_with("When the faults were in force")).expect(&printed);
     assert!(headline.contains(" instead of "), "{headline}");
