@@ -11,8 +11,8 @@ use crate::planted::{analyze, analyze_in, sweep};
 use crate::sweeps::SWEEP;
 
 /// Names of what is documented beside commands: tables behind plots, and files.
-const NO_COMMANDS: [&str; 8] =
-    ["latency", "phases", "groups", "factors", "operations", "faults", "samples.parquet", "final_state"];
+const NO_COMMANDS: [&str; 9] =
+    ["latency", "phases", "groups", "factors", "operations", "faults", "samples.parquet", "app.parquet", "final_state"];
 /// Commands with `--format` that write no table of their own.
 const NO_TABLES: [&str; 3] = ["plot", "diagram", "query"];
 
@@ -66,6 +66,14 @@ fn tables_have_the_columns_that_are_documented_and_no_others() {
     let (code, out, err) = analyze_in(results.path(), &["etcd", "--format", "csv"]);
     assert_eq!(code, 0, "{err}");
     found.entry("etcd").or_default().extend(out.lines().next().expect("a header").split(',').map(str::to_owned));
+    runs.iter().for_each(crate::app::add_harmed_app);
+    for (table, args) in
+        [("app", &["app"][..]), ("app", &["app", "--by", "run"]), ("app-severity", &["plot", "--kind", "app-severity"])]
+    {
+        let (code, out, err) = analyze_in(results.path(), &[args, &["--format", "csv"]].concat());
+        assert_eq!(code, 0, "{args:?}: {err}");
+        found.entry(table).or_default().extend(out.lines().next().expect("a header").split(',').map(str::to_owned));
+    }
     let header = |out: &[u8]| String::from_utf8_lossy(out).lines().next().expect("a header").to_owned();
     let own = header(&analyze(&["columns", "--format", "csv"]).stdout);
     found.entry("columns").or_default().extend(own.split(',').map(str::to_owned));

@@ -1,5 +1,6 @@
 //! The real program on run folders with known rows: its output, its streams, and its exit codes.
 
+mod app;
 mod bundles;
 mod columns;
 mod diagrams;

@@ -107,6 +107,7 @@ fn tables_have_the_documented_columns() {
         ("operations", "operations"),
         ("samples", "samples.parquet"),
         ("faults", "faults"),
+        ("app", "app.parquet"),
         ("factors", "factors"),
         ("runs", "runs"),
     ] {

@@ -1,0 +1,369 @@
+//! Findings, tables, gates and plots of applications, on planted rows. Runs last 30 s, with a fault from 10 s to 20 s.
+
+use std::fs;
+use std::path::Path;
+
+use findings::app::AppSummary;
+use findings::text::{Subject, fault_headline};
+use run_folder::app::{AppKind, AppOutcome};
+use run_folder::spec::{AppSpec, Effect, Election, ProgramSpec};
+use run_folder::{AppRow, AppWriter, Manifest, RunFolder, reader};
+use serde_json::json;
+use tempfile::TempDir;
+
+use crate::grouping::{cells, table};
+use crate::planted::{MS, S, analyze_in, plant, put, refusal, slow_middle};
+use crate::{Picture, same};
+
+/// An application whose program `ctl` elects a `controller`.
+fn shop() -> AppSpec {
+    let election = Election { role: "controller".to_owned(), active: "acquired".to_owned(), inactive: None };
+    AppSpec {
+        name: "shop".to_owned(),
+        events: [("lease lost".to_owned(), "lost".to_owned())].into(),
+        programs: vec![ProgramSpec { name: "ctl".to_owned(), election: Some(election), ..ProgramSpec::default() }],
+        ..AppSpec::default()
+    }
+}
+
+fn incident(kind: AppKind, copy: i32, time_ms: i64) -> AppRow {
+    let name = if kind == AppKind::Event { "lease lost" } else { "ctl" };
+    AppRow {
+        kind,
+        name: name.to_owned(),
+        program: Some("ctl".to_owned()),
+        copy,
+        intended_ns: time_ms * MS,
+        end_ns: time_ms * MS,
+        outcome: None,
+        detail: None,
+    }
+}
+
+fn probe(due_ms: i64, latency_ms: i64, outcome: AppOutcome) -> AppRow {
+    AppRow {
+        name: "update".to_owned(),
+        program: None,
+        end_ns: (due_ms + latency_ms) * MS,
+        outcome: Some(outcome),
+        ..incident(AppKind::Probe, 0, due_ms)
+    }
+}
+
+/// Ten probes a second from the warm-up on, with the latency and outcome that `result` gives for their time.
+fn probes(result: impl Fn(i64) -> (i64, AppOutcome)) -> Vec<AppRow> {
+    let due_ms = (-10..300).map(|tick| tick * 100);
+    due_ms.map(|due_ms| probe(due_ms, result(due_ms).0, result(due_ms).1)).collect()
+}
+
+/// All probes take 4 ms, and copy 0 is active from the start.
+fn healthy() -> Vec<AppRow> {
+    [probes(|_| (4, AppOutcome::Ok)), vec![incident(AppKind::Active, 0, -1000)]].concat()
+}
+
+/// Of 100 probes during the fault, 30 fail and 10 take 6 s. Copy 0 exits at 16 s, and copy 1 takes over at 21 s.
+fn harmed() -> Vec<AppRow> {
+    let mut rows = probes(|due_ms| match due_ms {
+        10_000..13_000 => (1, AppOutcome::Failed),
+        13_000..14_000 => (6000, AppOutcome::Ok),
+        14_000..20_000 => (40, AppOutcome::Ok),
+        _ => (4, AppOutcome::Ok),
+    });
+    rows.extend([
+        incident(AppKind::Active, 0, -1000),
+        incident(AppKind::Event, 0, 15_000),
+        incident(AppKind::Exit, 0, 16_000),
+        incident(AppKind::Inactive, 0, 16_000),
+        incident(AppKind::Restart, 0, 17_000),
+        incident(AppKind::Active, 1, 21_000),
+    ]);
+    rows
+}
+
+fn add_app(folder: &RunFolder, spec: AppSpec, rows: &[AppRow]) {
+    let mut writer = AppWriter::create(folder).expect("a writer");
+    writer.push(rows).expect("rows");
+    let mut manifest = folder.manifest().expect("a manifest");
+    manifest.rows.app = Some(writer.finish().expect("a table"));
+    manifest.spec.workload.app = Some(Box::new(spec));
+    manifest.write(&folder.manifest_json()).expect("a manifest");
+    folder.remove_journals().expect("no journals");
+}
+
+/// Gives a run an application that its fault harms.
+pub(crate) fn add_harmed_app(folder: &RunFolder) {
+    add_app(folder, shop(), &harmed());
+}
+
+/// Returns results with one run for each list of rows, all repeats of `slow`.
+fn repeats(spec: &AppSpec, runs: &[Vec<AppRow>]) -> TempDir {
+    let results = tempfile::tempdir().expect("a folder");
+    for rows in runs {
+        add_app(&plant(results.path(), "slow", &slow_middle(), true, same), spec.clone(), rows);
+    }
+    results
+}
+
+/// Returns the headline without its beginning, which names the fault.
+fn headline(results: &TempDir) -> String {
+    let rows = table(results.path(), &["verdict"]);
+    let (setting, rest) = rows[0]["headline"].as_str().and_then(|text| text.split_once(", ")).expect("a headline");
+    assert!(setting.starts_with("When "), "{setting}");
+    rest.to_owned()
+}
+
+fn gate(results: &Path, rule: &str) -> serde_json::Value {
+    let (_, out, err) = analyze_in(results, &["gate", "--rule", rule, "--format", "json"]);
+    let rows: serde_json::Value = serde_json::from_str(&out).expect(&err);
+    json!([rows[0]["verdict"], rows[0]["observed"]])
+}
+
+#[test]
+fn application_leads_the_verdict_of_both_programs() {
+    let results = repeats(&shop(), &[harmed()]);
+    let expected = "ctl exited after 6.0 s, and no controller was active for 5.0 s.";
+    assert_eq!(headline(&results), expected);
+    let findings = table(results.path(), &["verdict", "--findings"]);
+    assert_eq!(
+        cells(&findings[..6], json!({"answer": "worse"}), &["quantity", "value", "text"]),
+        json!([
+            ["app_exits", 1.0, "ctl exited after 6.0 s"],
+            ["app_inactive", 5000.0, "5.0 s"],
+            ["app_failovers", 1.0, "the controller failed over after 11 s (the fault had ended)"],
+            ["app_events", 1.0, "the application logged \"lease lost\" after 5.0 s"],
+            ["app_failed", 0.4, "40 of 100 (40 %)"],
+            ["app_p50", findings[5]["value"], "40 ms against 4.0 ms (in a single run)"],
+        ])
+    );
+    let folder = RunFolder::list(results.path()).expect("runs").remove(0);
+    let (findings, kind) = findings::recording::client_findings(&folder, &folder.manifest().unwrap()).unwrap();
+    let at_end_of_run = fault_headline(&findings, Subject { kind, condition: "etcd1 was slow" });
+    assert_eq!(at_end_of_run, format!("When etcd1 was slow, {expected}"));
+}
+
+#[test]
+fn unharmed_application_precedes_harm_to_etcds_clients() {
+    let text = headline(&repeats(&shop(), &[healthy()]));
+    let expected = "the application did not exit or fail over, and none of its 200 requests failed or was too slow. \
+                    At etcd itself, ";
+    assert!(text.starts_with(expected) && text.contains("puts"), "{text}");
+}
+
+#[test]
+fn verdict_claims_nothing_that_the_application_cannot_show() {
+    let results = repeats(&AppSpec { name: "bare".to_owned(), ..AppSpec::default() }, &[Vec::new()]);
+    let text = headline(&results);
+    assert!(text.starts_with("the application did not exit, and no request to it was measured. "), "{text}");
+    for metric in ["failovers", "events", "inactive_s", "failed", "p99"] {
+        assert_eq!(gate(results.path(), &format!("app.{metric} <= 1")), json!(["cannot tell", null]), "{metric}");
+    }
+    assert_eq!(gate(results.path(), "app.exits <= 0"), json!(["pass", 0.0]));
+}
+
+#[test]
+fn harm_before_the_fault_is_reported_but_not_blamed_on_it() {
+    let early = [incident(AppKind::Exit, 0, 7000), incident(AppKind::Inactive, 0, 7000)];
+    let results = repeats(&shop(), &[[&healthy()[..], &early].concat()]);
+    let text = headline(&results);
+    assert!(text.starts_with("the application did not exit "), "{text}");
+    assert!(
+        text.contains(" Before the fault, ctl exited once, and no controller was active for at least 3.0 s. "),
+        "{text}"
+    );
+    let findings = table(results.path(), &["verdict", "--findings"]);
+    assert_eq!(cells(&findings, json!({"quantity": "app_inactive"}), &["answer"]), json!([["cannot tell"]]));
+    assert_eq!(gate(results.path(), "during.app.exits <= 0"), json!(["pass", 0.0]));
+    assert_eq!(gate(results.path(), "during.app.inactive_s <= 1"), json!(["fail", 10.0]));
+    let in_warm_up = repeats(&shop(), &[[healthy(), vec![incident(AppKind::Exit, 1, -500)]].concat()]);
+    assert_eq!(gate(in_warm_up.path(), "app.exits <= 0"), json!(["fail", 1.0]));
+}
+
+#[test]
+fn inactive_time_that_lasts_to_the_end_is_a_lower_bound() {
+    let results = repeats(&shop(), &[[healthy(), vec![incident(AppKind::Inactive, 0, 24_000)]].concat()]);
+    assert!(headline(&results).starts_with("no controller was active for at least 6.0 s. "));
+    assert_eq!(gate(results.path(), "app.inactive_s <= 10"), json!(["cannot tell", 6.0]));
+    assert_eq!(gate(results.path(), "app.inactive_s <= 5"), json!(["fail", 6.0]));
+}
+
+#[test]
+fn overlapping_copies_leave_no_gap_and_a_returning_copy_is_no_failover() {
+    let changes = [
+        incident(AppKind::Active, 1, 12_000),
+        incident(AppKind::Inactive, 0, 14_000),
+        incident(AppKind::Inactive, 1, 15_000),
+        incident(AppKind::Active, 1, 17_000),
+    ];
+    // Rows of different copies may be recorded out of order.
+    let results = repeats(&shop(), &[[&changes[..], &healthy()].concat()]);
+    let folder = RunFolder::list(results.path()).expect("runs").remove(0);
+    let manifest = folder.manifest().unwrap();
+    let summary = AppSummary::read(&folder, &manifest, reader::phases(&folder, &manifest).unwrap()).unwrap().unwrap();
+    let totals = summary.since_fault();
+    assert_eq!((totals.failovers, totals.inactive_ns, totals.ends_inactive), (Some(1), Some(2 * S), false));
+}
+
+#[test]
+fn request_in_flight_at_the_faults_start_counts_unless_it_was_too_slow_already() {
+    let rows = vec![
+        probe(2000, 70_000, AppOutcome::TimedOut),
+        probe(9000, 30_000, AppOutcome::Ok),
+        probe(12_000, 1000, AppOutcome::Interrupted),
+    ];
+    let results = repeats(&shop(), &[rows]);
+    let columns = ["phase", "requests", "failed", "too_slow", "interrupted", "max_ms"];
+    assert_eq!(
+        cells(&table(results.path(), &["app"]), json!({"name": "update"}), &columns),
+        json!([["before", 1, 1, 0, 0, 70_000.0], ["during", 2, 1, 1, 1, 30_000.0]])
+    );
+    assert_eq!(gate(results.path(), "during.app.failed <= 60%"), json!(["cannot tell", 0.5]));
+    let rows = table(results.path(), &["query", "SELECT phase FROM app ORDER BY intended_ns"]);
+    assert_eq!(cells(&rows, json!({}), &["phase"]), json!([["before"], ["during"], ["during"]]));
+}
+
+#[test]
+fn table_pools_repeats_by_name_and_phase() {
+    let results = repeats(&shop(), &[harmed(), healthy()]);
+    assert!(
+        headline(&results)
+            .starts_with("ctl exited after 6.0 s in 1 of 2 runs, and no controller was active for up to 5.0 s")
+    );
+    let columns =
+        ["phase", "requests", "failed", "too_slow", "p50_ms", "p99_ms", "exits", "events", "failovers", "inactive_s"];
+    let rows = table(results.path(), &["app"]);
+    assert_eq!(
+        cells(&rows, json!({"name": null, "runs": 2}), &columns),
+        json!([
+            ["before", 200, 0, 0, 4.0, 4.0, 0, 0, 0, 0.0],
+            ["during", 200, 40, 10, 4.0, 6000.0, 1, 1, 0, 4.0],
+            ["after", 200, 0, 0, 4.0, 4.0, 0, 0, 1, 1.0],
+        ])
+    );
+    assert_eq!(
+        cells(&rows, json!({"name": "ctl"}), &["phase", "requests", "exits", "restarts", "failovers"]),
+        json!([["during", null, 1, 1, null], ["after", null, null, null, 1]])
+    );
+    assert_eq!(rows, table(results.path(), &["query", "SELECT * FROM app_summary"]));
+    let by_run = table(results.path(), &["app", "--by", "run"]);
+    let shares = cells(&by_run, json!({"name": "update", "phase": "during"}), &["failed_share", "p50_ms"]);
+    assert_eq!(shares, json!([[0.4, 40.0], [0.0, 4.0]]));
+}
+
+#[test]
+fn gates_judge_every_metric() {
+    let results = repeats(&shop(), &[harmed()]);
+    for (rule, expected) in [
+        ("app.exits <= 0", json!(["fail", 1.0])),
+        ("app.restarts == 1", json!(["pass", 1.0])),
+        ("app.events < 1", json!(["fail", 1.0])),
+        ("during.app.failovers == 0", json!(["pass", 0.0])),
+        ("app.failovers == 0", json!(["fail", 1.0])),
+        ("app.inactive_s <= 5s", json!(["pass", 5.0])),
+        ("during.app.failed <= 10%", json!(["fail", 0.4])),
+        ("during.app.p50 <= 3 * before", json!(["fail", 40.0])),
+        ("after.app.p99 <= 5ms", json!(["pass", 4.0])),
+        // The 99th percentile of all requests is among those that failed.
+        ("during.app.p99 <= 10s", json!(["cannot tell", 6000.0])),
+    ] {
+        assert_eq!(gate(results.path(), rule), expected, "{rule}");
+    }
+}
+
+#[test]
+fn runs_without_an_application_are_not_measured() {
+    let results = tempfile::tempdir().expect("a folder");
+    plant(results.path(), "slow", &slow_middle(), true, same);
+    let (code, out, _) = analyze_in(results.path(), &["gate", "--rule", "app.exits <= 0"]);
+    assert!(code == 5 && out.contains("not measured: the run has no application"), "{out}");
+    for args in [&["app"][..], &["plot", "--kind", "app"], &["plot", "--kind", "app-severity"]] {
+        assert!(refusal(results.path(), args, 3).contains("no selected run has an application"), "{args:?}");
+    }
+    assert!(table(results.path(), &["query", "SELECT * FROM app"]).is_empty());
+}
+
+#[test]
+fn different_applications_are_never_pooled() {
+    let results = repeats(&shop(), &[harmed()]);
+    let other = AppSpec { name: "bank".to_owned(), ..shop() };
+    add_app(&plant(results.path(), "slow", &slow_middle(), true, same), other, &healthy());
+    plant(results.path(), "slow", &slow_middle(), true, same);
+    assert_eq!(cells(&table(results.path(), &["verdict"]), json!({}), &["runs"]), json!([[1], [1], [1]]));
+    let rows = table(results.path(), &["summary", "--by", "label"]);
+    let pools = cells(&rows, json!({"phase": "during"}), &["app", "runs"]);
+    assert_eq!(pools, json!([["bank", 1], [null, 1], ["shop", 1]]));
+    let sql = "SELECT app, COUNT(*) AS exits FROM app JOIN factors USING (run) WHERE kind = 'exit' GROUP BY app";
+    assert_eq!(table(results.path(), &["query", sql]), [json!({"app": "shop", "exits": 1})]);
+    let (_, _, err) = analyze_in(results.path(), &["app"]);
+    assert!(err.contains("left out 1 run without an application"), "{err}");
+}
+
+#[test]
+fn checks_allow_for_the_applications_writes() {
+    let results = tempfile::tempdir().expect("a folder");
+    let puts: Vec<_> =
+        (0..10).map(|at| run_folder::Operation { revision: Some(2 + 5 * at), ..put(at * S, MS) }).collect();
+    let folder = plant(results.path(), "gaps", &puts, false, |manifest| manifest.store = None);
+    let growth = || {
+        let (_, out, _) = analyze_in(results.path(), &["check", "--format", "json"]);
+        cells(&serde_json::from_str::<Vec<_>>(&out).unwrap(), json!({"check": "revision_growth"}), &["result"])
+    };
+    assert_eq!(growth(), json!([["violated"]]));
+    add_app(&folder, shop(), &healthy());
+    assert_eq!(growth(), json!([["held"]]));
+}
+
+#[test]
+fn severity_plot_has_the_outcome_at_each_value() {
+    let results = repeats(&shop(), &[harmed(), healthy()]);
+    let milder = |manifest: &mut Manifest| manifest.spec.fault.as_mut().unwrap().effect = Effect::delay(5000);
+    add_app(&plant(results.path(), "mild", &slow_middle(), true, milder), shop(), &healthy());
+    let rows = table(results.path(), &["plot", "--kind", "app-severity"]);
+    assert_eq!(
+        cells(
+            &rows,
+            json!({}),
+            &["fault_value", "runs", "failed_share", "exits", "failovers", "inactive_s", "inactive_max_s"]
+        ),
+        json!([[5.0, 1, 0.0, 0.0, 0.0, 0.0, 0.0], [20.0, 2, 0.2, 0.5, 0.5, 2.5, 5.0]])
+    );
+    let (_, path, _) = analyze_in(results.path(), &["plot", "--kind", "app-severity"]);
+    let picture = Picture::read(Path::new(path.trim_end()));
+    for text in ["delay on leader", "5ms", "20ms", "time without an active controller, s"] {
+        assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
+    }
+}
+
+#[test]
+fn names_stay_text_in_every_output() {
+    const NAME: &str = "=<b>\"&'\u{1b}[2J";
+    let rows = harmed().into_iter().map(|row| AppRow { name: NAME.to_owned(), ..row }).collect();
+    let results = repeats(&shop(), &[rows]);
+    let (_, path, err) = analyze_in(results.path(), &["plot", "--kind", "app"]);
+    let picture = Picture::read(Path::new(path.trim_end()));
+    for text in ["=<b>\"&' [2J, ms", "40 of 300 failed", "no controller", "ctl 1"] {
+        assert!(picture.has(text), "no {text:?} in {:?}: {err}", picture.texts);
+    }
+    let (_, path, err) = analyze_in(results.path(), &["report"]);
+    let page = fs::read_to_string(path.trim_end()).expect(&err);
+    assert!(page.contains("id=\"app\"") && page.contains("=&lt;b&gt;") && !page.contains("=<b>"));
+    for args in [&["app"][..], &["verdict"], &["query", "SELECT DISTINCT name FROM app"]] {
+        let (_, out, _) = analyze_in(results.path(), args);
+        assert!(out.contains("=<b>\"&' [2J"), "{out}");
+    }
+    assert!(analyze_in(results.path(), &["app", "--format", "csv"]).1.contains(",\"'=<b>\"\"&' [2J\","));
+}
+
+#[test]
+fn bundles_have_the_rows_but_not_the_logs() {
+    let results = repeats(&shop(), &[harmed()]);
+    let folder = RunFolder::list(results.path()).expect("runs").remove(0);
+    fs::create_dir(folder.app_logs()).unwrap();
+    fs::write(folder.app_logs().join("ctl.0.log"), "password").unwrap();
+    let bundle = results.path().join("shop.tar.zst");
+    let (code, _, err) = analyze_in(results.path(), &["bundle", "--output", bundle.to_str().unwrap()]);
+    assert_eq!(code, 0, "{err}");
+    assert_eq!(table(&bundle, &["app"]), table(results.path(), &["app"]));
+    let archive = zstd::decode_all(fs::File::open(&bundle).unwrap()).unwrap();
+    let archive = String::from_utf8_lossy(&archive);
+    assert!(archive.contains("may hold secrets") && !archive.contains("ctl.0.log") && !archive.contains("password"));
+}
