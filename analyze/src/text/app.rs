@@ -13,7 +13,7 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .under("requests")
         .count("failed", |row| row.failed)
         .under("requests")
-        .count("too slow", |row| row.too_slow)
+        .count("slow", |row| row.too_slow)
         .under("requests")
         .number("p50", |row| row.p50_ms)
         .under("latency, ms")
@@ -25,9 +25,9 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .count("restarts", |row| row.restarts)
         .count("events", |row| row.events)
         .count("failovers", |row| row.failovers)
-        .right("inactive, s", inactive)
+        .right("inactive", inactive)
         .table();
-    text.note("failed includes too slow; p50 and p99 are over the requests that succeeded, max is over all");
+    text.note("failed includes slow, which succeeded too late; p50 and p99 are over the requests that succeeded, max is over all");
     text.note("inactive: time in which no copy was active; >=: it lasted to the end of the recording");
     if rows.iter().any(|row| row.runs > 1) {
         text.note("of several runs, counts are sums and inactive is the longest");
@@ -52,5 +52,5 @@ fn title(row: &AppSummaryRow) -> String {
 
 fn inactive(row: &AppSummaryRow) -> String {
     let bound = if row.inactive_censored == Some(true) { ">= " } else { "" };
-    row.inactive_s.map_or(MISSING.to_owned(), |inactive_s| format!("{bound}{inactive_s:.1}"))
+    row.inactive_s.map_or(MISSING.to_owned(), |inactive_s| format!("{bound}{inactive_s:.1} s"))
 }

@@ -166,6 +166,7 @@ fn harm_before_the_fault_is_reported_but_not_blamed_on_it() {
     let results = repeats(&shop(), &[[&healthy()[..], &early].concat()]);
     let text = headline(&results);
     assert!(text.starts_with("the application did not exit "), "{text}");
+    assert!(text.contains(", but no controller was active when the fault began. "), "{text}");
     assert!(
         text.contains(" Before the fault, ctl exited once, and no controller was active for at least 3.0 s. "),
         "{text}"

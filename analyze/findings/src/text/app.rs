@@ -64,10 +64,14 @@ pub(super) fn survival(findings: &[Finding]) -> String {
     let mut requests = 0;
     let mut failed = 0;
     let mut has_unknown = false;
+    let mut caveat = String::new();
     for (finding, level) in findings.iter().filter_map(|finding| Some((finding, finding.level.as_ref()?))) {
         match finding.quantity {
             Quantity::AppExits => absent.insert(0, "exit"),
             Quantity::AppFailovers => absent.push("fail over"),
+            Quantity::AppInactive if began_inactive(level) => {
+                caveat = format!(", but no {} was active when the fault began", role(level));
+            }
             Quantity::AppFailed | Quantity::AppFailedAfter => {
                 requests += level.count();
                 failed += level.events();
@@ -83,5 +87,10 @@ pub(super) fn survival(findings: &[Finding]) -> String {
         (_, 0) => format!("none of its {of_requests} failed or was too slow"),
         _ => format!("{failed} of its {of_requests} failed or {} too slow", if failed == 1 { "was" } else { "were" }),
     };
-    format!("the application did not {}, and {requests}", join(&absent, NAMES_MAX, "or"))
+    format!("the application did not {}, and {requests}{caveat}", join(&absent, NAMES_MAX, "or"))
+}
+
+/// Whether the fault's start cut off an earlier inactive time in some run.
+fn began_inactive(level: &Level) -> bool {
+    level.observations.iter().any(|run| run.earlier.as_ref().is_some_and(|earlier| earlier.is_lower_bound))
 }
