@@ -29,7 +29,7 @@ const CELL: f64 = 2.0;
 const NAME: Font = Font::new(12.0, INK);
 const REQUEST_NOTE: &str =
     "Each request is drawn at the time when it was due. ×: it failed or was too slow; dashed line: too slow.";
-const LANE_NOTE: &str = "Blue bar: the copy was active. ▼: exit; △: restart; ◆: event.";
+const LANE_NOTE: &str = "Blue bar: the copy was active. ▼\u{a0}exit, △\u{a0}restart, ◆\u{a0}event.";
 
 /// The requests of one name.
 struct RequestSeries<'a> {
@@ -46,10 +46,11 @@ struct Lane<'a> {
     incidents: Vec<&'a Incident>,
 }
 
-/// Draws the application of a run as SVG; `rows` are those that `summary` was made of.
-pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow]) -> Result<String> {
+/// Draws the application of a run as SVG; `rows` are those that `summary` was made of; `members` is the size of the
+/// cluster, which may be the number of copies.
+pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow], members: usize) -> Result<String> {
     let mut series = request_series(summary, rows);
-    let mut lanes = lanes(summary);
+    let mut lanes = lanes(summary, members);
     let omitted = series.len().saturating_sub(PANELS_MAX) + lanes.len().saturating_sub(LANES_MAX);
     series.truncate(PANELS_MAX);
     lanes.truncate(LANES_MAX);
@@ -118,14 +119,13 @@ fn request_series<'a>(summary: &AppSummary, rows: &'a [AppRow]) -> Vec<RequestSe
     series
 }
 
-fn lanes(summary: &AppSummary) -> Vec<Lane<'_>> {
+fn lanes(summary: &AppSummary, members: usize) -> Vec<Lane<'_>> {
     let mut lanes = Vec::new();
     if let Some((program, election)) = summary.spec.elected() {
         let spans_s = summary.inactive.iter().map(|gap| (seconds(gap.start), seconds(gap.end))).collect();
         let name = shortened(&format!("no {}", election.role));
         lanes.push(Lane { name, spans_s, is_harm: true, incidents: Vec::new() });
-        let copies: BTreeSet<i32> = summary.active.iter().map(|span| span.copy).collect();
-        for copy in copies {
+        for copy in 0..program.copies.count(members) as i32 {
             let active = summary.active.iter().filter(|span| span.copy == copy);
             let spans_s = active.map(|span| (seconds(span.span_ns.start), seconds(span.span_ns.end))).collect();
             lanes.push(Lane { name: copy_name(&program.name, copy), spans_s, is_harm: false, incidents: Vec::new() });

@@ -6,8 +6,8 @@ use std::path::Path;
 use findings::app::AppSummary;
 use findings::text::{Subject, fault_headline};
 use run_folder::app::{AppKind, AppOutcome};
-use run_folder::spec::{AppSpec, Effect, Election, ProgramSpec};
-use run_folder::{AppRow, AppWriter, Manifest, RunFolder, reader};
+use run_folder::spec::{AppSpec, Copies, Effect, Election, ProgramSpec};
+use run_folder::{AppRow, AppWriter, Manifest, Operation, RunFolder, reader};
 use serde_json::json;
 use tempfile::TempDir;
 
@@ -21,7 +21,12 @@ fn shop() -> AppSpec {
     AppSpec {
         name: "shop".to_owned(),
         events: [("lease lost".to_owned(), "lost".to_owned())].into(),
-        programs: vec![ProgramSpec { name: "ctl".to_owned(), election: Some(election), ..ProgramSpec::default() }],
+        programs: vec![ProgramSpec {
+            name: "ctl".to_owned(),
+            copies: Copies::Members,
+            election: Some(election),
+            ..ProgramSpec::default()
+        }],
         ..AppSpec::default()
     }
 }
@@ -80,6 +85,11 @@ fn harmed() -> Vec<AppRow> {
     rows
 }
 
+/// The recorder's own load, without the planted revisions, which would be wrong answers.
+fn puts() -> Vec<Operation> {
+    slow_middle().into_iter().map(|put| Operation { revision: None, ..put }).collect()
+}
+
 fn add_app(folder: &RunFolder, spec: AppSpec, rows: &[AppRow]) {
     let mut writer = AppWriter::create(folder).expect("a writer");
     writer.push(rows).expect("rows");
@@ -99,7 +109,7 @@ pub(crate) fn add_harmed_app(folder: &RunFolder) {
 fn repeats(spec: &AppSpec, runs: &[Vec<AppRow>]) -> TempDir {
     let results = tempfile::tempdir().expect("a folder");
     for rows in runs {
-        add_app(&plant(results.path(), "slow", &slow_middle(), true, same), spec.clone(), rows);
+        add_app(&plant(results.path(), "slow", &puts(), true, same), spec.clone(), rows);
     }
     results
 }
@@ -139,6 +149,14 @@ fn application_leads_the_verdict_of_both_programs() {
     let (findings, kind) = findings::recording::client_findings(&folder, &folder.manifest().unwrap()).unwrap();
     let at_end_of_run = fault_headline(&findings, Subject { kind, condition: "etcd1 was slow" });
     assert_eq!(at_end_of_run, format!("When etcd1 was slow, {expected}"));
+}
+
+#[test]
+fn wrong_answers_precede_the_application() {
+    let results = tempfile::tempdir().expect("a folder");
+    add_harmed_app(&plant(results.path(), "slow", &slow_middle(), true, same));
+    let text = headline(&results);
+    assert!(text.starts_with("etcd gave ") && text.ends_with(" wrong answers, and ctl exited after 6.0 s."), "{text}");
 }
 
 #[test]
@@ -273,7 +291,7 @@ fn gates_judge_every_metric() {
 #[test]
 fn runs_without_an_application_are_not_measured() {
     let results = tempfile::tempdir().expect("a folder");
-    plant(results.path(), "slow", &slow_middle(), true, same);
+    plant(results.path(), "slow", &puts(), true, same);
     let (code, out, _) = analyze_in(results.path(), &["gate", "--rule", "app.exits <= 0"]);
     assert!(code == 5 && out.contains("not measured: the run has no application"), "{out}");
     for args in [&["app"][..], &["plot", "--kind", "app"], &["plot", "--kind", "app-severity"]] {
@@ -286,8 +304,8 @@ fn runs_without_an_application_are_not_measured() {
 fn different_applications_are_never_pooled() {
     let results = repeats(&shop(), &[harmed()]);
     let other = AppSpec { name: "bank".to_owned(), ..shop() };
-    add_app(&plant(results.path(), "slow", &slow_middle(), true, same), other, &healthy());
-    plant(results.path(), "slow", &slow_middle(), true, same);
+    add_app(&plant(results.path(), "slow", &puts(), true, same), other, &healthy());
+    plant(results.path(), "slow", &puts(), true, same);
     assert_eq!(cells(&table(results.path(), &["verdict"]), json!({}), &["runs"]), json!([[1], [1], [1]]));
     let rows = table(results.path(), &["summary", "--by", "label"]);
     let pools = cells(&rows, json!({"phase": "during"}), &["app", "runs"]);
@@ -301,9 +319,8 @@ fn different_applications_are_never_pooled() {
 #[test]
 fn checks_allow_for_the_applications_writes() {
     let results = tempfile::tempdir().expect("a folder");
-    let puts: Vec<_> =
-        (0..10).map(|at| run_folder::Operation { revision: Some(2 + 5 * at), ..put(at * S, MS) }).collect();
-    let folder = plant(results.path(), "gaps", &puts, false, |manifest| manifest.store = None);
+    let spaced: Vec<_> = (0..10).map(|at| Operation { revision: Some(2 + 5 * at), ..put(at * S, MS) }).collect();
+    let folder = plant(results.path(), "gaps", &spaced, false, |manifest| manifest.store = None);
     let growth = || {
         let (_, out, _) = analyze_in(results.path(), &["check", "--format", "json"]);
         cells(&serde_json::from_str::<Vec<_>>(&out).unwrap(), json!({"check": "revision_growth"}), &["result"])
@@ -317,7 +334,7 @@ fn checks_allow_for_the_applications_writes() {
 fn severity_plot_has_the_outcome_at_each_value() {
     let results = repeats(&shop(), &[harmed(), healthy()]);
     let milder = |manifest: &mut Manifest| manifest.spec.fault.as_mut().unwrap().effect = Effect::delay(5000);
-    add_app(&plant(results.path(), "mild", &slow_middle(), true, milder), shop(), &healthy());
+    add_app(&plant(results.path(), "mild", &puts(), true, milder), shop(), &healthy());
     let rows = table(results.path(), &["plot", "--kind", "app-severity"]);
     assert_eq!(
         cells(
@@ -341,7 +358,7 @@ fn names_stay_text_in_every_output() {
     let results = repeats(&shop(), &[rows]);
     let (_, path, err) = analyze_in(results.path(), &["plot", "--kind", "app"]);
     let picture = Picture::read(Path::new(path.trim_end()));
-    for text in ["=<b>\"&' [2J, ms", "40 of 300 failed", "no controller", "ctl 1"] {
+    for text in ["=<b>\"&' [2J, ms", "40 of 300 failed", "no controller", "ctl 2"] {
         assert!(picture.has(text), "no {text:?} in {:?}: {err}", picture.texts);
     }
     let (_, path, err) = analyze_in(results.path(), &["report"]);

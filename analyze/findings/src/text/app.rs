@@ -48,7 +48,10 @@ fn onset(level: &Level) -> Option<String> {
     let first_ms = onsets.iter().map(|onset| onset.delay_ms).reduce(f64::min)?;
     let last_ms = onsets.iter().map(|onset| onset.delay_ms).fold(first_ms, f64::max);
     let late = if onsets.iter().all(|onset| onset.is_after_fault) { " (the fault had ended)" } else { "" };
-    Some(format!("after {}{late}", numbers::range(Unit::Ms, (first_ms, last_ms))))
+    // Timeouts make the delays of repeats almost equal, and further digits would mean nothing.
+    let is_same = numbers::value(Unit::Ms, first_ms) == numbers::value(Unit::Ms, last_ms);
+    let delay = numbers::range(Unit::Ms, (first_ms, if is_same { first_ms } else { last_ms }));
+    Some(format!("after {delay}{late}"))
 }
 
 /// Returns what the runs of a finding showed before their faults began, as a finding of its own.

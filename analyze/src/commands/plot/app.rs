@@ -23,7 +23,12 @@ pub(super) fn draw_runs(selection: &Selection, messages: &mut Messages) -> Resul
         let operations = run.operations(&throughput::COLUMNS_NEEDED)?;
         let info = run.facts(&operations)?;
         let app_run = read_app_run(run)?;
-        let svg = plots::app::draw_svg(&plotted(run, &operations, &info, ())?, &app_run.summary, &run.app_rows()?)?;
+        let svg = plots::app::draw_svg(
+            &plotted(run, &operations, &info, ())?,
+            &app_run.summary,
+            &run.app_rows()?,
+            info.members.len(),
+        )?;
         let rows = all(Recorded::App.read(run, &info, Kinds::All, &ROW_COLUMNS)?.collect::<Result<_>>()?)?;
         let totals = app::by_run(&[app_run]);
         let totals = Data::with_text("phases", app::frame(&totals, true)?, text::app::table(&totals));

@@ -15,7 +15,7 @@ use crate::tables::app::severity::AppSeverityRow;
 const COLUMNS_MAX: usize = 3;
 const PANEL_HEIGHT: f64 = 96.0;
 /// Above each panel, for its title.
-const GAP: f64 = 34.0;
+const GAP: f64 = 42.0;
 /// Left of each panel, for the labels of its axis.
 const AXIS_WIDTH: f64 = 44.0;
 /// Above a column for its title, and below it for the values of the fault.

@@ -21,7 +21,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let mut timelines = Vec::new();
     for run in &part.runs {
         let (Some(app), Some(rows)) = (&run.app, &run.app_rows) else { continue };
-        let svg = plots::app::draw_svg(&run.plotted, &app.summary, rows)?;
+        let svg = plots::app::draw_svg(&run.plotted, &app.summary, rows, run.context.members)?;
         timelines.push((&app.run, numbers.figure(&svg, &format!("The application in {}.", app.run))));
     }
     Ok(Some(html! {
