@@ -48,7 +48,10 @@ fn onset(level: &Level) -> Option<String> {
     let first_ms = onsets.iter().map(|onset| onset.delay_ms).reduce(f64::min)?;
     let last_ms = onsets.iter().map(|onset| onset.delay_ms).fold(first_ms, f64::max);
     let late = if onsets.iter().all(|onset| onset.is_after_fault) { " (the fault had ended)" } else { "" };
-    Some(format!("after {}{late}", numbers::range(Unit::Ms, (first_ms, last_ms))))
+    // Timeouts make the delays of repeats almost equal, and further digits would mean nothing.
+    let is_same = numbers::value(Unit::Ms, first_ms) == numbers::value(Unit::Ms, last_ms);
+    let delay = numbers::range(Unit::Ms, (first_ms, if is_same { first_ms } else { last_ms }));
+    Some(format!("after {delay}{late}"))
 }
 
 /// Returns what the runs of a finding showed before their faults began, as a finding of its own.
@@ -64,10 +67,14 @@ pub(super) fn survival(findings: &[Finding]) -> String {
     let mut requests = 0;
     let mut failed = 0;
     let mut has_unknown = false;
+    let mut caveat = String::new();
     for (finding, level) in findings.iter().filter_map(|finding| Some((finding, finding.level.as_ref()?))) {
         match finding.quantity {
             Quantity::AppExits => absent.insert(0, "exit"),
             Quantity::AppFailovers => absent.push("fail over"),
+            Quantity::AppInactive if began_inactive(level) => {
+                caveat = format!(", but no {} was active when the fault began", role(level));
+            }
             Quantity::AppFailed | Quantity::AppFailedAfter => {
                 requests += level.count();
                 failed += level.events();
@@ -83,5 +90,10 @@ pub(super) fn survival(findings: &[Finding]) -> String {
         (_, 0) => format!("none of its {of_requests} failed or was too slow"),
         _ => format!("{failed} of its {of_requests} failed or {} too slow", if failed == 1 { "was" } else { "were" }),
     };
-    format!("the application did not {}, and {requests}", join(&absent, NAMES_MAX, "or"))
+    format!("the application did not {}, and {requests}{caveat}", join(&absent, NAMES_MAX, "or"))
+}
+
+/// Whether the fault's start cut off an earlier inactive time in some run.
+fn began_inactive(level: &Level) -> bool {
+    level.observations.iter().any(|run| run.earlier.as_ref().is_some_and(|earlier| earlier.is_lower_bound))
 }
