@@ -10,6 +10,7 @@ pub mod error;
 pub mod etcd_flags;
 pub mod host_info;
 pub mod messages;
+pub mod open_files;
 pub mod process_stat;
 pub mod programs;
 pub mod prompt;

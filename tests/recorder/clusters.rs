@@ -9,5 +9,6 @@ mod members;
 mod metrics_port;
 mod outside_leader;
 mod persistent_cluster;
+mod persistent_programs;
 mod rights;
 mod versions;

@@ -34,7 +34,8 @@ Exit codes:
 
 pub(super) const EXEC_HELP: &str = "\
 ETCDCTL_ENDPOINTS is set to the members' addresses (unless --endpoints is given), and ETCDCTL_API to 3. The program \
-has access to your files and processes and runs as your user; in a sandbox made without root, it appears to run as root.
+has access to your files and processes and runs as your user; in a sandbox made without root, it appears to run as root. \
+In a sandbox, `recorder down` ends the program and its children.
 
 Exit codes: those of the program; and
   2    a wrong argument

@@ -3,6 +3,7 @@
 //! and send requests to [`daemon`], its part inside the sandbox, by [`protocol`].
 
 mod daemon;
+mod guests;
 mod listeners;
 mod protocol;
 mod start;
@@ -17,6 +18,7 @@ use nix::sched::{CloneFlags, setns};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::stat::{fstat, stat};
 use nix::unistd::Pid;
+use serde::de::DeserializeOwned;
 
 use crate::access::Access;
 use crate::cli::up::FaultsAction;
@@ -29,6 +31,7 @@ use crate::system::messages::Connection;
 use crate::system::subprocess::Supervisor;
 use crate::system::terminal;
 use daemon::CLIENT;
+use guests::Networks;
 use protocol::Request;
 pub(super) use start::bring_up;
 use state::{Listener, State, StateFolder};
@@ -67,13 +70,16 @@ pub(super) fn flags() -> Result<Vec<String>> {
     Ok(state.map_or_else(Vec::new, |state| state.flags))
 }
 
-/// Ends the sandbox and waits until all its processes are gone; `None` when there was none.
+/// Ends the sandbox and the programs that `exec` started in it, and waits until all are gone; `None` when there was none.
 pub(super) fn down() -> Result<Option<()>> {
     let mut done = "ended the sandbox".to_owned();
+    let mut networks = Networks::default();
     let folder = match find()? {
         Found::Nothing => return Ok(None),
-        Found::Up(folder, daemon) => {
-            match protocol::ask::<(Vec<String>, PathBuf)>(&daemon, &Request::Stop) {
+        Found::Up(folder, _) => {
+            let stopped =
+                open_networks(&folder, &mut networks).and_then(|()| request::<(Vec<String>, PathBuf)>(&Request::Stop));
+            match stopped {
                 Ok(((members, data), _)) => {
                     let (members, data) = (members.join(", "), data.display());
                     done = format!("ended {members}; removed their sandbox, its listeners, and the data in {data}");
@@ -99,13 +105,34 @@ pub(super) fn down() -> Result<Option<()>> {
         }
     }
     terminal::line(done);
-    Ok(Some(()))
+    networks.end_guests().map(Some)
+}
+
+/// Adds the networks of the members and the clients to `networks`.
+fn open_networks(folder: &StateFolder, networks: &mut Networks) -> Result<()> {
+    for at in places(folder) {
+        let (_, mut namespaces) = request::<Vec<String>>(&Request::Place { at })?;
+        if let Some(network) = namespaces.pop() {
+            networks.add(network)?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the names of the locations that have a network: the members, and the clients.
+fn places(folder: &StateFolder) -> impl Iterator<Item = String> + use<> {
+    let members = folder.state().map(|state| state.members).unwrap_or_default();
+    members.into_iter().map(|listener| listener.member).chain([CLIENT.to_owned()])
 }
 
 /// Performs an action on a member. Does not wait until a started member is ready.
 pub(super) fn act(action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
-    let daemon = connect()?.ok_or_else(super::nothing_up)?;
-    protocol::ask(&daemon, &Request::Act { action, member: member.to_owned() }).map(|(done, _)| done)
+    request(&Request::Act { action, member: member.to_owned() }).map(|(done, _)| done)
+}
+
+/// Sends a request to the daemon on a new connection.
+fn request<T: DeserializeOwned>(request: &Request) -> Result<(T, Vec<OwnedFd>)> {
+    protocol::ask(&connect()?.ok_or_else(super::nothing_up)?, request)
 }
 
 /// Moves this process, which must have a single thread, into the network of a member or of the clients. Returns the
@@ -139,8 +166,6 @@ pub(in crate::commands) fn enter_clients() -> Result<Option<()>> {
 /// the process has a single thread.
 pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
     let Found::Up(folder, _) = find_responsive()? else { return Ok(None) };
-    let members = folder.state().map(|state| state.members).unwrap_or_default();
-    let places = members.into_iter().map(|listener| listener.member).chain([CLIENT.to_owned()]);
     let mut supervisor = Supervisor::new()?;
     let at_place = |place: String| {
         // Each in a child process, because a process cannot leave a namespace again.
@@ -159,7 +184,7 @@ pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
         }
     };
     // An error at one location does not prevent the action at the others.
-    all_done(places.map(at_place)).map(|_| Some(()))
+    all_done(places(&folder).map(at_place)).map(|_| Some(()))
 }
 
 /// Connects to the sandbox's daemon; `None` when there is none.
@@ -284,7 +309,7 @@ pub(super) fn print_addresses() -> Result<()> {
     terminal::line(
         "these listeners are for people, never for measuring; inside its network: recorder exec -- etcdctl ...",
     );
-    Ok(())
+    listeners::warn_of_low_capacity()
 }
 
 impl std::fmt::Display for State {

@@ -11,10 +11,14 @@ use tokio::sync::Semaphore;
 use crate::cluster::Cluster;
 use crate::system::CLIENT_PORT;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::{open_files, terminal};
 
-/// Maximum number of connections to one member. Each needs two open files, of which a process usually may have 1024.
-const CONNECTIONS_MAX: usize = 64;
+/// Connections to all members together, if the limit of open files allows them. Each needs two files.
+const CONNECTIONS_MAX: u64 = 30_000;
+/// Fewer connections than this deserve a warning: one Kubernetes API server opens about 60 to each member.
+const CONNECTIONS_ADVISED: u64 = 1_000;
+/// Open files that are left for the daemon's other work, so that it still responds to commands.
+const RESERVED_FILES: u64 = 128;
 /// Pause after a connection that could not be accepted.
 const RETRY: Duration = Duration::from_millis(100);
 /// Time limit for connecting to a member, which a fault may slow down.
@@ -37,23 +41,39 @@ pub(super) fn open(nodes: u8) -> Result<Vec<TcpListener>> {
     Err(Error::environment(format!("fewer than {nodes} ports of 127.0.0.1 from {CLIENT_PORT} on are free")))
 }
 
+/// Raises the limit of open files, and returns how many connections the listeners can have in total.
+fn capacity() -> Result<u64> {
+    let files = open_files::raise_limit(RESERVED_FILES + 2 * CONNECTIONS_MAX)?;
+    Ok((files.saturating_sub(RESERVED_FILES) / 2).clamp(1, CONNECTIONS_MAX))
+}
+
+/// Warns if a daemon that this process has started can forward only a few connections.
+pub(super) fn warn_of_low_capacity() -> Result<()> {
+    let capacity = capacity()?;
+    if capacity < CONNECTIONS_ADVISED {
+        terminal::line(format_args!(
+            "warning: the listeners take only {capacity} connections in total, and further ones wait; raise the hard \
+             limit of open files (`ulimit -Hn`), or run programs with `recorder exec`"
+        ));
+    }
+    Ok(())
+}
+
 /// Forwards connections to the members from the clients' location, so that faults affect them as they affect clients.
 pub(super) async fn forward(listeners: Vec<TcpListener>, cluster: &Cluster) -> Result<()> {
+    let free = Arc::new(Semaphore::new(capacity()? as usize));
     for (listener, member) in listeners.into_iter().zip(&cluster.members) {
         let failed = |error: std::io::Error| Error::run(format!("a listener cannot be used: {error}"));
         listener.set_nonblocking(true).map_err(failed)?;
         let listener = cluster.client.run(async move { tokio::net::TcpListener::from_std(listener) }).await?;
         let address = member.client_address.tcp().expect("members of a sandbox listen on TCP");
-        cluster.client.spawn(serve(listener.map_err(failed)?, address));
+        cluster.client.spawn(serve(listener.map_err(failed)?, address, free.clone()));
     }
     Ok(())
 }
 
-async fn serve(listener: tokio::net::TcpListener, member: SocketAddr) {
-    let free = Arc::new(Semaphore::new(CONNECTIONS_MAX));
+async fn serve(listener: tokio::net::TcpListener, member: SocketAddr, free: Arc<Semaphore>) {
     loop {
-        // The semaphore is never closed. Until there is a free slot, connections wait in the kernel.
-        let Ok(slot) = free.clone().acquire_owned().await else { return };
         let mut client = match listener.accept().await {
             Ok((client, _)) => client,
             Err(error) => {
@@ -62,6 +82,8 @@ async fn serve(listener: tokio::net::TcpListener, member: SocketAddr) {
                 continue;
             }
         };
+        // The semaphore is never closed. Until there is a free slot, further connections wait in the kernel.
+        let Ok(slot) = free.clone().acquire_owned().await else { return };
         tokio::spawn(async move {
             let _slot = slot;
             let connect = tokio::net::TcpStream::connect(member);
