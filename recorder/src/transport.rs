@@ -1,6 +1,7 @@
 //! Connections and requests to etcd. Measured requests go through [`unary`], all others through etcd-client.
 
 pub mod addresses;
+pub mod balancer;
 mod channel;
 pub mod client;
 pub mod http;

@@ -23,6 +23,7 @@ mod open;
 pub mod operation_generator;
 mod outcome;
 mod pacer;
+mod patroni;
 mod renewed;
 mod requests;
 pub mod route;
@@ -100,7 +101,7 @@ impl Workloads {
             spec,
             cluster,
             route,
-            pool: ConnectionPool::new(cluster, &spec.workload).await?,
+            pool: ConnectionPool::new(cluster, spec).await?,
             draws: Arc::new(OperationGenerator::new(spec.seed, &spec.workload)),
             writes: Arc::new(Writes::new(spec.workload.watchers)),
             notes: Vec::new(),

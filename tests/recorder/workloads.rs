@@ -1,9 +1,11 @@
 //! Workloads and their client: requests, leases, locks and watches.
 
 mod attempts;
+mod balanced;
 mod client_behaviour;
 mod clients;
 mod etcdctl_comparison;
+mod imitations;
 mod leases;
 mod locks;
 mod watches;

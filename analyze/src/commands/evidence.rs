@@ -1,6 +1,6 @@
 //! Loads everything that findings are computed from.
 
-use run_folder::in_words::Condition;
+use run_folder::in_words::{Condition, imitation_caveat};
 use run_folder::known_faults;
 use run_folder::spec::Pacing;
 
@@ -81,6 +81,7 @@ pub(super) fn context(run: &Run, leader_changes: usize, checks: &[Finding]) -> R
         is_closed_loop: manifest.spec.workload.pacing == Pacing::Closed || !manifest.knows("spec.workload.pacing"),
         wrong_answers: wrong_answers(checks),
         other_clients: run.other_clients()?,
+        imitation_caveat: imitation_caveat(&manifest.spec.workload),
         known_faults: known_faults::describe_for_run(&manifest.cluster.etcd_version, &manifest.spec),
     })
 }

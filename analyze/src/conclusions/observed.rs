@@ -49,6 +49,8 @@ pub struct RunContext {
     pub wrong_answers: Option<u64>,
     /// What became of leases, the lock and watches.
     pub other_clients: OtherClients,
+    /// What its workload cannot predict, if it imitates an application.
+    pub imitation_caveat: Option<&'static str>,
     /// The bugs of etcd that can affect it.
     pub known_faults: Vec<String>,
 }

@@ -37,6 +37,7 @@ pub fn clients_in_words(manifest: &Manifest) -> String {
         Attachment::RoundRobin if targets.is_empty() => "clients on all members".to_owned(),
         Attachment::RoundRobin if targets.len() >= members => "clients on all members, all slow".to_owned(),
         Attachment::RoundRobin => "clients on all members, the slow one among them".to_owned(),
+        Attachment::Balanced => "clients balanced over the members that are connected".to_owned(),
         Attachment::Leader => beside(leader, "the leader"),
         Attachment::Target if is_null => "clients on the target".to_owned(),
         Attachment::Target if targets.is_empty() => "clients on a follower".to_owned(),

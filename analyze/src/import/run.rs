@@ -8,7 +8,7 @@ use run_folder::manifest::{self, Clock, Cluster, Host, Leaders, Member, Rows};
 use run_folder::operation::{ENDPOINT_UNKNOWN, Kind};
 use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, Effect, EtcdSpec, FaultSpec, KeyDistribution, Mix, Pacing, Target,
-    WorkloadSpec,
+    WatchKind, WorkloadSpec,
 };
 use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Label, Manifest, RunFolder, RunSpec, Status, folder};
 
@@ -312,9 +312,11 @@ fn workload(duration_ms: Option<u64>, metadata: &Pairs, unknown: &mut Unknown) -
         attachment: Attachment::RoundRobin,
         client_at: client_at.map_or(ClientPlace::Own, |name| ClientPlace::Member(name.to_owned())),
         keepalive_ms: None,
+        keepalive_timeout_ms: None,
         leases: None,
         lock: None,
         watchers: 0,
+        watch_kind: WatchKind::Etcd,
         on_timeout: None,
     }
 }

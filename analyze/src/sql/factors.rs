@@ -1,7 +1,7 @@
 //! The table `factors`: one row for each run, with a column for everything that a plan can vary.
 
 use polars::prelude::*;
-use run_folder::spec::{FaultSpec, WorkloadSpec};
+use run_folder::spec::{FaultSpec, KEEPALIVE_TIMEOUT_MS, WorkloadSpec};
 use serde_json::Value;
 
 use crate::load::Run;
@@ -85,6 +85,8 @@ factors! {
     "concurrency", "count", "workers", Spec("/workload/concurrency");
     "connections", "count", "connections to each member", Spec("/workload/connections");
     "keepalive_ms" ("keepalive"), "ms", "interval of keepalive pings", Spec("/workload/keepalive_ms");
+    "keepalive_timeout_ms" ("keepalive-timeout"), "ms", "timeout of those pings",
+        Computed(|run| workload(run).keepalive_ms.map(|_| workload(run).keepalive_timeout_ms.unwrap_or(KEEPALIVE_TIMEOUT_MS)).into());
     "leases", "count", "leases that are kept alive", Spec("/workload/leases/count");
     "lease_kind", "text", "how leases are renewed", Spec("/workload/leases/kind");
     "ttl_s" ("ttl"), "s", "time to live of leases, or else of the lock",
@@ -94,6 +96,8 @@ factors! {
     "candidates", "count", "candidates for the lock", Spec("/workload/lock/candidates");
     "lock", "text", "kind of the lock", Spec("/workload/lock/kind");
     "watchers", "count", "watchers", Computed(|run| workload(run).watchers.into());
+    "watch_kind", "text", "kind of the watchers",
+        Computed(|run| serde_json::json!((workload(run).watchers > 0).then_some(workload(run).watch_kind)));
     "on_timeout", "text", "what follows an attempt that timed out", Spec("/workload/on_timeout/then");
     "attempt_timeout_ms" ("attempt-timeout"), "ms", "timeout of one attempt", Spec("/workload/on_timeout/after_ms");
     "mix", "text", "weights of the kinds of operation, as in get=3,put=1", Spec("/workload/mix");

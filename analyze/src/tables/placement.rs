@@ -74,13 +74,13 @@ impl Placement {
         let member = match typed {
             Attachment::Leader => manifest.leaders.start.filter(|leader| *leader < manifest.cluster.members.len()),
             Attachment::Member(name) => manifest.cluster.members.iter().position(|member| member.name == *name),
-            Attachment::RoundRobin | Attachment::Target | Attachment::HealthyFollower => None,
+            Attachment::RoundRobin | Attachment::Balanced | Attachment::Target | Attachment::HealthyFollower => None,
         };
         let is_hit = member.is_some_and(|member| manifest.fault_targets.contains(&member));
         let clients = match typed {
             _ if is_hit || fault.target == Target::All => Clients::Slow,
             Attachment::Target => Clients::Slow,
-            Attachment::RoundRobin => Clients::All,
+            Attachment::RoundRobin | Attachment::Balanced => Clients::All,
             Attachment::Leader | Attachment::Member(_) | Attachment::HealthyFollower => Clients::Healthy,
         };
         let attachment = if is_hit { Attachment::Target } else { typed.clone() };
@@ -104,6 +104,7 @@ impl Placement {
             Attachment::Leader => 2,
             Attachment::Member(_) => 3,
             Attachment::RoundRobin => 4,
+            Attachment::Balanced => 5,
         };
         let peer = peer.as_ref().map_or(String::new(), ToString::to_string);
         let names = [target.to_string(), peer, self.client_at.to_string()];

@@ -217,6 +217,7 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
     };
     let asked = match &workload.attachment {
         Attachment::RoundRobin => "clients ask all members in turn".to_owned(),
+        Attachment::Balanced => "clients balanced over the members that are connected".to_owned(),
         Attachment::Leader => "clients at the leader".to_owned(),
         Attachment::Target => "clients at the target".to_owned(),
         Attachment::HealthyFollower => "clients at a healthy follower".to_owned(),

@@ -15,7 +15,8 @@ use recorder::system::{host_info, terminal};
 use recorder::workload::Workloads;
 use recorder::workload::route::Route;
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, Scope, WorkloadSpec,
+    Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, Scope, WatchKind,
+    WorkloadSpec,
 };
 use run_folder::{Label, RunFolder, RunSpec};
 use tokio::sync::watch;
@@ -64,9 +65,11 @@ pub(crate) fn puts(concurrency: u32, duration_ms: u64) -> WorkloadSpec {
         attachment: Attachment::RoundRobin,
         client_at: ClientPlace::Own,
         keepalive_ms: None,
+        keepalive_timeout_ms: None,
         leases: None,
         lock: None,
         watchers: 0,
+        watch_kind: WatchKind::Etcd,
         on_timeout: None,
     }
 }

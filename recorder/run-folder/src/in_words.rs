@@ -1,7 +1,7 @@
 //! Descriptions of a run that the recorder and the analyzer both print.
 
 use crate::Manifest;
-use crate::spec::{OnTimeout, Target, TimeoutSpec, WorkloadSpec, ms_as_typed};
+use crate::spec::{LeaseKind, LockKind, OnTimeout, Target, TimeoutSpec, WatchKind, WorkloadSpec, ms_as_typed};
 
 /// The condition of the cluster while a run's fault was in force, in words.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -54,4 +54,19 @@ pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
         format!("sent {then} after {}", ms_as_typed(after_ms))
     });
     [on_timeout, leases, lock, watchers].into_iter().flatten().map(|words| format!(", {words}")).collect()
+}
+
+/// Says what a workload that imitates an application cannot predict; `None` if it imitates none.
+pub fn imitation_caveat(workload: &WorkloadSpec) -> Option<&'static str> {
+    let has_node_leases = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
+    match workload.lock.map(|lock| lock.kind) {
+        Some(LockKind::Patroni) => Some("a lost lock is a demotion, not always a failover; --app patroni runs Patroni"),
+        Some(LockKind::Kubernetes) => {
+            Some("with external etcd, real controllers lose their lock more often; see --app kubernetes-external")
+        }
+        _ if has_node_leases || workload.watch_kind == WatchKind::Kubernetes => {
+            Some("only etcd's load, without an API server's cache and timeouts; --app kubernetes runs one")
+        }
+        _ => None,
+    }
 }

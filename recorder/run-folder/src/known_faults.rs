@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use crate::RunSpec;
-use crate::spec::{Backend, Effect, FaultSpec, LeaseKind, Maintenance, Mix, Scope, Target};
+use crate::spec::{Backend, Effect, FaultSpec, LeaseKind, LockKind, Maintenance, Mix, Scope, Target};
 
 /// Major, minor and patch.
 type Version = [u32; 3];
@@ -122,7 +122,7 @@ fn may_stall_leader(fault: &FaultSpec) -> bool {
 /// Whether clients renew leases of etcd; the leases of Kubernetes are plain keys.
 fn has_etcd_leases(spec: &RunSpec) -> bool {
     spec.workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Etcd)
-        || spec.workload.lock.is_some_and(|lock| lock.kind == LeaseKind::Etcd)
+        || spec.workload.lock.is_some_and(|lock| lock.kind != LockKind::Kubernetes)
 }
 
 /// Whether the history may be compacted during a run. The owner of an external cluster may do that at any time.
@@ -256,7 +256,7 @@ mod tests {
         let mut spec = run_with(&[Effect::Cpu { cpu_percent: 1.0 }]);
         spec.workload.leases = Some(LeaseSpec { count: 1, kind: LeaseKind::Kubernetes, ttl_s: 9, renew_ms: 3000 });
         assert!(bugs("3.5.12", &spec).is_empty());
-        let lock = LockSpec { candidates: 2, kind: LeaseKind::Etcd, ttl_s: 9, renew_ms: 3000, give_up_ms: 5000 };
+        let lock = LockSpec { candidates: 2, kind: LockKind::Etcd, ttl_s: 9, renew_ms: 3000, give_up_ms: 5000 };
         spec.workload.lock = Some(lock);
         assert_eq!(bugs("3.5.12", &spec), ["15247", "20616"]);
         spec.fault.as_mut().unwrap().target = Target::Follower;

@@ -70,7 +70,7 @@ pub use writer::{FaultsWriter, OperationsWriter, SamplesWriter};
 /// watches, repeated requests, Kubernetes' leases, upgrades and replaced members; version 5 has members on several hosts,
 /// and version 6 responses of members outside the endpoints. Each run is written in the lowest version that has all of it,
 /// so that older programs go on reading the others.
-pub const FORMAT_VERSION: u32 = 6;
+pub const FORMAT_VERSION: u32 = 7;
 /// The lowest version that is written.
 pub const BASE_FORMAT_VERSION: u32 = 2;
 

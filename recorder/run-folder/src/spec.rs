@@ -15,7 +15,7 @@ use strum::{Display, IntoStaticStr};
 pub use self::effect::{Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
-pub use self::other_clients::{LeaseKind, LeaseSpec, LockSpec, OnTimeout, TimeoutSpec};
+pub use self::other_clients::{LeaseKind, LeaseSpec, LockKind, LockSpec, OnTimeout, TimeoutSpec, WatchKind};
 use crate::operation::Kind;
 use crate::{BASE_FORMAT_VERSION, Label};
 
@@ -52,7 +52,9 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if self.cluster.backend == Backend::Hosts {
+        if workload.needs_format_7() {
+            7
+        } else if self.cluster.backend == Backend::Hosts {
             5
         } else if workload.mix.list > 0 || has_kubernetes_leases || has_others || self.faults().any(changes_member) {
             4
@@ -245,6 +247,9 @@ pub struct WorkloadSpec {
     /// Idle time after which a connection is checked with a keepalive ping; absent without keepalive.
     #[serde(default)]
     pub keepalive_ms: Option<u64>,
+    /// Time limit for the response to that ping; absent if it is [`KEEPALIVE_TIMEOUT_MS`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keepalive_timeout_ms: Option<u64>,
     /// Leases that are kept alive beside the operations; absent without any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub leases: Option<LeaseSpec>,
@@ -254,12 +259,26 @@ pub struct WorkloadSpec {
     /// Number of clients that watch all keys of the workload.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub watchers: u32,
+    /// How the watchers react to a member's problems.
+    #[serde(default, skip_serializing_if = "WatchKind::is_default")]
+    pub watch_kind: WatchKind,
     /// What clients do when an answer takes too long; absent if they wait for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_timeout: Option<TimeoutSpec>,
 }
 
+/// The default time limit for the response to a keepalive ping, which is etcdctl's.
+pub const KEEPALIVE_TIMEOUT_MS: u64 = 6_000;
+
 impl WorkloadSpec {
+    /// Whether older programs would fail to read it, or would repeat it with other clients.
+    fn needs_format_7(&self) -> bool {
+        self.attachment == Attachment::Balanced
+            || self.keepalive_timeout_ms.is_some()
+            || self.lock.is_some_and(|lock| lock.kind == LockKind::Patroni)
+            || self.watch_kind == WatchKind::Kubernetes
+    }
+
     /// Whether a run may have operations of this kind.
     pub fn has(&self, kind: Kind) -> bool {
         match kind {
@@ -374,6 +393,9 @@ impl Default for Mix {
 pub enum Attachment {
     /// Each operation goes to the next member.
     RoundRobin,
+    /// Each operation goes to the next member whose connection is ready, as in etcd's Go client. Leases, candidates and
+    /// watchers choose their members in the same way.
+    Balanced,
     /// The member that leads just before the warm-up.
     Leader,
     /// The fault's target: chosen just before the warm-up, and again when the fault is injected; without a fault, the

@@ -1,7 +1,7 @@
 //! Workloads that people recognise, each a set of values for options that were not typed. Sources are in docs/workloads.md.
 
 use clap::ValueEnum;
-use run_folder::spec::{LeaseKind, Mix};
+use run_folder::spec::{LeaseKind, LockKind, Mix, WatchKind};
 
 use super::SharedOptions;
 use super::values::Lock;
@@ -10,11 +10,11 @@ use crate::system::units::Millis;
 /// A known workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Profile {
-    /// An API server of Kubernetes: updates with a compare, deletions, gets, lists, 10 watches, and the leases of 100 nodes
+    /// Imitates the load of Kubernetes API servers: updates with a compare, deletions, gets, lists, 10 watches, and the leases of 100 nodes
     Kubernetes,
-    /// Three nodes of Patroni that compete for its leader lock, beside the mix
+    /// Imitates three Patroni nodes that compete for the leader lock, in addition to the mix
     Patroni,
-    /// Three controllers of Kubernetes that compete for client-go's leader lock, beside the mix
+    /// Imitates three Kubernetes controllers on stacked etcd that compete for client-go's leader lock, in addition to the mix
     ClientGoLock,
 }
 
@@ -27,6 +27,10 @@ impl SharedOptions {
             Some(Profile::Kubernetes) => {
                 options.mix.get_or_insert(Mix { txn: 95, delete: 5, get: 20, list: 5, ..Mix::default() });
                 options.watchers.get_or_insert(10);
+                options.watch_kind.get_or_insert(WatchKind::Kubernetes);
+                if *options.keepalive.get_or_insert(Millis(30_000)) != Millis(0) {
+                    options.keepalive_timeout.get_or_insert(Millis(10_000));
+                }
                 options.leases.get_or_insert(100);
                 options.lease_kind.get_or_insert(LeaseKind::Kubernetes);
                 options.ttl.get_or_insert(Millis(40_000));
@@ -34,16 +38,11 @@ impl SharedOptions {
             }
             Some(Profile::Patroni) => {
                 options.candidates.get_or_insert(3);
-                options.lock.get_or_insert(Lock {
-                    kind: LeaseKind::Etcd,
-                    ttl: Millis(30_000),
-                    renew: Some(Millis(10_000)),
-                    give_up: Some(Millis(10_000)),
-                });
+                options.lock.get_or_insert(Lock::new(LockKind::Patroni));
             }
             Some(Profile::ClientGoLock) => {
                 options.candidates.get_or_insert(3);
-                options.lock.get_or_insert(Lock::new(LeaseKind::Kubernetes));
+                options.lock.get_or_insert(Lock::new(LockKind::Kubernetes));
             }
         }
         options

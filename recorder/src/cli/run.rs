@@ -6,7 +6,7 @@ use run_folder::Label;
 pub use run_folder::spec::FaultKind;
 use run_folder::spec::{
     Attachment, ClientPlace, Direction, Distribution, KeyDistribution, LeaseKind, Mechanism, Mix, OnTimeout, Pacing,
-    Peer, Scope, Shape, Target,
+    Peer, Scope, Shape, Target, WatchKind,
 };
 
 use super::Places;
@@ -200,8 +200,8 @@ options! {
         #[arg(long, value_parser = mechanism_parser(), default_value = AUTO, help_heading = "Fault")]
         // Not `Option`, which clap takes for an argument that may be missing.
         pub mechanism: std::option::Option<Mechanism>,
-        /// Members that clients ask: round-robin, leader, target (the fault's), healthy-follower, or a name
-        /// [default: round-robin; slow-follower: target]
+        /// Members that clients ask: round-robin, balanced (those whose connection is up, as in etcd's Go client), leader,
+        /// target (the fault's), healthy-follower, or a name [default: round-robin; slow-follower: target]
         #[arg(long, value_name = "MEMBERS", value_parser = Attachment::from_text, help_heading = "Workload")]
         pub attach: Option<Attachment>,
         /// Where the clients' connections start: host (the machine that containers run on), own (a container or namespace of
@@ -216,9 +216,12 @@ options! {
         #[arg(long, value_name = "N", default_value_t = 1, help_heading = "Workload")]
         pub connections: u32,
         /// Silence after which a client checks that its connection still works; with 0, clients wait for TCP to notice that a
-        /// partition has ended
-        #[arg(long, value_name = "TIME", default_value = "10s", help_heading = "Workload")]
-        pub keepalive: Millis,
+        /// partition has ended [default: 10s]
+        #[arg(long, value_name = "TIME", help_heading = "Workload")]
+        pub keepalive: Option<Millis>,
+        /// Time without a response to that check after which the client closes the connection [default: 6s]
+        #[arg(long, value_name = "TIME", help_heading = "Workload")]
+        pub keepalive_timeout: Option<Millis>,
         /// Leases that are kept alive beside the operations, each by a client of its own; renewals are recorded as operations of kind
         /// lease
         #[arg(long, value_name = "N", help_heading = "Workload")]
@@ -235,13 +238,16 @@ options! {
         /// Candidates that compete for a lock beside the operations; a change of its holder is recorded as an operation of kind lock
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub candidates: Option<u32>,
-        /// Lock of --candidates, as in 'kubernetes ttl=15s renew=2s give-up=10s': etcd or kubernetes (as --lease-kind), and any of
+        /// Lock of --candidates, as in 'kubernetes ttl=15s renew=2s give-up=10s': etcd, kubernetes or patroni, and any of
         /// ttl, renew and give-up, the time after which the holder steps down without an answer [default: etcd]
         #[arg(long, value_name = "LOCK", help_heading = "Workload")]
         pub lock: Option<Lock>,
         /// Clients that watch all keys; each event is recorded as an operation of kind watch
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub watchers: Option<u32>,
+        /// Kind of the watchers of --watchers [default: etcd]
+        #[arg(long, value_enum, help_heading = "Workload")]
+        pub watch_kind: Option<WatchKind>,
         /// What a client does that has no answer after --attempt-timeout
         #[arg(long, value_parser = on_timeout_parser(), default_value = WAIT, help_heading = "Workload")]
         // As `mechanism`.

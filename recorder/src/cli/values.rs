@@ -7,8 +7,8 @@ use std::str::FromStr;
 use clap::ValueEnum;
 use itertools::Itertools;
 use run_folder::spec::{
-    Attachment, ClientPlace, Direction, Distribution, FaultKind, KeyDistribution, LeaseKind, Mix, Pacing, Peer, Scope,
-    Shape, Target,
+    Attachment, ClientPlace, Direction, Distribution, FaultKind, KeyDistribution, LeaseKind, LockKind, Mix, Pacing,
+    Peer, Scope, Shape, Target, WatchKind,
 };
 
 use super::aim::SearchTarget;
@@ -39,7 +39,7 @@ macro_rules! impl_from_text {
 }
 
 impl_from_text!(FromStr::from_str: Micros, Millis, Percent, Size, ByteCount, Nodes, Lock, SearchTarget, ExtraFault, Task);
-impl_from_text!(choice: FaultKind, Distribution, Scope, Direction, Pacing, KeyDistribution, LeaseKind, Profile);
+impl_from_text!(choice: FaultKind, Distribution, Scope, Direction, Pacing, KeyDistribution, LeaseKind, WatchKind, Profile);
 impl_from_text!(number: u8, u32, u64, f64);
 impl_from_text!(verbatim: String, Amount);
 
@@ -101,6 +101,7 @@ impl FromText for Attachment {
     fn from_text(text: &str) -> Result<Self, ValueError> {
         Ok(match text {
             "round-robin" => Self::RoundRobin,
+            "balanced" => Self::Balanced,
             "leader" => Self::Leader,
             "target" => Self::Target,
             "healthy-follower" => Self::HealthyFollower,
@@ -198,8 +199,8 @@ impl FromStr for Nodes {
 /// The value of `--lock`, written as in `kubernetes ttl=15s renew=2s give-up=10s`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Lock {
-    /// The kind of its lease.
-    pub kind: LeaseKind,
+    /// Its protocol.
+    pub kind: LockKind,
     /// Time after which it is lost unless renewed.
     pub ttl: Millis,
     /// Time between two renewals; by default as in etcd's client.
@@ -213,10 +214,13 @@ impl Lock {
     pub const HINT: &str = "write it as in 'kubernetes ttl=15s renew=2s give-up=10s'";
 
     /// Returns a lock with the usual times of its kind.
-    pub fn new(kind: LeaseKind) -> Self {
+    pub fn new(kind: LockKind) -> Self {
         match kind {
-            LeaseKind::Etcd => Self { kind, ttl: Millis(60_000), renew: None, give_up: None },
-            LeaseKind::Kubernetes => {
+            LockKind::Etcd => Self { kind, ttl: Millis(60_000), renew: None, give_up: None },
+            LockKind::Patroni => {
+                Self { kind, ttl: Millis(30_000), renew: Some(Millis(10_000)), give_up: Some(Millis(10_000)) }
+            }
+            LockKind::Kubernetes => {
                 Self { kind, ttl: Millis(15_000), renew: Some(Millis(2_000)), give_up: Some(Millis(10_000)) }
             }
         }
@@ -230,7 +234,7 @@ impl FromStr for Lock {
         let mut words = text.split_whitespace();
         let kind = words.next().unwrap_or_default();
         let Ok(mut lock) = choice(kind).map(Self::new) else {
-            return Err(ValueError::new(format!("{kind:?} is neither etcd nor kubernetes")).hint(Self::HINT));
+            return Err(ValueError::new(format!("{kind:?} is none of etcd, kubernetes and patroni")).hint(Self::HINT));
         };
         for word in words {
             match word.split_once('=') {

@@ -2,7 +2,8 @@
 
 use run_folder::Label;
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, RunSpec, WorkloadSpec,
+    Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, RunSpec, WatchKind,
+    WorkloadSpec,
 };
 
 use super::parts::{self, CONNECTIONS_MAX, in_range};
@@ -112,9 +113,11 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
                 attachment: Attachment::RoundRobin,
                 client_at: ClientPlace::Auto,
                 keepalive_ms: KEEPALIVE_MS,
+                keepalive_timeout_ms: None,
                 leases: None,
                 lock: None,
                 watchers: 0,
+                watch_kind: WatchKind::Etcd,
                 on_timeout: None,
             },
             fault: None,

@@ -1,6 +1,6 @@
 //! Plans what clients do besides sending the operations of the mix, and what they do without an answer.
 
-use run_folder::spec::{LeaseKind, LeaseSpec, LockSpec, TimeoutSpec};
+use run_folder::spec::{LeaseSpec, LockKind, LockSpec, TimeoutSpec};
 
 use super::first_given;
 use super::parts::in_range;
@@ -33,7 +33,11 @@ pub(super) fn leases(shared: &SharedOptions) -> Result<Option<LeaseSpec>, Option
 }
 
 pub(super) fn watchers(shared: &SharedOptions) -> Result<u32, OptionError> {
-    shared.watchers.map_or(Ok(0), |watchers| in_range("--watchers", watchers, 1, WATCHERS_MAX).map(|()| watchers))
+    let Some(watchers) = shared.watchers else {
+        return shared.watch_kind.map_or(Ok(0), |_| Err(OptionError::new("--watch-kind", "needs --watchers")));
+    };
+    in_range("--watchers", watchers, 1, WATCHERS_MAX)?;
+    Ok(watchers)
 }
 
 /// Returns the candidates and their lock.
@@ -42,7 +46,7 @@ pub(super) fn lock(shared: &SharedOptions) -> Result<Option<LockSpec>, OptionErr
         return shared.lock.map_or(Ok(None), |_| Err(OptionError::new("--lock", "needs --candidates")));
     };
     in_range("--candidates", candidates, 1, CANDIDATES_MAX)?;
-    let lock = shared.lock.unwrap_or(Lock::new(LeaseKind::Etcd));
+    let lock = shared.lock.unwrap_or(Lock::new(LockKind::Etcd));
     lock_spec(candidates, lock).map(Some).map_err(|error| error.within("--lock"))
 }
 

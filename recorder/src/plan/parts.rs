@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, Mix, Pacing, WorkloadSpec};
+use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, WorkloadSpec};
 
 use super::{first_given, other_clients, value_size};
 use crate::cli::{ClusterKind, SharedOptions};
@@ -16,6 +16,8 @@ const CONCURRENCY_MAX: u32 = 10_000;
 pub(super) const CONNECTIONS_MAX: u32 = 1_000;
 const KEYS_MAX: u32 = 10_000_000;
 const DEADLINE_MS_MAX: u64 = 600_000;
+const KEEPALIVE_DEFAULT: Millis = Millis(10_000);
+const KEEPALIVE_TIMEOUT_MS_MAX: u64 = 600_000;
 const DB_BYTES_MIN: u64 = 1_000_000;
 /// Below the quota that the recorder gives its members, with room for the workload.
 const DB_BYTES_MAX: u64 = 7_000_000_000;
@@ -87,12 +89,26 @@ pub(super) fn workload(
         warm_up_ms: shared.warm_up.0,
         attachment: shared.attach.clone().unwrap_or(default_attachment),
         client_at: shared.client_at.clone().unwrap_or(ClientPlace::Auto),
-        keepalive_ms: Some(shared.keepalive.0).filter(|ms| *ms > 0),
+        keepalive_ms: Some(shared.keepalive.unwrap_or(KEEPALIVE_DEFAULT).0).filter(|ms| *ms > 0),
+        keepalive_timeout_ms: keepalive_timeout_ms(shared)?,
         leases: other_clients::leases(shared)?,
         lock: other_clients::lock(shared)?,
         watchers: other_clients::watchers(shared)?,
+        watch_kind: shared.watch_kind.unwrap_or_default(),
         on_timeout: other_clients::on_timeout(shared)?,
     })
+}
+
+/// Returns `--keepalive-timeout` if it differs from the default.
+fn keepalive_timeout_ms(shared: &SharedOptions) -> Result<Option<u64>, OptionError> {
+    let Some(Millis(timeout_ms)) = shared.keepalive_timeout else { return Ok(None) };
+    if shared.keepalive == Some(Millis(0)) {
+        return Err(OptionError::new("--keepalive-timeout", "needs a --keepalive above 0"));
+    }
+    if !(1..=KEEPALIVE_TIMEOUT_MS_MAX).contains(&timeout_ms) {
+        return Err(OptionError::new("--keepalive-timeout", "must be longer than 0 and at most 10 minutes"));
+    }
+    Ok((timeout_ms != KEEPALIVE_TIMEOUT_MS).then_some(timeout_ms))
 }
 
 /// Returns what the database is to hold before the run.

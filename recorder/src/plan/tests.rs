@@ -92,6 +92,19 @@ fn profiles_set_only_missing_options() {
 }
 
 #[test]
+fn kubernetes_profile_has_the_keepalive_of_an_api_server() {
+    for (options, expected) in [
+        ("", (Some(10_000), None)),
+        ("--keepalive-timeout 6s", (Some(10_000), None)),
+        ("--profile kubernetes", (Some(30_000), Some(10_000))),
+        ("--profile kubernetes --keepalive 0", (None, None)),
+    ] {
+        let workload = plan(&format!("recorder run x {options}")).workload;
+        assert_eq!((workload.keepalive_ms, workload.keepalive_timeout_ms), expected, "{options}");
+    }
+}
+
+#[test]
 fn mixes_are_weights() {
     assert_eq!(Mix::from_text("put").unwrap(), Mix::PUTS);
     assert_eq!(Mix::from_text("put=60, get=30,txn=10").unwrap(), Mix { put: 60, get: 30, txn: 10, ..Mix::default() });

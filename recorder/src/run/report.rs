@@ -2,7 +2,7 @@
 
 use findings::text::numbers::counted;
 use findings::text::{self, Subject};
-use run_folder::in_words::{Condition, beside_the_mix};
+use run_folder::in_words::{Condition, beside_the_mix, imitation_caveat};
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
 
@@ -72,6 +72,9 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
         terminal::line(text::fault_headline(&findings, Subject { kind, condition: &Condition::of(manifest).by_name }));
     }
     text::list(&findings).into_iter().for_each(terminal::line);
+    if let Some(caveat) = imitation_caveat(&manifest.spec.workload) {
+        terminal::line(format_args!("  imitation: {caveat}"));
+    }
     if has_latency {
         terminal::line(format_args!("  {hint} adds wrong answers, elections, recovery and disks"));
     }
@@ -162,6 +165,7 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
     let attached = match &workload.attachment {
         Attachment::RoundRobin if spec.cluster.backend == Backend::Endpoints => "round-robin".to_owned(),
         Attachment::RoundRobin => "round-robin over all members".to_owned(),
+        Attachment::Balanced => "balanced over the members that are connected".to_owned(),
         Attachment::Leader => "attached to the leader".to_owned(),
         Attachment::Target => "attached to the fault's target".to_owned(),
         Attachment::HealthyFollower => "attached to a healthy follower".to_owned(),

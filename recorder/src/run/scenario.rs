@@ -64,7 +64,8 @@ impl Scenario<'_> {
         let Self { spec, cluster, recording, setting, .. } = *self;
         debug!(?leader, "preparing the workload");
         let reachable_leader = leader.filter(|leader| *leader < cluster.members.len());
-        let is_by_role = !matches!(spec.workload.attachment, Attachment::RoundRobin | Attachment::Member(_));
+        let is_by_role =
+            !matches!(spec.workload.attachment, Attachment::RoundRobin | Attachment::Balanced | Attachment::Member(_));
         let first = manifest.member_name(0).to_owned();
         if leader.is_none() && is_by_role {
             manifest.warnings.push(format!("--attach: no leader was known at the start, so {first} was taken for it"));

@@ -4,12 +4,15 @@
 //! tonic's own channel hands each request through several queues and tasks. Here the task that sends a request hands it to
 //! the HTTP/2 library itself, which takes less CPU time.
 
+#[cfg(test)]
+mod tests;
+
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, OptionFuture, Shared};
@@ -21,7 +24,9 @@ use hyper::body::{Bytes, Frame};
 use hyper::http::request::Parts as Head;
 use hyper::http::uri::{Authority, Parts, Scheme};
 use hyper::{Request, Response, StatusCode, Uri};
+use run_folder::spec::KEEPALIVE_TIMEOUT_MS;
 use tokio::runtime::Handle;
+use tokio::sync::watch;
 use tokio::task::AbortHandle;
 use tokio_util::task::AbortOnDropHandle;
 use tonic::body::Body;
@@ -40,8 +45,6 @@ use crate::system::lock;
 /// Bytes that a member may send before they are read, for each request and in total.
 const REQUEST_WINDOW_BYTES: u32 = 2 << 20;
 const WINDOW_BYTES: u32 = 5 << 20;
-/// Time limit for the response to a keepalive ping, and for TCP to acknowledge data; the same as etcdctl's.
-const KEEPALIVE_TIMEOUT: Duration = Duration::from_secs(6);
 /// Time limit for connecting, including the TLS handshake; the same as grpc-go's.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -49,6 +52,22 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Debug, thiserror::Error)]
 #[error("cannot connect")]
 pub struct ConnectError(#[source] io::Error);
+
+/// When a connection is considered broken.
+#[derive(Debug, Clone, Copy)]
+pub struct Keepalive {
+    /// Silence during a request after which the member gets a ping.
+    pub interval: Duration,
+    /// Time limit for the response to the ping, and for TCP to acknowledge data.
+    pub timeout: Duration,
+}
+
+impl Keepalive {
+    /// Returns a keepalive with etcdctl's timeout.
+    pub fn new(interval: Duration) -> Self {
+        Self { interval, timeout: Duration::from_millis(KEEPALIVE_TIMEOUT_MS) }
+    }
+}
 
 /// A channel to a member. Its clones share the connection.
 #[derive(Clone)]
@@ -58,7 +77,7 @@ struct Member {
     sockets: Sockets,
     address: Address,
     authority: Authority,
-    keepalive: Option<Duration>,
+    keepalive: Option<Keepalive>,
     /// Connects and serves the connections, wherever requests come from.
     runtime: Handle,
     connecting: Mutex<Option<Connecting>>,
@@ -72,22 +91,58 @@ struct Connection {
     requests: SendRequest<Bytes>,
     /// Held by each request under way; the connection's task has it too, while it looks for silence.
     under_way: Weak<()>,
-    task: AbortHandle,
+    task: Arc<ConnectionTask>,
+}
+
+/// The task that serves a connection.
+struct ConnectionTask {
+    handle: AbortHandle,
+    /// Turns true with the member's first frame, and is closed with the connection.
+    greeted: watch::Receiver<bool>,
 }
 
 impl Channel {
-    /// Must be called from a task at the location where connections start. With `keepalive`, a connection is checked that
-    /// has been silent for so long during a request.
-    pub(super) fn new(sockets: &Sockets, address: Address, keepalive: Option<Duration>) -> Self {
+    /// Must be called from a task at the location where connections start.
+    pub(super) fn new(sockets: &Sockets, address: Address, keepalive: Option<Keepalive>) -> Self {
         let authority = address.authority().parse().expect("an address and a port are an authority");
         // As in grpc-go: a client that is cut off notices it soon after it sends, without waiting for a ping.
-        let sockets = sockets.clone().with_user_timeout(keepalive.and(Some(KEEPALIVE_TIMEOUT)));
+        let sockets = sockets.clone().with_user_timeout(keepalive.map(|keepalive| keepalive.timeout));
         let runtime = Handle::current();
         Self(Arc::new(Member { sockets, address, authority, keepalive, runtime, connecting: Mutex::default() }))
     }
 
     pub(super) fn boxed(self) -> etcd_client::Channel {
         etcd_client::Channel::Custom(BoxCloneSyncService::new(self))
+    }
+
+    /// Whether there is a connection on which the member has responded, and which accepts new requests. TCP alone
+    /// does not show that: the kernel also accepts connections for a process that hangs.
+    pub(super) fn is_ready(&self) -> bool {
+        let connecting = lock(&self.0.connecting);
+        let Some(Ok(connection)) = connecting.as_ref().and_then(Shared::peek) else { return false };
+        *connection.task.greeted.borrow()
+            && matches!(
+                connection.requests.clone().poll_ready(&mut Context::from_waker(Waker::noop())),
+                Poll::Ready(Ok(()))
+            )
+    }
+
+    /// Connects without a request, and waits until the channel is ready. Returns a future that completes when this
+    /// connection closes; `None` if the attempt failed.
+    pub(super) async fn establish(&self) -> Option<impl Future<Output = ()> + use<>> {
+        let deadline = tokio::time::Instant::now() + CONNECT_TIMEOUT;
+        let task = self.connection().await.ok()?.task;
+        let mut greeted = task.greeted.clone();
+        if !matches!(tokio::time::timeout_at(deadline, greeted.wait_for(|greeted| *greeted)).await, Ok(Ok(_))) {
+            task.handle.abort();
+            return None;
+        }
+        Some(async move { while greeted.changed().await.is_ok() {} })
+    }
+
+    /// Returns the runtime that serves the connections.
+    pub(super) fn runtime(&self) -> &Handle {
+        &self.0.runtime
     }
 
     /// Sends a request, and returns its answer as soon as that begins.
@@ -155,7 +210,7 @@ impl Channel {
     /// Returns the present connection, or begins to make one.
     fn connecting(&self) -> Connecting {
         let mut current = lock(&self.0.connecting);
-        let is_over = |made: &Result<Connection, _>| made.as_ref().map_or(true, |made| made.task.is_finished());
+        let is_over = |made: &Result<Connection, _>| made.as_ref().map_or(true, |made| made.task.handle.is_finished());
         current.take_if(|connecting| {
             if connecting.peek().is_none() {
                 // An attempt that nothing waited for any more may have failed long ago.
@@ -188,10 +243,11 @@ impl Service<Request<Body>> for Channel {
     }
 }
 
-async fn connect(sockets: Sockets, address: Address, keepalive: Option<Duration>) -> io::Result<Connection> {
+async fn connect(sockets: Sockets, address: Address, keepalive: Option<Keepalive>) -> io::Result<Connection> {
     let stream = tokio::time::timeout(CONNECT_TIMEOUT, sockets.open(address, Protocol::Grpc)).await??;
     let heard_ns = Arc::new(AtomicI64::new(monotonic_ns()));
-    let stream = Http2Stream::new(stream, heard_ns.clone());
+    let (greeting, greeted) = watch::channel(false);
+    let stream = Http2Stream::new(stream, heard_ns.clone(), greeting);
     let mut settings = Builder::new();
     settings.initial_window_size(REQUEST_WINDOW_BYTES).initial_connection_window_size(WINDOW_BYTES).enable_push(false);
     // Until the member tells its own limit.
@@ -204,7 +260,7 @@ async fn connect(sockets: Sockets, address: Address, keepalive: Option<Duration>
     let own = Arc::new(());
     let under_way = Arc::downgrade(&own);
     let pings = connection.ping_pong().zip(keepalive);
-    let silenced = pings.map(|(pings, silence)| until_silenced(pings, silence, heard_ns, own));
+    let silenced = pings.map(|(pings, keepalive)| until_silenced(pings, keepalive, heard_ns, own));
     let task = tokio::spawn(async move {
         // Dropping the connection ends its requests.
         tokio::select! {
@@ -212,33 +268,33 @@ async fn connect(sockets: Sockets, address: Address, keepalive: Option<Duration>
             Some(()) = OptionFuture::from(silenced) => debug!(%address, "connection lost: no response to a ping"),
         }
     });
-    Ok(Connection { requests, under_way, task: task.abort_handle() })
+    Ok(Connection { requests, under_way, task: Arc::new(ConnectionTask { handle: task.abort_handle(), greeted }) })
 }
 
-/// Waits until the member does not answer a ping, which it gets when it has been silent for `silence` during a request.
+/// Waits until the member does not answer a ping, which it gets when it has been silent during a request.
 /// etcd refuses pings without a request.
-async fn until_silenced(mut pings: PingPong, silence: Duration, heard_ns: Arc<AtomicI64>, own: Arc<()>) {
+async fn until_silenced(mut pings: PingPong, keepalive: Keepalive, heard_ns: Arc<AtomicI64>, own: Arc<()>) {
     loop {
-        let left = silence.saturating_sub(elapsed_since(&heard_ns));
+        let left = keepalive.interval.saturating_sub(elapsed_since(&heard_ns));
         if !left.is_zero() {
             tokio::time::sleep(left).await;
         } else if Arc::strong_count(&own) < 2 {
-            tokio::time::sleep(silence / 10).await;
-        } else if !responds_to_ping(&mut pings, silence, &heard_ns).await {
+            tokio::time::sleep(keepalive.interval / 10).await;
+        } else if !responds_to_ping(&mut pings, keepalive, &heard_ns).await {
             return;
         }
     }
 }
 
 /// Sends a ping. As in grpc-go, any data from the member restart the wait: on a slow link, the pong queues behind them.
-async fn responds_to_ping(pings: &mut PingPong, silence: Duration, heard_ns: &AtomicI64) -> bool {
+async fn responds_to_ping(pings: &mut PingPong, keepalive: Keepalive, heard_ns: &AtomicI64) -> bool {
     let mut pong = pin!(pings.ping(Ping::opaque()));
-    let mut left = KEEPALIVE_TIMEOUT;
+    let mut left = keepalive.timeout;
     while !left.is_zero() {
         if let Ok(result) = tokio::time::timeout(left, &mut pong).await {
             return result.is_ok();
         }
-        left = (silence + KEEPALIVE_TIMEOUT).saturating_sub(elapsed_since(heard_ns));
+        left = (keepalive.interval + keepalive.timeout).saturating_sub(elapsed_since(heard_ns));
     }
     false
 }
@@ -315,184 +371,4 @@ fn unavailable(message: String, source: Arc<dyn std::error::Error + Send + Sync>
     let mut status = Status::unavailable(message);
     status.set_source(source);
     status
-}
-
-#[cfg(test)]
-mod tests {
-    use tokio::io::{AsyncReadExt, AsyncWriteExt};
-    use tokio::net::{TcpListener, TcpStream};
-
-    use super::*;
-    use crate::system::runtime;
-
-    /// Answers this many requests on a connection, and then takes no more.
-    async fn serve(listener: &TcpListener, requests: usize) {
-        let (socket, _) = listener.accept().await.unwrap();
-        let mut connection = h2::server::handshake(socket).await.unwrap();
-        for _ in 0..requests {
-            let (_, mut respond) = connection.accept().await.unwrap().unwrap();
-            respond.send_response(Response::new(()), true).unwrap();
-        }
-        connection.graceful_shutdown();
-        while connection.accept().await.is_some() {}
-    }
-
-    /// Calls a server that answers with this HTTP status, payload and gRPC status, which is in the headers if there is no
-    /// payload. Then it also resets the stream, whose request it has not read.
-    async fn call(http: u16, parts: &[usize], grpc: Option<&'static str>) -> Result<usize, Code> {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), None);
-        let serving = async {
-            let mut connection = h2::server::handshake(listener.accept().await.unwrap().0).await.unwrap();
-            let (request, mut respond) = connection.accept().await.unwrap().unwrap();
-            let status = grpc.map(|code| (Status::GRPC_STATUS, code.parse().unwrap())).into_iter().collect();
-            let mut head = Response::builder().status(http).body(()).unwrap();
-            if parts.is_empty() {
-                *head.headers_mut() = status;
-                respond.send_response(head, true).unwrap();
-                drop((request, respond));
-            } else {
-                let mut payload = respond.send_response(head, false).unwrap();
-                parts.iter().for_each(|bytes| payload.send_data(vec![7; *bytes].into(), false).unwrap());
-                payload.send_trailers(status).unwrap();
-            }
-            while connection.accept().await.is_some() {}
-        };
-        tokio::select! {
-            () = serving => panic!("the connection has ended"),
-            answer = channel.call(Request::new(()).into_parts().0, vec![0; 1 << 20].into(), 8 << 20) => {
-                answer.map(|payload| payload.len()).map_err(|status| status.code())
-            }
-        }
-    }
-
-    #[test]
-    fn a_call_succeeds_only_with_the_status_ok() {
-        runtime().unwrap().block_on(async {
-            // More than the member may send before it is read.
-            assert_eq!(call(200, &[5, 6 << 20], Some("0")).await, Ok(5 + (6 << 20)));
-            assert_eq!(call(200, &[8 << 20, 1], Some("0")).await, Err(Code::OutOfRange));
-            assert_eq!(call(200, &[], Some("8")).await, Err(Code::ResourceExhausted));
-            assert_eq!(call(200, &[5], Some("7")).await, Err(Code::PermissionDenied));
-            assert_eq!(call(200, &[5], None).await, Err(Code::Unknown));
-            assert_eq!(call(404, &[5], None).await, Err(Code::Unimplemented));
-            assert_eq!(call(503, &[], None).await, Err(Code::Unavailable));
-        });
-    }
-
-    // Frames are written by hand below, because h2's server sends nothing on a stream that was reset.
-    const DATA: u8 = 0;
-    const HEADERS: u8 = 1;
-    const SETTINGS: u8 = 4;
-    const PING: u8 = 6;
-    const END_HEADERS: u8 = 4;
-    /// `:status: 200` in HPACK.
-    const STATUS_OK: &[u8] = &[0x88];
-
-    fn frame(kind: u8, flags: u8, stream: u32, payload: &[u8]) -> Vec<u8> {
-        [&(payload.len() as u32).to_be_bytes()[1..], &[kind, flags], &stream.to_be_bytes(), payload].concat()
-    }
-
-    async fn accept_http2(listener: &TcpListener) -> TcpStream {
-        let (mut socket, _) = listener.accept().await.unwrap();
-        socket.read_exact(&mut [0; 24]).await.unwrap();
-        socket.write_all(&frame(SETTINGS, 0, 0, &[])).await.unwrap();
-        socket
-    }
-
-    async fn skip_to_frame(socket: &mut TcpStream, kind: u8, stream: u32) {
-        loop {
-            let length_and_kind = socket.read_u32().await.unwrap();
-            let _flags = socket.read_u8().await.unwrap();
-            let frame_stream = socket.read_u32().await.unwrap();
-            socket.read_exact(&mut vec![0; length_and_kind as usize >> 8]).await.unwrap();
-            if length_and_kind as u8 == kind && frame_stream == stream {
-                return;
-            }
-        }
-    }
-
-    /// Cancels requests, and sends one more, whose response follows the late responses to all of them.
-    async fn request_after_cancelling(requests: u32, frames_per_response: usize) -> Result<(), Status> {
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), None);
-        let (received, mut next_received) = tokio::sync::mpsc::unbounded_channel();
-        tokio::spawn(async move {
-            let mut socket = accept_http2(&listener).await;
-            let mut responses = Vec::new();
-            for stream in (0..=requests).map(|request| 2 * request + 1) {
-                skip_to_frame(&mut socket, HEADERS, stream).await;
-                received.send(()).unwrap();
-                responses.extend(frame(HEADERS, END_HEADERS, stream, STATUS_OK));
-                responses.extend(frame(DATA, 0, stream, &[0]).repeat(frames_per_response));
-            }
-            let (mut reader, mut writer) = socket.split();
-            let mut sink = tokio::io::sink();
-            tokio::join!(writer.write_all(&responses), tokio::io::copy(&mut reader, &mut sink))
-        });
-        for _ in 0..requests {
-            tokio::select! {
-                _ = channel.clone().send(Request::new(Body::empty())) => panic!("nothing was sent yet"),
-                _ = next_received.recv() => {}
-            }
-        }
-        channel.send(Request::new(Body::empty())).await.map(drop)
-    }
-
-    #[test]
-    fn late_responses_do_not_close_the_connection() {
-        runtime().unwrap().block_on(async {
-            request_after_cancelling(1200, 1).await.expect("h2 has forgotten these streams");
-            request_after_cancelling(1, 12_000).await.expect("h2 remembers this stream");
-        });
-    }
-
-    #[test]
-    fn data_keep_a_connection_alive_while_a_pong_is_late() {
-        runtime().unwrap().block_on(async {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let keepalive = Some(Duration::from_millis(100));
-            let channel = Channel::new(&Sockets::default(), listener.local_addr().unwrap().into(), keepalive);
-            let serving = async {
-                let mut socket = accept_http2(&listener).await;
-                skip_to_frame(&mut socket, PING, 0).await;
-                for data in [frame(SETTINGS, 0, 0, &[]), frame(HEADERS, END_HEADERS, 1, STATUS_OK)] {
-                    tokio::time::sleep(KEEPALIVE_TIMEOUT.mul_f64(0.55)).await;
-                    socket.write_all(&data).await.unwrap();
-                }
-                socket
-            };
-            let (_socket, response) = tokio::join!(serving, channel.send(Request::new(Body::empty())));
-            response.unwrap();
-        });
-    }
-
-    #[test]
-    fn requests_after_the_end_of_a_connection_go_to_a_new_one() {
-        runtime().unwrap().block_on(async {
-            let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let address = listener.local_addr().unwrap();
-            let channel = Channel::new(&Sockets::default(), address.into(), None);
-            let request = || channel.clone().send(Request::new(Body::empty()));
-            let serving = async {
-                serve(&listener, 2).await;
-                serve(&listener, 1).await;
-                drop(listener);
-            };
-            let asking = async {
-                for _ in 0..2 {
-                    request().await.unwrap();
-                }
-                // Until the end of the first connection has arrived.
-                while channel.connecting().peek().is_some_and(|made| !made.as_ref().unwrap().task.is_finished()) {
-                    tokio::time::sleep(Duration::from_millis(1)).await;
-                }
-                request().await.unwrap();
-            };
-            tokio::join!(serving, asking);
-            let refused = request().await.unwrap_err();
-            assert_eq!(refused.code(), tonic::Code::Unavailable, "{refused}");
-            assert!(std::error::Error::source(&refused).is_some_and(|source| source.is::<ConnectError>()));
-        });
-    }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use etcd_client::{Client, ResponseHeader, StatusResponse};
 
 use super::sockets::Sockets;
-use super::unary::UnaryClient;
+use super::unary::{Keepalive, UnaryClient};
 use crate::access::TlsProblem;
 use crate::system::address::Address;
 use crate::system::error;
@@ -27,7 +27,7 @@ pub async fn client_with_keepalive(
     address: Address,
     keepalive: Option<Duration>,
 ) -> error::Result<Client> {
-    UnaryClient::new(sockets, address, keepalive).etcd_client().await
+    UnaryClient::new(sockets, address, keepalive.map(Keepalive::new)).etcd_client().await
 }
 
 /// Requests a member's status. All parts of the recorder do it here, each with its own time limit.

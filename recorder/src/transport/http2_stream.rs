@@ -8,6 +8,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
+use tokio::sync::watch;
 use tokio::time::{Sleep, sleep};
 
 use crate::access::Stream;
@@ -29,14 +30,24 @@ pub(super) struct Http2Stream {
     stream: BufWriter<Stream>,
     /// When anything came last.
     heard_ns: Arc<AtomicI64>,
+    greeting: watch::Sender<bool>,
+    /// The value of `greeting`, which is cheaper to read here.
+    is_greeted: bool,
     /// The end of the wait of an answer that is held back.
     held: Option<Pin<Box<Sleep>>>,
 }
 
 impl Http2Stream {
-    /// Keeps the time at which anything came last in `heard_ns`, by the monotonic clock.
-    pub(super) fn new(stream: Stream, heard_ns: Arc<AtomicI64>) -> Self {
-        Self { stream: BufWriter::with_capacity(BUFFER_BYTES, stream), heard_ns, held: None }
+    /// Keeps the time at which anything came last in `heard_ns`, by the monotonic clock. Sets `greeting` when
+    /// the first bytes arrive.
+    pub(super) fn new(stream: Stream, heard_ns: Arc<AtomicI64>, greeting: watch::Sender<bool>) -> Self {
+        Self {
+            stream: BufWriter::with_capacity(BUFFER_BYTES, stream),
+            heard_ns,
+            greeting,
+            is_greeted: false,
+            held: None,
+        }
     }
 }
 
@@ -44,6 +55,10 @@ impl AsyncRead for Http2Stream {
     fn poll_read(mut self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let read = ready!(Pin::new(&mut self.stream).poll_read(cx, buffer));
         self.heard_ns.store(monotonic_ns(), Ordering::Relaxed);
+        if !self.is_greeted && !buffer.filled().is_empty() {
+            self.is_greeted = true;
+            self.greeting.send_replace(true);
+        }
         Poll::Ready(read)
     }
 }
@@ -89,7 +104,8 @@ mod tests {
             let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
             let stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
             let (mut member, _) = listener.accept().await.unwrap();
-            let mut stream = Http2Stream::new(Either::Left(Either::Left(stream)), Arc::default());
+            let mut stream =
+                Http2Stream::new(Either::Left(Either::Left(stream)), Arc::default(), watch::Sender::default());
             let other = [&PING_ANSWER[..9], b"12345678"].concat();
             for answer in [&other[..], &PING_ANSWER, &other] {
                 stream.write_all(answer).await.unwrap();

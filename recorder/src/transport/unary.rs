@@ -3,13 +3,11 @@
 //! The messages are etcd-client's. Its clients are not used here: they treat each request as a stream, with buffers and
 //! boxed futures that would add a tenth to the recorder's CPU time.
 
-use std::time::Duration;
-
-use etcd_client::Client;
 use etcd_client::proto::{
     PbDeleteRequest, PbDeleteResponse, PbPutRequest, PbPutResponse, PbRangeRequest, PbRangeResponse, PbTxnRequest,
     PbTxnResponse,
 };
+use etcd_client::{Client, ConnectOptions};
 use hyper::body::{Buf, Bytes};
 use hyper::header::{CONTENT_TYPE, HeaderValue, TE};
 use hyper::http::request::Parts;
@@ -19,7 +17,7 @@ use prost::Message;
 use tonic::Status;
 
 use super::channel::Channel;
-pub use super::channel::ConnectError;
+pub use super::channel::{ConnectError, Keepalive};
 use super::login::UserChannel;
 use super::sockets::Sockets;
 use crate::system::address::Address;
@@ -57,16 +55,16 @@ impl UnaryRequest for PbTxnRequest {
 }
 
 /// A client of a single member. It connects at the first request and again after a break.
+#[derive(Clone)]
 pub struct UnaryClient {
-    channel: Channel,
+    pub(super) channel: Channel,
     /// The same channel with a user's token, if there is a user.
     of_user: Option<UserChannel>,
 }
 
 impl UnaryClient {
-    /// Must be called from a task at the location where the connection starts. With `keepalive`, the member gets a ping
-    /// when the connection has been silent for so long during a request.
-    pub fn new(sockets: &Sockets, address: Address, keepalive: Option<Duration>) -> Self {
+    /// Must be called from a task at the location where the connection starts.
+    pub fn new(sockets: &Sockets, address: Address, keepalive: Option<Keepalive>) -> Self {
         let channel = Channel::new(sockets, address, keepalive);
         let of_user = sockets.access().user().map(|user| UserChannel::new(channel.clone(), user.clone(), address));
         Self { channel, of_user }
@@ -74,8 +72,13 @@ impl UnaryClient {
 
     /// Returns a client for all kinds of requests that shares the connection.
     pub async fn etcd_client(&self) -> error::Result<Client> {
+        self.etcd_client_with(ConnectOptions::new()).await
+    }
+
+    /// As [`Self::etcd_client`], with options for its requests.
+    pub async fn etcd_client_with(&self, options: ConnectOptions) -> error::Result<Client> {
         let channel = self.of_user.clone().map_or_else(|| self.channel.clone().boxed(), UserChannel::boxed);
-        let client = Client::from_channel(channel, None).await;
+        let client = Client::from_channel(channel, Some(options)).await;
         client.map_err(|error| Error::run(format!("a client of a member cannot be made: {error}")))
     }
 

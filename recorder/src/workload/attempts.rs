@@ -24,8 +24,9 @@ impl RunningRequests {
     pub(super) async fn operate(&self, due: Due, client: &UnaryClient) -> Operation {
         let deadline_ns = due.intended_ns + self.context.deadline_ns();
         match self.spec().on_timeout {
-            None => self.attempt(due, client, deadline_ns).await,
-            // Boxed, because it would make every operation's task larger.
+            None if !self.requests.clients.is_balanced() => self.attempt(due, client, deadline_ns).await,
+            // Boxed, because they would make every operation's task larger.
+            None => Box::pin(self.attempt_at(due, due.endpoint, deadline_ns)).await,
             Some(TimeoutSpec { then: OnTimeout::Hedge, after_ms }) => {
                 Box::pin(self.hedge(due, deadline_ns, Duration::from_millis(after_ms))).await
             }
@@ -50,6 +51,8 @@ impl RunningRequests {
             if attempt.error != Some(ErrorKind::Deadline) {
                 tokio::time::sleep(PAUSE).await;
             }
+            // A balancer may have sent the attempt to another member than intended.
+            endpoint = attempt.endpoint.into();
             if then == OnTimeout::NextMember {
                 endpoint = self.next_member(endpoint);
             }
@@ -83,9 +86,24 @@ impl RunningRequests {
         whole(due, &attempts)
     }
 
+    /// Makes one attempt at `endpoint`. A balancer skips it if it is not ready, and waits while no member is.
     async fn attempt_at(&self, due: Due, endpoint: usize, until_ns: i64) -> Operation {
-        let client = self.requests.clients.of_operation(due.number, endpoint);
-        self.attempt(Due { endpoint, ..due }, client, until_ns).await
+        let clients = &self.requests.clients;
+        let due = Due { endpoint, ..due };
+        let Some(balancer) = clients.balancer(due.number) else {
+            return self.attempt(due, clients.of_operation(due.number, endpoint), until_ns).await;
+        };
+        let start_ns = self.context.clock.now_ns();
+        let endpoint = tokio::select! {
+            biased;
+            endpoint = balancer.ready_member(endpoint) => endpoint,
+            () = self.context.clock.sleep_until(until_ns) => {
+                return Operation { outcome: Outcome::Failed, ..self.cut_short(due, start_ns, ErrorKind::Connect) };
+            }
+        };
+        let row = self.attempt(Due { endpoint, ..due }, clients.of_operation(due.number, endpoint), until_ns).await;
+        // The wait is service time, as connecting is without a balancer. Otherwise it would count as the generator's lag.
+        Operation { start_ns: row.start_ns.and(Some(start_ns)), ..row }
     }
 
     fn next_member(&self, endpoint: usize) -> usize {

@@ -7,9 +7,9 @@ use etcd_client::proto::{
 };
 use etcd_client::{Client, Compare, CompareOp, KvClient, Txn, TxnOp};
 use futures_util::future::try_join_all;
-use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
-use run_folder::spec::{LIST_KEYS, WorkloadSpec};
+use run_folder::spec::{Attachment, KEEPALIVE_TIMEOUT_MS, LIST_KEYS, WorkloadSpec};
+use run_folder::{Operation, RunSpec};
 use tonic::Status;
 use tracing::trace;
 
@@ -19,8 +19,9 @@ use super::requests::{Requests, RunningRequests};
 use crate::cluster::Cluster;
 use crate::cluster::member_index::MemberIndex;
 use crate::system::error::Result;
+use crate::transport::balancer::Balancer;
 use crate::transport::client::reason;
-use crate::transport::unary::UnaryClient;
+use crate::transport::unary::{Keepalive, UnaryClient};
 
 /// Limit on a response. A key may hold a value of the largest `--value-size` from an earlier run.
 const ANSWER_BYTES: usize = 65 << 20;
@@ -30,6 +31,8 @@ const TOO_LARGE_ADVICE: &str = "; lower --value-size, or raise etcd's --max-requ
 pub(super) struct Clients {
     /// One entry for each connection to a member, with a client of every member.
     connections: Vec<Vec<UnaryClient>>,
+    /// With `--attach balanced`, one for each entry of `connections`; otherwise empty.
+    balancers: Vec<Balancer>,
     answer_bytes_max: usize,
     members: usize,
     member_index: MemberIndex,
@@ -51,8 +54,15 @@ pub(super) struct Due {
     pub(super) endpoint: usize,
 }
 
+/// Returns the keepalive of a workload's connections.
+pub(super) fn keepalive(spec: &WorkloadSpec) -> Option<Keepalive> {
+    let interval = Duration::from_millis(spec.keepalive_ms?);
+    let timeout = Duration::from_millis(spec.keepalive_timeout_ms.unwrap_or(KEEPALIVE_TIMEOUT_MS));
+    Some(Keepalive { interval, timeout })
+}
+
 /// Returns a client of each member, created at the clients' location.
-async fn unary_clients_of(cluster: &Cluster, keepalive: Option<Duration>) -> Result<Vec<UnaryClient>> {
+pub(super) async fn unary_clients_of(cluster: &Cluster, keepalive: Option<Keepalive>) -> Result<Vec<UnaryClient>> {
     let sockets = cluster.client.sockets().clone();
     let addresses: Vec<_> = cluster.members.iter().map(|member| member.client_address).collect();
     let client = move |address| UnaryClient::new(&sockets, address, keepalive);
@@ -60,26 +70,35 @@ async fn unary_clients_of(cluster: &Cluster, keepalive: Option<Duration>) -> Res
 }
 
 /// As [`unary_clients_of`], for all kinds of requests.
-pub(super) async fn members_of(cluster: &Cluster, keepalive: Option<Duration>) -> Result<Vec<Client>> {
+pub(super) async fn members_of(cluster: &Cluster, keepalive: Option<Keepalive>) -> Result<Vec<Client>> {
     try_join_all(unary_clients_of(cluster, keepalive).await?.iter().map(UnaryClient::etcd_client)).await
 }
 
 /// As [`members_of`], for requests about keys.
-pub(super) async fn clients_of(cluster: &Cluster, keepalive: Option<Duration>) -> Result<Vec<KvClient>> {
+pub(super) async fn clients_of(cluster: &Cluster, keepalive: Option<Keepalive>) -> Result<Vec<KvClient>> {
     Ok(members_of(cluster, keepalive).await?.iter().map(Client::kv_client).collect())
 }
 
 impl Clients {
     /// Creates clients at the clients' location, with the workload's number of connections to each member.
-    pub(super) async fn of(cluster: &Cluster, spec: &WorkloadSpec) -> Result<Self> {
+    pub(super) async fn new(cluster: &Cluster, run: &RunSpec) -> Result<Self> {
+        let spec = &run.workload;
         // A list has many keys in one answer.
         let answer_bytes_max = ANSWER_BYTES.max(LIST_KEYS as usize * (spec.key_bytes + spec.value_bytes + 64) as usize);
         let mut connections = Vec::new();
         for _ in 0..spec.connections.max(1) {
-            connections.push(unary_clients_of(cluster, spec.keepalive_ms.map(Duration::from_millis)).await?);
+            connections.push(unary_clients_of(cluster, keepalive(spec)).await?);
+        }
+        let mut balancers = Vec::new();
+        if spec.attachment == Attachment::Balanced {
+            for (number, members) in (0..).zip(&connections) {
+                balancers.push(Balancer::new(members, run.seed.wrapping_add(number)));
+            }
+            Balancer::wait_for_all(&balancers).await;
         }
         Ok(Self {
             connections,
+            balancers,
             answer_bytes_max,
             members: cluster.members.len(),
             member_index: cluster.member_index.clone(),
@@ -95,9 +114,23 @@ impl Clients {
     /// Returns the client for an operation without a worker. Operations use the connections in turn, so that all carry
     /// the same load.
     pub(super) fn of_operation(&self, number: i64, member: usize) -> &UnaryClient {
+        &self.connections[self.connection_index(number)][member]
+    }
+
+    /// Whether the workload has `--attach balanced`.
+    pub(super) fn is_balanced(&self) -> bool {
+        !self.balancers.is_empty()
+    }
+
+    /// Returns the balancer of the connections that [`Self::of_operation`] uses, if there are balancers.
+    pub(super) fn balancer(&self, number: i64) -> Option<&Balancer> {
+        self.is_balanced().then(|| &self.balancers[self.connection_index(number)])
+    }
+
+    fn connection_index(&self, number: i64) -> usize {
         // Members are chosen by the number itself, so the division lets each of them use all of its connections.
         let turn = number.unsigned_abs() as usize / self.members.max(1);
-        &self.connections[turn % self.connections.len()][member]
+        turn % self.connections.len()
     }
 
     /// Returns clients for other requests about keys, on the first connection to each member.

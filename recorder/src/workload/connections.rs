@@ -2,17 +2,21 @@
 //! response to any client would postpone the keepalive ping for all of them.
 
 use std::iter::Cycle;
-use std::time::Duration;
+use std::sync::Arc;
 use std::vec;
 
-use etcd_client::Client;
-use nix::sys::resource::{Resource, getrlimit, setrlimit};
-use run_folder::spec::{WorkloadSpec, ms_as_typed};
+use etcd_client::{Client, ConnectOptions};
+use futures_util::future::try_join_all;
+use run_folder::RunSpec;
+use run_folder::spec::{Attachment, WorkloadSpec, ms_as_typed};
 
-use super::client::members_of;
-use super::failover::Failover;
+use super::client::{keepalive, unary_clients_of};
+use super::failover::{Failover, Policy};
 use crate::cluster::Cluster;
-use crate::system::error::{Error, Result};
+use crate::system::error::Result;
+use crate::system::open_files;
+use crate::transport::balancer::Balancer;
+use crate::transport::unary::UnaryClient;
 
 /// Open files that are left for recordings, probes, samplers and faults.
 const RESERVED_FILES: u64 = 256;
@@ -21,17 +25,33 @@ const GRPC_GO_KEEPALIVE_MIN_MS: u64 = 10_000;
 /// The default of etcd's `--grpc-keepalive-min-time`.
 const ETCD_KEEPALIVE_MIN_MS: u64 = 5_000;
 
-/// The connections of all leases, candidates and watchers. Each one is opened by its first request.
+/// The kind of program that a lease, candidate or watcher imitates.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ClientKind {
+    /// Knows all members.
+    Plain,
+    /// A Kubernetes API server, which knows only its local member unless the run is balanced.
+    ApiServer,
+    /// The same for watches, which fail while the member has no leader.
+    ApiServerWatch,
+    /// Does not use gRPC, and so is never balanced.
+    Patroni,
+}
+
+/// The connections of all leases, candidates and watchers. Each one is opened by its first request, or by its balancer.
 pub(super) struct ConnectionPool {
     /// Each set has a client for every member. Sets are reused only if the limit of open files is too low.
-    sets: Cycle<vec::IntoIter<Vec<Client>>>,
+    sets: Cycle<vec::IntoIter<Vec<UnaryClient>>>,
+    is_balanced: bool,
+    seed: u64,
     /// Says that clients share connections, if they do.
     pub(super) warning: Option<String>,
 }
 
 impl ConnectionPool {
     /// Prepares the connections for a workload, and raises the limit of open files to cover the mix's too.
-    pub(super) async fn new(cluster: &Cluster, spec: &WorkloadSpec) -> Result<Self> {
+    pub(super) async fn new(cluster: &Cluster, run: &RunSpec) -> Result<Self> {
+        let spec = &run.workload;
         let leases = spec.leases.map_or(0, |leases| leases.count);
         let candidates = spec.lock.map_or(0, |lock| lock.candidates);
         let clients = u64::from(leases + candidates + spec.watchers);
@@ -39,9 +59,7 @@ impl ConnectionPool {
         let other_files = RESERVED_FILES + u64::from(spec.connections) * members;
         // After failovers, a client is connected to every member.
         let needed = other_files + clients * members;
-        let limit = raise_open_files_limit(needed).map_err(|errno| {
-            Error::environment(format!("cannot raise the limit of open files to {needed}: {errno}"))
-        })?;
+        let limit = open_files::raise_limit(needed)?;
         let set_count = (limit.saturating_sub(other_files) / members).max(1).min(clients);
         let warning = (set_count < clients).then(|| {
             format!(
@@ -52,25 +70,34 @@ impl ConnectionPool {
         });
         let mut sets = Vec::new();
         for _ in 0..set_count {
-            sets.push(members_of(cluster, spec.keepalive_ms.map(Duration::from_millis)).await?);
+            sets.push(unary_clients_of(cluster, keepalive(spec)).await?);
         }
-        Ok(Self { sets: sets.into_iter().cycle(), warning })
+        let is_balanced = spec.attachment == Attachment::Balanced;
+        Ok(Self { sets: sets.into_iter().cycle(), is_balanced, seed: run.seed, warning })
     }
 
     /// Returns the connections of `count` clients, which start at different members.
-    pub(super) fn take(&mut self, count: u32) -> Vec<Failover<Client>> {
-        (0..count).zip(&mut self.sets).map(|(number, members)| Failover::for_client(members, number)).collect()
+    pub(super) async fn take(&mut self, count: u32, kind: ClientKind) -> Result<Vec<Failover<Client>>> {
+        let options = ConnectOptions::new().with_require_leader(kind == ClientKind::ApiServerWatch);
+        let mut clients = Vec::new();
+        let mut balancers = Vec::new();
+        for (number, members) in (0..count).zip(&mut self.sets) {
+            let policy = match kind {
+                ClientKind::Patroni => Policy::Sticky,
+                _ if self.is_balanced => {
+                    let balancer = Arc::new(Balancer::new(&members, self.seed.wrapping_add(number.into())));
+                    balancers.push(balancer.clone());
+                    Policy::Balanced(balancer)
+                }
+                ClientKind::Plain => Policy::Sticky,
+                ClientKind::ApiServer | ClientKind::ApiServerWatch => Policy::Pinned,
+            };
+            let members = try_join_all(members.iter().map(|member| member.etcd_client_with(options.clone()))).await?;
+            clients.push(Failover::for_client(members, number).with_policy(policy));
+        }
+        Balancer::wait_for_all(balancers.iter().map(Arc::as_ref)).await;
+        Ok(clients)
     }
-}
-
-/// Raises the soft limit of open files to `needed` as far as the hard limit allows, and returns the new soft limit.
-fn raise_open_files_limit(needed: u64) -> nix::Result<u64> {
-    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE)?;
-    let raised = needed.min(hard).max(soft);
-    if raised > soft {
-        setrlimit(Resource::RLIMIT_NOFILE, raised, hard)?;
-    }
-    Ok(raised)
 }
 
 /// Returns a warning if `--keepalive` is shorter than any Go client's.

@@ -1,6 +1,7 @@
 //! Sends requests to the first member that answers: before and after a workload, and for leases, locks and watches.
 //! Operations of the mix do not use it, see [`super::attempts`].
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use etcd_client::{Error as EtcdError, KvClient};
@@ -9,19 +10,30 @@ use tracing::trace;
 
 use super::initial_keys::ANSWER_BYTES_MAX;
 use crate::system::error::{self, Error};
+use crate::transport::balancer::Balancer;
 use crate::transport::client::{reason, within};
 use crate::transport::login::is_denial;
 
 /// Time limit for one member's answer to one request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Clients of all members, which are tried one after the other, beginning with the one that answered last.
+/// How a client chooses its member.
+#[derive(Clone)]
+pub(super) enum Policy {
+    /// It uses one member until a request fails, and then the next one.
+    Sticky,
+    /// It never leaves its member.
+    Pinned,
+    /// Each request and each new stream goes to the next member that is ready.
+    Balanced(Arc<Balancer>),
+}
+
+/// Clients of all members, of which a [`Policy`] chooses one.
 #[derive(Clone)]
 pub(super) struct Failover<C = KvClient> {
     members: Vec<C>,
     asked: usize,
-    /// Whether it keeps to its member.
-    stays: bool,
+    policy: Policy,
     /// The error of the last request, if that was denied to the client's user.
     denial: Option<String>,
 }
@@ -37,16 +49,18 @@ impl Failover<KvClient> {
 impl<C: Clone> Failover<C> {
     /// For client `number` of several, which begin with different members.
     pub(super) fn for_client(members: Vec<C>, number: u32) -> Self {
-        Self { asked: number as usize % members.len().max(1), members, stays: false, denial: None }
+        Self { asked: number as usize % members.len().max(1), members, policy: Policy::Sticky, denial: None }
     }
 
-    /// Returns the same without the other members.
-    pub(super) fn staying(self) -> Self {
-        Self { stays: true, ..self }
+    pub(super) fn with_policy(self, policy: Policy) -> Self {
+        Self { policy, ..self }
     }
 
-    /// The client of the member that is asked.
-    pub(super) fn client(&self) -> C {
+    /// Returns the client for the next request or stream. A balanced one waits until a member is ready.
+    pub(super) async fn client(&mut self) -> C {
+        if let Policy::Balanced(balancer) = &self.policy {
+            self.asked = balancer.ready_member(balancer.next_member()).await;
+        }
         self.members[self.asked].clone()
     }
 
@@ -57,11 +71,11 @@ impl<C: Clone> Failover<C> {
 
     /// The number of members that it may ask.
     pub(super) fn count(&self) -> usize {
-        if self.stays { 1 } else { self.members.len() }
+        if matches!(self.policy, Policy::Pinned) { 1 } else { self.members.len() }
     }
 
     pub(super) fn turn_to_next(&mut self) {
-        if !self.stays {
+        if matches!(self.policy, Policy::Sticky) {
             self.asked = (self.asked + 1) % self.members.len();
         }
     }
@@ -97,7 +111,8 @@ impl<C: Clone> Failover<C> {
     {
         let mut problem = "there is no member".to_owned();
         for _ in 0..self.members.len() {
-            match self.request(ANSWER_TIMEOUT, question(self.client())).await {
+            let client = self.client().await;
+            match self.request(ANSWER_TIMEOUT, question(client)).await {
                 Ok(answer) => return Ok(answer),
                 Err(error) => problem = error,
             }

@@ -12,6 +12,7 @@ use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::{LeaseKind, LeaseSpec};
 
 use super::client::members_of;
+use super::connections::ClientKind;
 use super::failover::Failover;
 use super::renewed::{self, Renewed};
 use super::{Context, Setup, Workload};
@@ -33,7 +34,8 @@ impl Workload for Leases {
         if spec.kind == LeaseKind::Etcd {
             check_ttl(setup.cluster, "--ttl", spec.ttl_s).await?;
         }
-        Ok(Some(Self { spec, clients: setup.pool.take(spec.count), key_prefix: workload.key_prefix.clone() }))
+        let clients = setup.pool.take(spec.count, ClientKind::Plain).await?;
+        Ok(Some(Self { spec, clients, key_prefix: workload.key_prefix.clone() }))
     }
 
     fn run<'a>(&'a mut self, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {

@@ -1,5 +1,5 @@
-//! Lets candidates compete for a lock beside the operations: with leases, as etcd's package `concurrency` does, or with a key
-//! that its owner updates, as client-go does for controllers of Kubernetes.
+//! Lets candidates compete for a lock beside the operations: with leases, as etcd's package `concurrency` does, with a key
+//! that its owner updates, as client-go does for controllers of Kubernetes, or as [Patroni](super::patroni) does.
 //!
 //! A candidate that gets the lock has a row whose time is that for which no candidate had it. One that loses it has a row
 //! that failed.
@@ -17,11 +17,13 @@ use rand::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
-use run_folder::spec::{LeaseKind, LockSpec};
+use run_folder::spec::{LockKind, LockSpec};
 use tracing::debug;
 
+use super::connections::ClientKind;
 use super::failover::Failover;
 use super::leases::check_ttl;
+use super::patroni::LeaderKey;
 use super::renewed::{self, Renewed};
 use super::{Context, Setup, Workload};
 use crate::cluster::Cluster;
@@ -41,12 +43,18 @@ impl Workload for Candidates {
     async fn prepare(setup: &mut Setup<'_>) -> Result<Option<Self>> {
         let workload = &setup.spec.workload;
         let Some(spec) = workload.lock else { return Ok(None) };
-        if spec.kind == LeaseKind::Etcd {
+        if spec.kind != LockKind::Kubernetes {
             check_ttl(setup.cluster, "--lock: ttl", spec.ttl_s).await?;
         }
+        let kind = match spec.kind {
+            LockKind::Etcd => ClientKind::Plain,
+            // A controller uses the API server on its machine.
+            LockKind::Kubernetes => ClientKind::ApiServer,
+            LockKind::Patroni => ClientKind::Patroni,
+        };
         Ok(Some(Self {
             spec,
-            clients: setup.pool.take(spec.candidates),
+            clients: setup.pool.take(spec.candidates, kind).await?,
             prefix: format!("{}lock/", workload.key_prefix),
         }))
     }
@@ -56,13 +64,14 @@ impl Workload for Candidates {
             let holders = Arc::new(Holders { state: Mutex::new((0, context.clock.now_ns())) });
             let tasks = (0..).zip(self.clients.drain(..)).map(|(number, members)| {
                 let renewed = match self.spec.kind {
-                    LeaseKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
-                    LeaseKind::Kubernetes => {
+                    LockKind::Etcd => Renewed::Lease(renewed::Lease::new(members, self.spec.ttl_s)),
+                    LockKind::Patroni => {
+                        Renewed::LeaderKey(LeaderKey::new(members, format!("{}leader", self.prefix), number, self.spec))
+                    }
+                    LockKind::Kubernetes => {
                         // As client-go chooses them.
                         let (timeout_ms, retry_ms) = ((self.spec.give_up_ms / 2).max(1000), self.spec.renew_ms);
                         let times = [timeout_ms, retry_ms].map(Duration::from_millis);
-                        // A controller uses the API server on its machine, and that the member beside it.
-                        let members = members.staying();
                         Renewed::Key(renewed::Key::new(members, format!("{}holder", self.prefix), number, times))
                     }
                 };
@@ -102,6 +111,10 @@ impl Holders {
         if *count == 1 { *free_since_ns } else { now_ns }
     }
 
+    fn is_held(&self) -> bool {
+        lock(&self.state).0 > 0
+    }
+
     fn remove(&self, now_ns: i64) {
         let (count, free_since_ns) = &mut *lock(&self.state);
         *count -= 1;
@@ -134,7 +147,7 @@ impl Candidate {
     async fn compete(&mut self, context: &Context, holders: &Holders) -> Result<Infallible> {
         let (clock, LockSpec { renew_ms, give_up_ms, .. }) = (context.clock, self.spec);
         loop {
-            let revision = self.get(clock).await;
+            let revision = self.get(clock, holders).await;
             let got_ns = clock.now_ns();
             let free_since_ns = holders.add(got_ns);
             let row = context.new_row(Kind::Lock, self.number, self.renewed.members().member(), free_since_ns);
@@ -162,11 +175,12 @@ impl Candidate {
     }
 
     /// Waits until this candidate has the lock. Returns the revision of that.
-    async fn get(&mut self, clock: RunClock) -> i64 {
+    async fn get(&mut self, clock: RunClock, holders: &Holders) -> i64 {
         let LockSpec { ttl_s, renew_ms, give_up_ms, .. } = self.spec;
         loop {
             self.renewed.members().turn_to_next();
             let lease = match &mut self.renewed {
+                Renewed::LeaderKey(key) => return key.take_over(|| holders.is_held()).await,
                 Renewed::Key(key) => return key.take_over(clock, u64::from(ttl_s) * 1000, &mut self.random).await,
                 Renewed::Lease(lease) => {
                     lease.get().await;
@@ -189,7 +203,7 @@ impl Candidate {
 /// Puts a key that goes with the lease, and waits until all older ones of the lock are gone. Returns its revision.
 async fn queue_up(mut members: Failover<Client>, prefix: String, lease: i64) -> i64 {
     loop {
-        match try_to_queue_up(members.client(), &prefix, lease).await {
+        match try_to_queue_up(members.client().await, &prefix, lease).await {
             Ok(revision) => return revision,
             Err(_) => members.turn_to_next(),
         }
@@ -222,14 +236,23 @@ async fn try_to_queue_up(client: Client, prefix: &str, lease: i64) -> std::resul
             [own, last] if own.create_revision() == own_revision => last,
             _ => return Err(EtcdError::ElectError("the lease has gone, and its key with it".into())),
         };
-        let next_revision = answer.header().map_or(0, ResponseHeader::revision) + 1;
-        let options = WatchOptions::new().with_start_revision(next_revision);
-        let mut watched = client.watch_client().watch(last.key(), Some(options)).await?;
-        let mut is_gone = false;
-        while !is_gone {
-            let message = watched.message().await?.filter(|message| !message.canceled());
-            let message = message.ok_or_else(|| EtcdError::WatchError("the member ended the watch".into()))?;
-            is_gone = message.events().iter().any(|event| event.event_type() == EventType::Delete);
+        wait_for_deletion(&client, last.key(), answer.header().map_or(0, ResponseHeader::revision)).await?;
+    }
+}
+
+/// Waits until a key that existed at `revision` is deleted.
+pub(super) async fn wait_for_deletion(
+    client: &Client,
+    key: &[u8],
+    revision: i64,
+) -> std::result::Result<(), EtcdError> {
+    let options = WatchOptions::new().with_start_revision(revision + 1);
+    let mut watched = client.watch_client().watch(key, Some(options)).await?;
+    loop {
+        let message = watched.message().await?.filter(|message| !message.canceled());
+        let message = message.ok_or_else(|| EtcdError::WatchError("the member ended the watch".into()))?;
+        if message.events().iter().any(|event| event.event_type() == EventType::Delete) {
+            return Ok(());
         }
     }
 }

@@ -153,7 +153,7 @@ fn weights(mix: &Mix) -> [(u32, Kind); 6] {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use run_folder::spec::{Attachment, Pacing};
+    use run_folder::spec::{Attachment, Pacing, WatchKind};
 
     fn spec(mix: Mix) -> WorkloadSpec {
         WorkloadSpec {
@@ -176,9 +176,11 @@ mod tests {
             attachment: Attachment::RoundRobin,
             client_at: run_folder::spec::ClientPlace::Own,
             keepalive_ms: None,
+            keepalive_timeout_ms: None,
             leases: None,
             lock: None,
             watchers: 0,
+            watch_kind: WatchKind::Etcd,
             on_timeout: None,
         }
     }

@@ -1,4 +1,5 @@
-//! What clients renew to show that they are alive: a lease of etcd, or a key that they update, as Kubernetes does.
+//! What clients renew to show that they are alive: a lease of etcd, a key that they update, as Kubernetes does, or
+//! Patroni's leader key.
 
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use etcd_client::{
 use rand::{Rng, RngExt};
 
 use super::failover::Failover;
+use super::patroni::LeaderKey;
 use crate::system::clock::{RunClock, ms_to_ns};
 use crate::transport::login::is_stale_token;
 
@@ -23,6 +25,7 @@ const JITTER_FACTOR: f64 = 1.2;
 pub(super) enum Renewed {
     Lease(Lease),
     Key(Key),
+    LeaderKey(LeaderKey),
 }
 
 impl Renewed {
@@ -31,6 +34,7 @@ impl Renewed {
         match self {
             Self::Lease(lease) => lease.get().await,
             Self::Key(key) => while !key.renew().await {},
+            Self::LeaderKey(key) => while !key.renew().await {},
         }
     }
 
@@ -39,6 +43,7 @@ impl Renewed {
         match self {
             Self::Lease(lease) => lease.renew().await,
             Self::Key(key) => key.renew().await,
+            Self::LeaderKey(key) => key.renew().await,
         }
     }
 
@@ -61,15 +66,15 @@ impl Renewed {
 
     /// Forgets a renewal under way, whose answer must not be taken for that to the next one.
     pub(super) fn abandon(&mut self) {
-        if let Self::Lease(lease) = self {
-            lease.stream = None;
+        if let Self::Lease(lease) | Self::LeaderKey(LeaderKey { lease, .. }) = self {
+            lease.abandon();
         }
     }
 
     /// The members, beginning with the one that is asked.
     pub(super) fn members(&mut self) -> &mut Failover<Client> {
         match self {
-            Self::Lease(lease) => &mut lease.members,
+            Self::Lease(lease) | Self::LeaderKey(LeaderKey { lease, .. }) => &mut lease.members,
             Self::Key(key) => &mut key.members,
         }
     }
@@ -77,7 +82,7 @@ impl Renewed {
     /// Returns the revision of the last renewal, which only keys have.
     pub(super) fn revision(&self) -> Option<i64> {
         match self {
-            Self::Lease(_) => None,
+            Self::Lease(_) | Self::LeaderKey(_) => None,
             Self::Key(key) => Some(key.revision).filter(|revision| *revision > 0),
         }
     }
@@ -86,7 +91,8 @@ impl Renewed {
     pub(super) async fn end(mut self) {
         let mut members = self.members().clone();
         for _ in 0..members.count() {
-            if let Ok(Ok(())) = tokio::time::timeout(END_TIMEOUT, self.end_at(members.client())).await {
+            let ending = async { self.end_at(members.client().await).await };
+            if let Ok(Ok(())) = tokio::time::timeout(END_TIMEOUT, ending).await {
                 return;
             }
             members.turn_to_next();
@@ -95,8 +101,10 @@ impl Renewed {
 
     async fn end_at(&self, client: Client) -> Result<(), EtcdError> {
         match self {
-            Self::Lease(Lease { id: 0, .. }) => Ok(()),
-            Self::Lease(lease) => client.lease_client().revoke(lease.id).await.map(drop),
+            Self::Lease(lease) | Self::LeaderKey(LeaderKey { lease, .. }) => match lease.id {
+                0 => Ok(()),
+                id => client.lease_client().revoke(id).await.map(drop),
+            },
             Self::Key(Key { key, owner, .. }) => {
                 let is_own = Compare::value(key.as_str(), CompareOp::Equal, owner.as_str());
                 let delete = Txn::new().when([is_own]).and_then([TxnOp::delete(key.as_str(), None)]);
@@ -108,7 +116,7 @@ impl Renewed {
 
 /// A lease of etcd, which is renewed over an open stream to one member.
 pub(super) struct Lease {
-    members: Failover<Client>,
+    pub(super) members: Failover<Client>,
     ttl_s: u32,
     /// Its id; 0 without one.
     id: i64,
@@ -138,22 +146,42 @@ impl Lease {
         }
     }
 
+    /// Replaces it by a new lease from the current member.
+    pub(super) async fn grant_once(&mut self) -> Result<(), EtcdError> {
+        self.abandon();
+        self.id = self.members.client().await.lease_client().grant(self.ttl_s.into(), None).await?.id();
+        Ok(())
+    }
+
+    /// Closes the stream, on which the response to a cancelled renewal may still arrive.
+    pub(super) fn abandon(&mut self) {
+        self.stream = None;
+    }
+
     async fn renew(&mut self) -> bool {
+        loop {
+            let result = self.renew_once().await;
+            self.members.observe(result.as_ref().err());
+            if let Ok(is_there) = result {
+                return is_there;
+            }
+            self.abandon();
+            self.members.turn_to_next();
+            tokio::time::sleep(RETRY).await;
+        }
+    }
+
+    /// Renews it through the current member, and returns whether it still exists.
+    pub(super) async fn renew_once(&mut self) -> Result<bool, EtcdError> {
         loop {
             let was_open = self.stream.is_some();
             let result = self.ask().await;
             // The token expired while the stream was open. The member is healthy, and a new stream logs in again.
             if was_open && matches!(&result, Err(EtcdError::GRpcStatus(status)) if is_stale_token(status)) {
-                self.stream = None;
+                self.abandon();
                 continue;
             }
-            self.members.observe(result.as_ref().err());
-            if let Ok(is_there) = result {
-                return is_there;
-            }
-            self.stream = None;
-            self.members.turn_to_next();
-            tokio::time::sleep(RETRY).await;
+            return result;
         }
     }
 
@@ -164,7 +192,7 @@ impl Lease {
             return Ok(answers.message().await?.ok_or_else(closed)?.ttl() > 0);
         }
         // Opening a stream renews the lease too.
-        match self.members.client().lease_client().keep_alive(self.id).await {
+        match self.members.client().await.lease_client().keep_alive(self.id).await {
             Ok(stream) => self.stream = Some(stream),
             Err(EtcdError::LeaseKeepAliveError(_)) => return Ok(false),
             Err(error) => return Err(error),
@@ -229,7 +257,7 @@ impl Key {
 
     /// Returns the revision of the key's last change, 0 where it is absent, and whether this client has it.
     async fn look(&mut self) -> Result<(i64, bool), String> {
-        let mut client = self.members.client().kv_client();
+        let mut client = self.members.client().await.kv_client();
         let answer = self.members.request(self.timeout, client.get(self.key.as_str(), None)).await?;
         let found = answer.kvs().first();
         Ok(found.map_or((0, false), |found| (found.mod_revision(), found.value() == self.owner.as_bytes())))
@@ -237,7 +265,7 @@ impl Key {
 
     /// Updates the key; returns false if it belongs to another client.
     async fn update(&mut self) -> Result<bool, String> {
-        let mut client = self.members.client().kv_client();
+        let mut client = self.members.client().await.kv_client();
         loop {
             let key = self.key.as_str();
             let txn = Txn::new()

@@ -33,7 +33,7 @@ impl Workload for Arc<Requests> {
         let requests = Arc::new(Requests {
             spec: spec.clone(),
             draws: setup.draws.clone(),
-            clients: Clients::of(setup.cluster, spec).await?,
+            clients: Clients::new(setup.cluster, setup.spec).await?,
             seen: KnownRevisions::new(spec),
             writes: setup.writes.clone(),
             route: setup.route.clone(),
@@ -79,6 +79,10 @@ impl RunningRequests {
     pub(super) fn due(&self, worker: i32, intended_ns: i64) -> Due {
         let op_id = self.context.next_op_id();
         let number = self.next_number.fetch_add(1, Ordering::Relaxed);
-        Due { op_id, number, worker, intended_ns, endpoint: self.requests.route.endpoint(number) }
+        let endpoint = match self.requests.clients.balancer(number) {
+            Some(balancer) => balancer.next_member(),
+            None => self.requests.route.endpoint(number),
+        };
+        Due { op_id, number, worker, intended_ns, endpoint }
     }
 }

@@ -1,6 +1,6 @@
 //! Chooses the member for each operation. The choice changes results several-fold, so it is explicit: each member has
 //! its own channel, and only [`super::attempts`] sends an operation to another one. The client library's balancer would choose
-//! at random and hide the member.
+//! at random and hide the member; `--attach balanced` uses [`crate::transport::balancer`] in place of the route.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
@@ -24,7 +24,7 @@ impl Route {
         let mut members = 0..names.len();
         let follower = target::follower(names.len(), leader);
         let member = match attachment {
-            Attachment::RoundRobin => return Self::RoundRobin(names.len()),
+            Attachment::RoundRobin | Attachment::Balanced => return Self::RoundRobin(names.len()),
             Attachment::Leader => Some(leader),
             Attachment::Target if targets.contains(&follower) => Some(follower),
             Attachment::Target => targets.first().copied(),

@@ -1,4 +1,5 @@
-//! Lets clients watch all keys of the workload, each through one member, and after an error through the next one. Every event
+//! Lets clients watch all keys of the workload, each through one member, and after an error through the one that its
+//! [`super::failover::Policy`] chooses. Every event
 //! that reaches a watcher has a row. Its response time counts from when the first client knew of the write, its service time
 //! from when the write was acknowledged, or from the event if that came first.
 
@@ -11,10 +12,12 @@ use etcd_client::{Client, Error as EtcdError, WatchOptions, WatchResponse};
 use futures_util::future::{LocalBoxFuture, join_all};
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
+use run_folder::spec::WatchKind;
 use tonic::Status;
 use tracing::trace;
 
 use super::client::responder;
+use super::connections::ClientKind;
 use super::failover::Failover;
 use super::final_state::revision;
 use super::operation_generator::OperationGenerator;
@@ -41,7 +44,12 @@ impl Workload for Watchers {
         }
         let revision = revision(setup.spec, setup.cluster).await?;
         let revision = revision.ok_or_else(|| Error::run("--watchers: no member says which revision is the newest"))?;
-        let watchers = (0..).zip(setup.pool.take(setup.spec.workload.watchers)).map(|(number, members)| Watcher {
+        let kind = match setup.spec.workload.watch_kind {
+            WatchKind::Etcd => ClientKind::Plain,
+            WatchKind::Kubernetes => ClientKind::ApiServerWatch,
+        };
+        let clients = setup.pool.take(setup.spec.workload.watchers, kind).await?;
+        let watchers = (0..).zip(clients).map(|(number, members)| Watcher {
             number,
             members,
             revision,
@@ -184,7 +192,7 @@ impl Watcher {
     async fn watch_one(&mut self, context: &Context) -> std::result::Result<(), EtcdError> {
         let options = WatchOptions::new().with_range(self.draws.end()).with_start_revision(self.revision + 1);
         // After a pause, all that was missed comes in one message.
-        let mut client = self.members.client().watch_client().max_decoding_message_size(usize::MAX);
+        let mut client = self.members.client().await.watch_client().max_decoding_message_size(usize::MAX);
         let mut watched = client.watch(self.draws.key(0), Some(options)).await?;
         while let Some(message) = watched.message().await? {
             // This is how etcd denies a watch.

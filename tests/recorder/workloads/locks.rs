@@ -88,10 +88,28 @@ fn a_lock_of_kubernetes_goes_to_the_next_when_it_has_not_changed_for_its_time() 
 }
 
 #[test]
+fn patroni_creates_its_key_again_when_only_the_lease_was_lost() {
+    let (home, recorded, _) = record("patroni ttl=20s renew=1s give-up=9s", 1, |endpoint| {
+        let leader_key = || {
+            let json = etcdctl(endpoint, &format!("get {LOCK}/leader --write-out json")).expect_code(0).stdout;
+            serde_json::from_str::<serde_json::Value>(&json).unwrap()["kvs"][0].clone()
+        };
+        let before = leader_key();
+        etcdctl(endpoint, &format!("lease revoke {:x}", before["lease"].as_i64().unwrap())).expect_code(0);
+        wait_until("the key is back", Duration::from_secs(8), || !leader_key().is_null());
+        let after = leader_key();
+        assert_eq!(after["value"], before["value"]);
+        assert_ne!(after["lease"], before["lease"]);
+    });
+    assert_eq!(changes(&recorded).0, [0; 0], "the primary did not step down");
+    assert_eq!(lock_check(&home), "held");
+}
+
+#[test]
 fn locks_that_make_no_sense_are_refused() {
     let home = Home::new();
     for (lock, problem) in [
-        ("zookeeper", "neither etcd nor kubernetes"),
+        ("zookeeper", "none of etcd, kubernetes and patroni"),
         ("etcd ttl=1500ms", "whole seconds"),
         ("etcd ttl=3s renew=3s", "shorter than its ttl"),
         ("kubernetes give-up=15s", "shorter than ttl"),

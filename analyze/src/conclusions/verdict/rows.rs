@@ -209,6 +209,7 @@ fn circumstances(group: &[&RunContext], has_effects: bool) -> Vec<(&'static str,
         ));
     }
     lines.extend(clients(group).map(|clients| ("setup", clients)));
+    lines.extend(first.imitation_caveat.map(|caveat| ("imitation", caveat.to_owned())));
     lines
 }
 

@@ -128,6 +128,7 @@ fn grid<'a>(heading: String, cells: &[&'a Placed]) -> Grid<'a> {
         Attachment::Leader => 2,
         Attachment::Member(_) => 3,
         Attachment::RoundRobin => 4,
+        Attachment::Balanced => 5,
     };
     let mut attachments = distinct(cells.iter().map(|cell| &cell.attachment));
     attachments.sort_by_key(|attachment| order(attachment));

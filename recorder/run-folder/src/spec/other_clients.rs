@@ -39,14 +39,43 @@ impl LeaseKind {
 pub struct LockSpec {
     /// Number of candidates.
     pub candidates: u32,
-    /// What the one with the lock renews.
-    pub kind: LeaseKind,
+    /// How they compete for it.
+    pub kind: LockKind,
     /// Time after which a lock that is not renewed goes to another candidate, in seconds.
     pub ttl_s: u32,
     /// Time from one renewal to the next.
     pub renew_ms: u64,
     /// Time after which the holder gives the lock up, counted from the renewal that gets no answer.
     pub give_up_ms: u64,
+}
+
+/// The protocol of a lock.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum LockKind {
+    /// A lease and a key for each candidate, as in etcd's Go package `concurrency`
+    Etcd,
+    /// One key that the holder updates, as in client-go
+    Kubernetes,
+    /// One key on the holder's lease, as in Patroni
+    Patroni,
+}
+
+/// How a watcher reacts to its member's problems.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "snake_case")]
+pub enum WatchKind {
+    /// Moves to the next member after an error
+    #[default]
+    Etcd,
+    /// As an API server: requires a leader, and stays with its member unless --attach is balanced
+    Kubernetes,
+}
+
+impl WatchKind {
+    pub(super) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// What clients do when an answer takes too long.

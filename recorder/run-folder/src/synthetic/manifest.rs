@@ -7,7 +7,7 @@ use super::stream::{DEADLINE_NS, KEYS, MEMBERS};
 use crate::manifest::{Clock, Cluster, Generator, Host, Leaders, Manifest, Member, Rows, Status};
 use crate::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, Direction, EtcdSpec, FaultSpec, KeyDistribution, Mix, Pacing, Peer,
-    RunSpec, Scope, Target, WorkloadSpec,
+    RunSpec, Scope, Target, WatchKind, WorkloadSpec,
 };
 
 /// Index of the leader in every synthetic run.
@@ -87,9 +87,11 @@ fn spec(run: &Shape) -> RunSpec {
             attachment: Attachment::RoundRobin,
             client_at: ClientPlace::Own,
             keepalive_ms: None,
+            keepalive_timeout_ms: None,
             leases: None,
             lock: None,
             watchers: 0,
+            watch_kind: WatchKind::Etcd,
             on_timeout: None,
         },
         fault: run.fault.map(|fault| FaultSpec {

@@ -29,6 +29,12 @@ fn recorded_names_are_stable() {
     assert_eq!(join([Peer::Leader, Peer::OtherFollower, Peer::Member("M_1".into())]), "leader other-follower M_1");
     let places = [ClientPlace::Auto, ClientPlace::Own, ClientPlace::Host, ClientPlace::Target];
     assert_eq!(join(places), "auto own host target");
-    let attachments = [Attachment::RoundRobin, Attachment::Leader, Attachment::Target, Attachment::HealthyFollower];
-    assert_eq!(join(attachments), "round-robin leader target healthy-follower");
+    let attachments = [
+        Attachment::RoundRobin,
+        Attachment::Balanced,
+        Attachment::Leader,
+        Attachment::Target,
+        Attachment::HealthyFollower,
+    ];
+    assert_eq!(join(attachments), "round-robin balanced leader target healthy-follower");
 }
