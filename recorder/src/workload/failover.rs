@@ -86,6 +86,11 @@ impl<C: Clone> Failover<C> {
             error.filter(|error| matches!(error, EtcdError::GRpcStatus(status) if is_denial(status))).map(reason);
     }
 
+    /// Whether the last request was denied.
+    pub(super) fn is_denied(&self) -> bool {
+        self.denial.is_some()
+    }
+
     /// Fails if the last request was denied: what the client of `option` then loses must not count against the cluster.
     pub(super) fn check_access(&self, option: &str) -> error::Result<()> {
         let Some(denial) = &self.denial else { return Ok(()) };

@@ -105,8 +105,10 @@ impl LeaderKey {
             if let Some(claim) = self.finish_attempt(result, &mut attempts).await {
                 return claim;
             }
-            // The cause may be that the lease has expired meanwhile.
-            self.refresh_lease().await;
+            // The cause may be that the lease has expired meanwhile. A renewal must not hide a denial.
+            if !self.lease.members.is_denied() {
+                self.refresh_lease().await;
+            }
         }
     }
 

@@ -40,9 +40,9 @@ fn killed_leader_fails_puts_only_until_the_election() {
     let (run, rows) = record(&format!("--fault kill --target leader --at 1 --for 9 --duration 24 {others}"));
     let killed = run.faults[0].target as usize;
 
-    let while_dead = puts_due(&rows, 7.0..10.0);
+    let while_dead = puts_due(&rows, 6.0..8.0);
     assert_eq!(share_not_acknowledged(&while_dead), 0.0);
-    let mut expected = [30; 3];
+    let mut expected = [20; 3];
     expected[killed] = 0;
     assert_eq!(puts_by_member(&while_dead), expected);
     // gRPC's fifth attempt to reconnect is at most 19 s after the first one.

@@ -70,7 +70,7 @@ pub(super) fn flags() -> Result<Vec<String>> {
     Ok(state.map_or_else(Vec::new, |state| state.flags))
 }
 
-/// Ends the sandbox and the programs that `exec` started in it, and waits until all are gone; `None` when there was none.
+/// Ends the sandbox and the programs in its networks, and waits until all are gone; `None` when there was none.
 pub(super) fn down() -> Result<Option<()>> {
     let mut done = "ended the sandbox".to_owned();
     let mut networks = Networks::default();
