@@ -1,6 +1,6 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
-use end_to_end::recorded::{FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, NOTEBOOKS, Recorded};
+use end_to_end::recorded::{FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, NOTEBOOKS, Recorded};
 use end_to_end::{Workplace, run};
 use serde_json::Value;
 
@@ -92,6 +92,7 @@ fn every_format_has_a_fixture_whose_manifest_is_read_without_loss() {
         (FORMAT_4, "held"),
         (FORMAT_5, "hosts"),
         (FORMAT_6, "balanced"),
+        (FORMAT_7, "stacked"),
     ];
     assert_eq!(fixtures.len() as u32, run_folder::FORMAT_VERSION);
     for (version, (bundle, label)) in (1..).zip(fixtures) {
@@ -124,4 +125,18 @@ fn a_recording_of_format_6_opens_whole() {
     assert_eq!(place.table("verdict")[0]["leader_changes"], 0);
     let checks = run(&mut place.analyze("check --format csv")).expect_code(5).stdout;
     assert!(checks.lines().any(|line| line.contains(",row_fields,") && line.contains(",held,")), "{checks}");
+}
+
+#[test]
+fn a_recording_of_format_7_opens_whole() {
+    let place = Workplace::with_runs(FORMAT_7, &["stacked"]);
+    let mut query = place.analyze("query --format csv");
+    let kinds = run(query.arg("select kind, count(*) as rows from app group by kind order by kind"));
+    assert_eq!(kinds.expect_code(0).stdout, "kind,rows\nactive,2\nexit,1\ninactive,1\nprobe,208\nrestart,1\n");
+    let verdict = &place.table("verdict")[0];
+    assert!(
+        verdict["sentence"].as_str().is_some_and(|text| text.contains("kube-controller-manager exited")),
+        "{verdict}"
+    );
+    run(&mut place.analyze("check")).expect_code(0);
 }

@@ -182,6 +182,7 @@ mod tests {
             watchers: 0,
             watch_kind: WatchKind::Etcd,
             on_timeout: None,
+            app: None,
         }
     }
 

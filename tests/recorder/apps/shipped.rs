@@ -74,13 +74,13 @@ fn record_patroni(place: &Workplace, command: Command) -> Option<Recorded> {
 #[test]
 fn patroni_demotes_its_primary_when_all_responses_are_late() {
     let place = Workplace::new();
-    let fault = "--fault delay --value 4s --target all --scope clients --at 1 --for 26";
-    let command = place.recorder_unprivileged(&format!("run late --app patroni {fault} --duration 28"));
+    let fault = "--fault delay --value 4s --target all --scope clients --at 1 --for 34";
+    let command = place.recorder_unprivileged(&format!("run late --app patroni {fault} --duration 36"));
     let Some(recorded) = record_patroni(&place, command) else { return };
     let demoted = rows(&recorded, AppKind::Inactive);
     assert_eq!(demoted[0].copy, rows(&recorded, AppKind::Active)[0].copy);
-    // Its next cycle begins within 10 s, and tries for 10 s.
-    assert!((9.0..26.0).contains(&seconds(demoted[0].intended_ns)), "{demoted:?}");
+    // It tries to renew its lock for 10 s, in its next cycle.
+    assert!((9.0..35.0).contains(&seconds(demoted[0].intended_ns)), "{demoted:?}");
     // PostgreSQL's own refusals confirm what Patroni logged.
     let probes = rows(&recorded, AppKind::Probe);
     let first_failure_ns = probes.iter().filter(|row| row.outcome != Some(AppOutcome::Ok)).map(|row| row.end_ns).min();

@@ -32,6 +32,8 @@ pub const FORMAT_5: &str = "tests/fixtures/format5.tar.zst";
 
 /// A run of the sixth version, through a grpc-proxy in front of three members.
 pub const FORMAT_6: &str = "tests/fixtures/format6.tar.zst";
+/// A run of stacked Kubernetes whose controller manager exits, in format 7.
+pub const FORMAT_7: &str = "tests/fixtures/format7.tar.zst";
 
 impl Workplace {
     /// A new one whose results are the runs with these labels in a bundle of this repository, and its sweeps.

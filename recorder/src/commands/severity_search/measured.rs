@@ -43,6 +43,8 @@ impl Measured {
             SearchTarget::Throughput { .. } => during_per_s / before_per_s,
             SearchTarget::App(harm) => {
                 let app = AppSummary::read(folder, &manifest, run.phases)?;
+                // An application without an active copy before the fault says nothing about the fault.
+                let app = app.filter(|app| app.totals(Phase::Before).inactive_ns.unwrap_or(0) == 0);
                 let happened = app.and_then(|app| harm.happened(&app.since_fault(), &app.totals(Phase::During)));
                 let unknown = || Error::run(format!("{}: the run does not show whether {harm}", folder.name()));
                 f64::from(happened.ok_or_else(unknown)?)
