@@ -186,7 +186,7 @@ fn the_readme_leads_to_every_page_through_the_index() {
     let (links, _) = links_and_anchors(&index);
     let missing: Vec<PathBuf> = files(docs.clone())
         .into_iter()
-        .filter(|path| *path != index && !path.starts_with(docs.join("pictures")))
+        .filter(|path| *path != index && path.extension().is_some_and(|extension| extension == "md"))
         .filter(|path| !links.iter().any(|link| docs.join(link) == *path))
         .collect();
     assert!(missing.is_empty(), "{missing:?}");

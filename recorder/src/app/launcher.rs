@@ -95,9 +95,7 @@ impl Launcher {
         let dir = std::path::absolute(&dir).map_err(failed)?;
         let mut credentials = cluster.client.sockets().access().credentials();
         if let Some(authority) = cluster.platform.authority() {
-            let path = dir.join("etcd-ca.pem");
-            std::fs::write(&path, authority).map_err(failed)?;
-            credentials.cacert = Some(path);
+            credentials.cacert = Some(authority);
             credentials.insecure_skip_tls_verify = false;
         }
         let placeholders = Placeholders::new(cluster, &credentials, &dir);

@@ -1,7 +1,7 @@
 //! Runs members as processes in the sandbox.
 
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -37,7 +37,6 @@ const PEER_PORT_POLL: Duration = Duration::from_millis(5);
 struct Local {
     network: Network,
     access: Access,
-    authority: Option<Authority>,
     processes: MemberProcesses,
     data: DataDir,
 }
@@ -76,7 +75,7 @@ impl Local {
         let network = Network::build(programs.len() as u8)?;
         let access = access(programs, &network)?;
         let has_tls = programs.iter().any(|program| etcd_flags::is_set(program.flags(), etcd_flags::TLS));
-        let authority = has_tls.then(Authority::generate).transpose()?;
+        let authority = has_tls.then(|| Authority::generate(data.path())).transpose()?;
         let addresses: Vec<_> = network.members.iter().map(|host| host.address).collect();
         let mut processes = Vec::new();
         let mut members = Vec::new();
@@ -100,7 +99,7 @@ impl Local {
             }
             members.push(member);
         }
-        Ok((Self { network, access, authority, processes: MemberProcesses::new(processes), data }, members))
+        Ok((Self { network, access, processes: MemberProcesses::new(processes), data }, members))
     }
 
     fn client_at(&self, host: &Host) -> Result<NetworkLocation> {
@@ -157,8 +156,8 @@ impl Platform for Local {
         self.client_at(&self.network.members[member]).map(Some)
     }
 
-    fn authority(&self) -> Option<String> {
-        self.authority.as_ref().map(Authority::certificate)
+    fn authority(&self) -> Option<PathBuf> {
+        Authority::certificate_file(self.data.path())
     }
 
     fn child_processes(&self) -> Option<&MemberProcesses> {

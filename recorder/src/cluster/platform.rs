@@ -84,8 +84,8 @@ pub trait Platform: Debug + Send + Sync {
         None
     }
 
-    /// Returns the certificate, as PEM, of the authority that the recorder created for the members.
-    fn authority(&self) -> Option<String> {
+    /// Returns the certificate file of the authority that the recorder created for the members.
+    fn authority(&self) -> Option<PathBuf> {
         None
     }
 

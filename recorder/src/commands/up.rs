@@ -106,6 +106,8 @@ struct Reached {
     endpoints: Vec<String>,
     /// The members' flags, if the recorder started them.
     flags: Option<Vec<String>>,
+    /// The certificate file of their authority, if the recorder created one.
+    authority: Option<std::path::PathBuf>,
 }
 
 /// Replaces this process by a program in the running cluster's network; returns an exit code only if that fails. Must
@@ -113,10 +115,11 @@ struct Reached {
 pub fn exec(typed: &ExecCommand) -> Result<u8> {
     let sandbox = || {
         let flags = sandbox::flags()?;
-        Ok(sandbox::enter(&typed.at)?.map(|endpoints| Reached { endpoints, flags: Some(flags) }))
+        let authority = sandbox::authority()?;
+        Ok(sandbox::enter(&typed.at)?.map(|endpoints| Reached { endpoints, flags: Some(flags), authority }))
     };
     let found = find(typed.cluster, sandbox, || containers::endpoints(&typed.at))?;
-    let Reached { endpoints, flags } = found.ok_or_else(nothing_up)?;
+    let Reached { endpoints, flags, authority } = found.ok_or_else(nothing_up)?;
     let (program, arguments) = typed.program.split_first().expect("clap asks for one");
     let mut command = Command::new(program);
     command.args(arguments).env("ETCDCTL_API", "3");
@@ -128,6 +131,7 @@ pub fn exec(typed: &ExecCommand) -> Result<u8> {
         None => drop(command.envs(access::variables())),
     }
     let access = flags.iter().flat_map(|flags| options_of_etcdctl(flags));
+    let access = access.chain(authority.map(|file| ("--cacert", file.display().to_string())));
     for (option, value) in [("--endpoints", endpoints.join(","))].into_iter().chain(access) {
         let variable = format!("ETCDCTL_{}", option.trim_start_matches('-').to_uppercase().replace('-', "_"));
         // etcdctl refuses to run with both the option and the variable.

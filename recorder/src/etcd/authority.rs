@@ -4,11 +4,14 @@
 
 use std::io;
 use std::net::Ipv4Addr;
-use std::path::Path;
+use std::os::unix::fs::DirBuilderExt;
+use std::path::{Path, PathBuf};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, KeyUsagePurpose};
 
 use crate::system::error::{Error, Result};
+
+const CERTIFICATE_FILE: &str = "ca.pem";
 
 /// An authority whose key exists only in memory.
 #[derive(Debug)]
@@ -22,17 +25,21 @@ pub(crate) struct MemberCertificate {
 }
 
 impl Authority {
-    pub(crate) fn generate() -> Result<Self> {
+    /// Generates an authority, and writes its certificate into the cluster's data folder.
+    pub(crate) fn generate(data: &Path) -> Result<Self> {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, "Laggard sandbox");
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-        KeyPair::generate().and_then(|key| CertifiedIssuer::self_signed(params, key)).map(Self).map_err(failed)
+        let issuer = KeyPair::generate().and_then(|key| CertifiedIssuer::self_signed(params, key)).map_err(failed)?;
+        let path = data.join(CERTIFICATE_FILE);
+        std::fs::write(&path, issuer.pem()).map_err(run_folder::Error::io(&path, "cannot be written"))?;
+        Ok(Self(issuer))
     }
 
-    /// Returns the authority's certificate as PEM.
-    pub(crate) fn certificate(&self) -> String {
-        self.0.pem()
+    /// Returns the file with the authority's certificate, if the cluster with this data folder has one.
+    pub(crate) fn certificate_file(data: &Path) -> Option<PathBuf> {
+        data.join(CERTIFICATE_FILE).canonicalize().ok()
     }
 
     /// Issues the certificate of the member at `address`.
@@ -51,7 +58,6 @@ impl Authority {
 impl MemberCertificate {
     /// Writes the files where etcd looks for them.
     pub(super) fn install(&self, data_dir: &Path) -> io::Result<()> {
-        use std::os::unix::fs::DirBuilderExt;
         let folder = data_dir.join("fixtures/client");
         std::fs::DirBuilder::new().recursive(true).mode(0o700).create(&folder)?;
         std::fs::write(folder.join("cert.pem"), &self.certificate)?;

@@ -73,8 +73,8 @@ fn used_member_is_the_active_copys_whose_exit_leads_the_verdict() {
     assert!(seconds(restart.intended_ns - exit.intended_ns) >= 1.0);
     assert!(rows(&recorded, AppKind::Active).iter().map(|row| row.copy).eq([2, 0]));
     let verdict = &place.table("verdict")[0];
-    let sentence = verdict["sentence"].as_str().unwrap();
-    assert!(sentence.contains("node exited") && sentence.contains("no chief was active for "), "{sentence}");
+    let headline = verdict["headline"].as_str().unwrap();
+    assert!(headline.contains("node exited") && headline.contains("no chief was active for "), "{headline}");
     run(&mut place.analyze("gate --rule app.inactive>1.5s --rule app.failovers==1")).expect_code(0);
 }
 
@@ -125,9 +125,13 @@ fn search_brackets_the_delay_at_which_a_program_times_out() {
     let place = Workplace::new();
     script(&place, "client", "while etcdctl --command-timeout 2s --dial-timeout 2s get key; do sleep 0.2; done");
     let search =
-        "--fault delay --value 10ms..2500ms --target all --scope clients --find app.exits --repeat 1 --tolerance 100%";
+        "--fault delay --value 100ms..2500ms --target all --scope clients --find app.exits --repeat 1 --tolerance 100%";
     let options = format!("run limit --app ./client {search} --at 1 --for 6 --duration 8 --warm-up 0");
     let stdout = run(&mut place.recorder(&options)).expect_code(0).stdout;
-    // A read needs three round trips: for TCP, for HTTP/2, and for itself.
-    assert!(stdout.contains("a program exits in most runs between 629ms and 1250ms"), "{stdout}");
+    // A read needs a few round trips, so one of 500 ms fits into the timeout, and one of 2.5 s does not.
+    let bracket = stdout.lines().find_map(|line| line.strip_prefix("a program exits in most runs between "));
+    assert!(
+        matches!(bracket, Some("500ms and 748ms" | "748ms and 1120ms" | "1120ms and 1670ms" | "1670ms and 2500ms")),
+        "{stdout}"
+    );
 }

@@ -83,8 +83,10 @@ fn patroni_demotes_its_primary_when_all_responses_are_late() {
     assert!((9.0..35.0).contains(&seconds(demoted[0].intended_ns)), "{demoted:?}");
     // PostgreSQL's own refusals confirm what Patroni logged.
     let probes = rows(&recorded, AppKind::Probe);
-    let first_failure_ns = probes.iter().filter(|row| row.outcome != Some(AppOutcome::Ok)).map(|row| row.end_ns).min();
-    assert!(seconds(first_failure_ns.unwrap() - demoted[0].intended_ns).abs() < 4.0, "{first_failure_ns:?}");
+    let failed: Vec<_> = probes.iter().filter(|row| row.outcome != Some(AppOutcome::Ok)).collect();
+    let demoted_s = seconds(demoted[0].intended_ns);
+    assert!(failed.iter().all(|row| seconds(row.end_ns) > demoted_s - 1.0), "{demoted_s} s: {failed:?}");
+    assert!(failed.iter().any(|row| seconds(row.intended_ns) < demoted_s + 3.0), "{demoted_s} s: {failed:?}");
 }
 
 #[test]

@@ -189,6 +189,7 @@ fn an_own_cluster_has_certificates_and_users() {
     assert!(finished.stdout.contains("https://") && finished.stderr.contains("--user=root:laggard"), "{finished:?}");
     home.status(0);
     home.recorder("exec -- etcdctl put key value").expect_code(0);
+    home.recorder("exec -- env -u ETCDCTL_INSECURE_SKIP_TLS_VERIFY etcdctl endpoint health").expect_code(0);
     let refused = home.recorder("exec -- etcdctl --user root:wrong get key");
     assert_ne!(refused.code, Some(0), "{refused:?}");
     home.recorder("test").expect_code(0);

@@ -269,7 +269,7 @@ pub(super) fn endpoints(place: &str) -> Result<Option<Reached>> {
                 }
             }
         }
-        Ok(Some(Reached { endpoints, flags: cluster.made_by_us.then_some(cluster.flags) }))
+        Ok(Some(Reached { endpoints, flags: cluster.made_by_us.then_some(cluster.flags), authority: None }))
     })?;
     if endpoints.is_some() && place != "client" {
         return Err(Error::usage(format!("--at {place}: to be inside a container, docker exec -it {place} PROGRAM")));

@@ -24,6 +24,7 @@ use crate::access::Access;
 use crate::cli::up::FaultsAction;
 use crate::discovery::member_status::ClusterStatus;
 use crate::etcd::action::{ForcedKill, MemberAction};
+use crate::etcd::authority::Authority;
 use crate::faults::leftovers;
 use crate::system::error::{Error, Result, all_done};
 use crate::system::etcd_flags::{TLS, scheme};
@@ -62,6 +63,12 @@ pub(super) fn status() -> Result<Option<ClusterStatus>> {
 /// Returns how its members are spoken to, at these addresses.
 pub(super) fn access(addresses: impl Iterator<Item = SocketAddr>) -> Result<Access> {
     Access::to_own(&flags()?, addresses, std::iter::empty())
+}
+
+/// Returns the certificate file of its members' authority, if they have one.
+pub(super) fn authority() -> Result<Option<PathBuf>> {
+    let state = StateFolder::open()?.and_then(|folder| folder.state());
+    Ok(state.and_then(|state| Authority::certificate_file(&state.data)))
 }
 
 /// Returns the flags that the user gave its members.
