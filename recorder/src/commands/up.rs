@@ -8,6 +8,7 @@ pub mod sandbox;
 
 use std::io;
 use std::os::unix::process::CommandExt;
+use std::path::PathBuf;
 use std::process::Command;
 
 use run_folder::spec::Backend;
@@ -107,7 +108,7 @@ struct Reached {
     /// The members' flags, if the recorder started them.
     flags: Option<Vec<String>>,
     /// The certificate file of their authority, if the recorder created one.
-    authority: Option<std::path::PathBuf>,
+    authority: Option<PathBuf>,
 }
 
 /// Replaces this process by a program in the running cluster's network; returns an exit code only if that fails. Must

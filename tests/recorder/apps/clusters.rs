@@ -11,7 +11,12 @@ use super::{log, rows, script};
 
 /// Records an application whose probe writes a key, and returns the seconds that each write took, by when it was due.
 fn record_writes(place: &Workplace, mut command: Command) -> Vec<(i64, f64)> {
-    command.args(["--app", "sleep 600", "--probe", "etcdctl put {prefix}key value"]);
+    command.args([
+        "--app",
+        "sleep 600",
+        "--probe",
+        "etcdctl --dial-timeout 30s --command-timeout 30s put {prefix}key value",
+    ]);
     run(&mut command).expect_code(0);
     let probes = rows(&Recorded::only_one_in(&place.results()), AppKind::Probe);
     assert!(probes.len() >= 2 && probes.iter().all(|row| row.outcome == Some(AppOutcome::Ok)), "{probes:?}");
@@ -55,10 +60,10 @@ fn keys_below_the_prefix_are_removed_from_an_external_cluster() {
 #[test]
 fn application_uses_containers_through_the_fault() {
     let Some(place) = engine::ready() else { return };
-    let fault = "--fault delay --value 300ms --target all --scope clients --direction ingress --at 2 --for 3";
-    let command = place.recorder_beside_engine(&format!("run boxed --cluster docker {fault} --duration 6 --warm-up 0"));
+    let fault = "--fault delay --value 1s --target all --scope clients --direction ingress --at 2 --for 3";
+    let command = place.recorder_beside_engine(&format!("run boxed --cluster docker {fault} --duration 8 --warm-up 0"));
     let writes = record_writes(&place, command);
     let mut during = writes.iter().filter(|(due_ns, _)| (2_100_000_000..3_500_000_000).contains(due_ns)).peekable();
-    assert!(during.peek().is_some() && during.all(|(_, took_s)| *took_s >= 0.3), "{writes:?}");
-    assert!(writes.iter().any(|(_, took_s)| *took_s < 0.3), "{writes:?}");
+    assert!(during.peek().is_some() && during.all(|(_, took_s)| *took_s >= 1.0), "{writes:?}");
+    assert!(writes.iter().any(|(_, took_s)| *took_s < 1.0), "{writes:?}");
 }

@@ -99,5 +99,5 @@ fn patroni_runs_for_the_calling_user_with_tls_and_a_login() {
     let log = super::log(&recorded, &format!("patroni-{primary}.log"));
     let mut selected = log.lines().filter_map(|line| Some(line.split_once("Selected new etcd server ")?.1));
     let target = &recorded.manifest.cluster.members[recorded.manifest.fault_targets[0]];
-    assert_eq!(selected.next(), Some(target.client_url.as_str()), "{log}");
+    assert_eq!(selected.next_back(), Some(target.client_url.as_str()), "{log}");
 }
