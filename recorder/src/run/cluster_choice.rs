@@ -135,17 +135,17 @@ impl Choice {
         for spec in specs.iter_mut().filter(|spec| self.external.is_some() || spec.workload.app.is_some()) {
             external::keep_to_own_keys(&mut spec.workload);
         }
-        if let Some(places) = &self.external {
-            if self.backend == Backend::Endpoints {
-                let found = external::find(places)?;
-                let names = found.members.endpoints.iter().map(|endpoint| endpoint.name.clone()).collect();
-                let named = Self { members: Some(names), ..self.clone() };
-                external::apply(&mut specs, &found)?;
-                return specs.into_iter().try_for_each(|spec| {
-                    named.check_names(spec)?;
-                    spec.faults().try_for_each(|fault| check_partners(fault, spec.cluster.nodes))
-                });
-            }
+        if let Some(places) = &self.external
+            && self.backend == Backend::Endpoints
+        {
+            let found = external::find(places)?;
+            let names = found.members.endpoints.iter().map(|endpoint| endpoint.name.clone()).collect();
+            let named = Self { members: Some(names), ..self.clone() };
+            external::apply(&mut specs, &found)?;
+            return specs.into_iter().try_for_each(|spec| {
+                named.check_names(spec)?;
+                spec.faults().try_for_each(|fault| check_partners(fault, spec.cluster.nodes))
+            });
         }
         let shapes = |spec: &&mut RunSpec| spec.faults().any(|fault| fault.mechanism == Some(Mechanism::Queue));
         // The queue shaper cannot be placed between the host and a container.
