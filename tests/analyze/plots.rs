@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use end_to_end::recorded::{FIXTURE, Recorded};
+use end_to_end::recorded::{FIXTURE, FORMAT_7, Recorded};
 use end_to_end::{Workplace, run, skip};
 use run_folder::operation::Outcome;
 
@@ -17,9 +17,20 @@ fn kinds(place: &Workplace) -> Vec<String> {
 }
 
 #[test]
+fn recorded_application_is_drawn_with_its_gap() {
+    let place = Workplace::with_runs(FORMAT_7, &["stacked"]);
+    let drawn = run(&mut place.analyze("plot --kind app")).expect_code(0);
+    let picture = place.path().join(drawn.stdout.trim());
+    let svg = fs::read_to_string(&picture).expect("the printed path is a file");
+    assert!(svg.contains("6.1 s without an active controller"), "{svg}");
+    is_picture(&picture);
+}
+
+#[test]
 fn recorded_runs_are_drawn_in_every_kind_with_their_data() {
     let place = Workplace::with_runs(FIXTURE, &["baseline", "delay60_mid"]);
-    for kind in kinds(&place) {
+    // These runs have no application.
+    for kind in kinds(&place).into_iter().filter(|kind| !kind.starts_with("app")) {
         let drawn = run(&mut place.analyze(&format!("plot --kind {kind} --with-data"))).expect_code(0);
         let paths: Vec<PathBuf> = drawn.stdout.lines().map(|line| place.path().join(line)).collect();
         let (pictures, data): (Vec<_>, Vec<_>) =

@@ -99,7 +99,7 @@ fn kubernetes_profile_has_the_keepalive_of_an_api_server() {
         ("--profile kubernetes", (Some(30_000), Some(10_000))),
         ("--profile kubernetes --keepalive 0", (None, None)),
     ] {
-        let workload = plan(&format!("recorder run x {options}")).workload;
+        let workload = plan(format!("recorder run x {options}").trim_end()).workload;
         assert_eq!((workload.keepalive_ms, workload.keepalive_timeout_ms), expected, "{options}");
     }
 }
