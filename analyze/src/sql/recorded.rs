@@ -113,7 +113,7 @@ impl Recorded {
         recorded.chain(derived).collect()
     }
 
-    /// The column with the index of a row's member; of an application, which has none, that of the copy.
+    /// The column with the index of a row's member or, in an application's rows, of its copy.
     fn member_index(self) -> &'static str {
         match self {
             Self::Operations => "endpoint",

@@ -36,7 +36,7 @@ table_row! {
         phase: &'static str, "text", "before, during or after; all in a run without a fault";
         requests: Option<u64>, "count", "probes and reported operations; null for programs and events";
         failed: Option<u64>, "count", "those that did not succeed, or were too slow";
-        too_slow: Option<u64>, "count", "those of the failed that succeeded, but later than the application's too-slow";
+        too_slow: Option<u64>, "count", "requests that count as failed only because they took longer than the application's too-slow";
         interrupted: Option<u64>, "count", "those whose outcome is unknown, because the run was stopped";
         failed_share: Option<f64>, "share", "failed by requests";
         p50_ms: Option<f64>, "ms", "median latency of the requests that succeeded, in time or not";
@@ -65,7 +65,7 @@ pub(crate) fn by_label(runs: &[AppRun]) -> PolarsResult<Vec<AppSummaryRow>> {
     Ok(group_items(&Vec::from_iter(runs), &keys)?.iter().flat_map(|repeats| rows(repeats, None)).collect())
 }
 
-/// Returns rows as a frame; those of labels have no columns for a single run.
+/// Returns rows as a frame; rows by label have no columns for a single run.
 pub(crate) fn frame(rows: &[AppSummaryRow], is_by_run: bool) -> PolarsResult<DataFrame> {
     let frame = AppSummaryRow::frame(rows)?;
     Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })

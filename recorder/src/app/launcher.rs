@@ -17,7 +17,7 @@ use run_folder::spec::AppSpec;
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, ChildStdin, Command};
 
-use super::log::printable;
+use super::log::excerpt;
 use super::placeholders::Placeholders;
 use crate::cluster::Cluster;
 use crate::etcd::process::login_user;
@@ -199,7 +199,7 @@ impl PreparedCommand {
             let mut message = Vec::new();
             (&mut stderr).take(ERROR_BYTES_MAX).read_to_end(&mut message).await?;
             tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await?;
-            io::Result::Ok((process.wait().await?, printable(&message)))
+            io::Result::Ok((process.wait().await?, excerpt(&message)))
         };
         match run.await.map_err(|error| error.to_string())? {
             (status, _) if status.success() => Ok(()),

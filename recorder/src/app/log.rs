@@ -40,7 +40,7 @@ pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
 }
 
 /// Returns a program's text without control characters, and shortened.
-pub(super) fn printable(text: &[u8]) -> String {
+pub(super) fn excerpt(text: &[u8]) -> String {
     let text = String::from_utf8_lossy(text);
     text.trim().chars().take(TEXT_CHARS_MAX).map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
@@ -92,8 +92,8 @@ impl ReportedOperation {
         if !(0.0..=OPERATION_AGE_S_MAX).contains(&operation.duration_s) {
             return Err("duration_s is not between 0 and a day".into());
         }
-        let error = operation.error.filter(|error| !error.is_empty()).map(|error| printable(error.as_bytes()));
-        Ok(Self { name: printable(operation.name.as_bytes()), error, ..operation })
+        let error = operation.error.filter(|error| !error.is_empty()).map(|error| excerpt(error.as_bytes()));
+        Ok(Self { name: excerpt(operation.name.as_bytes()), error, ..operation })
     }
 
     pub(super) fn start_unix_ns(&self) -> i64 {
@@ -183,7 +183,7 @@ impl Log {
     /// Returns the last lines, for the end of a message.
     pub(super) fn quote_end(&self) -> String {
         let content = lock(&self.content);
-        let lines = content.last_lines.iter().rev().map(|line| printable(line)).filter(|line| !line.is_empty());
+        let lines = content.last_lines.iter().rev().map(|line| excerpt(line)).filter(|line| !line.is_empty());
         let lines: Vec<String> = lines.take(LINES_QUOTED).collect();
         if lines.is_empty() {
             return format!("; {} printed nothing", self.name);
@@ -278,8 +278,8 @@ mod tests {
         }
 
         #[test]
-        fn printable_text_is_short_and_has_no_control_characters(bytes in prop::collection::vec(any::<u8>(), 0..500)) {
-            let text = printable(&bytes);
+        fn excerpt_is_short_and_has_no_control_characters(bytes in prop::collection::vec(any::<u8>(), 0..500)) {
+            let text = excerpt(&bytes);
             prop_assert!(text.chars().count() <= TEXT_CHARS_MAX && !text.contains(char::is_control));
         }
     }

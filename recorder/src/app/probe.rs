@@ -13,7 +13,7 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 
 use super::launcher::{Launcher, PreparedCommand};
-use super::log::printable;
+use super::log::excerpt;
 use super::reporter::Reporter;
 use crate::access::{Access, Protocol};
 use crate::system::clock::RunClock;
@@ -164,7 +164,7 @@ async fn send_http(request: &Request<Bytes>, addresses: &[SocketAddr], sockets: 
             Err(error) => problem = error.to_string(),
             Ok(stream) => {
                 let response = http::send(stream, request.clone()).await;
-                let status = response.map_err(|error| printable(error.to_string().as_bytes()))?.status();
+                let status = response.map_err(|error| excerpt(error.to_string().as_bytes()))?.status();
                 return if status.as_u16() < 400 { Ok(()) } else { Err(format!("status {}", status.as_u16())) };
             }
         }

@@ -8,7 +8,7 @@ use findings::app::AppTotals;
 use crate::system::error::ValueError;
 use crate::system::units::{Millis, Percent};
 
-/// Harm to an application, from the start of the fault to the end of the run. The names are those of gates.
+/// Harm to an application, from the start of the fault to the end of the run. Gates use the same names.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum AppHarm {
     /// A program exits.
