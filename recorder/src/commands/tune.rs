@@ -190,7 +190,12 @@ impl Tuning<'_> {
             Some(End::Broken(error)) => Err(error),
             _ if held.is_some() => Ok(0),
             Some(End::Failed) => Err(Error::run("several runs at the same timeouts failed, see above")),
-            _ => Ok(exit_code::NOT_ANSWERED),
+            _ => {
+                if self.tried.is_empty() {
+                    terminal::line("no run finished within --budget; see the errors above, or give a longer budget");
+                }
+                Ok(exit_code::NOT_ANSWERED)
+            }
         }
     }
 

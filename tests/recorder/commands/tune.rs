@@ -16,7 +16,7 @@ fn timeouts_are_tried_and_the_analyzer_counts_as_the_recorder_does() {
     // On a busy machine no timeout may hold.
     assert!([Some(0), Some(4)].contains(&found.code), "{}", found.stderr);
     assert_nothing_left(place.path());
-    let answer: serde_json::Value = serde_json::from_str(&found.stdout).expect("JSON");
+    let answer: serde_json::Value = serde_json::from_str(&found.stdout).expect(&found.stderr);
     assert_eq!(answer["recommended"].is_null(), found.code == Some(4), "{answer:#}");
     assert!(answer["network"].as_str().is_some_and(|network| network.contains("ms round trip (")), "{answer:#}");
     let tried = answer["tried"].as_array().expect("a list");
