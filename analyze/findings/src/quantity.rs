@@ -49,7 +49,7 @@ pub enum Quantity {
     WatchLate,
     /// Changes of leader.
     LeaderChanges,
-    /// Time without a leader.
+    /// Time in which no majority reported a leader. Members that respond too late report none, even if they have one.
     Leaderless,
     /// Time from the fault's end until no member was behind the leader.
     CatchUp,
@@ -147,7 +147,7 @@ impl Quantity {
             Self::LockFree => ("lock_free", "lock without a holder", Unit::Ms),
             Self::WatchLate => ("watch_late", "watch delay", Unit::Ms),
             Self::LeaderChanges => ("leader_changes", "leader changes", Unit::Count),
-            Self::Leaderless => ("leaderless", "time without a leader", Unit::Ms),
+            Self::Leaderless => ("leaderless", "no leader reported", Unit::Ms),
             Self::CatchUp => ("member_caught_up", "member catch-up", Unit::Ms),
             Self::Recovery => ("recovery", "client recovery", Unit::Ms),
             Self::Fsync => ("wal_fsync_p99", "fsync p99", Unit::Ms),

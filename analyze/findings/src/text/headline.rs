@@ -153,7 +153,7 @@ fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
             format!("writes reached watchers up to {} late", numbers::value(finding.quantity.unit(), level.range().1))
         }
         Quantity::LeaderChanges => format!("the leader changed {}{runs}", times(events)),
-        Quantity::Leaderless => format!("there was no leader for {}", longest(finding, level)),
+        Quantity::Leaderless => format!("no majority reported a leader for {}", longest(finding, level)),
         Quantity::CatchUp => format!("{member} needed {} to catch up", longest(finding, level)),
         Quantity::Recovery => format!("clients needed {} to recover", longest(finding, level)),
         Quantity::Fsync | Quantity::Commit | Quantity::Lag | Quantity::OtherLinks | Quantity::Steal => return None,

@@ -43,7 +43,8 @@ table_row! {
         baselines: Option<u64>, "count", "baselines that it is compared with; null where it is compared with itself";
         clients: Option<String>, "text", "where the clients were";
         leader_changes: u64;
-        leaderless_s: Option<f64>, "s", "time without a leader in the whole run; of several runs the longest";
+        leaderless_s: Option<f64>, "s",
+            "time in the whole run in which no majority reported a leader in time; of several runs the longest";
         fsync_raised: u64, "count", "runs in which fsync was raised";
         fsync_judged: u64, "count", "runs in which that could be judged";
         recovery: Option<Pooled>;
