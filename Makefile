@@ -28,7 +28,8 @@ TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openss
 	rsvg-convert=librsvg2-bin /usr/lib/python3/dist-packages/pandas=python3-pandas
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync \
-	patroni=patroni /usr/lib/python3/dist-packages/etcd=python3-etcd /usr/share/doc/postgresql=postgresql
+	patroni=patroni /usr/lib/python3/dist-packages/etcd=python3-etcd /usr/share/doc/postgresql=postgresql \
+	prometheus=prometheus
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
 
@@ -38,7 +39,7 @@ NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
 # Folder of the distributed files. Those of other profiles than release-lto are only for tests.
 DIST = $(TARGET)/dist$(if $(filter-out release-lto,$(PROFILE)),-$(PROFILE))
 
-.PHONY: help demo test test-integration test-all test-python test-python-older python-env wheel dist test-dist notebooks needs-python test-netem lint check-packages lint-workflows build images needs-demo needs-etcd needs-test needs-integration needs-images needs-bench-analyze bench-recording bench-client bench-fsync bench-pacing bench-shaper bench-sweep bench-analyze pictures bench-python
+.PHONY: help demo test test-integration test-all test-python test-python-older python-env wheel dist test-dist notebooks needs-python test-netem lint check-packages lint-workflows build images needs-demo needs-etcd needs-test needs-integration needs-images needs-bench-analyze bench-recording bench-client bench-fsync bench-pacing bench-shaper bench-sweep bench-analyze bench-diagnose bench-logs pictures bench-python
 
 help: ## List targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
@@ -178,6 +179,16 @@ bench-sweep: needs-demo ## What goes by between the runs of a sweep (its last li
 	cargo build --release --workspace --bins
 	@set -e; runs=$$(mktemp -d); trap 'rm -rf "$$runs"' EXIT; \
 	$(or $(CARGO_TARGET_DIR),target)/release/recorder sweep tests/fixtures/short-runs.toml --dir "$$runs"
+
+bench-diagnose: SEED = 2
+bench-diagnose: needs-etcd needs-demo build ## Record 60 incidents with known causes and count the right diagnoses (75 minutes, resumable; SEED=3: other incidents)
+	@.ci/need /usr/bin/etcd=etcd-server
+	tests/benches/diagnose --programs $(PROGRAMS) --dir $(TARGET)/incidents --seed $(SEED) --etcd /usr/bin/etcd "$$(command -v etcd)"
+
+bench-logs: ## Time and memory of analyze diagnose on 1 GB of logs, next to jq (PROFILE=release: as it is installed)
+	@.ci/need jq=jq /usr/bin/time=time
+	cargo build --profile $(PROFILE) --workspace --bin analyze
+	tests/benches/logs $(TARGET)/$(PROFILE:dev=debug)/analyze
 
 pictures: needs-demo build ## Record the two sweeps of docs/ (15 minutes) and draw its pictures
 	$(RECORDER) sweep --preset slow-follower --duration 12 --force --dir $(RESULTS)

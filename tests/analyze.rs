@@ -6,6 +6,7 @@ mod bad_runs;
 mod bundle;
 mod conclusions;
 mod detection;
+mod diagnose;
 mod diagrams;
 mod gate;
 mod grouping;

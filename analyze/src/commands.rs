@@ -8,6 +8,7 @@ mod columns;
 mod compare;
 mod delta;
 mod detection;
+mod diagnose;
 mod diagram;
 mod etcd;
 mod evidence;
@@ -48,6 +49,7 @@ pub use columns::describe_columns;
 pub use compare::Compare;
 pub use delta::Delta;
 pub use detection::Detection;
+pub use diagnose::{RenderedDiagnosis, diagnose};
 pub use etcd::Etcd;
 pub use gate::Gate;
 pub use per_run::{Cdf, List, Summary, Throughput};
@@ -90,6 +92,9 @@ pub(crate) enum Command {
     /// Compare two runs or two sets of runs, as after `recorder reproduce RUN`
     #[command(after_help = with_exit_codes(compare::HELP))]
     Compare(compare::CompareArgs),
+    /// Name the member and the cause of a slow cluster, from its logs and metrics
+    #[command(after_help = diagnose::HELP)]
+    Diagnose(diagnose::Diagnose),
     /// Draw runs as SVG and print the file's path
     #[command(after_help = EXIT_CODES)]
     Plot(plot::Plot),
@@ -289,6 +294,7 @@ fn write(command: Command, messages: &mut Messages) -> Result<()> {
             output.write(query.answer(runs, messages)?, messages)
         }
         Command::Compare(compare) => compare.output.write(compare.answer(messages)?, messages),
+        Command::Diagnose(args) => args.write(messages),
         Command::Plot(plot) => plot.write(messages),
         Command::Diagram(asked) => diagram::diagram(&asked, messages),
         Command::Gate(gate) => gate.write(messages),

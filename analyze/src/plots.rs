@@ -9,6 +9,7 @@ mod canvas;
 pub mod cdf;
 pub(crate) mod compare;
 pub(crate) mod delta;
+pub(crate) mod diagnosis;
 pub(crate) mod grouped;
 pub(crate) mod latency;
 pub(crate) mod members;

@@ -7,6 +7,7 @@
 //! Recorded text (labels, commands, warnings) is untrusted: it is escaped where it is written, and invalid characters
 //! are replaced once, over the whole page. The page is well-formed XML too, so that any parser can check it.
 
+pub(crate) mod diagnosis;
 mod figures;
 mod glossary;
 mod methods;

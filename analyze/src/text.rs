@@ -8,6 +8,7 @@ pub mod compare;
 pub mod compare_sets;
 pub mod delta;
 pub(crate) mod detection;
+pub(crate) mod diagnosis;
 mod differences;
 pub(crate) mod etcd;
 pub(crate) mod finding_rows;

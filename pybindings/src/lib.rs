@@ -8,6 +8,7 @@
 //! The stubs of this part are written by hand and checked by stubtest.
 
 mod arguments;
+mod diagnosis;
 mod errors;
 mod pictures;
 mod queries;
@@ -24,6 +25,8 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 #[pymodule]
 mod _core {
+    #[pymodule_export]
+    use crate::diagnosis::diagnose;
     #[pymodule_export]
     use crate::pictures::{Picture, draw, report};
     #[pymodule_export]

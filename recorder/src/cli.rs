@@ -3,6 +3,7 @@
 pub mod aim;
 pub mod bench;
 pub mod cluster_test;
+pub mod collect;
 mod etcd_options;
 pub mod fault;
 mod keys;
@@ -26,6 +27,7 @@ use crate::app::definition::SHIPPED;
 use crate::system::access_options::AccessOptions;
 use bench::BenchCommand;
 use cluster_test::TestCommand;
+use collect::CollectCommand;
 pub use etcd_options::EtcdOptions;
 pub use keys::ETCD_KEYS;
 pub(crate) use places::host_name;
@@ -156,6 +158,9 @@ pub enum Command {
     /// Show a cluster's members, once or live: who leads, who is behind, who does not answer
     #[command(after_help = status::HELP)]
     Status(StatusCommand),
+    /// Save the status and metrics of a cluster, live or from Prometheus, for `analyze diagnose`; changes nothing
+    #[command(after_help = collect::HELP)]
+    Collect(CollectCommand),
     /// Kill a member of the running cluster, as kill -9 does
     #[command(after_help = up::MEMBER_HELP)]
     Kill(MemberCommand),

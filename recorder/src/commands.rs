@@ -4,6 +4,7 @@ pub mod app;
 pub mod bench;
 pub mod client_host;
 pub mod cluster_test;
+pub mod collect;
 pub mod doctor;
 pub mod hosts;
 pub mod random_faults;

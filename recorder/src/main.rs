@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use clap::Parser;
 use recorder::cli::{Cli, Command, HostsCommand};
 use recorder::commands::{
-    self, bench, client_host, cluster_test, doctor, hosts, random_faults, reproduce, severity_search, status, sweep,
-    tune, up,
+    self, bench, client_host, cluster_test, collect, doctor, hosts, random_faults, reproduce, severity_search, status,
+    sweep, tune, up,
 };
 use recorder::etcd::action::MemberAction;
 use recorder::faults::{fault_process, leftovers, seccomp};
@@ -69,6 +69,7 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Hosts(HostsCommand::Clean { hosts }) => hosts::clean(hosts),
         Command::Up(typed) => up::up(typed),
         Command::Status(typed) => status::show(typed),
+        Command::Collect(args) => collect::collect(args),
         Command::Kill(typed) => up::member::execute(MemberAction::Kill, typed),
         Command::Restart(typed) => up::member::execute(MemberAction::Restart, typed),
         Command::Pause(typed) => up::member::execute(MemberAction::Pause, typed),

@@ -36,7 +36,14 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
     };
     manifest::cluster(&mut manifest, &cluster);
 
-    let scenario = Scenario { spec: &planned.spec, cluster: &cluster, folder: &folder, recording: &recording, setting };
+    let scenario = Scenario {
+        spec: &planned.spec,
+        cluster: &cluster,
+        folder: &folder,
+        recording: &recording,
+        setting,
+        keep_raw: planned.places.keep_raw,
+    };
     let result = execute(planned, &scenario, faults, &mut manifest).await;
     let tables = recording.finish();
     output::record_final_state(&planned.spec, &cluster, &folder, &mut manifest, setting.signals.clone()).await;

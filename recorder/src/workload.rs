@@ -1,12 +1,13 @@
 //! Generates the load. Each kind of load is a [`Workload`]: the mix of [`requests`], and concurrently with it clients
 //! that keep [`leases`] alive ([`renewed`]), compete for a lock ([`locks`]) and watch the keys ([`watches`]), each with
-//! dedicated [`connections`].
+//! dedicated [`connections`]. A [`burst`] is load as a fault.
 //!
 //! Before the load, the database may be filled ([`database`]). [`saturation`] detects whether the generator itself was
 //! the limit. After the load, the keys' final values are read ([`final_state`]), and they are removed from external
 //! clusters ([`cleanup`]).
 
 mod attempts;
+pub mod burst;
 pub mod cleanup;
 pub mod client;
 mod closed;

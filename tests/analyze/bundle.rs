@@ -1,6 +1,8 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
-use end_to_end::recorded::{FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, NOTEBOOKS, Recorded};
+use end_to_end::recorded::{
+    FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, NOTEBOOKS, Recorded,
+};
 use end_to_end::{Workplace, run};
 use serde_json::Value;
 
@@ -93,6 +95,7 @@ fn every_format_has_a_fixture_whose_manifest_is_read_without_loss() {
         (FORMAT_5, "hosts"),
         (FORMAT_6, "balanced"),
         (FORMAT_7, "stacked"),
+        (FORMAT_8, "bursts"),
     ];
     assert_eq!(fixtures.len() as u32, run_folder::FORMAT_VERSION);
     for (version, (bundle, label)) in (1..).zip(fixtures) {
@@ -138,5 +141,14 @@ fn a_recording_of_format_7_opens_whole() {
         verdict["sentence"].as_str().is_some_and(|text| text.contains("kube-controller-manager exited")),
         "{verdict}"
     );
+    run(&mut place.analyze("check")).expect_code(0);
+}
+
+#[test]
+fn a_recording_of_format_8_opens_whole() {
+    let place = Workplace::with_runs(FORMAT_8, &["bursts"]);
+    let mut query = place.analyze("query --format csv");
+    let kinds = run(query.arg("select kind, confirmed from faults order by kind"));
+    assert_eq!(kinds.expect_code(0).stdout, "kind,confirmed\nread-burst,true\nwrite-burst,true\n");
     run(&mut place.analyze("check")).expect_code(0);
 }

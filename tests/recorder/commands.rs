@@ -1,6 +1,7 @@
 //! Commands other than `recorder run`.
 
 mod bench;
+mod collect;
 mod find;
 pub(crate) mod parts;
 mod recorder_test;

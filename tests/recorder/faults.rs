@@ -1,5 +1,6 @@
 //! Faults and maintenance: their effects, their evidence and their removal.
 
+mod bursts;
 mod fault_evidence;
 mod fault_kinds;
 mod ipv6;

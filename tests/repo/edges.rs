@@ -52,6 +52,14 @@ fn findings_can_be_shared_by_both_programs() {
 }
 
 #[test]
+fn a_diagnosis_contacts_nothing() {
+    let dependencies = dependencies("diagnosis");
+    for name in ["recorder", "analyze", "polars", "tokio", "hyper"] {
+        assert!(!dependencies.contains(&name.to_owned()), "diagnosis must not depend on {name}");
+    }
+}
+
+#[test]
 fn the_format_needs_little() {
     check("run-folder", &["recorder", "analyze", "polars", "plotters", "tokio", "nix"]);
 }

@@ -1,6 +1,6 @@
 //! Collects what the checks need to know about a run.
 
-use run_folder::spec::{Backend, LeaseKind};
+use run_folder::spec::{Backend, BurstKind, Effect, LeaseKind, Maintenance};
 
 use super::{Subject, counters};
 use crate::load::{Run, RunInfo};
@@ -39,6 +39,12 @@ impl Run {
         let workload = &self.listed.manifest.spec.workload;
         if workload.app.is_some() {
             return Some("the application writes too");
+        }
+        let mut effects = self.listed.manifest.spec.faults().map(|fault| fault.effect);
+        if effects.any(|effect| {
+            matches!(effect, Effect::Maintain { task: Maintenance::Burst { kind: BurstKind::Write, .. } })
+        }) {
+            return Some("the burst writes too");
         }
         let updates = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
         (updates || workload.lock.is_some()).then_some("candidates and leases write too")

@@ -7,10 +7,10 @@ use super::sections::{OF_A_PART, appendix};
 use super::{Report, Section};
 use crate::Result;
 
-const STYLE: &str = include_str!("style.css");
+pub(super) const STYLE: &str = include_str!("style.css");
 
 /// Elements without content are closed, so that the page is well-formed XML too, and any parser can read it.
-const HEAD: &str = "<meta charset=\"utf-8\"/>\
+pub(super) const HEAD: &str = "<meta charset=\"utf-8\"/>\
 <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\"/>\
 <meta name=\"color-scheme\" content=\"light only\"/>";
 
@@ -101,7 +101,7 @@ fn contents(parts: &[Written], last: &[Section], several: bool) -> Markup {
 
 /// Removes characters that HTML or XML does not allow, and those that change the direction of writing: recorded text
 /// could make a line look different from its content.
-fn without_controls(page: &str) -> String {
+pub(super) fn without_controls(page: &str) -> String {
     let is_bad = |c: char| {
         c.is_control() && c != '\n' && c != '\t'
             || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{fffe}'..='\u{ffff}')

@@ -14,7 +14,7 @@ use crate::sweeps::SWEEP;
 const NO_COMMANDS: [&str; 9] =
     ["latency", "phases", "groups", "factors", "operations", "faults", "samples.parquet", "app.parquet", "final_state"];
 /// Commands with `--format` that write no table of their own.
-const NO_TABLES: [&str; 3] = ["plot", "diagram", "query"];
+const NO_TABLES: [&str; 4] = ["diagnose", "plot", "diagram", "query"];
 
 #[test]
 fn tables_have_the_columns_that_are_documented_and_no_others() {

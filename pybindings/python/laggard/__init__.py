@@ -17,6 +17,7 @@ from pathlib import Path
 
 from laggard import _core
 from laggard import errors as errors
+from laggard._diagnosis import Diagnosis, diagnose
 from laggard._plot import Plot
 from laggard._runs import Run, Runs, write_report
 from laggard._runs import open as open
@@ -24,7 +25,7 @@ from laggard._table import Table
 from laggard.errors import LaggardError, LaggardWarning
 
 # Not `open`: `from laggard import *` is not to take the place of the builtin.
-__all__ = ["LaggardError", "LaggardWarning", "Plot", "Run", "Runs", "Table", "columns", "errors", "report"]
+__all__ = ["Diagnosis", "LaggardError", "LaggardWarning", "Plot", "Run", "Runs", "Table", "columns", "diagnose", "errors", "report"]
 
 __version__: str = _core.VERSION
 

@@ -174,6 +174,8 @@ files! {
     app_parquet = "app.parquet";
     /// Folder with the logs of the application's programs.
     app_logs = "app";
+    /// Folder with the members' logs and metrics pages; only with `--keep-raw`.
+    raw = "raw";
     /// Rows of the application that are not in a finished Parquet file yet.
     app_journal = "app.journal";
     /// Operations that are not in a finished Parquet file yet; removed after a clean finish.

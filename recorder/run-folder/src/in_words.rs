@@ -20,7 +20,8 @@ impl Condition {
             [] => return Self::default(),
             [fault] => fault,
             _ => {
-                let is_maintenance = faults.iter().all(|fault| fault.effect.is_maintenance());
+                let is_maintenance =
+                    faults.iter().all(|fault| fault.effect.is_maintenance() && !fault.effect.is_burst());
                 let all = if is_maintenance { "the maintenance lasted" } else { "the faults were in force" };
                 return Self { by_name: all.into(), by_role: all.into() };
             }

@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
 
 pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, Time};
-pub use self::effect::{Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
+pub use self::effect::{BurstKind, Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
 pub use self::other_clients::{LeaseKind, LeaseSpec, LockKind, LockSpec, OnTimeout, TimeoutSpec, WatchKind};
@@ -54,7 +54,9 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if workload.needs_format_7() {
+        if self.faults().any(|fault| fault.effect.is_burst()) {
+            8
+        } else if workload.needs_format_7() {
             7
         } else if self.cluster.backend == Backend::Hosts {
             5

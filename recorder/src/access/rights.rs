@@ -40,6 +40,8 @@ impl Request<'_> {
                 ("compact needs the right to read laggard/, and", " from etcd 3.4.42, 3.5.28 and 3.6.9 on")
             }
             Self::Maintenance(Maintenance::MoveLeader) => ("move-leader", " from etcd 3.4.42, 3.5.28 and 3.6.0 on"),
+            // It uses the keys of the workload, whose rights were checked before the run.
+            Self::Maintenance(Maintenance::Burst { .. }) => return None,
             Self::Maintenance(Maintenance::Defrag) => ("defrag", ""),
             Self::Maintenance(Maintenance::Snapshot) => ("snapshot", ""),
             Self::Maintenance(Maintenance::Restart | Maintenance::Upgrade { .. } | Maintenance::Replace) => {

@@ -129,6 +129,8 @@ impl FaultArgs {
             OptionError::invalid(&follow_leader, "one leader after the other would be hit at once")
         } else if effect == MOVE_LEADER && (has_several_targets || self.target == Target::Leader) {
             OptionError::invalid(&target, format!("{kind} makes its target the leader")).hint("name a follower")
+        } else if effect.is_burst() && has_several_targets {
+            OptionError::invalid(&target, "a burst goes to one member").hint("give one task for each member")
         } else if self.peer.is_some() && has_several_targets {
             OptionError::new(&peer, "names one link").hint(format!("it does not go with {target} {}", self.target))
         } else if self.peer.is_some() && self.scope == Scope::Clients {

@@ -20,6 +20,9 @@ pub struct Places {
     /// Folder that the run folder is made in
     #[arg(long, value_name = "DIR", default_value = DEFAULT_RESULTS_DIR, help_heading = "Output")]
     pub dir: PathBuf,
+    /// Keep the members' logs, and their whole metrics pages every 5 s, in the run's folder raw, for analyze diagnose
+    #[arg(long, help_heading = "Output")]
+    pub keep_raw: bool,
     /// The etcd of a cluster that is made.
     #[command(flatten)]
     pub etcd: EtcdOptions,
@@ -86,6 +89,7 @@ impl Default for Places {
     fn default() -> Self {
         Self {
             dir: DEFAULT_RESULTS_DIR.into(),
+            keep_raw: false,
             etcd: EtcdOptions::default(),
             data_dir: None,
             cluster: ClusterKind::Auto,

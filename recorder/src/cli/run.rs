@@ -75,7 +75,8 @@ options! {
         #[arg(long, value_name = "FAULT", value_delimiter = ';', help_heading = "Fault")]
         pub also: Vec<ExtraFault>,
         /// Maintenance of a member, as in 'defrag target=leader at=10s': defrag, compact, snapshot, move-leader, restart,
-        /// upgrade VERSION or replace, and any of target and at; several by ';' or by repeating the option
+        /// upgrade VERSION or replace, and any of target and at. Or a burst of load, as in 'write-burst 200 at=10s for=10s':
+        /// write-burst or read-burst, with a number of clients. Several by ';' or by repeating the option
         #[arg(long = "do", value_name = "TASK", value_delimiter = ';', help_heading = "Fault")]
         pub tasks: Vec<Task>,
         /// Length of the measurement [default: 30s unless --operations is given; with --app, until 30s after --at and --for]

@@ -56,6 +56,7 @@ impl Cluster {
             Maintenance::Restart => self.restart(member).await,
             Maintenance::Upgrade { to } => self.upgrade(member, &to.to_string()).await,
             Maintenance::Replace => self.replace(member).await.map(Into::into),
+            Maintenance::Burst { .. } => Err(Error::run("a burst is sent by the workload, not by the cluster")),
         }
     }
 

@@ -34,6 +34,7 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
     let was_there = typed.dir.exists();
     let mut places = Places {
         dir: typed.dir.clone(),
+        keep_raw: false,
         etcd: typed.etcd.clone(),
         // A place where the next recorder finds the data if this one is killed.
         data_dir: Some(typed.data_dir.clone().unwrap_or_else(|| typed.dir.clone())),

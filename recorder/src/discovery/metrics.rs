@@ -3,9 +3,11 @@
 mod configured;
 
 use std::error::Error as StdError;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
+use chrono::{DateTime, SecondsFormat, Utc};
 use futures_util::future::join_all;
+use telemetry::metrics::{Metric, samples_with_prefix};
 
 use crate::access::TlsProblem;
 use crate::system::address::Address;
@@ -16,8 +18,6 @@ use crate::transport::sockets::Sockets;
 
 /// Time limit for a page before a run.
 const LOCATE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The start of the line with the member's id.
-const ID_PREFIX: &str = "etcd_server_id{server_id=\"";
 
 /// What to do when metrics cannot be read.
 pub const NEXT_STEP: &str = "name the members' --listen-metrics-urls with --metrics-endpoints";
@@ -43,6 +43,24 @@ pub struct MetricsPage {
     pub member_id: u64,
     /// The page.
     pub text: String,
+}
+
+/// A request for a page, with its time.
+#[derive(Debug)]
+pub struct Attempt {
+    /// The page, or the reason why there is none.
+    pub page: std::result::Result<MetricsPage, String>,
+    time: DateTime<Utc>,
+    duration: Duration,
+}
+
+impl Attempt {
+    /// Returns the text in which it is saved for `analyze diagnose`.
+    pub fn to_text(&self, member: Option<&str>) -> String {
+        let time = self.time.to_rfc3339_opts(SecondsFormat::Millis, true);
+        let scrape = telemetry::metrics::Scrape { time, member: member.map(str::to_owned) };
+        scrape.with_page(self.page.as_ref().ok().map(|page| page.text.as_str()), self.duration.as_secs_f64())
+    }
 }
 
 impl MetricsSource {
@@ -73,6 +91,14 @@ impl MetricsSource {
             Err(_) => Err(format!("no response within {} s", timeout.as_secs())),
         };
         page.map_err(|problem| format!("{}: {problem}", self.address))
+    }
+
+    /// Fetches the page, and notes when and for how long.
+    pub async fn attempt(&self, timeout: Duration) -> Attempt {
+        let time = Utc::now();
+        let started = Instant::now();
+        let page = self.fetch(timeout).await;
+        Attempt { page, time, duration: started.elapsed() }
     }
 
     /// Fetches the page from a member's client address, or else from where its process is configured to serve it.
@@ -117,7 +143,8 @@ pub fn missing_warning(members: &[String], problems: &[&str]) -> String {
     format!("no metrics of {}{reasons}, so their disk and network times are unknown; {NEXT_STEP}", members.join(", "))
 }
 
-fn describe(error: &(dyn StdError + 'static)) -> String {
+/// Returns the cause of a failed HTTP request in few words.
+pub fn describe(error: &(dyn StdError + 'static)) -> String {
     let mut causes = std::iter::successors(Some(error), |&error| error.source());
     match causes.find_map(|cause| cause.downcast_ref::<std::io::Error>()) {
         Some(error) => TlsProblem::from_io(error).map_or_else(|| error.kind().to_string(), |tls| tls.to_string()),
@@ -129,8 +156,8 @@ fn describe(error: &(dyn StdError + 'static)) -> String {
 impl MetricsPage {
     fn parse(body: &[u8]) -> std::result::Result<Self, String> {
         let text = String::from_utf8_lossy(body).into_owned();
-        let ids = text.lines().filter_map(|line| line.strip_prefix(ID_PREFIX)?.split('"').next());
-        match ids.filter_map(|id| u64::from_str_radix(id, 16).ok()).collect::<Vec<_>>()[..] {
+        let ids = samples_with_prefix(&text, Metric::ServerId.name()).filter_map(|sample| sample.label("server_id"));
+        match ids.filter_map(telemetry::parse_id).collect::<Vec<_>>()[..] {
             [member_id] => Ok(Self { member_id, text }),
             [] => Err("the page has no metrics of an etcd member".to_owned()),
             _ => Err("the page mixes the metrics of several members".to_owned()),
@@ -139,8 +166,7 @@ impl MetricsPage {
 
     /// Returns the value of a metric without labels.
     pub fn value(&self, metric: &str) -> Option<f64> {
-        let value = self.text.lines().find_map(|line| line.strip_prefix(metric)?.strip_prefix(' '))?;
-        value.trim().parse().ok().filter(|value: &f64| value.is_finite())
+        samples_with_prefix(&self.text, metric).find(|sample| sample.name == metric).map(|sample| sample.value)
     }
 }
 

@@ -111,8 +111,11 @@ fn check_window(
             return Err(OptionError::invalid(lasting, format!("the fault would end {past_the_end}")));
         }
     }
+    if fault.effect.is_burst() && fault.for_ms.is_none() {
+        return Err(OptionError::new(lasting, "is missing").hint("say how long the burst lasts, as in 10s"));
+    }
     let Some(for_ms) = fault.for_ms else { return Ok(()) };
-    if fault.effect.is_maintenance() {
+    if fault.effect.is_maintenance() && !fault.effect.is_burst() {
         return Err(OptionError::invalid(lasting, "maintenance lasts as long as it takes").hint("leave this out"));
     }
     if for_ms == 0 {

@@ -3,13 +3,14 @@
 
 mod member_logs;
 mod members;
-pub mod metrics_page;
+pub mod raw;
 mod signs;
 
 use std::time::Duration;
 
 use member_logs::MemberLogs;
 use members::MemberSampler;
+use raw::MemberFiles;
 use run_folder::Sample;
 use run_folder::sample::metric;
 use tokio::time::MissedTickBehavior;
@@ -27,12 +28,13 @@ pub struct Samplers {
     tasks: Vec<tokio::task::AbortHandle>,
     members: MemberSampler,
     logs: Option<MemberLogs>,
+    raw: Option<MemberFiles>,
 }
 
 impl Samplers {
-    /// Starts sampling all members and the recorder.
-    pub fn start(cluster: &Cluster, clock: RunClock, sink: &RowSink) -> Self {
-        let members = MemberSampler::new(cluster, clock, sink);
+    /// Starts sampling all members and the recorder. `raw` gets their logs and metrics pages.
+    pub fn start(cluster: &Cluster, clock: RunClock, sink: &RowSink, raw: Option<MemberFiles>) -> Self {
+        let members = MemberSampler::new(cluster, clock, sink, raw.clone());
         let mut tasks = Vec::new();
         for (index, member) in cluster.members.iter().enumerate() {
             tasks.push(member.location.spawn(members.clone().sample_status(index, member.clone())).abort_handle());
@@ -42,7 +44,7 @@ impl Samplers {
             tasks.push(location.spawn(members.clone().sample_metrics(source.clone())).abort_handle());
         }
         tasks.push(tokio::spawn(sample_recorder(clock, sink.clone())).abort_handle());
-        Self { tasks, members, logs: Some(MemberLogs::start(cluster, clock, sink)) }
+        Self { tasks, members, logs: Some(MemberLogs::start(cluster, clock, sink, raw.as_ref())), raw }
     }
 
     /// Stops sampling once everything that the members have logged so far is recorded. Returns what could not be read,
@@ -52,6 +54,7 @@ impl Samplers {
         if let Some(logs) = self.logs.take() {
             warnings.extend(logs.finish().await);
         }
+        warnings.extend(self.raw.iter().flat_map(MemberFiles::problems));
         warnings
     }
 }

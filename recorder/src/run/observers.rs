@@ -15,6 +15,7 @@ use crate::cluster::Cluster;
 use crate::cluster::quota::QuotaWatch;
 use crate::faults::placement;
 use crate::recording::samplers::Samplers;
+use crate::recording::samplers::raw::MemberFiles;
 use crate::recording::{Recording, RowSink};
 use crate::system::clock::RunClock;
 use crate::system::error::{Error, Result};
@@ -42,11 +43,12 @@ impl Observers {
         leader: Option<usize>,
         clock: RunClock,
         sink: &RowSink,
+        raw: Option<MemberFiles>,
         sweep_progress: Option<SweepProgress>,
     ) -> Result<Self> {
         let usage_at_start = Usage::now();
         let probes = Probes::start(cluster, &probed_scopes(spec), &single_links(spec, cluster, leader), clock, sink);
-        let samplers = Samplers::start(cluster, clock, sink);
+        let samplers = Samplers::start(cluster, clock, sink, raw);
         let stall_detector = StallDetector::start(clock)?;
         let phase = watch::Sender::default();
         let progress = Progress::start(spec, clock, sink, phase.subscribe(), sweep_progress);

@@ -131,7 +131,7 @@ pub(super) fn print_totals(folder: &RunFolder) -> Result<()> {
 /// Describes a fault and its window.
 fn fault_in_words(fault: &FaultSpec) -> String {
     let seconds = |ms: u64| format!("{} s", ms as f64 / 1000.0);
-    if fault.effect.is_maintenance() {
+    if fault.effect.is_maintenance() && fault.for_ms.is_none() {
         return format!("{} on {} at {}", fault.in_words(), fault.target, seconds(fault.at_ms));
     }
     let end = match fault.for_ms {

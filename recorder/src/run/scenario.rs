@@ -17,6 +17,7 @@ use crate::app::App;
 use crate::cluster::Cluster;
 use crate::plan;
 use crate::recording::Recording;
+use crate::recording::samplers::raw::MemberFiles;
 use crate::system::clock::{self, RunClock, ms_to_ns};
 use crate::system::error::{Error, Result};
 use crate::system::signals::unless_interrupted;
@@ -33,6 +34,7 @@ pub(super) struct Scenario<'a> {
     pub(super) folder: &'a RunFolder,
     pub(super) recording: &'a Recording,
     pub(super) setting: &'a Setting<'a>,
+    pub(super) keep_raw: bool,
 }
 
 /// The prepared workload, and the members that it uses.
@@ -96,7 +98,9 @@ impl Scenario<'_> {
     }
 
     pub(super) fn start_observers(&self, leader: Option<usize>, clock: RunClock) -> Result<Observers> {
-        Observers::start(self.spec, self.cluster, leader, clock, self.recording.sink(), self.setting.sweep_progress)
+        let Self { spec, cluster, folder, recording, setting, keep_raw } = *self;
+        let raw = keep_raw.then(|| MemberFiles::new(&folder.raw()));
+        Observers::start(spec, cluster, leader, clock, recording.sink(), raw, setting.sweep_progress)
     }
 
     /// Runs the workload concurrently with the faults. At the first trouble it stops both, and waits for them.

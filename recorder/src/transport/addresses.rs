@@ -109,7 +109,8 @@ fn is_quote(c: char) -> bool {
     matches!(c, '"' | '\'' | '“' | '”' | '‘' | '’')
 }
 
-fn parse_endpoint(text: &str, default_port: u16) -> std::result::Result<Endpoint, String> {
+/// Parses one endpoint. The error continues a sentence that begins with its text.
+pub fn parse_endpoint(text: &str, default_port: u16) -> std::result::Result<Endpoint, String> {
     let (rest, is_tls) = match text.split_once(':') {
         Some(("unix", path)) => return parse_socket(path, None),
         Some(("unixs", path)) => return parse_socket(path, Some(true)),

@@ -251,7 +251,7 @@ fn placed(fault: &FaultSpec) -> String {
     };
     let packets = if fault.effect.is_on_packets() { format!(", {traffic}, {way}{peer}") } else { String::new() };
     let window = match (fault.at_ms, fault.for_ms) {
-        (at_ms, _) if fault.effect.is_maintenance() => format!("at {}", duration(at_ms)),
+        (at_ms, None) if fault.effect.is_maintenance() => format!("at {}", duration(at_ms)),
         (0, None) => "all the time".to_owned(),
         (at_ms, None) => format!("from {} on", duration(at_ms)),
         (at_ms, Some(for_ms)) => format!("from {} for {}", duration(at_ms), duration(for_ms)),

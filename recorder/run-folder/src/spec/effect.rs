@@ -56,9 +56,23 @@ pub enum FaultKind {
     Upgrade,
     /// Maintenance: remove the member, and add a new one in its place, which copies the data
     Replace,
+    /// Load: this many further clients send puts to the member, each one after the other
+    WriteBurst,
+    /// Load: this many further clients read up to 32 MiB of keys from the member, again and again
+    ReadBurst,
 }
 
-/// Maintenance of a member.
+/// What the clients of a burst send.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum BurstKind {
+    /// Puts.
+    Write,
+    /// Reads of many keys.
+    Read,
+}
+
+/// Maintenance of a member, or another task of `--do`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Maintenance {
@@ -79,6 +93,13 @@ pub enum Maintenance {
     },
     /// The member is removed, and a new one is added as a learner and promoted.
     Replace,
+    /// Further clients send requests to the member for a given time.
+    Burst {
+        /// What they send.
+        kind: BurstKind,
+        /// Number of clients, each with one request at a time.
+        clients: u16,
+    },
 }
 
 /// The effect of a fault on packets, where the words have netem's meaning, or on the member itself.
@@ -203,6 +224,8 @@ impl Effect {
                     Maintenance::Restart => ("restart", "X restarted"),
                     Maintenance::Upgrade { .. } => ("upgrade", "X {was} upgraded"),
                     Maintenance::Replace => ("replace", "X {was} replaced"),
+                    Maintenance::Burst { kind: BurstKind::Write, .. } => ("write-burst", "X got a burst of writes"),
+                    Maintenance::Burst { kind: BurstKind::Read, .. } => ("read-burst", "X got a burst of large reads"),
                 };
                 (kind, MEMBER, condition)
             }
@@ -221,9 +244,14 @@ impl Effect {
         is_on_packets
     }
 
-    /// Whether it is maintenance, whose end is not planned.
+    /// Whether it is a task of `--do`. Only the end of a burst is planned.
     pub fn is_maintenance(self) -> bool {
         matches!(self, Self::Maintain { .. })
+    }
+
+    /// Whether it is a burst of load.
+    pub fn is_burst(self) -> bool {
+        matches!(self, Self::Maintain { task: Maintenance::Burst { .. } })
     }
 
     /// Whether it is maintenance after which another process is the member.
@@ -276,6 +304,7 @@ impl Effect {
                 Some(format!("{reorder_percent}%,{}", us_as_typed(delay_us)))
             }
             Self::Maintain { task: Maintenance::Upgrade { to } } => Some(to.to_string()),
+            Self::Maintain { task: Maintenance::Burst { clients, .. } } => Some(clients.to_string()),
             Self::Partition | Self::Pause | Self::Kill | Self::Pass | Self::Null | Self::Maintain { .. } => None,
         }
     }
@@ -379,6 +408,7 @@ impl SeverityScale {
             FaultKind::Pass | FaultKind::Null => return None,
             FaultKind::Defrag | FaultKind::Compact | FaultKind::Snapshot => return None,
             FaultKind::MoveLeader | FaultKind::Restart | FaultKind::Upgrade | FaultKind::Replace => return None,
+            FaultKind::WriteBurst | FaultKind::ReadBurst => return None,
         };
         Some(Self { unit, is_falling })
     }

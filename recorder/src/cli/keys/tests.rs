@@ -12,7 +12,7 @@ fn parse_args(args: &[&str]) -> Option<RunOptions> {
 
 #[test]
 fn every_option_of_run_is_a_plan_key_or_a_known_exception() {
-    let machine = ["dir", "data-dir", "cluster", "hosts", "image", "etcd-version"];
+    let machine = ["dir", "keep-raw", "data-dir", "cluster", "hosts", "image", "etcd-version"];
     let external_members = ["endpoints", "allow-remote", "metrics-endpoints", "quota"];
     let short_for_etcd_flags = ["tls", "users"];
     let chosen_by_the_sweep = ["seed", "find", "repeat", "tolerance"];

@@ -34,7 +34,7 @@ fn row(at: usize, run: &SweepRun) -> [String; 11] {
     });
     let window = fault.map_or(String::new(), |fault| {
         let end = fault.for_ms.map_or("end".to_owned(), |for_ms| seconds(fault.at_ms + for_ms).to_string());
-        let end = if fault.effect.is_maintenance() { String::new() } else { end };
+        let end = if fault.effect.is_maintenance() && fault.for_ms.is_none() { String::new() } else { end };
         format!("{}..{end}", seconds(fault.at_ms))
     });
     [

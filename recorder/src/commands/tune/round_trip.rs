@@ -6,9 +6,9 @@
 
 use run_folder::known_faults::version_numbers;
 use run_folder::sample::etcd::PEER_RTT;
+use telemetry::metrics::samples_with_prefix;
 
 use crate::discovery::query::Answer;
-use crate::recording::samplers::metrics_page;
 
 const PROBE_INTERVAL_S: u32 = 4;
 const FIRST_OBSERVATION_S: u32 = 5;
@@ -18,7 +18,7 @@ const PROBE_WEIGHT: f64 = 0.125;
 /// After this many observations, the first probe has no weight any more.
 const SETTLED_OBSERVATIONS: u32 = 40;
 /// The histogram's lowest bucket. It counts the zeros that are observed until a peer first responds.
-const LOWEST_BUCKET: &str = "le=0.0001";
+const LOWEST_BUCKET: &str = "0.0001";
 
 /// How a cluster's members probe each other. The default gives the longest round-trip time.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -43,12 +43,12 @@ impl Probers {
 
     /// Returns the round-trip time of each link that a member's metrics page has measured, in seconds.
     pub(super) fn round_trips_s(self, page: &str) -> Vec<f64> {
-        let sums = metrics_page::entries(page).filter(|entry| entry.metric.strip_prefix(PEER_RTT) == Some("_sum"));
+        let sums = samples_with_prefix(page, PEER_RTT).filter(|sample| sample.name.ends_with("_sum"));
         sums.filter(|sum| sum.value > 0.0)
             .filter_map(|sum| {
-                let peer = sum.label?;
-                let count = histogram_value(page, "_count", peer)?;
-                let zeros = histogram_value(page, "_bucket", &format!("{peer},{LOWEST_BUCKET}")).unwrap_or(0.0);
+                let peer = sum.label("To")?;
+                let count = histogram_value(page, "_count", peer, None)?;
+                let zeros = histogram_value(page, "_bucket", peer, Some(LOWEST_BUCKET)).unwrap_or(0.0);
                 Some(sum.value / self.expected_sum(((count - zeros) as u32).max(1)))
             })
             .collect()
@@ -73,10 +73,12 @@ impl Probers {
     }
 }
 
-fn histogram_value(page: &str, suffix: &str, label: &str) -> Option<f64> {
-    metrics_page::entries(page)
-        .find(|entry| entry.metric.strip_prefix(PEER_RTT) == Some(suffix) && entry.label == Some(label))
-        .map(|entry| entry.value)
+fn histogram_value(page: &str, suffix: &str, peer: &str, bucket: Option<&str>) -> Option<f64> {
+    samples_with_prefix(page, PEER_RTT)
+        .find(|sample| {
+            sample.name.ends_with(suffix) && sample.label("To") == Some(peer) && sample.label("le") == bucket
+        })
+        .map(|sample| sample.value)
 }
 
 #[cfg(test)]
@@ -85,7 +87,7 @@ mod tests {
 
     fn page(zeros: u32, count: u32, sum_s: f64) -> String {
         format!(
-            "{PEER_RTT}_bucket{{To=a,le=0.0001}} {zeros}\n{PEER_RTT}_sum{{To=a}} {sum_s}\n{PEER_RTT}_count{{To=a}} {count}\n"
+            "{PEER_RTT}_bucket{{To=\"a\",le=\"0.0001\"}} {zeros}\n{PEER_RTT}_sum{{To=\"a\"}} {sum_s}\n{PEER_RTT}_count{{To=\"a\"}} {count}\n"
         )
     }
 

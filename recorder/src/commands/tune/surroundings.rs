@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::join_all;
 use run_folder::sample::etcd::WAL_FSYNC;
+use telemetry::metrics::samples_with_prefix;
 
 use super::round_trip::Probers;
 use crate::cli::TuneCommand;
@@ -12,7 +13,6 @@ use crate::commands::{block_on, doctor};
 use crate::discovery::metrics::{self, MetricsSource};
 use crate::discovery::query;
 use crate::plan::tune::Surroundings;
-use crate::recording::samplers::metrics_page;
 use crate::system::address::Address;
 use crate::system::error::{Error, OptionError, Result};
 use crate::system::terminal;
@@ -137,7 +137,7 @@ fn longest_us(times_s: impl Iterator<Item = f64>) -> Option<u64> {
     times_s.map(|time_s| (time_s * 1e6) as u64).max()
 }
 
-/// Returns the recorded lines of the members' metrics, and warns of pages that cannot be read.
+/// Returns the members' metrics pages, and warns of pages that cannot be read.
 async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Vec<String>> {
     let scrapes = match named {
         Some(named) => metrics::fetch_named(named).await?,
@@ -156,17 +156,18 @@ async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[
             metrics::NEXT_STEP
         ));
     }
-    Ok(scrapes.iter().flat_map(|(_, page)| page).map(|page| metrics_page::wanted_lines(&page.text)).collect())
+    Ok(scrapes.iter().flat_map(|(_, page)| page).map(|page| page.text.clone()).collect())
 }
 
 /// Returns the mean of each histogram of a metric, in seconds. Those without a value are left out.
 fn means_s(page: &str, metric: &str) -> Vec<f64> {
-    let entries: Vec<_> = metrics_page::entries(page).collect();
-    let of =
-        |suffix: &'static str| entries.iter().filter(move |entry| entry.metric.strip_prefix(metric) == Some(suffix));
-    let count = |label| of("_count").find(|count| count.label == label).map(|count| count.value);
-    let sums = of("_sum").filter_map(|sum| Some(sum.value / count(sum.label).filter(|count| *count > 0.0)?));
-    sums.collect()
+    let samples: Vec<_> = samples_with_prefix(page, metric).collect();
+    let sums = samples.iter().filter(|sample| sample.name.ends_with("_sum"));
+    sums.filter_map(|sum| {
+        let count = samples.iter().find(|count| count.name.ends_with("_count") && count.labels().eq(sum.labels()))?;
+        (count.value > 0.0).then(|| sum.value / count.value)
+    })
+    .collect()
 }
 
 /// Returns the median time of some connections to a member.
@@ -189,11 +190,11 @@ mod tests {
 
     #[test]
     fn the_mean_of_each_link_is_read() {
-        let page = "etcd_network_peer_round_trip_time_seconds_bucket{To=a,le=0.1} 3\n\
-                    etcd_network_peer_round_trip_time_seconds_sum{To=a} 0.06\n\
-                    etcd_network_peer_round_trip_time_seconds_count{To=a} 3\n\
-                    etcd_network_peer_round_trip_time_seconds_sum{To=b} 0\n\
-                    etcd_network_peer_round_trip_time_seconds_count{To=b} 0\n\
+        let page = "etcd_network_peer_round_trip_time_seconds_bucket{To=\"a\",le=\"0.1\"} 3\n\
+                    etcd_network_peer_round_trip_time_seconds_sum{To=\"a\"} 0.06\n\
+                    etcd_network_peer_round_trip_time_seconds_count{To=\"a\"} 3\n\
+                    etcd_network_peer_round_trip_time_seconds_sum{To=\"b\"} 0\n\
+                    etcd_network_peer_round_trip_time_seconds_count{To=\"b\"} 0\n\
                     etcd_disk_wal_fsync_duration_seconds_sum 0.5\n\
                     etcd_disk_wal_fsync_duration_seconds_count 100\n";
         assert_eq!((means_s(page, PEER_RTT), means_s(page, WAL_FSYNC)), (vec![0.02], vec![0.005]));

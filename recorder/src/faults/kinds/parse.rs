@@ -1,6 +1,6 @@
 //! Parses the strength of each kind of fault.
 
-use run_folder::spec::{Distribution, Effect, FaultKind, Maintenance};
+use run_folder::spec::{BurstKind, Distribution, Effect, FaultKind, Maintenance};
 
 use crate::system::error::{OptionError, ValueError};
 use crate::system::units::Amount;
@@ -33,6 +33,8 @@ pub fn parse(
             Effect::Maintain { task: Maintenance::Upgrade { to } }
         }
         _ if strength.is_zero() => return Ok(None),
+        FaultKind::WriteBurst => strength.parse("200", |value| parse_burst(value.as_str(), BurstKind::Write))?,
+        FaultKind::ReadBurst => strength.parse("4", |value| parse_burst(value.as_str(), BurstKind::Read))?,
         FaultKind::Delay => {
             Effect::Delay { delay_us: strength.parse("100ms", Amount::time_us)?, jitter_us, distribution }
         }
@@ -75,6 +77,16 @@ impl Strength<'_> {
             return Ok(effect);
         }
         Err(OptionError::invalid(self.name, "a fault of this kind has no strength").hint("leave it out, or give 0"))
+    }
+}
+
+/// Parses the number of clients of a burst of load.
+fn parse_burst(text: &str, kind: BurstKind) -> Result<Effect, ValueError> {
+    // Each reader holds up to 32 MiB, in etcd and in the recorder.
+    let clients_max = if kind == BurstKind::Read { 64 } else { 10_000 };
+    match text.parse() {
+        Ok(clients) if clients <= clients_max => Ok(Effect::Maintain { task: Maintenance::Burst { kind, clients } }),
+        _ => Err(ValueError::new(format!("{text:?} is not a number of clients from 1 to {clients_max}"))),
     }
 }
 

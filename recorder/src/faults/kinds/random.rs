@@ -47,5 +47,6 @@ pub fn random_effect(kind: FaultKind, random: &mut Xoshiro256PlusPlus) -> Option
         FaultKind::None | FaultKind::Pass | FaultKind::Null => return None,
         FaultKind::Defrag | FaultKind::Compact | FaultKind::Snapshot => return None,
         FaultKind::MoveLeader | FaultKind::Restart | FaultKind::Upgrade | FaultKind::Replace => return None,
+        FaultKind::WriteBurst | FaultKind::ReadBurst => return None,
     })
 }

@@ -13,8 +13,12 @@ fn random() -> Xoshiro256PlusPlus {
 fn all() -> Vec<(String, Effect)> {
     let named = |kind: &FaultKind| {
         let name = kind.to_possible_value()?.get_name().to_owned();
-        // Only upgrades have a value that is not drawn.
-        let value = (*kind == FaultKind::Upgrade).then(|| "3.7.4".into());
+        // The values of tasks are not drawn.
+        let value = match kind {
+            FaultKind::Upgrade => Some("3.7.4".into()),
+            FaultKind::WriteBurst | FaultKind::ReadBurst => Some("4".into()),
+            _ => None,
+        };
         let without_value = || parse(*kind, "--value", value.as_ref(), 0, Distribution::Uniform).ok().flatten();
         Some((name, random_effect(*kind, &mut random()).or_else(without_value)?))
     };

@@ -1,5 +1,5 @@
-//! Reads the members' logs during a run: files in the sandbox, the engine's log streams for containers. Only signs of
-//! trouble are recorded, see [`run_folder::sample::sign`].
+//! Reads the members' logs during a run: files in the sandbox, the engine's log streams for containers. Signs of
+//! trouble are recorded as samples, see [`run_folder::sample::sign`].
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -15,6 +15,7 @@ use tokio::sync::watch;
 // bollard returns tonic's streams; this trait reads them.
 use tonic::codegen::tokio_stream::StreamExt;
 
+use super::raw::MemberFiles;
 use super::signs::{Known, sign_of};
 use crate::cluster::{Cluster, LogSource};
 use crate::docker::Engine;
@@ -53,14 +54,13 @@ pub(super) struct MemberLogs {
 
 impl MemberLogs {
     /// Starts with what members log from this moment. Logs of external clusters cannot be read.
-    pub(super) fn start(cluster: &Cluster, clock: RunClock, sink: &RowSink) -> Self {
+    pub(super) fn start(cluster: &Cluster, clock: RunClock, sink: &RowSink, raw: Option<&MemberFiles>) -> Self {
         let (end_streams, streams_end) = watch::channel(false);
         let mut logs = Self { end_files: None, files: None, end_streams, streams: Vec::new(), problems: Vec::new() };
-        let members: Vec<_> =
-            cluster.members.iter().map(|member| (format!("{:x}", member.id.get()), member.name.clone())).collect();
+        let members: Vec<_> = cluster.members.iter().map(|member| (member.id.get(), member.name.clone())).collect();
         let mut files = Vec::new();
         for (own, source) in cluster.platform.logs().into_iter().enumerate() {
-            let reader = Reader::new(Known { members: members.clone(), own }, clock, sink.clone());
+            let reader = Reader::new(Known { members: members.clone(), own }, clock, sink.clone(), raw.cloned());
             match source {
                 LogSource::File { path, clock_ahead_ns } => {
                     match Followed::from_end(&path, Reader { clock_ahead_ns, ..reader }) {
@@ -198,6 +198,7 @@ struct Reader {
     known: Known,
     clock: RunClock,
     sink: RowSink,
+    raw: Option<MemberFiles>,
     /// By how much the clock of its timestamps is ahead.
     clock_ahead_ns: i64,
     started_ns: i64,
@@ -209,10 +210,21 @@ struct Reader {
 }
 
 impl Reader {
-    fn new(known: Known, clock: RunClock, sink: RowSink) -> Self {
+    fn new(known: Known, clock: RunClock, sink: RowSink, raw: Option<MemberFiles>) -> Self {
         let started_ns = clock.now_ns();
         let (lines, waiting) = (Lines::default(), BTreeMap::new());
-        Self { known, clock, sink, clock_ahead_ns: 0, started_ns, lines, waiting, count: 0, counted_ns: started_ns }
+        Self {
+            known,
+            clock,
+            sink,
+            raw,
+            clock_ahead_ns: 0,
+            started_ns,
+            lines,
+            waiting,
+            count: 0,
+            counted_ns: started_ns,
+        }
     }
 
     fn name(&self) -> &str {
@@ -220,6 +232,9 @@ impl Reader {
     }
 
     fn take(&mut self, bytes: &[u8]) {
+        if let Some(raw) = &self.raw {
+            raw.append(self.name(), "log", bytes);
+        }
         // Computed for each piece, because the wall clock may be set during a run.
         let now_ns = self.clock.now_ns();
         let offset_ns = now_ns - clock::unix_ns() - self.clock_ahead_ns;

@@ -2,18 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use etcd_client::{ResponseHeader, StatusResponse};
+use itertools::Itertools;
 use run_folder::Sample;
 use run_folder::leaders::outside_name;
-use run_folder::sample::metric;
+use run_folder::sample::{etcd, metric};
 use tracing::{debug, trace};
 
-use super::{METRICS_INTERVAL, metrics_page, ticks};
+use super::raw::MemberFiles;
+use super::{METRICS_INTERVAL, ticks};
 use crate::cluster::member_index::MemberIndex;
 use crate::cluster::{Cluster, Member};
-use crate::discovery::metrics::{self, MetricsSource};
+use crate::discovery::metrics::{self, MetricsPage, MetricsSource};
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
 use crate::system::lock;
@@ -22,6 +24,8 @@ use crate::transport::client;
 const STATUS_INTERVAL: Duration = Duration::from_millis(100);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Interval of the pages that `--keep-raw` keeps, less some slack for ticks that are late.
+const RAW_INTERVAL: Duration = Duration::from_millis(4_500);
 
 /// What the sampling tasks of a run share.
 #[derive(Debug, Clone)]
@@ -30,6 +34,8 @@ pub(super) struct MemberSampler {
     sink: RowSink,
     index: MemberIndex,
     coverage: Arc<Mutex<Coverage>>,
+    names: Vec<String>,
+    raw: Option<MemberFiles>,
 }
 
 /// Which members were sampled, by index.
@@ -46,8 +52,15 @@ struct Coverage {
 }
 
 impl MemberSampler {
-    pub(super) fn new(cluster: &Cluster, clock: RunClock, sink: &RowSink) -> Self {
-        Self { clock, sink: sink.clone(), index: cluster.member_index.clone(), coverage: Arc::default() }
+    pub(super) fn new(cluster: &Cluster, clock: RunClock, sink: &RowSink, raw: Option<MemberFiles>) -> Self {
+        Self {
+            clock,
+            sink: sink.clone(),
+            index: cluster.member_index.clone(),
+            coverage: Arc::default(),
+            names: cluster.names(),
+            raw,
+        }
     }
 
     pub(super) async fn sample_status(self, endpoint: usize, member: Member) {
@@ -90,30 +103,45 @@ impl MemberSampler {
 
     pub(super) async fn sample_metrics(self, source: MetricsSource) {
         let mut ticks = ticks(METRICS_INTERVAL);
+        let mut raw_due = Instant::now();
+        let mut member = source.endpoint;
         loop {
             ticks.tick().await;
-            let page = match source.fetch(METRICS_TIMEOUT).await {
-                Ok(page) => page,
+            let started = Instant::now();
+            let attempt = source.attempt(METRICS_TIMEOUT).await;
+            match &attempt.page {
+                Ok(page) => member = self.record_page(source.endpoint, page),
                 Err(problem) => {
                     debug!(endpoint = source.endpoint, problem, "no metrics");
-                    lock(&self.coverage).scrape_problems.insert(problem);
-                    continue;
+                    lock(&self.coverage).scrape_problems.insert(problem.clone());
                 }
-            };
-            let time_ns = self.clock.now_ns();
-            let member = match source.endpoint {
-                Some(endpoint) => self.index.responder(endpoint, page.member_id),
-                None => self.index.resolve(page.member_id),
-            };
-            let Some(member) = member else { continue };
-            lock(&self.coverage).with_metrics.insert(member);
-            let lines = metrics_page::wanted_lines(&page.text);
-            let samples = metrics_page::entries(&lines).map(|entry| Sample {
-                label: entry.label.map(str::to_owned),
-                ..sample(time_ns, member, entry.metric, entry.value)
-            });
-            self.sink.samples(samples.collect());
+            }
+            if let Some((raw, member)) = self.raw.as_ref().zip(member).filter(|_| started >= raw_due) {
+                let name = member_name(&self.names, member);
+                raw.append(&name, "metrics", attempt.to_text(Some(&name)).as_bytes());
+                raw_due = started + RAW_INTERVAL;
+            }
         }
+    }
+
+    /// Records the metrics of a page that are kept as samples, and returns the page's member.
+    fn record_page(&self, endpoint: Option<usize>, page: &MetricsPage) -> Option<usize> {
+        let time_ns = self.clock.now_ns();
+        let member = match endpoint {
+            Some(endpoint) => self.index.responder(endpoint, page.member_id),
+            None => self.index.resolve(page.member_id),
+        }?;
+        lock(&self.coverage).with_metrics.insert(member);
+        let lines = page.text.lines().filter(|line| etcd::ALL.iter().any(|name| line.starts_with(name)));
+        let samples = lines.filter_map(telemetry::metrics::Sample::parse).map(|entry| {
+            let label = entry.labels().map(|(name, value)| format!("{name}={value}")).join(",");
+            Sample {
+                label: Some(label).filter(|label| !label.is_empty()),
+                ..sample(time_ns, member, entry.name, entry.value)
+            }
+        });
+        self.sink.samples(samples.collect());
+        Some(member)
     }
 
     fn record(&self, time_ns: i64, member: usize, values: &[(&str, f64)]) {

@@ -1,5 +1,7 @@
 //! Carries out maintenance at its time. It lasts as long as it takes, which is its window in all tables.
 
+use std::time::Duration;
+
 use run_folder::spec::{FaultSpec, Maintenance};
 
 use super::fault_task::{choose_targets, conclude, wait_for_time};
@@ -10,6 +12,7 @@ use crate::cluster::maintenance::MaintenanceResult;
 use crate::faults::Mechanism;
 use crate::system::clock::ms_to_ns;
 use crate::system::error::{Error, Result};
+use crate::workload::burst;
 
 /// Maintains the targets one after the other, and writes to `injected` what became of it.
 pub(super) async fn execute(
@@ -42,7 +45,7 @@ pub(super) async fn execute(
         event.applied_ns = Some(context.clock.now_ns());
         run.record(std::slice::from_ref(event));
         let result = tokio::select! {
-            result = context.cluster.maintain(task, event.target as usize) => result,
+            result = perform(fault, task, event.target as usize, run) => result,
             () = over.wait(true) => Err(Error::run("the run was ended before this was done")),
         };
         due_ns = context.clock.now_ns();
@@ -67,4 +70,10 @@ pub(super) async fn execute(
     run.record(&events);
     conclude(&events, true, run, injected);
     Ok(())
+}
+
+async fn perform(fault: &FaultSpec, task: Maintenance, member: usize, run: &Run<'_>) -> Result<MaintenanceResult> {
+    let Maintenance::Burst { kind, clients } = task else { return run.context.cluster.maintain(task, member).await };
+    let length = Duration::from_millis(fault.for_ms.unwrap_or(0));
+    burst::send(run.context.spec, run.context.cluster, member, kind, clients, length).await.map(Into::into)
 }

@@ -50,7 +50,7 @@ fn every_kind_place_and_shape_comes_up() {
     let faults = faults();
     let kinds: BTreeSet<_> = faults.iter().map(|fault| fault.effect.kind()).collect();
     let maintenance = ["defrag", "compact", "snapshot", "move-leader", "restart", "upgrade", "replace"];
-    let left_out = ["none", "pass", "null"].len() + maintenance.len();
+    let left_out = ["none", "pass", "null", "write-burst", "read-burst"].len() + maintenance.len();
     assert_eq!(kinds.len(), FaultKind::value_variants().len() - left_out, "{kinds:?}");
     let targets: BTreeSet<_> = faults.iter().map(|fault| fault.target.to_string()).collect();
     assert_eq!(targets.len(), MEMBERS.len() + 4, "{targets:?}");

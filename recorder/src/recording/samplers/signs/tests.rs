@@ -3,7 +3,7 @@
 use super::*;
 
 fn known() -> Known {
-    let member = |id: &str, name: &str| (id.to_owned(), name.to_owned());
+    let member = |id: &str, name: &str| (telemetry::parse_id(id).unwrap(), name.to_owned());
     let members = vec![
         member("9e737febb6b99eee", "etcd0"),
         member("423b42ce2ce66e49", "etcd1"),

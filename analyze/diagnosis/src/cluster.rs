@@ -1,0 +1,105 @@
+//! Merges the sources into the members of one cluster.
+
+mod identity;
+pub(crate) mod member;
+pub(crate) mod series;
+
+use std::collections::BTreeSet;
+
+use itertools::Itertools;
+use telemetry::log::EventKind;
+use telemetry::time::Clock;
+
+use self::member::Member;
+use crate::Error;
+use crate::input::marks::Mark;
+use crate::input::{FileSummary, Input, Location};
+use crate::span::Span;
+
+/// etcd recommends at most seven members; replaced ones add to that.
+const MEMBERS_MAX: usize = 64;
+
+/// All that the input says, by member.
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    pub(crate) members: Vec<Member>,
+    pub(crate) files: Vec<FileSummary>,
+    /// The kinds of timestamps in the input.
+    pub(crate) clocks: BTreeSet<Clock>,
+    /// Whether events had to be merged over more than a second.
+    pub(crate) is_coarse: bool,
+    /// Warnings that have no timestamp, and were left out.
+    pub(crate) untimed_events: u64,
+}
+
+impl Cluster {
+    pub(crate) fn new(input: Input) -> Result<Self, Error> {
+        let Input { files, sources, marks, listings, .. } = input;
+        identity::check_one_cluster(&sources, &files)?;
+        let groups = identity::group(&sources, &listings);
+        if groups.len() > MEMBERS_MAX {
+            return Err(Error::TooManyMembers { count: groups.len() });
+        }
+        let mut owners = vec![0; sources.len()];
+        for (member, group) in groups.iter().enumerate() {
+            group.iter().for_each(|source| owners[*source] = member);
+        }
+        let mut clocks: BTreeSet<_> = sources.iter().flat_map(|source| &source.clocks).copied().collect();
+        if sources.iter().any(|source| source.is_etcd && source.scrapes.len() > 1) {
+            clocks.insert(Clock::Utc);
+        }
+        let untimed_events = sources.iter().map(|source| source.untimed_events).sum();
+        let mut sources: Vec<_> = sources.into_iter().map(Some).collect();
+        let mut members = Vec::new();
+        for group in &groups {
+            let sources = group.iter().filter_map(|source| sources[*source].take()).collect();
+            members.push(Member::from_sources(sources, &listings, &files));
+        }
+        let is_coarse = marks.is_coarse();
+        let mut peers: BTreeSet<u64> = listings.keys().copied().collect();
+        peers.extend(members.iter().flat_map(Member::peers));
+        for mark in marks.marks {
+            peers.extend(mark.peer.filter(|_| peers.len() < MEMBERS_MAX));
+            members[owners[mark.owner]].log.add(mark);
+        }
+        for id in peers {
+            if members.iter().all(|member| !member.has_id(id)) {
+                members.push(Member::without_input(id, listings.get(&id)));
+            }
+        }
+        members.sort_by(|one, other| one.label.cmp(&other.label));
+        for (index, member) in members.iter_mut().enumerate() {
+            member.index = index;
+            member.log.finish(index);
+        }
+        Ok(Self { members, files, clocks, is_coarse, untimed_events })
+    }
+
+    pub(crate) fn member_with_id(&self, id: u64) -> Option<&Member> {
+        self.members.iter().find(|member| member.id == Some(id))
+    }
+
+    /// Returns the other members.
+    pub(crate) fn others<'a>(&'a self, member: &'a Member) -> impl Iterator<Item = &'a Member> {
+        self.members.iter().filter(move |other| other.index != member.index)
+    }
+
+    /// Returns the marks of all members that are of these kinds and overlap a span.
+    pub(crate) fn marks(&self, kinds: &[EventKind], span: Span) -> Vec<&Mark> {
+        self.members.iter().flat_map(|member| member.log.marks(kinds, span)).collect()
+    }
+
+    /// Whether the times of different files may be hours apart from what they say.
+    pub(crate) fn has_mixed_clocks(&self) -> bool {
+        self.clocks.len() > 1
+    }
+
+    /// Returns the labels of some members as a list.
+    pub(crate) fn labels(&self, indices: impl IntoIterator<Item = usize>) -> String {
+        indices.into_iter().sorted().dedup().map(|index| &self.members[index].label).join(", ")
+    }
+
+    pub(crate) fn path(&self, location: Location) -> &str {
+        &self.files[location.file].path
+    }
+}

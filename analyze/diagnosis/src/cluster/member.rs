@@ -1,0 +1,145 @@
+//! A member, with its log and its metrics.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
+
+use itertools::Itertools;
+use telemetry::log::EventKind;
+
+use super::series::Metrics;
+use crate::input::marks::Mark;
+use crate::input::{FileSummary, Listing, Source};
+use crate::span::Span;
+
+/// A member of the cluster, or the lines of several that cannot be told apart.
+#[derive(Debug, Default)]
+pub(crate) struct Member {
+    /// Its position in the cluster's list.
+    pub(crate) index: usize,
+    /// Its name, else its id or its address.
+    pub(crate) name: Option<String>,
+    /// What texts call it.
+    pub(crate) label: String,
+    pub(crate) id: Option<u64>,
+    /// The ids in a log that several members wrote.
+    mixed_ids: BTreeSet<u64>,
+    pub(crate) log: Log,
+    pub(crate) metrics: Metrics,
+}
+
+impl Member {
+    pub(super) fn from_sources(sources: Vec<Source>, listings: &BTreeMap<u64, Listing>, files: &[FileSummary]) -> Self {
+        let ids: BTreeSet<u64> = sources.iter().flat_map(|source| &source.ids).copied().collect();
+        let path = &files[sources[0].file].path;
+        let mut member = if ids.len() > 1 {
+            Self { label: format!("the {} members in {path}", ids.len()), mixed_ids: ids, ..Self::default() }
+        } else {
+            let id = ids.first().copied();
+            let listing = id.and_then(|id| listings.get(&id)).cloned().unwrap_or_default();
+            let origins = sources.iter().filter_map(|source| source.origin.clone());
+            let (addresses, hosts): (Vec<_>, Vec<_>) = origins.partition(|origin| is_address(origin));
+            let own_name = sources.iter().find_map(|source| source.name.clone());
+            let name = own_name.or(listing.name).or(hosts.into_iter().next());
+            let mut file_names = sources.iter().filter_map(|source| source.stem.as_deref()?.rsplit('/').next());
+            let address = addresses.into_iter().next().or(listing.host);
+            Self::named(id, name, address.or(file_names.find(|name| is_address(name)).map(str::to_owned)), path)
+        };
+        member.log.covered = sources.iter().filter_map(|source| source.logged).collect();
+        member.metrics = Metrics::from_sources(sources);
+        member
+    }
+
+    /// Returns a member that only others mention.
+    pub(super) fn without_input(id: u64, listing: Option<&Listing>) -> Self {
+        let Listing { name, host } = listing.cloned().unwrap_or_default();
+        Self::named(Some(id), name, host, "")
+    }
+
+    fn named(id: Option<u64>, name: Option<String>, address: Option<String>, path: &str) -> Self {
+        let hexadecimal = id.map(|id| format!("{id:x}"));
+        let label = match (&name, &hexadecimal, &address) {
+            (Some(name), _, _) | (None, None, Some(name)) => name.clone(),
+            (None, Some(id), Some(address)) => format!("{id} ({address})"),
+            (None, Some(id), None) if path.is_empty() => id.clone(),
+            (None, Some(id), None) => format!("{id} ({path})"),
+            (None, None, None) => format!("the member of {path}"),
+        };
+        Self { name: name.or(hexadecimal).or(address), label, id, ..Self::default() }
+    }
+
+    pub(super) fn has_id(&self, id: u64) -> bool {
+        self.id == Some(id) || self.mixed_ids.contains(&id)
+    }
+
+    pub(crate) fn is_mixed(&self) -> bool {
+        !self.mixed_ids.is_empty()
+    }
+
+    pub(super) fn peers(&self) -> impl Iterator<Item = u64> {
+        self.metrics.peers()
+    }
+
+    pub(crate) fn has_log(&self) -> bool {
+        !self.log.covered.is_empty()
+    }
+}
+
+fn is_address(origin: &str) -> bool {
+    origin.parse::<IpAddr>().is_ok() || origin.parse::<std::net::SocketAddr>().is_ok()
+}
+
+/// The events that a member logged.
+#[derive(Debug, Default)]
+pub(crate) struct Log {
+    /// From the first line of each file to its last.
+    pub(crate) covered: Vec<Span>,
+    /// Marks in the order of their ends, and the length of the longest.
+    by_kind: BTreeMap<EventKind, (Vec<Mark>, i64)>,
+}
+
+impl Log {
+    pub(super) fn add(&mut self, mark: Mark) {
+        let (marks, longest_ns) = self.by_kind.entry(mark.kind).or_default();
+        *longest_ns = mark.span.length_ns().max(*longest_ns);
+        marks.push(mark);
+    }
+
+    /// Orders the marks, and removes those that overlapping files repeat.
+    pub(super) fn finish(&mut self, member: usize) {
+        for (marks, _) in self.by_kind.values_mut() {
+            marks.iter_mut().for_each(|mark| mark.owner = member);
+            marks.sort_unstable_by_key(|mark| (mark.span.end_ns, mark.span.start_ns, mark.peer, mark.location.file));
+            marks.dedup_by(|later, earlier| {
+                (later.span, later.peer) == (earlier.span, earlier.peer) && later.location.file != earlier.location.file
+            });
+        }
+    }
+
+    /// Returns all marks of some kinds.
+    pub(crate) fn all(&self, kinds: &[EventKind]) -> Vec<&Mark> {
+        kinds.iter().filter_map(|kind| self.by_kind.get(kind)).flat_map(|(marks, _)| marks).collect()
+    }
+
+    /// Returns the marks of some kinds that overlap a span.
+    pub(crate) fn marks(&self, kinds: &[EventKind], span: Span) -> Vec<&Mark> {
+        let candidates = kinds.iter().filter_map(|kind| self.by_kind.get(kind)).flat_map(|(marks, longest_ns)| {
+            let first = marks.partition_point(|mark| mark.span.end_ns < span.start_ns);
+            marks[first..].iter().take_while(move |mark| mark.span.end_ns <= span.end_ns + longest_ns)
+        });
+        candidates.filter(|mark| mark.span.overlaps(span)).collect()
+    }
+
+    /// Returns a line that was written within a span, which shows that the process was running then.
+    pub(crate) fn line_within(&self, span: Span) -> Option<&Mark> {
+        let firsts = self
+            .by_kind
+            .values()
+            .filter_map(|(marks, _)| marks.get(marks.partition_point(|mark| mark.span.end_ns < span.start_ns)));
+        firsts.filter(|mark| span.contains(mark.span.end_ns)).sorted_by_key(|mark| mark.span.end_ns).next()
+    }
+
+    /// Whether it has lines from before and after a span, so that its silence means something.
+    pub(crate) fn covers(&self, span: Span) -> bool {
+        self.covered.iter().any(|covered| covered.start_ns <= span.start_ns && covered.end_ns >= span.end_ns)
+    }
+}

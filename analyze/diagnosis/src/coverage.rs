@@ -1,0 +1,85 @@
+//! Says what was read, what was skipped, and what is missing.
+
+use itertools::Itertools;
+use telemetry::time::Clock;
+
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::input::FileSummary;
+use crate::span::Span;
+use crate::words::{TimeFormat, counted};
+
+/// Of more skipped files, only the number is given.
+const FILES_NAMED_MAX: usize = 5;
+
+pub(crate) fn notes(cluster: &Cluster) -> Vec<String> {
+    let used: Vec<_> = cluster.files.iter().filter(|file| file.is_used()).collect();
+    let other_lines: u64 = used.iter().map(|file| file.other_lines).sum();
+    let log_lines: u64 = used.iter().map(|file| file.log_lines).sum();
+    let mut read = format!("Read {}", counted(used.len(), "file"));
+    if log_lines + other_lines > 0 {
+        read +=
+            &format!(": {} of etcd's log, {} ignored", counted(log_lines, "line"), counted(other_lines, "other line"));
+    }
+    let mut notes = vec![read + "."];
+    notes.extend(cluster.members.iter().map(|member| describe_member(cluster, member)));
+    if cluster.members.len() == 1 && !cluster.members[0].is_mixed() {
+        notes.push("The input names no other member. If there are others, nothing is known about them.".to_owned());
+    }
+    notes.extend(used.iter().filter_map(|file| Some(format!("{} {}.", file.path, file.problem.as_ref()?))));
+    notes.extend(describe_skipped(cluster).map(|skipped| format!("Skipped: {skipped}.")));
+    notes.extend(describe_times(cluster));
+    notes
+}
+
+fn describe_member(cluster: &Cluster, member: &Member) -> String {
+    let format = TimeFormat::new(&cluster.clocks);
+    let logged = member.log.covered.iter().copied().reduce(Span::hull);
+    let log = logged.map_or("no log".to_owned(), |span| format!("log of {}", format.span(span)));
+    let metrics = match (member.metrics.covered, member.metrics.pages) {
+        (_, 0) => "no metrics".to_owned(),
+        (Some(span), pages) => format!("{} of {}", counted(pages, "scrape"), format.span(span)),
+        (None, pages) => format!("{} without intervals of known time", counted(pages, "metrics page")),
+    };
+    let mixed = if member.is_mixed() { ". Their lines cannot be told apart: give one file for each" } else { "" };
+    format!("{}: {log}; {metrics}{mixed}.", member.label)
+}
+
+/// Lists the files of which nothing was used, those with a problem first.
+pub(crate) fn describe_skipped(cluster: &Cluster) -> Option<String> {
+    let skipped = cluster.files.iter().filter(|file| !file.is_used()).sorted_by_key(|file| file.problem.is_none());
+    let more = skipped.len().saturating_sub(FILES_NAMED_MAX);
+    let more = (more > 0).then(|| format!("and {}", counted(more, "more file")));
+    Some(skipped.take(FILES_NAMED_MAX).map(describe_file).chain(more).join(", ")).filter(|text| !text.is_empty())
+}
+
+fn describe_file(file: &FileSummary) -> String {
+    match &file.problem {
+        Some(problem) => format!("{} ({problem})", file.path),
+        None if file.other_lines == 0 => format!("{} (empty, or only other metrics)", file.path),
+        None => format!("{} ({} of something else)", file.path, counted(file.other_lines, "line")),
+    }
+}
+
+fn describe_times(cluster: &Cluster) -> Vec<String> {
+    let mut notes = Vec::new();
+    if cluster.has_mixed_clocks() {
+        let lacking = if cluster.clocks.contains(&Clock::WithoutYear) { "year or zone" } else { "zone" };
+        notes.push(format!(
+            "Some timestamps have no {lacking}, and may not line up with the others, so no cause is called likely. \
+             kubectl logs --timestamps and journalctl -o short-iso-precise add both."
+        ));
+    }
+    if cluster.is_coarse {
+        notes.push(
+            "There are so many warnings that their exact order was not kept, so no cause is called likely. Diagnose a \
+             shorter time."
+                .to_owned(),
+        );
+    }
+    if cluster.untimed_events > 0 {
+        notes
+            .push(format!("Left out, because they have no timestamp: {}.", counted(cluster.untimed_events, "message")));
+    }
+    notes
+}

@@ -1,0 +1,187 @@
+//! The findings of a diagnosis: suspicions of the same member and cause, merged and ordered.
+
+use std::cmp::Reverse;
+
+use itertools::Itertools;
+use serde::Serialize;
+use strum::Display;
+
+use crate::cluster::Cluster;
+use crate::rules::Suspicion;
+use crate::span::{self, Span};
+use crate::words::{TimeFormat, counted, duration};
+
+/// Of more episodes, a sentence gives the number and the longest.
+const EPISODES_NAMED_MAX: usize = 3;
+
+/// What made a cluster slow.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// Slow storage.
+    Disk,
+    /// Delay, loss or a partition.
+    Network,
+    /// The process did not get to run.
+    CpuOrPause,
+    /// More requests than the cluster can handle.
+    Overload,
+    /// Large reads, or logins.
+    ExpensiveRequests,
+    /// A defragmentation.
+    Defragmentation,
+    /// A compaction.
+    Compaction,
+    /// Something was slow, and the input does not show why.
+    Unknown,
+    /// The input shows nothing wrong.
+    None,
+}
+
+/// How well the evidence excludes other causes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Display)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum Confidence {
+    /// The input has evidence against the causes that look alike.
+    Likely,
+    /// Another cause could look the same.
+    Possible,
+}
+
+/// A measurement, and where it stands.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Evidence {
+    /// What was measured.
+    pub text: String,
+    /// The file with the largest value.
+    pub file: String,
+    /// Its line; absent in a JSON document.
+    pub line: Option<u64>,
+}
+
+impl Evidence {
+    /// Returns `file:line`.
+    pub fn place(&self) -> String {
+        self.line.map_or_else(|| self.file.clone(), |line| format!("{}:{line}", self.file))
+    }
+}
+
+/// A time in which a cause was at work. Metrics give it only to their interval.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Episode {
+    /// As in ISO 8601, without the zone or the year if the input has none.
+    pub start: String,
+    /// Likewise.
+    pub end: String,
+    /// Both as numbers.
+    #[serde(skip)]
+    pub span: Span,
+}
+
+/// One answer of a diagnosis.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Finding {
+    /// The member's name, else its id or address; absent for the whole cluster, or if it is not known.
+    pub member: Option<String>,
+    /// The cause.
+    pub cause: Cause,
+    /// How certain that is.
+    pub confidence: Confidence,
+    /// Member, cause and confidence in a sentence.
+    pub summary: String,
+    /// The episodes in words.
+    pub time: String,
+    /// Empty if the input has no times.
+    pub episodes: Vec<Episode>,
+    /// The evidence of the worst episode.
+    pub evidence: Vec<Evidence>,
+    /// What speaks against other causes.
+    pub against: Vec<String>,
+    /// What the input leaves open.
+    pub open: Vec<String>,
+    /// What to do next.
+    pub next_step: String,
+}
+
+pub(crate) fn from_suspicions(cluster: &Cluster, mut suspicions: Vec<Suspicion>) -> Vec<Finding> {
+    for suspicion in &mut suspicions {
+        let is_mixed = suspicion.member.take_if(|member| cluster.members[*member].is_mixed()).is_some();
+        if is_mixed || cluster.has_mixed_clocks() || cluster.is_coarse {
+            suspicion.confidence = Confidence::Possible;
+        }
+    }
+    let groups = crate::by_key(suspicions.into_iter().map(|one| ((one.confidence, one.cause, one.member), one)));
+    let ordered = groups.into_iter().sorted_by_key(|((confidence, cause, member), group)| {
+        let weight: f64 = group.iter().map(|suspicion| suspicion.weight).sum();
+        (*cause >= Cause::Unknown, *confidence, Reverse((weight * 1e3) as u64), *cause, *member)
+    });
+    ordered.map(|(_, group)| merge(cluster, &group)).collect()
+}
+
+fn merge(cluster: &Cluster, group: &[Suspicion]) -> Finding {
+    let worst = group.iter().max_by(|one, other| one.weight.total_cmp(&other.weight)).expect("no group is empty");
+    let format = TimeFormat::new(&cluster.clocks);
+    let spans = group.iter().flat_map(|suspicion| suspicion.span.iter().chain(&suspicion.recurrences)).copied();
+    let spans = span::group(spans, |span| *span, 0);
+    let spans: Vec<_> = spans.into_iter().map(|(span, _)| span).collect();
+    let member = worst.member.map(|member| &cluster.members[member]);
+    let evidence = worst.evidence.iter().map(|(text, location)| Evidence {
+        text: text.clone(),
+        file: cluster.path(*location).to_owned(),
+        line: Some(location.line).filter(|line| *line > 0),
+    });
+    let episodes =
+        spans.iter().map(|&span| Episode { start: format.iso(span.start_ns), end: format.iso(span.end_ns), span });
+    Finding {
+        member: member.and_then(|member| member.name.clone()),
+        cause: worst.cause,
+        confidence: worst.confidence,
+        summary: summary(worst, member.map(|member| member.label.as_str())),
+        time: describe_episodes(&spans, worst, format),
+        episodes: episodes.collect(),
+        evidence: evidence.collect(),
+        against: worst.against.clone(),
+        open: worst.open.clone(),
+        next_step: worst.next_step.clone(),
+    }
+}
+
+fn summary(suspicion: &Suspicion, member: Option<&str>) -> String {
+    let cause = match suspicion.cause {
+        Cause::Disk => "a slow disk",
+        Cause::Network => "network trouble",
+        Cause::CpuOrPause => "a pause or a lack of CPU time",
+        Cause::Overload => "more requests than the cluster can handle",
+        Cause::ExpensiveRequests => "expensive requests",
+        Cause::Defragmentation => "a defragmentation",
+        Cause::Compaction => "a compaction",
+        Cause::Unknown => {
+            let trouble = member.map_or("there was trouble".to_owned(), |member| format!("{member} was held up"));
+            return format!("Cannot tell: {trouble}, but this input does not show why");
+        }
+        Cause::None => return "Nothing wrong in this input".to_owned(),
+    };
+    let confidence = if suspicion.confidence == Confidence::Likely { "Likely" } else { "Possible" };
+    let preposition = if suspicion.cause == Cause::ExpensiveRequests { "to" } else { "on" };
+    let place = member.map(|member| format!(" {preposition} {member}")).unwrap_or_default();
+    format!("{confidence} cause: {cause}{place}")
+}
+
+fn describe_episodes(spans: &[Span], worst: &Suspicion, format: TimeFormat) -> String {
+    let describe = |span: &Span| match span.seconds() {
+        ..0.1 => format.span(*span),
+        seconds => format!("{} ({})", format.span(*span), duration(seconds)),
+    };
+    match (spans, worst.span) {
+        ([], _) if worst.cause == Cause::None => String::new(),
+        ([], _) => "not known".to_owned(),
+        ([first, .., last], Some(worst)) if spans.len() > EPISODES_NAMED_MAX => format!(
+            "{} in {}; the worst was {}",
+            counted(spans.len(), "episode"),
+            format.span(first.hull(*last)),
+            describe(&worst)
+        ),
+        _ => spans.iter().map(describe).join("; "),
+    }
+}

@@ -1,0 +1,132 @@
+//! Reads JSON documents: responses of Prometheus, and lists of members.
+
+use std::io::{BufReader, Read};
+
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use telemetry::metrics::prometheus::{QueryResult, Response};
+use telemetry::time::from_unix_seconds;
+
+use super::page::SeriesKey;
+use super::{Input, Location, ReadError, SourceKey};
+use crate::printable;
+
+/// A document is held in memory, which takes about three times its size.
+const DOCUMENT_BYTES_MAX: u64 = 512 << 20;
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Kind {
+    Prometheus,
+    /// Of `etcdctl member list -w json`.
+    MemberList,
+    /// The lines of `recorder status --format json`.
+    Status,
+}
+
+impl Kind {
+    pub(super) fn recognize(head: &str) -> Option<Self> {
+        let first_key = head.trim_start().strip_prefix('{')?.split('"').nth(1)?;
+        match first_key {
+            "status" | "data" if head.contains("\"resultType\"") || head.contains("\"errorType\"") => {
+                Some(Self::Prometheus)
+            }
+            "header" if head.contains("\"members\"") => Some(Self::MemberList),
+            "time" if head.contains("\"members\"") && head.contains("\"member_id\"") => Some(Self::Status),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Deserialize)]
+struct Members<T> {
+    members: Vec<T>,
+}
+
+#[derive(Deserialize)]
+struct ListedMember {
+    #[serde(rename = "ID")]
+    id: u64,
+    name: Option<String>,
+    #[serde(rename = "peerURLs", default)]
+    peer_urls: Vec<String>,
+}
+
+#[derive(Deserialize)]
+struct StatusRow {
+    member: String,
+    member_id: Option<String>,
+}
+
+pub(super) fn read(input: &mut Input, kind: Kind, reader: impl Read) -> Result<(), ReadError> {
+    match kind {
+        Kind::Prometheus => for_each(reader, |response| add_response(input, response)),
+        Kind::MemberList => for_each(reader, |list: Members<ListedMember>| {
+            input.summary().listed_members = list.members.len();
+            for member in list.members {
+                let listing = input.listings.entry(member.id).or_default();
+                listing.name = member.name.as_deref().filter(|name| !name.is_empty()).map(printable);
+                let address = member.peer_urls.first().and_then(|url| url.split_once("://")?.1.rsplit_once(':'));
+                listing.host = address.map(|(host, _)| printable(host.trim_matches(['[', ']'])));
+            }
+            Ok(())
+        }),
+        Kind::Status => for_each(reader, |status: Members<StatusRow>| {
+            input.summary().listed_members = status.members.len();
+            for row in status.members {
+                if let Some(id) = row.member_id.as_deref().and_then(telemetry::parse_id) {
+                    input.listings.entry(id).or_default().name.get_or_insert_with(|| printable(&row.member));
+                }
+            }
+            Ok(())
+        }),
+    }
+}
+
+/// Calls `handle` with each document of a file.
+fn for_each<T: DeserializeOwned>(
+    reader: impl Read,
+    mut handle: impl FnMut(T) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    let mut limited = reader.take(DOCUMENT_BYTES_MAX);
+    let mut failure = None;
+    for document in serde_json::Deserializer::from_reader(BufReader::new(&mut limited)).into_iter() {
+        match document {
+            Ok(document) => handle(document)?,
+            Err(error) => failure = Some(error.line()),
+        }
+    }
+    // The parser's message may quote the content.
+    match failure {
+        None => Ok(()),
+        Some(_) if limited.limit() == 0 => {
+            Err(ReadError::File("has more than 512 MiB of JSON; query shorter ranges".into()))
+        }
+        Some(line) => Err(ReadError::File(format!("is damaged or cut off at line {line}; save it again"))),
+    }
+}
+
+fn add_response(input: &mut Input, response: Response<QueryResult>) -> Result<(), ReadError> {
+    let Some(data) = response.data else {
+        return Err(ReadError::File("is an error message of Prometheus; use recorder collect --prometheus".into()));
+    };
+    if !data.result.is_empty() && data.result.iter().all(|series| !series.metric.contains_key("__name__")) {
+        return Err(ReadError::File(
+            "has only computed series, such as rates or quantiles; use recorder collect --prometheus".into(),
+        ));
+    }
+    let location = Location { file: input.files.len() - 1, line: 0 };
+    for series in &data.result {
+        let label = |name: &str| series.metric.get(name).map(String::as_str);
+        let Some(key) = label("__name__").and_then(|name| SeriesKey::parse(name, label)) else { continue };
+        let source = match input.target(label)? {
+            Some(source) => source,
+            None => input.source(SourceKey::Scrapes(location.file, None), |_| {})?,
+        };
+        for (seconds, value) in series.values.iter().chain(&series.value) {
+            if let Some((time_ns, value)) = from_unix_seconds(*seconds).zip(value.parse().ok()) {
+                input.add_sample(source, Some(time_ns), key, value, location);
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,69 @@
+//! Splits input into lines, with a fixed amount of memory.
+
+use std::io::{ErrorKind, Read};
+
+use super::ReadError;
+
+/// The rest of a longer line is ignored. What matters is near the beginning, or the request is not a usual one.
+const LINE_BYTES_MAX: usize = 1 << 20;
+
+/// Calls `handle` with each line. Bytes that are not UTF-8 are replaced.
+pub(super) fn for_each(
+    mut reader: impl Read,
+    is_interrupted: &dyn Fn() -> bool,
+    mut handle: impl FnMut(&str) -> Result<(), ReadError>,
+) -> Result<(), ReadError> {
+    let mut buffer = vec![0; LINE_BYTES_MAX];
+    let mut filled = 0;
+    let mut is_in_long_line = false;
+    let mut handle_bytes = |line: &[u8]| match std::str::from_utf8(line) {
+        Ok(text) => handle(text),
+        Err(_) => handle(&String::from_utf8_lossy(line)),
+    };
+    loop {
+        if is_interrupted() {
+            return Err(ReadError::Fatal(crate::Error::Interrupted));
+        }
+        let count = match reader.read(&mut buffer[filled..]) {
+            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
+            count => count?,
+        };
+        if count == 0 {
+            return if filled > 0 && !is_in_long_line { handle_bytes(&buffer[..filled]) } else { Ok(()) };
+        }
+        let mut start = 0;
+        for newline in memchr::memchr_iter(b'\n', &buffer[filled..filled + count]) {
+            if !std::mem::take(&mut is_in_long_line) {
+                handle_bytes(&buffer[start..filled + newline])?;
+            }
+            start = filled + newline + 1;
+        }
+        buffer.copy_within(start..filled + count, 0);
+        filled = filled + count - start;
+        if filled == buffer.len() {
+            if !std::mem::replace(&mut is_in_long_line, true) {
+                handle_bytes(&buffer)?;
+            }
+            filled = 0;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_line_is_cut_and_the_next_is_whole() {
+        let long = "x".repeat(2 * LINE_BYTES_MAX + 7);
+        let text = [b"one\n\n", long.as_bytes(), b"\nb\xffd\nlast"].concat();
+        let mut lines = Vec::new();
+        let pieces = text[..2].chain(&text[2..]);
+        for_each(pieces, &|| false, |line| {
+            lines.push(line.to_owned());
+            Ok(())
+        })
+        .unwrap();
+        assert_eq!(lines, ["one", "", &long[..LINE_BYTES_MAX], "b\u{fffd}d", "last"]);
+    }
+}

@@ -1,0 +1,101 @@
+//! Finds out from etcd's logs and metrics which member of a slow cluster is at fault, and why.
+//!
+//! The steps: `input` reads the files, `cluster` merges them into members, `rules` finds causes, and `finding` words
+//! and orders them. `coverage` says what the input lacks, and [`timeline`] has the data of the picture.
+//!
+//! Of a log, only numbers, ids and the names of members are kept, so no result can contain a key or a token.
+
+mod cluster;
+mod coverage;
+mod finding;
+mod input;
+mod rules;
+mod span;
+pub mod timeline;
+pub mod words;
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use self::cluster::Cluster;
+pub use self::finding::{Cause, Confidence, Episode, Evidence, Finding};
+use self::input::Input;
+pub use self::span::Span;
+use self::timeline::Timeline;
+
+/// The result of [`diagnose`].
+#[derive(Debug, Clone)]
+pub struct Diagnosis {
+    /// At least one finding; the most important comes first.
+    pub findings: Vec<Finding>,
+    /// What was read, what was skipped and what is missing, in sentences.
+    pub notes: Vec<String>,
+    /// Absent if the input has no times.
+    pub timeline: Option<Timeline>,
+}
+
+/// Why there is no diagnosis.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// A path does not exist, or a folder cannot be listed.
+    #[error("{}: {source}; name files or folders that you can read, or - for standard input", path.display())]
+    Unreadable {
+        /// The path.
+        path: PathBuf,
+        /// The cause.
+        source: std::io::Error,
+    },
+    /// No file has log lines or metrics of etcd.
+    #[error("no log lines or metrics of etcd were found: {0}; give etcd's log, or a folder from recorder collect")]
+    NoInput(String),
+    /// The input is of more than one cluster.
+    #[error("{one} and {other} are of different clusters; diagnose one at a time (recorder collect has --selector)")]
+    SeveralClusters {
+        /// A source of one cluster.
+        one: String,
+        /// A source of another.
+        other: String,
+    },
+    /// The input has more members than a cluster can have.
+    #[error("the input has {count} members, or files that name none; give the files of one cluster")]
+    TooManyMembers {
+        /// Their number.
+        count: usize,
+    },
+    /// The input has more sources than are kept in memory.
+    #[error("{path}: the input has more than {limit} hosts, pods and pages without a time; give those of one cluster")]
+    TooManySources {
+        /// The file that exceeds the limit.
+        path: String,
+        /// The limit.
+        limit: usize,
+    },
+    /// The caller no longer needs the result.
+    #[error("interrupted")]
+    Interrupted,
+}
+
+/// Diagnoses files, the files below folders, and standard input (`-`). `is_interrupted` is polled while reading.
+pub fn diagnose(paths: &[PathBuf], is_interrupted: &dyn Fn() -> bool) -> Result<Diagnosis, Error> {
+    let cluster = Cluster::new(Input::read(paths, is_interrupted)?)?;
+    if cluster.files.iter().all(|file| file.log_lines + file.samples == 0) {
+        return Err(Error::NoInput(coverage::describe_skipped(&cluster).unwrap_or_else(|| "no such files".to_owned())));
+    }
+    let findings = finding::from_suspicions(&cluster, rules::apply(&cluster));
+    let timeline = Timeline::new(&cluster, &findings);
+    Ok(Diagnosis { notes: coverage::notes(&cluster), findings, timeline })
+}
+
+/// Groups values by their keys.
+fn by_key<K: Ord, V>(pairs: impl IntoIterator<Item = (K, V)>) -> BTreeMap<K, Vec<V>> {
+    let mut groups: BTreeMap<K, Vec<V>> = BTreeMap::new();
+    for (key, value) in pairs {
+        groups.entry(key).or_default().push(value);
+    }
+    groups
+}
+
+/// Replaces characters that could control a terminal, or change the direction of writing.
+fn printable(text: &str) -> String {
+    text.replace(|c: char| c.is_control() || matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}'), "?")
+}

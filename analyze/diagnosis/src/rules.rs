@@ -1,0 +1,224 @@
+//! The rules. Each looks for the direct evidence of one cause, and checks it against the causes that look alike.
+//!
+//! Slow requests are only symptoms: healthy members often log more of them than the culprit. docs/diagnose.md lists
+//! the thresholds.
+
+mod commits;
+mod disk;
+mod heartbeats;
+mod load;
+mod maintenance;
+mod round_trips;
+mod symptoms;
+mod totals;
+mod unreachable;
+
+use std::collections::BTreeMap;
+
+use telemetry::log::EventKind;
+
+use self::round_trips::Pattern;
+use crate::cluster::Cluster;
+use crate::finding::{Cause, Confidence};
+use crate::input::Location;
+use crate::input::marks::Mark;
+use crate::span::Span;
+
+/// Messages about a slow request. One request can cause one of each of the traces and the other kinds.
+pub(crate) const SLOW_REQUESTS: [EventKind; 5] =
+    [EventKind::SlowRead, EventKind::SlowApply, EventKind::SlowLogin, EventKind::RequestTrace, EventKind::RequestStats];
+/// Messages about a peer that cannot be reached.
+pub(crate) const COMPLAINTS: [EventKind; 5] = [
+    EventKind::PeerLost,
+    EventKind::PeerUnhealthy,
+    EventKind::PeerSilent,
+    EventKind::PeerDown,
+    EventKind::MessageDropped,
+];
+/// The command that gets what most rules need.
+const COLLECT: &str = "  recorder collect --endpoints HOST1,HOST2,HOST3 --duration 90 --output incident";
+const COLLECT_PAST: &str = "  recorder collect --prometheus URL --from 12h --output incident";
+
+/// A cause that a rule sees in one episode.
+#[derive(Debug, Clone)]
+pub(crate) struct Suspicion {
+    pub(crate) member: Option<usize>,
+    pub(crate) cause: Cause,
+    pub(crate) confidence: Confidence,
+    pub(crate) span: Option<Span>,
+    /// Further episodes, whose evidence is not kept.
+    pub(crate) recurrences: Vec<Span>,
+    /// Roughly the seconds that were affected, to order findings.
+    pub(crate) weight: f64,
+    pub(crate) evidence: Vec<(String, Location)>,
+    pub(crate) against: Vec<String>,
+    pub(crate) open: Vec<String>,
+    pub(crate) next_step: String,
+}
+
+impl Suspicion {
+    /// Returns a possible cause without evidence.
+    fn new(member: Option<usize>, cause: Cause, span: Option<Span>, weight: f64) -> Self {
+        Self {
+            member,
+            cause,
+            confidence: Confidence::Possible,
+            span,
+            recurrences: Vec::new(),
+            weight,
+            evidence: Vec::new(),
+            against: Vec::new(),
+            open: Vec::new(),
+            next_step: next_step(cause),
+        }
+    }
+
+    fn set_cause(&mut self, cause: Cause) {
+        self.cause = cause;
+        self.next_step = next_step(cause);
+    }
+
+    /// Combines two rules' views of one episode. Of two causes, the more certain one stays, or else the first.
+    fn merge(&mut self, mut other: Self) {
+        if other.confidence < self.confidence {
+            std::mem::swap(self, &mut other);
+        }
+        if other.cause == self.cause {
+            self.weight = self.weight.max(other.weight);
+            let is_new = |(_, location): &(String, Location)| {
+                self.evidence.iter().all(|(_, known)| known != location || known.line == 0)
+            };
+            let new: Vec<_> = other.evidence.into_iter().filter(is_new).collect();
+            self.evidence.extend(new);
+        }
+    }
+
+    fn set_likely(&mut self, is_likely: bool) {
+        self.confidence = if is_likely { Confidence::Likely } else { Confidence::Possible };
+    }
+}
+
+fn next_step(cause: Cause) -> String {
+    match cause {
+        Cause::Disk => "On that host, see what else uses the disk, and whether the volume is throttled: iostat -x 5, pidstat -d 5.",
+        Cause::Network => "On that host, look at the interface's counters and the kernel's log (ip -s link, dmesg), and ping its peers.",
+        Cause::CpuOrPause => {
+            "On that host, look for throttling (nr_throttled in the cgroup's cpu.stat), steal time and swapping (vmstat 5), \
+             and for snapshots or migrations of the virtual machine."
+        }
+        Cause::Overload => "Find the clients that sent more than before, and limit their rate. etcd's request stats name their addresses.",
+        Cause::ExpensiveRequests => "Find the client at the lines above, and make it read in pages, or watch instead of listing.",
+        Cause::Defragmentation => {
+            "Keep clients away from a member while it is defragmented, and move the leadership to another member first."
+        }
+        Cause::Compaction => "Compact more often, so that each compaction has less to do, or lower etcd's compaction batch limit.",
+        Cause::Unknown | Cause::None => {
+            return format!(
+                "Add the logs of all members, and their metrics from before and during the trouble:\n{COLLECT}\n{COLLECT_PAST}"
+            );
+        }
+    }
+    .to_owned()
+}
+
+/// The suspicions so far, and the times that they account for.
+#[derive(Debug, Default)]
+struct Case {
+    suspicions: Vec<Suspicion>,
+    /// By member, or `None` for all: disjoint spans by their start, with their end.
+    explained: BTreeMap<Option<usize>, BTreeMap<i64, i64>>,
+    /// The same for the times in which any cause is named.
+    attributed: BTreeMap<i64, i64>,
+    /// Positions in `suspicions`, by member and start.
+    index: BTreeMap<(usize, i64), usize>,
+}
+
+impl Case {
+    fn add(&mut self, suspicion: Suspicion) {
+        if let Some(span) = suspicion.span {
+            insert(&mut self.attributed, span);
+        }
+        if let Some((member, span)) = suspicion.member.zip(suspicion.span) {
+            let latest = self.index.range((member, i64::MIN)..=(member, span.end_ns)).next_back();
+            let known = latest.map(|(_, position)| &mut self.suspicions[*position]);
+            if let Some(known) = known.filter(|known| known.span.is_some_and(|known| known.overlaps(span))) {
+                return known.merge(suspicion);
+            }
+            self.index.insert((member, span.start_ns), self.suspicions.len());
+        }
+        self.suspicions.push(suspicion);
+    }
+
+    /// Notes that a cause also slows the disk and the responses of a member, or of all, so that later rules pass over
+    /// those.
+    fn explain(&mut self, member: Option<usize>, span: Span) {
+        insert(self.explained.entry(member).or_default(), span);
+    }
+
+    /// Whether a cause on this member accounts for a time.
+    fn explains_on(&self, member: usize, span: Span) -> bool {
+        self.explained.get(&Some(member)).is_some_and(|spans| overlaps(spans, span))
+    }
+
+    /// Whether a cause on this member or on all accounts for a time.
+    fn explains(&self, member: usize, span: Span) -> bool {
+        self.explains_on(member, span) || self.explains_all(span)
+    }
+
+    /// Whether load or maintenance accounts for a time on all members.
+    fn explains_all(&self, span: Span) -> bool {
+        self.explained.get(&None).is_some_and(|spans| overlaps(spans, span))
+    }
+
+    fn is_attributed(&self, span: Span) -> bool {
+        overlaps(&self.attributed, span)
+    }
+}
+
+fn insert(spans: &mut BTreeMap<i64, i64>, mut span: Span) {
+    while let Some((&start_ns, &end_ns)) =
+        spans.range(..=span.end_ns).next_back().filter(|(_, end)| **end >= span.start_ns)
+    {
+        span = span.hull(Span::new(start_ns, end_ns));
+        spans.remove(&start_ns);
+    }
+    spans.insert(span.start_ns, span.end_ns);
+}
+
+fn overlaps(spans: &BTreeMap<i64, i64>, span: Span) -> bool {
+    spans.range(..=span.end_ns).next_back().is_some_and(|(_, end_ns)| *end_ns >= span.start_ns)
+}
+
+/// Applies the rules, those with the most specific evidence first. Returns at least one suspicion.
+pub(crate) fn apply(cluster: &Cluster) -> Vec<Suspicion> {
+    let mut case = Case::default();
+    maintenance::find_defragmentations(cluster, &mut case);
+    load::find_expensive_requests(cluster, &mut case);
+    load::find_overload(cluster, &mut case);
+    maintenance::find_compactions(cluster, &mut case, true);
+    round_trips::find(cluster, &mut case, Pattern::SeveralPeers);
+    unreachable::find(cluster, &mut case);
+    commits::find(cluster, &mut case);
+    disk::find(cluster, &mut case);
+    heartbeats::find(cluster, &mut case);
+    unreachable::find_leaderless(cluster, &mut case);
+    maintenance::find_compactions(cluster, &mut case, false);
+    round_trips::find(cluster, &mut case, Pattern::OnePeer);
+    round_trips::find(cluster, &mut case, Pattern::NoMember);
+    totals::find(cluster, &mut case);
+    symptoms::find_unexplained(cluster, &mut case);
+    if case.suspicions.is_empty() {
+        case.add(totals::describe_health(cluster));
+    }
+    case.suspicions
+}
+
+/// Returns the number of lines that marks stand for.
+fn count(marks: &[&Mark]) -> u64 {
+    marks.iter().map(|mark| mark.count).sum()
+}
+
+/// Returns the mark with the longest wait.
+fn longest<'a>(marks: &[&'a Mark]) -> Option<&'a Mark> {
+    marks.iter().copied().max_by_key(|mark| mark.longest.length_ns())
+}

@@ -1,0 +1,80 @@
+//! Time in which a member did nothing. Under steady writes, every member commits its database ten times a second, so
+//! missing commits show a pause that no probe has hit.
+
+use telemetry::metrics::Metric;
+
+use super::symptoms::{self, EPISODE_GAP_NS};
+use super::{Case, Suspicion, disk};
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::cluster::series::{Change, within};
+use crate::finding::Cause;
+use crate::input::Location;
+use crate::span::{self, Span};
+use crate::words::duration;
+
+/// With fewer commits a second, the writes are not steady enough to serve as a clock.
+const STEADY_PER_S: f64 = 8.0;
+/// Compactions add commits beyond this.
+const USUAL_PER_S: f64 = 9.7;
+const IDLE_MIN_S: f64 = 1.5;
+/// The share of an interval that may be idle by chance.
+const IDLE_SHARE_MIN: f64 = 0.1;
+
+/// Returns the intervals within a span in which a member committed less often than the others, with the seconds that
+/// are missing and were not spent in commits.
+fn idle_times(cluster: &Cluster, member: &Member, span: Span) -> Vec<Change<f64>> {
+    let idle = within(member.metrics.histograms(Metric::Commit), span).iter().filter_map(|own| {
+        let others = cluster.others(member).filter_map(|other| other.metrics.samples(Metric::Commit, own.span));
+        let others_per_s =
+            others.map(|other| other.value.count() / other.span.seconds()).reduce(f64::min)?.min(USUAL_PER_S);
+        let idle_s = own.span.seconds() - own.value.count() / others_per_s - own.value.sum();
+        let is_idle = others_per_s >= STEADY_PER_S && idle_s >= IDLE_MIN_S.max(IDLE_SHARE_MIN * own.span.seconds());
+        is_idle.then_some(Change { span: own.span, value: idle_s, location: own.location })
+    });
+    idle.collect()
+}
+
+/// Describes a member's idle time within a span.
+pub(super) fn describe_idle_time(cluster: &Cluster, member: &Member, span: Span) -> Option<(String, Location)> {
+    describe(member, &idle_times(cluster, member, span))
+}
+
+fn describe(member: &Member, idle: &[Change<f64>]) -> Option<(String, Location)> {
+    let seconds = duration(idle.iter().map(|change| change.value).sum());
+    let text = format!("{} committed nothing for about {seconds}, while the others kept committing", member.label);
+    Some((text, idle.first()?.location))
+}
+
+/// Whether a member's reads were waiting while it was idle, as they do when it runs and gets no messages.
+fn has_waiting_reads(member: &Member, idle: &Change<f64>) -> bool {
+    let reads_per_s = member.metrics.increase(Metric::Ranges, idle.span).map_or(0.0, |reads| reads.per_second());
+    let slow = member.metrics.increase(Metric::SlowRequests, idle.span);
+    // Without reads, the two causes cannot be told apart.
+    reads_per_s < 1.0 || slow.is_none_or(|slow| slow.value >= 0.75 * reads_per_s * idle.value)
+}
+
+pub(super) fn find(cluster: &Cluster, case: &mut Case) {
+    for member in &cluster.members {
+        let mut idle = member.metrics.covered.map_or(Vec::new(), |covered| idle_times(cluster, member, covered));
+        idle.retain(|change| {
+            let sync_s = disk::mean_sync_s(member, change.span);
+            sync_s < Some(disk::SLOW_MEAN_S) && !case.is_attributed(change.span) && !has_waiting_reads(member, change)
+        });
+        for (span, idle) in span::group(idle, |change| change.span, EPISODE_GAP_NS) {
+            let seconds = idle.iter().map(|change| change.value).sum();
+            let mut suspicion = Suspicion::new(Some(member.index), Cause::CpuOrPause, Some(span), seconds);
+            suspicion.evidence.extend(describe(member, &idle));
+            suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
+            suspicion
+                .against
+                .push("The network: a member that gets no messages counts most of its reads as slow.".to_owned());
+            suspicion.against.push("Its disk: that time was not spent in commits.".to_owned());
+            suspicion
+                .open
+                .push("Whether its peers saw it too: their probes, one every 4 s, do not confirm it.".to_owned());
+            case.explain(Some(member.index), span);
+            case.add(suspicion);
+        }
+    }
+}

@@ -1,0 +1,254 @@
+//! Slow disks. A process that is paused or starved measures slow syncs too, so those causes must be excluded.
+
+use itertools::Itertools;
+use telemetry::log::EventKind;
+use telemetry::metrics::Metric;
+use telemetry::time::SECOND;
+
+use super::symptoms::{self, EPISODE_GAP_NS};
+use super::{COLLECT, COMPLAINTS, Case, Suspicion, count, longest, round_trips};
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::cluster::series::{Change, merge};
+use crate::finding::Cause;
+use crate::input::marks::Mark;
+use crate::input::page::Histogram;
+use crate::span::{self, Span};
+use crate::words::{counted, duration};
+
+/// etcd's documentation asks for a 99th percentile below this.
+pub(super) const SLOW_MEAN_S: f64 = 0.01;
+/// A bucket's bound. Longer operations delay heartbeats.
+pub(super) const STALL_S: f64 = 0.128;
+const STALLS_MIN: f64 = 3.0;
+/// Load and maintenance elsewhere raise the mean, but hardly above this.
+const SIDE_EFFECT_MAX_S: f64 = 0.1;
+/// A member stands out if its mean is this many times that of the others.
+const CONTRAST: f64 = 3.0;
+const OPERATIONS: [(Metric, &str); 2] = [(Metric::WalSync, "WAL sync"), (Metric::WalWrite, "WAL write")];
+
+/// Evidence of a slow disk.
+#[derive(Clone, Copy)]
+enum Signal<'a> {
+    Logged(&'a Mark),
+    Measured(Metric, &'a Change<Histogram>),
+}
+
+impl Signal<'_> {
+    fn span(&self) -> Span {
+        match self {
+            Self::Logged(mark) => mark.span,
+            Self::Measured(_, change) => change.span,
+        }
+    }
+
+    fn is_explained(&self, cluster: &Cluster, member: &Member, case: &Case) -> bool {
+        match self {
+            Self::Measured(_, change) if change.value.mean() < Some(SIDE_EFFECT_MAX_S) => {
+                // Those who wait for a slow member write fewer and larger batches.
+                let slowest_s =
+                    cluster.others(member).filter_map(|other| mean_sync_s(other, change.span)).fold(0.0, f64::max);
+                case.explains(member.index, change.span) || Some(slowest_s / CONTRAST) > change.value.mean()
+            }
+            _ => case.explains_on(member.index, self.span()),
+        }
+    }
+}
+
+pub(super) fn is_slow(samples: &Histogram) -> bool {
+    samples.mean() >= Some(SLOW_MEAN_S) || samples.count_above(STALL_S) >= STALLS_MIN
+}
+
+pub(super) fn find(cluster: &Cluster, case: &mut Case) {
+    let mut found = Vec::new();
+    for member in &cluster.members {
+        let mut signals: Vec<_> = member.log.all(&[EventKind::SlowSync]).into_iter().map(Signal::Logged).collect();
+        for (metric, _) in OPERATIONS {
+            let slow = member.metrics.histograms(metric).iter().filter(|change| is_slow(&change.value));
+            signals.extend(slow.map(|change| Signal::Measured(metric, change)));
+        }
+        signals.retain(|signal| !signal.is_explained(cluster, member, case));
+        let episodes = span::group(signals, Signal::span, EPISODE_GAP_NS);
+        found.extend(
+            episodes
+                .into_iter()
+                .map(|(span, signals)| (member.index, span, judge(cluster, member, span, &signals, case))),
+        );
+    }
+    for (member, span, _) in &found {
+        case.explain(Some(*member), *span);
+    }
+    for (span, concurrent) in span::group(found, |(_, span, _)| *span, 0) {
+        let (alike, distinct): (Vec<_>, Vec<_>) = concurrent
+            .into_iter()
+            .partition(|(member, span, _)| !slow_others(cluster, &cluster.members[*member], *span).is_empty());
+        if alike.iter().map(|(member, ..)| member).all_equal() {
+            alike.into_iter().for_each(|(.., suspicion)| case.add(suspicion));
+        } else {
+            case.add(combine(cluster, span, alike.into_iter().map(|(.., suspicion)| suspicion).collect()));
+        }
+        distinct.into_iter().for_each(|(.., suspicion)| case.add(suspicion));
+    }
+}
+
+/// Makes one suspicion of those of several members whose disks were about equally slow.
+fn combine(cluster: &Cluster, span: Span, parts: Vec<Suspicion>) -> Suspicion {
+    let weight = parts.iter().map(|part| part.weight).fold(f64::INFINITY, f64::min);
+    let mut suspicion = Suspicion::new(None, Cause::Disk, Some(span), weight / parts.len() as f64);
+    let members = cluster.labels(parts.iter().filter_map(|part| part.member));
+    let worst_first = parts.into_iter().sorted_by(|one, other| other.weight.total_cmp(&one.weight));
+    suspicion
+        .evidence
+        .extend(worst_first.filter_map(|part| part.evidence.into_iter().next()).take(cluster.members.len()));
+    suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
+    suspicion.against.push(format!("The disk of a single member: syncs were slow on {members} together."));
+    suspicion.open.push("Whether they share their storage, or a host that was short of CPU time.".to_owned());
+    suspicion.next_step = "See what else uses the storage or the host that these members share.".to_owned();
+    suspicion
+}
+
+pub(super) fn mean_sync_s(member: &Member, span: Span) -> Option<f64> {
+    member.metrics.samples(Metric::WalSync, span)?.value.mean()
+}
+
+/// Returns the other members whose syncs were not much faster.
+fn slow_others(cluster: &Cluster, member: &Member, span: Span) -> Vec<usize> {
+    let slow = cluster.others(member).filter(|other| match mean_sync_s(member, span).zip(mean_sync_s(other, span)) {
+        Some((own_s, other_s)) => own_s < CONTRAST * other_s,
+        None => !other.log.marks(&[EventKind::SlowSync], span).is_empty(),
+    });
+    slow.map(|other| other.index).collect()
+}
+
+fn judge(cluster: &Cluster, member: &Member, span: Span, signals: &[Signal<'_>], case: &Case) -> Suspicion {
+    let mut suspicion = Suspicion::new(Some(member.index), Cause::Disk, Some(span), 0.0);
+    let logged = signals
+        .iter()
+        .filter_map(|signal| if let Signal::Logged(mark) = signal { Some(*mark) } else { None })
+        .collect_vec();
+    if let Some(worst) = longest(&logged) {
+        let syncs = counted(count(&logged), "WAL sync");
+        let text = format!(
+            "{} logged {syncs} of more than 1 s; the longest took {}",
+            member.label,
+            duration(worst.longest.seconds())
+        );
+        suspicion.evidence.push((text, worst.location));
+        suspicion.weight = logged.iter().map(|mark| mark.span.seconds()).sum();
+    }
+    let mut slow_operations = count(&logged) as f64;
+    for (metric, noun) in OPERATIONS {
+        let changes = signals.iter().filter_map(|signal| match signal {
+            Signal::Measured(measured, change) if *measured == metric => Some(*change),
+            _ => None,
+        });
+        if let Some(Change { value, location, .. }) = merge(changes) {
+            suspicion.evidence.push((format!("{}: {}", member.label, describe(&value, noun)), location));
+            suspicion.weight = suspicion.weight.max(value.sum());
+            slow_operations = slow_operations.max(value.count_above(0.008));
+        }
+    }
+    // The log is more exact than the scrapes, if it has most of the time that was lost.
+    if logged.iter().map(|mark| mark.span.seconds()).sum::<f64>() >= suspicion.weight / 2.0 {
+        suspicion.span = logged.iter().map(|mark| mark.span).reduce(Span::hull).or(suspicion.span);
+    }
+    suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
+    let stands_out = compare_members(cluster, member, span, &mut suspicion);
+    let was_running = exclude_pause(cluster, member, span, &logged, &mut suspicion);
+    suspicion.against.extend(symptoms::describe_waiting(cluster, span));
+    // One long sync is what a pause looks like, unless the process logged something meanwhile.
+    let is_repeated = slow_operations >= STALLS_MIN || line_during_sync(member, &logged).is_some();
+    suspicion.set_likely(stands_out && was_running && is_repeated && !case.explains(member.index, span));
+    if !was_running {
+        suspicion
+            .open
+            .push("Whether the process was paused or starved of CPU time, which lengthens a sync too.".to_owned());
+    }
+    if cluster.members.iter().any(|member| member.metrics.covered.is_none()) {
+        suspicion.next_step += &format!("\nCompare the sync times of all members:\n{COLLECT}");
+    }
+    suspicion
+}
+
+/// Describes the durations of some operations.
+pub(super) fn describe(samples: &Histogram, noun: &str) -> String {
+    let mut text = format!(
+        "{} took {} on average",
+        counted(samples.count() as u64, noun),
+        duration(samples.mean().unwrap_or(0.0))
+    );
+    let tails = [STALL_S, 0.512].map(|bound| (samples.count_above(bound), bound));
+    for (count, bound) in tails.into_iter().filter(|(count, _)| *count > 0.0) {
+        text += &format!(", {count:.0} more than {}", duration(bound));
+    }
+    text
+}
+
+/// Says so if a member's syncs were measured and normal.
+pub(super) fn describe_normal(member: &Member, span: Span) -> Option<String> {
+    let syncs = member.metrics.samples(Metric::WalSync, span).filter(|syncs| syncs.value.count() > 0.0)?;
+    let is_normal = OPERATIONS
+        .iter()
+        .filter_map(|(metric, _)| member.metrics.samples(*metric, span))
+        .all(|samples| samples.value.mean() < Some(SLOW_MEAN_S / 2.0) && samples.value.count_above(STALL_S) == 0.0);
+    is_normal.then(|| format!("Slow syncs on {}: {}.", member.label, describe(&syncs.value, "WAL sync")))
+}
+
+/// Notes how the other members' disks were. Returns false if they were as slow.
+fn compare_members(cluster: &Cluster, member: &Member, span: Span, suspicion: &mut Suspicion) -> bool {
+    let slow = slow_others(cluster, member, span);
+    let mut fast = Vec::new();
+    let mut unknown = Vec::new();
+    for other in cluster.others(member).filter(|other| !slow.contains(&other.index)) {
+        match mean_sync_s(other, span) {
+            Some(other_s) => fast.push(format!("{} on {}", duration(other_s), other.label)),
+            None => unknown.push(other.index),
+        }
+    }
+    if !fast.is_empty() {
+        suspicion.against.push(format!("Storage that all share: meanwhile a sync took {}.", fast.join(" and ")));
+    }
+    if !slow.is_empty() {
+        let others = cluster.labels(slow.iter().copied());
+        suspicion.open.push(format!(
+            "Syncs were not much faster on {others}: the members may share their storage or their host."
+        ));
+    }
+    if !unknown.is_empty() {
+        suspicion.open.push(format!("The disk of {}: there are no metrics of this time.", cluster.labels(unknown)));
+    } else if cluster.members.len() == 1 {
+        suspicion.open.push("Whether other members were healthy: their logs and metrics are missing.".to_owned());
+    }
+    slow.is_empty()
+}
+
+/// Returns a line that was written in the middle of a slow sync, by a member that shows no sign of starvation.
+fn line_during_sync<'a>(member: &'a Member, syncs: &[&Mark]) -> Option<&'a Mark> {
+    let signs = [&COMPLAINTS[..], &[EventKind::SlowApply, EventKind::ClockDrift]].concat();
+    let mut long = syncs.iter().map(|sync| sync.longest).filter(|sync| {
+        // A starved process logs now and then too.
+        let is_starved = count(&member.log.marks(&signs, sync.widened(EPISODE_GAP_NS))) > 2;
+        sync.length_ns() >= 2 * SECOND && !member.is_mixed() && !is_starved
+    });
+    long.find_map(|sync| member.log.line_within(sync.widened(-SECOND / 2)))
+}
+
+/// Notes what shows that the process was running, and returns whether anything does.
+fn exclude_pause(cluster: &Cluster, member: &Member, span: Span, logged: &[&Mark], suspicion: &mut Suspicion) -> bool {
+    let sync_s = mean_sync_s(member, span).unwrap_or(0.0);
+    let reason = if let Some(round_trip_s) = round_trips::normal_towards(cluster, member, span, sync_s) {
+        format!("it responded to its peers' probes within {}", duration(round_trip_s))
+    } else if let Some(line) = line_during_sync(member, logged) {
+        format!("it kept logging during a slow sync ({}:{})", cluster.path(line.location), line.location.line)
+    } else if count(logged) >= 3 && logged.iter().map(|mark| mark.span.seconds()).sum::<f64>() >= 0.8 * hull_s(logged) {
+        "one slow sync followed the other".to_owned()
+    } else {
+        return false;
+    };
+    suspicion.against.push(format!("A pause or a lack of CPU time: {reason}."));
+    true
+}
+
+fn hull_s(marks: &[&Mark]) -> f64 {
+    marks.iter().map(|mark| mark.span).reduce(Span::hull).map_or(0.0, Span::seconds)
+}

@@ -1,0 +1,93 @@
+//! Leaders that stalled. etcd blames the disk for every late heartbeat, so this rule asks whether a sync was as long.
+
+use telemetry::log::EventKind;
+use telemetry::metrics::Metric;
+
+use super::symptoms::{self, EPISODE_GAP_NS};
+use super::{Case, Suspicion, longest};
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::cluster::series::Change;
+use crate::finding::Cause;
+use crate::input::marks::Mark;
+use crate::span::{self, Span};
+use crate::words::{counted, duration};
+
+/// A sync that causes such a gap takes more than 1 s, and is logged.
+const LONG_GAP_S: f64 = 1.5;
+const SHORT_GAPS_MIN: usize = 3;
+/// A busy machine has a few short gaps now and then.
+const CONVINCING_GAPS: usize = 8;
+const NOT_THE_NETWORK: &str = "The network: a leader notices that a heartbeat is late before it sends it.";
+
+pub(super) fn find(cluster: &Cluster, case: &mut Case) {
+    for member in &cluster.members {
+        let mut late = member.log.all(&[EventKind::LateHeartbeat]);
+        late.retain(|mark| !case.explains(member.index, mark.span));
+        for (span, marks) in span::group(late, |mark| mark.span, EPISODE_GAP_NS) {
+            if let Some(suspicion) = judge(cluster, member, span, &marks) {
+                case.add(suspicion);
+            }
+        }
+        let increases = member.metrics.values(Metric::LateHeartbeats).iter();
+        let late = increases.filter(|change| change.value > 0.0 && !case.is_attributed(change.span));
+        for (span, changes) in span::group(late.collect::<Vec<_>>(), |change| change.span, 0) {
+            if let Some(suspicion) = judge_count(cluster, member, span, &changes) {
+                case.add(suspicion);
+            }
+        }
+    }
+}
+
+/// Judges late heartbeats of which only the number is known.
+fn judge_count(cluster: &Cluster, member: &Member, span: Span, changes: &[&Change<f64>]) -> Option<Suspicion> {
+    let late: f64 = changes.iter().map(|change| change.value).sum();
+    let gaps = late / (cluster.members.len().max(2) - 1) as f64;
+    let syncs = member.metrics.samples(Metric::WalSync, span)?.value;
+    if gaps < SHORT_GAPS_MIN as f64 || syncs.count_above(0.064) * 2.0 >= gaps {
+        return None;
+    }
+    let mut suspicion = Suspicion::new(Some(member.index), Cause::CpuOrPause, Some(span), gaps * 0.2);
+    suspicion
+        .evidence
+        .push((format!("{} counted {}", member.label, counted(late as u64, "late heartbeat")), changes[0].location));
+    suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
+    suspicion.against.push(NOT_THE_NETWORK.to_owned());
+    suspicion.against.push(format!("Its disk: {}.", super::disk::describe(&syncs, "WAL sync")));
+    suspicion.open.push("How late they were. Its log would tell.".to_owned());
+    Some(suspicion)
+}
+
+fn judge(cluster: &Cluster, member: &Member, span: Span, marks: &[&Mark]) -> Option<Suspicion> {
+    let worst = longest(marks)?;
+    // Each gap is logged once for each follower.
+    let gaps =
+        span::group(marks.iter().map(|mark| mark.longest.widened(-mark.longest.length_ns() / 4)), |span| *span, 0)
+            .len();
+    let gap_s = worst.longest.seconds();
+    let syncs = member.metrics.samples(Metric::WalSync, span);
+    let writes = member.metrics.samples(Metric::WalWrite, span);
+    let long_operations: f64 = syncs.iter().chain(&writes).map(|samples| samples.value.count_above(gap_s / 4.0)).sum();
+    let is_disk_excluded = syncs.is_some() && long_operations * 2.0 < gaps as f64;
+    if gap_s < LONG_GAP_S && !(is_disk_excluded && gaps >= SHORT_GAPS_MIN) {
+        return None;
+    }
+    let mut suspicion = Suspicion::new(Some(member.index), Cause::CpuOrPause, Some(span), gap_s * gaps as f64);
+    let text =
+        format!("{} had {} between heartbeats, of up to {}", member.label, counted(gaps, "gap"), duration(gap_s));
+    suspicion.evidence.push((text, worst.location));
+    suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
+    suspicion.against.push(NOT_THE_NETWORK.to_owned());
+    match syncs.filter(|_| is_disk_excluded) {
+        Some(syncs) => {
+            suspicion.against.push(format!("Its disk: {}.", super::disk::describe(&syncs.value, "WAL sync")))
+        }
+        None => suspicion.against.push("A slow sync: one of more than 1 s would have been logged.".to_owned()),
+    }
+    let has_write_times = writes.is_some_and(|writes| writes.value.count() > 0.0);
+    suspicion.set_likely(is_disk_excluded && has_write_times && (gap_s >= LONG_GAP_S || gaps >= CONVINCING_GAPS));
+    if !has_write_times {
+        suspicion.open.push("Whether a write to the disk stalled. etcd has a metric for that since 3.5.14.".to_owned());
+    }
+    Some(suspicion)
+}

@@ -1,0 +1,215 @@
+//! Causes that clients bring about: expensive requests, and too many requests.
+
+use itertools::Itertools;
+use telemetry::log::{EventKind, Step};
+use telemetry::metrics::Metric;
+use telemetry::time::SECOND;
+
+use super::symptoms::{self, AFTERMATH_NS, EPISODE_GAP_NS};
+use super::{COLLECT, Case, SLOW_REQUESTS, Suspicion, count, longest};
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::cluster::series::{Change, within};
+use crate::finding::Cause;
+use crate::input::marks::{LARGE_BYTES, Mark};
+use crate::span::{self, Span};
+use crate::words::{bytes, counted, duration};
+
+const REQUESTS_MIN: u64 = 3;
+/// A rate has surged if it is this many times the rate before.
+const SURGE: f64 = 3.0;
+/// Lower rates are no load for any machine.
+const REQUESTS_PER_S_MIN: f64 = 500.0;
+const BYTES_PER_S_MIN: f64 = 1e6;
+/// Mean size of responses from which a surge of bytes is one of size, and not of number.
+const MEAN_BYTES_MIN: f64 = 20e3;
+/// The number of earlier intervals that give the rate before.
+const HISTORY: usize = 20;
+/// Proposals that wait, on one member, when the cluster does not keep up.
+const PENDING_MIN: f64 = 20.0;
+
+/// An interval in which a counter rose much faster than before.
+struct Surge<'a> {
+    change: &'a Change<f64>,
+    before_per_s: f64,
+}
+
+fn surges(changes: &[Change<f64>], per_s_min: f64) -> Vec<Surge<'_>> {
+    let mut usual: Vec<f64> = Vec::new();
+    let mut surges = Vec::new();
+    for change in changes {
+        // The upper quartile, because a stall lowers the rates, and its end is no surge.
+        let recent = usual.iter().rev().take(HISTORY).copied().sorted_by(f64::total_cmp).collect_vec();
+        match recent.get(recent.len() * 3 / 4) {
+            Some(&before_per_s) if change.per_second() >= per_s_min.max(SURGE * before_per_s) => {
+                surges.push(Surge { change, before_per_s });
+            }
+            _ => usual.push(change.per_second()),
+        }
+    }
+    surges
+}
+
+fn highest<'a, 'b>(surges: &'b [Surge<'a>]) -> &'b Surge<'a> {
+    surges
+        .iter()
+        .max_by(|one, other| one.change.per_second().total_cmp(&other.change.per_second()))
+        .expect("no group is empty")
+}
+
+pub(super) fn find_expensive_requests(cluster: &Cluster, case: &mut Case) {
+    let mut found = Vec::new();
+    for member in &cluster.members {
+        let sent = surges(member.metrics.values(Metric::SentBytes), BYTES_PER_S_MIN);
+        let mut large = member.log.all(&[EventKind::SlowRead]);
+        large.retain(|mark| mark.bytes >= LARGE_BYTES && !case.explains(member.index, mark.span));
+        let spans = sent.iter().map(|surge| surge.change.span).chain(large.iter().map(|mark| mark.span));
+        for (span, _) in span::group(spans, |span| *span, EPISODE_GAP_NS) {
+            let sent = &sent[sent.partition_point(|surge| surge.change.span.end_ns < span.start_ns)..];
+            let sent = &sent[..sent.partition_point(|surge| surge.change.span.start_ns <= span.end_ns)];
+            found.extend(judge_reads(cluster, member, span, sent));
+        }
+        let logins = span::group(member.log.all(&[EventKind::SlowLogin]), |mark| mark.span, EPISODE_GAP_NS);
+        found.extend(logins.iter().filter_map(|(span, marks)| judge_logins(member, *span, marks)));
+    }
+    for suspicion in found {
+        if let Some(span) = suspicion.span {
+            case.explain(None, span.widened(AFTERMATH_NS));
+        }
+        case.add(suspicion);
+    }
+}
+
+fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>]) -> Option<Suspicion> {
+    let mut suspicion = Suspicion::new(Some(member.index), Cause::ExpensiveRequests, Some(span), span.seconds());
+    let mut large = member.log.marks(&[EventKind::SlowRead], span);
+    large.retain(|mark| mark.bytes >= LARGE_BYTES);
+    let mut working = member.log.marks(&[EventKind::RequestTrace], span);
+    working.retain(|mark| matches!(mark.step, Some(Step::Values | Step::Index)));
+    // Large reads also wait for a slow disk, like all others.
+    let has_work = count(&large) >= REQUESTS_MIN && count(&working) * 2 >= count(&large).min(100);
+    let reads = member.metrics.increase(Metric::Ranges, span).map(|reads| reads.value);
+    let sent_bytes: f64 = sent.iter().map(|surge| surge.change.value).sum();
+    let has_surge = !sent.is_empty() && reads.is_some_and(|reads| sent_bytes >= reads * MEAN_BYTES_MIN);
+    // Large responses that delay nothing are no finding.
+    let slow = symptoms::slow_requests(cluster, span);
+    if !has_work && (!has_surge || slow.is_empty()) {
+        return None;
+    }
+    if let Some(largest) = large.iter().max_by_key(|mark| mark.bytes) {
+        let text = format!("{} logged slow reads that returned up to {}", member.label, bytes(largest.bytes as f64));
+        suspicion.evidence.push((text, largest.location));
+    }
+    if let Some(worst) = longest(&working).filter(|_| has_work) {
+        suspicion.evidence.push((
+            format!("{} spent most of their time reading keys", counted(count(&working), "request")),
+            worst.location,
+        ));
+        suspicion
+            .against
+            .push("Waiting for the leader or a disk: that was not the longest step of those requests.".to_owned());
+    }
+    if has_surge {
+        let Surge { change, before_per_s } = highest(sent);
+        let text = format!(
+            "{} sent {} a second to clients, after {} before",
+            member.label,
+            bytes(change.per_second()),
+            bytes(*before_per_s)
+        );
+        suspicion.evidence.push((text, change.location));
+    } else {
+        suspicion.open.push("Whether such reads are new, or are usually faster.".to_owned());
+    }
+    if large.is_empty() {
+        suspicion
+            .open
+            .push("Whether those bytes were reads, watch events or a backup: no large read is logged.".to_owned());
+    }
+    suspicion.evidence.extend(slow);
+    suspicion.set_likely(has_surge && count(&large) >= REQUESTS_MIN);
+    Some(suspicion)
+}
+
+fn judge_logins(member: &Member, span: Span, logins: &[&Mark]) -> Option<Suspicion> {
+    let requests = symptoms::count_requests(&member.log.marks(&SLOW_REQUESTS, span));
+    if count(logins) < REQUESTS_MIN || count(logins) * 2 < requests {
+        return None;
+    }
+    // Every member applies every login, so none is singled out.
+    let mut suspicion = Suspicion::new(None, Cause::ExpensiveRequests, Some(span), span.seconds());
+    let worst = longest(logins)?;
+    let slow = counted(requests, "slow request");
+    let took = duration(worst.longest.seconds());
+    let text = format!(
+        "Of {slow} on {}, {} were logins (authenticate), which hash a password; they took up to {took}",
+        member.label,
+        count(logins)
+    );
+    suspicion.evidence.push((text, worst.location));
+    let expired = member.log.marks(&[EventKind::TokenExpired], span);
+    if let Some(first) = expired.first().filter(|_| span.length_ns() >= SECOND) {
+        suspicion.evidence.push((
+            format!("About {:.0} tokens expired in each second", count(&expired) as f64 / span.seconds()),
+            first.location,
+        ));
+    }
+    suspicion.open.push("The use of CPU time, and the disk: etcd logs only syncs of more than 1 s.".to_owned());
+    suspicion.next_step = format!(
+        "Find the client that logs in so often, and make it reuse its token. Check CPU time and syncs:\n{COLLECT}"
+    );
+    Some(suspicion)
+}
+
+pub(super) fn find_overload(cluster: &Cluster, case: &mut Case) {
+    let mut all = Vec::new();
+    for (member, metric) in cluster.members.iter().cartesian_product([Metric::Puts, Metric::Ranges]) {
+        let surges = surges(member.metrics.values(metric), REQUESTS_PER_S_MIN).into_iter();
+        // All members apply the same puts. One that applies more than the others is catching up.
+        let shared = surges.filter(|surge| metric == Metric::Ranges || is_on_all(cluster, surge));
+        all.extend(shared.map(|surge| (member, metric, surge)));
+    }
+    for (span, group) in span::group(all, |(_, _, surge)| surge.change.span, EPISODE_GAP_NS) {
+        if case.is_attributed(span) {
+            continue;
+        }
+        let (member, metric, surge) = group
+            .iter()
+            .max_by(|one, other| one.2.change.per_second().total_cmp(&other.2.change.per_second()))
+            .expect("no group is empty");
+        let mut suspicion = Suspicion::new(None, Cause::Overload, Some(span), span.seconds());
+        let noun = if *metric == Metric::Puts { "puts" } else { "reads" };
+        let (before, during) = (surge.before_per_s, surge.change.per_second());
+        suspicion.evidence.push((
+            format!("The {noun} on {} rose from {before:.0} to {during:.0} a second", member.label),
+            surge.change.location,
+        ));
+        suspicion.against.push("A slow member alone: that lowers the rate of requests.".to_owned());
+        let pending =
+            cluster.members.iter().flat_map(|member| within(member.metrics.values(Metric::PendingProposals), span));
+        let pending =
+            pending.filter(|change| change.value >= PENDING_MIN).max_by(|one, other| one.value.total_cmp(&other.value));
+        suspicion.evidence.extend(
+            pending
+                .map(|change| (format!("{:.0} proposals were waiting on one member", change.value), change.location)),
+        );
+        let slow = symptoms::slow_requests(cluster, span);
+        suspicion.set_likely(!slow.is_empty() && pending.is_some());
+        if slow.is_empty() {
+            suspicion.open.push("Whether clients noticed: no request was counted as slower than 100 ms.".to_owned());
+        }
+        suspicion.evidence.extend(slow);
+        // A mere rise of the load is no finding.
+        if suspicion.evidence.len() > 1 {
+            case.explain(None, span.widened(AFTERMATH_NS));
+            case.add(suspicion);
+        }
+    }
+}
+
+fn is_on_all(cluster: &Cluster, surge: &Surge<'_>) -> bool {
+    cluster.members.iter().all(|member| {
+        let changes = within(member.metrics.values(Metric::Puts), surge.change.span);
+        changes.is_empty() || changes.iter().any(|change| change.per_second() >= 2.0 * surge.before_per_s)
+    })
+}

@@ -1,0 +1,322 @@
+//! Slow networks and starved processes, by the members' probes of each other.
+//!
+//! A slow network delays the probes to a member and those from it. A paused member only responds late. A starved one
+//! is slow in both directions, and also in what it measures within itself.
+
+use std::collections::BTreeMap;
+
+use itertools::Itertools;
+use telemetry::log::EventKind;
+use telemetry::metrics::Metric;
+use telemetry::time::SECOND;
+
+use super::{Case, Suspicion, commits, count, disk, longest, symptoms};
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::cluster::series::within;
+use crate::finding::Cause;
+use crate::input::Location;
+use crate::input::page::Histogram;
+use crate::span::{self, Span};
+use crate::words::{counted, duration};
+
+/// etcd reports a moving average of its probes at this interval.
+const REPORT_NS: i64 = 30 * SECOND;
+/// A round trip is raised if it exceeds twice the usual one by this much.
+const EXCESS_MIN_S: f64 = 0.008;
+/// A single raised link counts only from this excess on.
+const SINGLE_EXCESS_MIN_S: f64 = 0.05;
+/// Links are alike if their excesses differ by less than this factor.
+const CONTRAST: f64 = 3.0;
+
+/// What is taken from the samples of an interval. One of etcd's two probers connects anew for each probe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Statistic {
+    /// The middle of the faster prober's bucket. TLS handshakes do not affect it.
+    Fastest,
+    /// Also shows trouble that hit only one prober.
+    Mean,
+}
+
+impl Statistic {
+    fn compute(self, samples: &Histogram) -> Option<f64> {
+        match self {
+            Self::Mean => samples.mean(),
+            Self::Fastest => {
+                let (lower_s, upper_s) = samples.quantile_bucket(0.25).filter(|_| samples.count() >= 2.0)?;
+                Some(lower_s.midpoint(upper_s.min(2.0 * lower_s.max(1e-4))))
+            }
+        }
+    }
+}
+
+/// What one member reported about its probes of another in one interval.
+#[derive(Debug, Clone, Copy)]
+struct Report {
+    from: usize,
+    to: usize,
+    /// The interval, and the time before it that the moving average reflects.
+    span: Span,
+    seconds: f64,
+    usual_s: f64,
+    location: Location,
+}
+
+impl Report {
+    fn excess_s(&self) -> f64 {
+        self.seconds - self.usual_s
+    }
+
+    /// Returns the time in which its cause may have ended: the average stays raised for about a minute.
+    fn lingering_span(&self) -> Span {
+        Span::new(self.span.start_ns - REPORT_NS, self.span.end_ns)
+    }
+
+    fn touches(&self, member: usize) -> bool {
+        self.from == member || self.to == member
+    }
+
+    fn is_raised(&self) -> bool {
+        self.seconds >= 2.0 * self.usual_s + EXCESS_MIN_S
+    }
+}
+
+/// Returns the reports of all links in the order of time.
+fn reports(cluster: &Cluster, statistic: Statistic) -> Vec<Report> {
+    let mut reports = Vec::new();
+    for (from, to) in cluster.members.iter().cartesian_product(&cluster.members) {
+        let Some(id) = to.id else { continue };
+        let measured =
+            from.metrics.round_trips(id).iter().filter_map(|change| Some((change, statistic.compute(&change.value)?)));
+        let earlier = from
+            .metrics
+            .totals
+            .as_ref()
+            .and_then(|totals| statistic.compute(&totals.histogram(Metric::RoundTrip, Some(id))?.0));
+        let sorted =
+            measured.clone().map(|(_, seconds)| seconds).chain(earlier).sorted_by(f64::total_cmp).collect_vec();
+        let Some(&usual_s) = sorted.get(sorted.len().saturating_sub(1) / 4) else { continue };
+        reports.extend(measured.map(|(change, seconds)| {
+            let span = Span::new(change.span.start_ns - REPORT_NS, change.span.end_ns);
+            Report { from: from.index, to: to.index, span, seconds, usual_s, location: change.location }
+        }));
+    }
+    reports.sort_by_key(|report| report.span);
+    reports
+}
+
+/// Returns the longest round trip to a member if it was measured, and too short to account for waits of `wait_s`.
+pub(super) fn normal_towards(cluster: &Cluster, member: &Member, span: Span, wait_s: f64) -> Option<f64> {
+    // Earlier reports reflect too little of the span.
+    let reported = Span::new(span.start_ns + (span.length_ns() / 2).min(REPORT_NS / 2), span.end_ns + REPORT_NS);
+    let longest_s = |to: &Member| {
+        let peers = cluster.others(member).filter_map(|from| Some(within(from.metrics.round_trips(to.id?), reported)));
+        peers.flatten().filter_map(|change| Statistic::Fastest.compute(&change.value)).reduce(f64::max)
+    };
+    let elsewhere_s = cluster.others(member).filter_map(longest_s).fold(0.0, f64::max);
+    longest_s(member).filter(|own_s| own_s - elsewhere_s < EXCESS_MIN_S.max(wait_s / CONTRAST))
+}
+
+/// The worst report of each link in an episode.
+struct Links(BTreeMap<(usize, usize), Report>);
+
+impl Links {
+    fn new<'a>(reports: impl Iterator<Item = &'a Report>) -> Self {
+        let sorted = reports.sorted_by(|one, other| one.excess_s().total_cmp(&other.excess_s()));
+        Self(sorted.map(|report| ((report.from, report.to), *report)).collect())
+    }
+
+    fn worst(&self, is_wanted: impl Fn(&Report) -> bool) -> Option<&Report> {
+        self.0
+            .values()
+            .filter(|report| is_wanted(report))
+            .max_by(|one, other| one.excess_s().total_cmp(&other.excess_s()))
+    }
+
+    /// Returns the links that are raised about as much as the worst.
+    fn affected(&self) -> Vec<&Report> {
+        let worst_s = self.worst(|_| true).map_or(0.0, Report::excess_s);
+        self.0
+            .values()
+            .filter(|report| report.is_raised() && report.excess_s() * CONTRAST * CONTRAST >= worst_s)
+            .collect()
+    }
+
+    /// Returns the member whose links are raised far more than all others, and the number of its peers on those links.
+    fn common_member(&self) -> Option<(usize, usize)> {
+        let worst = self.worst(Report::is_raised)?;
+        let candidates = [worst.from, worst.to].into_iter().map(|member| {
+            let elsewhere_s = self.worst(|report| !report.touches(member)).map_or(0.0, Report::excess_s);
+            let own = self.affected().into_iter().filter(|report| report.excess_s() >= CONTRAST * elsewhere_s);
+            let ends = own.flat_map(|report| [report.from, report.to]).filter(|peer| *peer != member);
+            (member, ends.sorted().dedup().count())
+        });
+        let (member, peers) = candidates.max_by_key(|(_, peers)| *peers)?;
+        let is_one_way = self.affected().iter().all(|report| report.to == member);
+        (peers > 1 || peers == 1 && is_one_way).then_some((member, peers))
+    }
+}
+
+/// How many of a member's peers have raised round trips with it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Pattern {
+    SeveralPeers,
+    OnePeer,
+    /// No member stands out.
+    NoMember,
+}
+
+/// Finds the episodes that have a pattern.
+pub(super) fn find(cluster: &Cluster, case: &mut Case, pattern: Pattern) {
+    // Handshakes make all means vary with the load.
+    let statistics =
+        if pattern == Pattern::NoMember { &[Statistic::Fastest][..] } else { &[Statistic::Fastest, Statistic::Mean] };
+    for statistic in statistics {
+        let reports = reports(cluster, *statistic);
+        let raised = reports.iter().filter(|report| report.is_raised() && !case.is_attributed(report.lingering_span()));
+        for (span, _) in span::group(raised.collect_vec(), |report| report.span, 0) {
+            let later = &reports[reports.partition_point(|report| report.span.start_ns < span.start_ns)..];
+            let links = Links::new(later.iter().take_while(|report| report.span.start_ns <= span.end_ns - REPORT_NS));
+            let Some(suspicion) = judge(cluster, &links, span, pattern) else { continue };
+            if let Some(member) = suspicion.member {
+                case.explain(Some(member), span);
+            }
+            case.add(suspicion);
+        }
+    }
+}
+
+fn judge(cluster: &Cluster, links: &Links, span: Span, pattern: Pattern) -> Option<Suspicion> {
+    let affected = links.affected();
+    let troubled = symptoms::extent(cluster, span);
+    let excess_s = links.worst(Report::is_raised)?.excess_s();
+    let episode = troubled.unwrap_or(span);
+    let weight = episode.seconds() * (excess_s * 10.0).min(1.0);
+    let mut suspicion = Suspicion::new(None, Cause::Network, Some(episode), weight);
+    suspicion.evidence.extend(affected.iter().map(|report| (describe(cluster, report), report.location)));
+    match (pattern, links.common_member()) {
+        (Pattern::SeveralPeers, Some((member, peers @ 2..))) => {
+            judge_member(cluster, links, &cluster.members[member], peers, span, &mut suspicion)?;
+        }
+        // Single late probes are common.
+        (Pattern::OnePeer, Some((member, 1))) if troubled.is_some() && excess_s >= SINGLE_EXCESS_MIN_S => {
+            judge_member(cluster, links, &cluster.members[member], 1, span, &mut suspicion)?;
+        }
+        (Pattern::NoMember, None) if affected.len() > 1 && (troubled.is_some() || excess_s >= SINGLE_EXCESS_MIN_S) => {
+            suspicion.weight /= 10.0;
+            suspicion.next_step = "Ping the members from each other, and look at the load of their hosts.".to_owned();
+            suspicion
+                .open
+                .push("Which member is at fault. A busy host that they share would look the same.".to_owned());
+        }
+        _ => return None,
+    }
+    suspicion.evidence.extend(symptoms::slow_requests(cluster, episode));
+    Some(suspicion)
+}
+
+/// Decides between the network and the process. `None` if the member's disk was far slower than its probes.
+fn judge_member(
+    cluster: &Cluster,
+    links: &Links,
+    member: &Member,
+    peers: usize,
+    span: Span,
+    suspicion: &mut Suspicion,
+) -> Option<()> {
+    suspicion.member = Some(member.index);
+    let inbound_s = links.worst(|report| report.to == member.index).map_or(0.0, Report::excess_s);
+    let outbound = links.worst(|report| report.from == member.index);
+    let excess_s = inbound_s.max(outbound.map_or(0.0, Report::excess_s));
+    let syncs = member.metrics.samples(Metric::WalSync, span).map(|syncs| syncs.value);
+    if syncs.is_some_and(|syncs| syncs.count_above(0.008) >= 3.0 && syncs.mean() > Some(CONTRAST * excess_s)) {
+        return None;
+    }
+    let is_one_way = outbound.is_some_and(|report| !report.is_raised() || report.excess_s() * CONTRAST < inbound_s);
+    let mut stalls = own_stalls(cluster, member, span, is_one_way);
+    // A member that gets no messages is idle too.
+    stalls.extend(commits::describe_idle_time(cluster, member, span).filter(|_| is_one_way));
+    let elsewhere = links.worst(|report| !report.touches(member.index));
+    let stands_out = peers > 1 && elsewhere.is_some();
+    if let Some(report) = elsewhere {
+        suspicion.against.push(format!(
+            "Trouble everywhere: round trips between the other members took {}.",
+            duration(report.seconds)
+        ));
+    }
+    if let Some(report) = outbound.filter(|_| is_one_way) {
+        suspicion.against.push(format!(
+            "The network: its own probes took {}, and they use the same links.",
+            duration(report.seconds)
+        ));
+    }
+    if is_one_way || !stalls.is_empty() {
+        suspicion.set_cause(Cause::CpuOrPause);
+        suspicion.set_likely(stands_out && !stalls.is_empty());
+        suspicion.against.push("Its disk alone: that does not delay the responses to probes.".to_owned());
+        if stalls.is_empty() {
+            suspicion
+                .open
+                .push("Whether a few probes were lost by chance: the member measured no stall itself.".to_owned());
+        }
+        suspicion.evidence.extend(stalls);
+    } else {
+        let normal = member.metrics.samples(Metric::WalSync, span).filter(|_| outbound.is_some());
+        suspicion.set_likely(stands_out && normal.is_some());
+        match normal {
+            Some(syncs) => suspicion
+                .against
+                .push(format!("Its disk, or a lack of CPU time: {}.", disk::describe(&syncs.value, "WAL sync"))),
+            None => suspicion
+                .open
+                .push(format!("Whether {} was starved of CPU time: its own metrics are missing.", member.label)),
+        }
+    }
+    Some(())
+}
+
+/// Returns what a member measured within itself that a slow network does not cause, and that the others did not.
+fn own_stalls(cluster: &Cluster, member: &Member, span: Span, is_one_way: bool) -> Vec<(String, Location)> {
+    let mut stalls = Vec::new();
+    // A few late heartbeats occur by chance. They can confirm a pause, but not outweigh the signs of a slow network.
+    let late_min = if is_one_way { 1 } else { 12 };
+    let late = member.log.marks(&[EventKind::LateHeartbeat], span);
+    let counted_late = member.metrics.increase(Metric::LateHeartbeats, span).filter(|late| late.value > 0.0);
+    if let Some(worst) = longest(&late).filter(|worst| count(&late) >= late_min || worst.longest.seconds() >= 1.0) {
+        stalls.push((
+            format!("{} sent heartbeats up to {} apart", member.label, duration(worst.longest.seconds())),
+            worst.location,
+        ));
+    } else if let Some(late) = counted_late.filter(|counted| late.is_empty() && counted.value >= late_min as f64) {
+        stalls.push((
+            format!("{} counted {}", member.label, counted(late.value as u64, "late heartbeat")),
+            late.location,
+        ));
+    }
+    for (metric, noun) in [(Metric::WalSync, "WAL sync"), (Metric::Commit, "commit")] {
+        let Some(samples) = member.metrics.samples(metric, span) else { continue };
+        let others = cluster.others(member).filter_map(|other| other.metrics.samples(metric, span)).collect_vec();
+        // Several waits of a throttling period, or one of a pause.
+        let stalled = [(0.256, 1.0), (0.032, 10.0)].into_iter().find(|(bound_s, count_min)| {
+            let elsewhere = others.iter().map(|other| other.value.count_above(*bound_s)).fold(0.0, f64::max);
+            // Without others to compare with, the stalls must be frequent.
+            let usual = if others.is_empty() { samples.value.count() / 30.0 } else { elsewhere };
+            samples.value.count_above(*bound_s) >= count_min + CONTRAST * usual
+        });
+        if let Some((bound_s, _)) = stalled {
+            let operations = counted(samples.value.count_above(bound_s) as u64, noun);
+            let text = format!("{} had {operations} of more than {}", member.label, duration(bound_s));
+            stalls.push((text, samples.location));
+        }
+    }
+    stalls
+}
+
+fn describe(cluster: &Cluster, report: &Report) -> String {
+    let [from, to] = [report.from, report.to].map(|member| &cluster.members[member].label);
+    format!(
+        "Round trips from {from} to {to} rose from about {} to {}",
+        duration(report.usual_s),
+        duration(report.seconds)
+    )
+}

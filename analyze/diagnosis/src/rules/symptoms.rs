@@ -1,0 +1,177 @@
+//! Symptoms: signs that something was slow, which do not say why.
+
+use itertools::Itertools;
+use telemetry::log::{EventKind, Step};
+use telemetry::metrics::Metric;
+use telemetry::time::SECOND;
+
+use super::{COMPLAINTS, Case, SLOW_REQUESTS, Suspicion, count, longest};
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::cluster::series::within;
+use crate::finding::Cause;
+use crate::input::Location;
+use crate::input::marks::{LARGE_BYTES, Mark};
+use crate::span::{self, Span};
+use crate::words::{bytes, counted, duration};
+
+/// Symptoms that are closer than this are one episode.
+pub(super) const EPISODE_GAP_NS: i64 = 30 * SECOND;
+/// Symptoms outlast their cause: queues drain, and peers reconnect.
+pub(super) const AFTERMATH_NS: i64 = 10 * SECOND;
+const ELECTIONS: [EventKind; 2] = [EventKind::Election, EventKind::LeaderLost];
+/// Waits that are spent within the member, and not for others.
+const LOCAL_WAITS: [EventKind; 2] = [EventKind::LateHeartbeat, EventKind::SlowApply];
+const COUNTERS: [(Metric, &str); 4] = [
+    (Metric::SlowRequests, "slow request"),
+    (Metric::LateHeartbeats, "late heartbeat"),
+    (Metric::FailedProposals, "failed proposal"),
+    (Metric::LeaderChanges, "new leader"),
+];
+
+/// Returns the number of slow requests, each of which may have a line of several kinds.
+pub(super) fn count_requests(marks: &[&Mark]) -> u64 {
+    let count_kinds =
+        |kinds: &[EventKind]| marks.iter().filter(|mark| kinds.contains(&mark.kind)).map(|mark| mark.count).sum();
+    let applied: u64 = count_kinds(&[EventKind::SlowRead, EventKind::SlowApply, EventKind::SlowLogin]);
+    applied.max(count_kinds(&[EventKind::RequestTrace])).max(count_kinds(&[EventKind::RequestStats]))
+}
+
+/// Describes the slow requests of each member within a span.
+pub(super) fn slow_requests(cluster: &Cluster, span: Span) -> Vec<(String, Location)> {
+    cluster.members.iter().filter_map(|member| slow_requests_on(member, span)).collect()
+}
+
+pub(super) fn slow_requests_on(member: &Member, span: Span) -> Option<(String, Location)> {
+    let marks = member.log.marks(&SLOW_REQUESTS, span);
+    if let Some(worst) = longest(&marks) {
+        let requests = counted(count_requests(&marks), "slow request");
+        return Some((
+            format!("{} logged {requests}, of up to {}", member.label, duration(worst.longest.seconds())),
+            worst.location,
+        ));
+    }
+    let slow = member.metrics.increase(Metric::SlowRequests, span).filter(|slow| slow.value > 0.0)?;
+    Some((
+        format!("{} counted {} of more than 100 ms", member.label, counted(slow.value as u64, "request")),
+        slow.location,
+    ))
+}
+
+/// Returns the part of a span in which there were symptoms.
+pub(super) fn extent(cluster: &Cluster, span: Span) -> Option<Span> {
+    let spans = cluster.members.iter().flat_map(|member| spans(member, span));
+    spans.reduce(Span::hull).map(|hull| Span::new(hull.start_ns.max(span.start_ns), hull.end_ns.min(span.end_ns)))
+}
+
+/// Returns the times of a member's symptoms that overlap a span. Its log is more exact than its counters.
+fn spans(member: &Member, span: Span) -> Vec<Span> {
+    let kinds = [&SLOW_REQUESTS[..], &COMPLAINTS, &[EventKind::LateHeartbeat, EventKind::ReadIndexLate]].concat();
+    let logged = member.log.marks(&kinds, span).into_iter().chain(member.log.marks(&ELECTIONS, span));
+    let mut spans: Vec<_> = logged.map(|mark| mark.span).filter(|span| !is_starting(member, *span)).collect();
+    for (metric, _) in COUNTERS {
+        let raised = within(member.metrics.values(metric), span).iter().filter(|change| change.value > 0.0);
+        spans.extend(raised.map(|change| change.span).filter(|span| member.log.marks(&kinds, *span).is_empty()));
+    }
+    for metric in [Metric::Up, Metric::HasLeader] {
+        let lost = within(member.metrics.values(metric), span).iter().filter(|change| change.value == 0.0);
+        spans.extend(lost.map(|change| change.span));
+    }
+    spans.extend(within(&member.metrics.restarts, span).iter().map(|restart| restart.span));
+    spans
+}
+
+/// Whether a member had just started or was shutting down, when elections and lost connections are normal.
+pub(super) fn is_starting(member: &Member, span: Span) -> bool {
+    !member.log.marks(&[EventKind::Started, EventKind::Stopping], span.widened(AFTERMATH_NS)).is_empty()
+}
+
+/// Reports the episodes with symptoms that no cause accounts for.
+pub(super) fn find_unexplained(cluster: &Cluster, case: &mut Case) {
+    let always = Span::new(i64::MIN / 2, i64::MAX / 2);
+    let all = cluster.members.iter().flat_map(|member| spans(member, always));
+    let unexplained: Vec<_> = all.filter(|span| !case.is_attributed(span.widened(AFTERMATH_NS))).collect();
+    let episodes = span::group(unexplained, |span| *span, EPISODE_GAP_NS).into_iter();
+    let by_member =
+        crate::by_key(episodes.map(|(span, symptoms)| (stalled_member(cluster, span), (symptoms.len(), span))));
+    for (member, episodes) in by_member {
+        // There can be very many, and only the worst is shown with its evidence.
+        let Some(&(symptoms, worst)) = episodes.iter().max() else { continue };
+        let mut suspicion = describe(cluster, member.map(|member| &cluster.members[member]), worst, symptoms);
+        suspicion.recurrences = episodes.into_iter().map(|(_, span)| span).collect();
+        case.suspicions.push(suspicion);
+    }
+}
+
+/// Returns the only member that had several waits within itself.
+fn stalled_member(cluster: &Cluster, span: Span) -> Option<usize> {
+    let stalled = cluster.members.iter().filter(|member| count(&member.log.marks(&LOCAL_WAITS, span)) >= 5);
+    stalled.exactly_one().ok().map(|member| member.index)
+}
+
+fn describe(cluster: &Cluster, stalled: Option<&Member>, span: Span, symptoms: usize) -> Suspicion {
+    let mut suspicion = Suspicion::new(stalled.map(|member| member.index), Cause::Unknown, Some(span), symptoms as f64);
+    for member in &cluster.members {
+        suspicion.evidence.extend(slow_requests_on(member, span));
+        suspicion.evidence.extend(other_symptoms(member, span));
+        suspicion.against.extend(super::disk::describe_normal(member, span));
+    }
+    suspicion.against.extend(describe_waiting(cluster, span));
+    suspicion.open.push(match stalled {
+        Some(member) => format!("{} itself was held up, by its disk or by a lack of CPU time.", member.label),
+        None => "Which member was slow: those that wait for it log the slow requests.".to_owned(),
+    });
+    let unmeasured = cluster.members.iter().filter(|member| member.metrics.samples(Metric::WalSync, span).is_none());
+    let unmeasured = cluster.labels(unmeasured.map(|member| member.index));
+    if !unmeasured.is_empty() {
+        suspicion.open.push(format!("The disk of {unmeasured}: etcd logs only syncs of more than 1 s."));
+    }
+    suspicion
+}
+
+fn other_symptoms(member: &Member, span: Span) -> Vec<(String, Location)> {
+    let mut evidence = Vec::new();
+    let logged: [(&[EventKind], &str); 6] = [
+        (&[EventKind::LateHeartbeat], "late heartbeat"),
+        (&[EventKind::ReadIndexLate], "late read confirmation"),
+        (&[EventKind::Election], "election attempt"),
+        (&[EventKind::LeaderLost], "lost leader"),
+        (&[EventKind::PeerDown], "refused peer connection"),
+        (
+            &[EventKind::PeerLost, EventKind::PeerUnhealthy, EventKind::PeerSilent, EventKind::MessageDropped],
+            "peer failure",
+        ),
+    ];
+    for (kinds, noun) in logged {
+        let marks = member.log.marks(kinds, span);
+        evidence.extend(
+            longest(&marks)
+                .map(|mark| (format!("{} logged {}", member.label, counted(count(&marks), noun)), mark.location)),
+        );
+    }
+    for (metric, noun) in &COUNTERS[1..] {
+        let raised = member.metrics.increase(*metric, span).filter(|change| change.value > 0.0 && !member.has_log());
+        evidence.extend(raised.map(|change| {
+            (format!("{} counted {}", member.label, counted(change.value as u64, noun)), change.location)
+        }));
+    }
+    for (metric, text) in [(Metric::Up, "did not respond to a scrape"), (Metric::HasLeader, "had no leader")] {
+        let lost = within(member.metrics.values(metric), span).iter().find(|change| change.value == 0.0);
+        evidence.extend(lost.map(|change| (format!("{} {text}", member.label), change.location)));
+    }
+    evidence.extend(
+        within(&member.metrics.restarts, span)
+            .first()
+            .map(|restart| (format!("{} restarted", member.label), restart.location)),
+    );
+    evidence
+}
+
+/// Says so if all slow reads were small.
+pub(super) fn describe_waiting(cluster: &Cluster, span: Span) -> Option<String> {
+    let largest = cluster.marks(&[EventKind::SlowRead], span).iter().map(|mark| mark.bytes).max()?;
+    let has_work = cluster.marks(&[EventKind::RequestTrace], span).iter().any(|mark| mark.step == Some(Step::Values));
+    let size = if largest == 0 { "nothing".to_owned() } else { format!("at most {}", bytes(largest as f64)) };
+    (largest < LARGE_BYTES / 10 && !has_work)
+        .then(|| format!("Large reads: the slow reads returned {size}, so they were probably waiting."))
+}

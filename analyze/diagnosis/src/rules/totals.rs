@@ -1,0 +1,182 @@
+//! Counts without times: single pages, which cover a member's whole uptime, and pages that do not say when they were saved.
+
+use itertools::Itertools;
+use telemetry::metrics::Metric;
+
+use super::disk::{self, SLOW_MEAN_S, STALL_S};
+use super::{COLLECT, Case, Suspicion};
+use crate::cluster::Cluster;
+use crate::cluster::member::Member;
+use crate::cluster::series::{Totals, merge};
+use crate::finding::Cause;
+use crate::input::Location;
+use crate::input::page::Histogram;
+use crate::words::{counted, duration};
+
+/// Any long uptime has a few stalls.
+const STALLS_MIN: f64 = 20.0;
+/// Fewer syncs are those of a member's start.
+const SYNCS_MIN: f64 = 100.0;
+/// A bucket's bound: half of etcd's default heartbeat interval.
+const FAR_S: f64 = 0.0512;
+/// Counts from which a member has been in trouble more than once in a while.
+const COUNTERS: [(Metric, &str, f64); 3] = [
+    (Metric::SlowRequests, "slow request", 100.0),
+    (Metric::LateHeartbeats, "late heartbeat", 10.0),
+    (Metric::LeaderChanges, "new leader", 10.0),
+];
+
+fn period(totals: &Totals) -> &'static str {
+    if totals.is_since_start() { "since its start" } else { "between two pages" }
+}
+
+fn with_totals(cluster: &Cluster) -> impl Iterator<Item = (&Member, &Totals)> {
+    cluster.members.iter().filter_map(|member| Some((member, member.metrics.totals.as_ref()?)))
+}
+
+pub(super) fn find(cluster: &Cluster, case: &mut Case) {
+    let has_findings = !case.suspicions.is_empty();
+    // With scrapes over time, the totals are those from before the first.
+    let relevant = with_totals(cluster).filter(|(member, _)| member.metrics.covered.is_none() || !has_findings);
+    for (member, totals) in relevant {
+        let mut found = Vec::from_iter(judge_disk(member, totals));
+        found.extend(judge_distance(cluster, member, totals));
+        if found.is_empty() && !has_findings {
+            found.extend(judge_counters(member, totals));
+        }
+        for mut suspicion in found {
+            suspicion.open.push(format!(
+                "When that happened, and whether it still does: the counts are those {}.",
+                period(totals)
+            ));
+            suspicion.next_step = format!("See whether it still happens:\n{COLLECT}");
+            case.add(suspicion);
+        }
+    }
+}
+
+fn judge_disk(member: &Member, totals: &Totals) -> Option<Suspicion> {
+    let (syncs, location) = totals.histogram(Metric::WalSync, None)?;
+    let is_slow = syncs.mean() >= Some(SLOW_MEAN_S) && (syncs.count() >= SYNCS_MIN || !totals.is_since_start());
+    if !is_slow && syncs.count_above(STALL_S) < STALLS_MIN {
+        return None;
+    }
+    let mut suspicion =
+        Suspicion::new(Some(member.index), Cause::Disk, None, syncs.count_above(STALL_S) * STALL_S + syncs.mean()?);
+    let mut text = format!("{}, {}: {}", member.label, period(totals), disk::describe(&syncs, "WAL sync"));
+    if let Some((_, p99_s)) = syncs.quantile_bucket(0.99).filter(|(_, p99_s)| *p99_s <= SLOW_MEAN_S) {
+        text += &format!(
+            ". The p99 of at most {} hides these stalls, which are long enough to delay heartbeats",
+            duration(p99_s)
+        );
+    }
+    suspicion.evidence.push((text, location));
+    suspicion
+        .open
+        .push("Whether the process was paused or starved of CPU time, which lengthens a sync too.".to_owned());
+    Some(suspicion)
+}
+
+/// Returns the bounds of the round trip. Half of the probes open a connection first, so the lower quartile is taken.
+fn round_trip(probes: &Histogram) -> Option<(f64, f64)> {
+    probes.quantile_bucket(0.25)
+}
+
+fn judge_distance(cluster: &Cluster, member: &Member, totals: &Totals) -> Option<Suspicion> {
+    let links = round_trips(cluster, member, totals);
+    let far = links.iter().filter(|link| link.lower_s >= FAR_S).collect_vec();
+    let culprit = match (far.len(), links.len()) {
+        (0, _) => return None,
+        (1, 1) => None,
+        (1, _) => Some(far[0].peer),
+        (far, all) => (far == all).then_some(member.index),
+    };
+    let mut suspicion = Suspicion::new(culprit, Cause::Network, None, far[0].lower_s);
+    suspicion.evidence.extend(far.iter().map(|link| link.evidence.clone()));
+    suspicion.open.push("Whether the members are that far apart by design.".to_owned());
+    Some(suspicion)
+}
+
+struct Link {
+    peer: usize,
+    lower_s: f64,
+    evidence: (String, Location),
+}
+
+fn round_trips(cluster: &Cluster, member: &Member, totals: &Totals) -> Vec<Link> {
+    let links = cluster.others(member).filter_map(|peer| {
+        let (probes, location) = totals.histogram(Metric::RoundTrip, Some(peer.id?))?;
+        let (lower_s, upper_s) = round_trip(&probes)?;
+        let mut text = format!(
+            "A round trip from {} to {} takes {} to {}",
+            member.label,
+            peer.label,
+            duration(lower_s),
+            duration(upper_s)
+        );
+        if probes.quantile_bucket(0.75).is_some_and(|(slow_s, _)| slow_s >= 4.0 * upper_s) {
+            text += "; the slower half of the probes probably includes new TLS connections";
+        }
+        Some(Link { peer: peer.index, lower_s, evidence: (text, location) })
+    });
+    links.collect()
+}
+
+fn judge_counters(member: &Member, totals: &Totals) -> Option<Suspicion> {
+    let mut suspicion = Suspicion::new(None, Cause::Unknown, None, 0.0);
+    for (metric, noun, count_min) in COUNTERS {
+        let count_min = if totals.is_since_start() { count_min } else { 1.0 };
+        if let Some((count, location)) = totals.count(metric).filter(|(count, _)| *count >= count_min) {
+            suspicion.evidence.push((
+                format!("{} counted {} {}", member.label, counted(count as u64, noun), period(totals)),
+                location,
+            ));
+            suspicion.weight += count;
+        }
+    }
+    (!suspicion.evidence.is_empty()).then_some(suspicion)
+}
+
+/// Says so if a member learned of new leaders far more often than the others.
+pub(super) fn describe_lost_contact(cluster: &Cluster, member: &Member) -> Option<(String, Location)> {
+    let changes = |member: &Member| member.metrics.totals.as_ref()?.count(Metric::LeaderChanges);
+    let (own, location) = changes(member)?;
+    let others = cluster.others(member).filter_map(changes).map(|(count, _)| count).collect_vec();
+    let text = format!(
+        "{} counted {own} changes of leader and the others {}, so most were its own losses of contact",
+        member.label,
+        others.iter().join(" and ")
+    );
+    (!others.is_empty() && others.iter().all(|other| own >= 3.0 * other + 3.0)).then_some((text, location))
+}
+
+/// Returns what was measured when no rule applies.
+pub(super) fn describe_health(cluster: &Cluster) -> Suspicion {
+    let mut suspicion = Suspicion::new(None, Cause::None, None, 0.0);
+    for (member, totals) in with_totals(cluster) {
+        let syncs = merge(member.metrics.histograms(Metric::WalSync)).map(|syncs| (syncs.value, syncs.location));
+        if let Some((syncs, location)) =
+            syncs.or_else(|| totals.histogram(Metric::WalSync, None)).filter(|(syncs, _)| syncs.mean().is_some())
+        {
+            suspicion.evidence.push((format!("{}: {}", member.label, disk::describe(&syncs, "WAL sync")), location));
+        }
+        if member.metrics.covered.is_none() {
+            suspicion.evidence.extend(round_trips(cluster, member, totals).into_iter().map(|link| link.evidence));
+        }
+    }
+    let unmeasured = cluster.members.iter().filter(|member| member.metrics.histograms(Metric::WalSync).is_empty());
+    let unmeasured = cluster.labels(unmeasured.map(|member| member.index));
+    suspicion
+        .open
+        .push("Whether the cluster is healthy: etcd reports requests as slow only from 100 ms on.".to_owned());
+    if unmeasured.is_empty() {
+        suspicion.next_step = "If clients were slow at this time, look at them and at their network.".to_owned();
+    } else {
+        suspicion.open.push(format!("The sync times over time of {unmeasured}."));
+    }
+    if cluster.untimed_events > 0 {
+        suspicion.cause = Cause::Unknown;
+        suspicion.open = vec!["When the logged messages were written: they have no timestamps.".to_owned()];
+    }
+    suspicion
+}

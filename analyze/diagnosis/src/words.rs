@@ -1,0 +1,88 @@
+//! Formats times, durations and counts.
+
+use chrono::{DateTime, Datelike};
+use telemetry::time::Clock;
+
+use crate::span::Span;
+
+/// Times before this year had none in the input.
+const FIRST_REAL_YEAR: i32 = 1990;
+
+/// Formats a duration with two or three digits, as in `7.8 s` or `455 ms`.
+pub fn duration(seconds: f64) -> String {
+    match seconds {
+        ..0.00995 => format!("{:.1} ms", seconds * 1e3),
+        ..0.9995 => format!("{:.0} ms", seconds * 1e3),
+        ..9.95 => format!("{seconds:.1} s"),
+        ..180.0 => format!("{seconds:.0} s"),
+        ..10_800.0 => format!("{:.0} min", seconds / 60.0),
+        _ => format!("{:.0} h", seconds / 3600.0),
+    }
+}
+
+pub(crate) fn bytes(bytes: f64) -> String {
+    match bytes {
+        ..1e3 => format!("{bytes:.0} bytes"),
+        ..1e6 => format!("{:.0} kB", bytes / 1e3),
+        _ => format!("{:.1} MB", bytes / 1e6),
+    }
+}
+
+/// Formats a count with its noun, as in `1 sync` or `1,200 syncs`.
+pub(crate) fn counted(count: impl TryInto<u64>, noun: &str) -> String {
+    let count = count.try_into().unwrap_or(0);
+    let digits = count.to_string();
+    let groups: Vec<_> = digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy).collect();
+    format!("{} {noun}{}", groups.join(","), if count == 1 { "" } else { "s" })
+}
+
+/// Formats times without claiming a year or a zone that the input lacks.
+#[derive(Debug, Clone, Copy)]
+pub struct TimeFormat {
+    is_utc: bool,
+}
+
+impl TimeFormat {
+    pub(crate) fn new<'a>(clocks: impl IntoIterator<Item = &'a Clock>) -> Self {
+        Self { is_utc: clocks.into_iter().all(|clock| *clock == Clock::Utc) }
+    }
+
+    fn format(time_ns: i64, with_year: &str, without_year: &str) -> String {
+        let time = DateTime::from_timestamp_nanos(time_ns);
+        time.format(if time.year() < FIRST_REAL_YEAR { without_year } else { with_year }).to_string()
+    }
+
+    /// Formats a time as in ISO 8601, with `Z` if its zone is known.
+    pub(crate) fn iso(self, time_ns: i64) -> String {
+        Self::format(time_ns, "%Y-%m-%dT%H:%M:%S%.3f", "--%m-%dT%H:%M:%S%.3f") + if self.is_utc { "Z" } else { "" }
+    }
+
+    /// Formats the date of a time.
+    pub fn date(time_ns: i64) -> String {
+        Self::format(time_ns, "%Y-%m-%d", "%b %d")
+    }
+
+    /// Formats the time of day.
+    pub fn time_of_day(time_ns: i64) -> String {
+        Self::format(time_ns, "%H:%M:%S", "%H:%M:%S")
+    }
+
+    /// Names the zone.
+    pub fn zone(self) -> &'static str {
+        if self.is_utc { "UTC" } else { "(zone unknown)" }
+    }
+
+    /// Formats a span, as in `2026-03-02 01:02:03 to 01:02:11 UTC`.
+    pub fn span(self, span: Span) -> String {
+        let [start_date, end_date] = [span.start_ns, span.end_ns].map(Self::date);
+        let [start, end] = [span.start_ns, span.end_ns].map(Self::time_of_day);
+        let until = if start_date != end_date {
+            format!(" to {end_date} {end}")
+        } else if start != end {
+            format!(" to {end}")
+        } else {
+            String::new()
+        };
+        format!("{start_date} {start}{until} {}", self.zone())
+    }
+}

@@ -1,0 +1,45 @@
+//! Formats a diagnosis for a terminal.
+
+use diagnosis::{Diagnosis, Finding};
+
+use crate::output::text::wrapped;
+
+const WIDTH: usize = 110;
+const LABEL_WIDTH: usize = 12;
+
+pub(crate) fn render(diagnosis: &Diagnosis) -> String {
+    let mut text: String = diagnosis.findings.iter().map(render_finding).collect();
+    text += "Input\n";
+    for note in &diagnosis.notes {
+        for (index, line) in wrapped(note, WIDTH - 4).iter().enumerate() {
+            text += &format!("{}{line}\n", if index == 0 { "  " } else { "    " });
+        }
+    }
+    text
+}
+
+fn render_finding(finding: &Finding) -> String {
+    let evidence = finding.evidence.iter().map(|evidence| format!("{} ({})", evidence.text, evidence.place()));
+    let mut text = format!("{}\n", finding.summary);
+    text += &section("When", [finding.time.clone()]);
+    text += &section("Evidence", evidence);
+    text += &section("Against", finding.against.clone());
+    text += &section("Not known", finding.open.clone());
+    text += &section("Next", finding.next_step.lines().map(str::to_owned));
+    text + "\n"
+}
+
+/// Puts a label in front of the first of some paragraphs.
+fn section(mut label: &str, paragraphs: impl IntoIterator<Item = String>) -> String {
+    let mut text = String::new();
+    for paragraph in paragraphs.into_iter().filter(|paragraph| !paragraph.is_empty()) {
+        // An indented line is a command, which must stay in one piece.
+        let lines =
+            if paragraph.starts_with(' ') { vec![paragraph] } else { wrapped(&paragraph, WIDTH - LABEL_WIDTH - 4) };
+        for (index, line) in lines.iter().enumerate() {
+            let indent = if index == 0 { "" } else { "  " };
+            text += &format!("  {:LABEL_WIDTH$}{indent}{line}\n", std::mem::take(&mut label));
+        }
+    }
+    text
+}

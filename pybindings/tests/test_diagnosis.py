@@ -1,0 +1,26 @@
+"""`laggard.diagnose` gives what `analyze diagnose` prints."""
+
+import json
+
+import pytest
+from conftest import WORKSPACE
+
+import laggard
+
+INCIDENT = WORKSPACE / "tests" / "fixtures" / "incidents" / "kubectl-defrag"
+
+
+def test_diagnosis_equals_the_command_line(analyze):
+    diagnosis = laggard.diagnose(INCIDENT)
+    assert diagnosis.findings == json.loads(analyze("diagnose", INCIDENT, "--format", "json"))
+    assert repr(diagnosis) == analyze("diagnose", INCIDENT)
+    assert (diagnosis.findings[0]["member"], diagnosis.findings[0]["cause"]) == ("store-0", "defragmentation")
+    assert diagnosis.svg in diagnosis.html and diagnosis.svg in diagnosis._repr_html_()
+    assert laggard.diagnose([str(INCIDENT)]) == diagnosis
+
+
+def test_input_without_etcd_raises(tmp_path):
+    with pytest.raises(laggard.errors.ArgumentError, match="no log lines or metrics of etcd"):
+        laggard.diagnose(tmp_path)
+    with pytest.raises(laggard.errors.ArgumentError, match="missing"):
+        laggard.diagnose(tmp_path / "missing")

@@ -1,0 +1,54 @@
+//! `recorder collect`: saves the input of `analyze diagnose`, from members or from Prometheus, and changes nothing.
+
+mod members;
+mod prometheus;
+
+use std::io::ErrorKind;
+use std::path::Path;
+
+use crate::cli::collect::CollectCommand;
+use crate::system::error::{Error, OptionError, Result};
+use crate::system::signals::{self, unless_interrupted};
+use crate::system::terminal;
+
+/// Collects into a new folder, prints its path, and returns the exit code.
+pub fn collect(args: &CollectCommand) -> Result<u8> {
+    let folder = &args.output;
+    let is_new = create_folder(folder)?;
+    let result = super::block_on(async {
+        let signals = signals::install()?;
+        match &args.prometheus {
+            Some(url) => unless_interrupted(&signals, prometheus::collect(url, args)).await,
+            None => unless_interrupted(&signals, members::collect(args)).await,
+        }
+    });
+    if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
+        let state = if result.is_ok() { "next" } else { "the folder has what was collected until the error" };
+        terminal::line(format_args!("{state}: analyze diagnose {}", folder.display()));
+        terminal::data(folder.display());
+    } else if is_new {
+        // The error of the collection matters more.
+        let _ = std::fs::remove_dir(folder);
+    }
+    result.map(|()| 0)
+}
+
+/// Creates the folder unless it exists and is empty. Returns whether it was created.
+fn create_folder(folder: &Path) -> Result<bool> {
+    let cause = match folder.read_dir().map(|mut entries| entries.next().is_none()) {
+        Ok(true) => return Ok(false),
+        Ok(false) => "is not empty".to_owned(),
+        Err(error) if error.kind() == ErrorKind::NotFound => match std::fs::create_dir_all(folder) {
+            Ok(()) => return Ok(true),
+            Err(error) => format!("cannot be created: {error}"),
+        },
+        Err(error) => format!("cannot be used: {error}"),
+    };
+    Err(OptionError::invalid("--output", format!("{} {cause}", folder.display())).hint("name a new folder").into())
+}
+
+fn write_file(path: &Path, bytes: &[u8]) -> Result<()> {
+    run_folder::output::write(path, bytes).map_err(|error| {
+        Error::run(format!("--output: {} cannot be written: {error}; name another folder", path.display()))
+    })
+}

@@ -1,0 +1,197 @@
+//! Saves the raw samples of a past range from a Prometheus server.
+//!
+//! A range query would fill missed scrapes with earlier values, and those gaps are evidence.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use http_body_util::LengthLimitError;
+use hyper::body::Bytes;
+use hyper::header::{AUTHORIZATION, HOST};
+use hyper::{Request, StatusCode, Uri};
+use itertools::Itertools;
+use serde::de::DeserializeOwned;
+use strum::IntoEnumIterator;
+use telemetry::metrics::Metric;
+use telemetry::metrics::prometheus::{Labels, QueryResult, Response};
+use telemetry::time::SECOND;
+
+use super::write_file;
+use crate::access::Protocol;
+use crate::cli::collect::CollectCommand;
+use crate::discovery::metrics::describe;
+use crate::system::clock;
+use crate::system::error::{Error, OptionError, Result};
+use crate::system::terminal::{self, printable};
+use crate::transport::addresses::{self, Endpoint};
+use crate::transport::http;
+use crate::transport::sockets::Sockets;
+
+const RANGE_MAX_S: i64 = 7 * 86_400;
+/// Length of the range of one query. It is halved while the server refuses it as too large.
+const WINDOW_S: i64 = 3_600;
+/// More targets are not one cluster.
+const TARGETS_MAX: usize = 64;
+/// A little more than Prometheus' own limit on a query.
+const TIMEOUT: Duration = Duration::from_secs(130);
+const TOKEN_VARIABLE: &str = "PROMETHEUS_TOKEN";
+
+struct Server {
+    endpoint: Endpoint,
+    sockets: Sockets,
+    /// The path below which the API is, without a slash at the end.
+    base: String,
+}
+
+/// Why a request has no result.
+enum Failure {
+    /// A shorter range may work.
+    TooLarge(String),
+    Other(String),
+}
+
+pub(super) async fn collect(url: &str, args: &CollectCommand) -> Result<()> {
+    let (from_s, to_s) = range_s(args)?;
+    let server = Server::new(url)?;
+    let selector = args.selector.as_deref().unwrap_or_default().trim().trim_start_matches('{').trim_end_matches('}');
+    let names = Metric::iter().map(Metric::name).join("|");
+    let mut files = 0;
+    let mut window_s = WINDOW_S;
+    for target in server.find_targets(selector, from_s, to_s).await? {
+        let matchers = format!("{{__name__=~\"({names})(_bucket|_sum|_count)?\",{target},{selector}}}");
+        let mut start_s = from_s;
+        while start_s < to_s {
+            let length_s = window_s.min(to_s - start_s);
+            let query = [("query", format!("{matchers}[{length_s}s]")), ("time", (start_s + length_s).to_string())];
+            match server.get::<QueryResult>("query", &query).await {
+                Ok((data, _)) if data.result.is_empty() => start_s += length_s,
+                Ok((_, body)) => {
+                    files += 1;
+                    write_file(&args.output.join(format!("prometheus-{files:05}.json")), &body)?;
+                    start_s += length_s;
+                }
+                Err(Failure::TooLarge(_)) if length_s > 1 => window_s = length_s / 2,
+                Err(failure) => return Err(server.error(failure)),
+            }
+        }
+    }
+    if files == 0 {
+        return Err(Error::environment(format!(
+            "--prometheus: {} has no samples of etcd in this range; check --from, --to and --selector, and that the query \
+             etcd_server_has_leader has a result there",
+            server.endpoint.name
+        )));
+    }
+    Ok(())
+}
+
+fn range_s(args: &CollectCommand) -> Result<(i64, i64), OptionError> {
+    let now_s = clock::unix_ns() / SECOND + 1;
+    let from_s = args.from.map_or(now_s, |from| from.0 / SECOND);
+    let to_s = args.to.map_or(now_s, |to| (to.0 / SECOND).min(now_s));
+    match to_s - from_s {
+        ..=0 => Err(OptionError::new("--from", "is not before --to, or not in the past").hint("give an earlier time")),
+        1..=RANGE_MAX_S => Ok((from_s, to_s)),
+        _ => {
+            Err(OptionError::new("--from", "is more than 7 days before --to")
+                .hint("collect the hours around the incident"))
+        }
+    }
+}
+
+impl Server {
+    fn new(url: &str) -> Result<Self> {
+        let endpoint_and_base = parse_url(url).map_err(|cause| OptionError::invalid("--prometheus", cause));
+        let (endpoint, base) = endpoint_and_base?;
+        Ok(Self { sockets: Sockets::own(addresses::access(std::slice::from_ref(&endpoint))?), endpoint, base })
+    }
+
+    /// Returns matchers for each target that has metrics of etcd.
+    async fn find_targets(&self, selector: &str, from_s: i64, to_s: i64) -> Result<BTreeSet<String>> {
+        let matchers = format!("{{__name__=~\"etcd_server_id|etcd_server_has_leader\",{selector}}}");
+        let query = [("match[]", matchers), ("start", from_s.to_string()), ("end", to_s.to_string())];
+        let (series, _) = self.get::<Vec<Labels>>("series", &query).await.map_err(|failure| self.error(failure))?;
+        let targets: BTreeSet<_> = series.iter().map(target_matchers).collect();
+        if targets.len() > TARGETS_MAX {
+            let cause = format!("has {} targets with metrics of etcd", targets.len());
+            return Err(OptionError::new("--prometheus", cause).hint("choose one cluster with --selector").into());
+        }
+        Ok(targets)
+    }
+
+    /// Returns the data of a response, and its body.
+    async fn get<T: DeserializeOwned>(&self, path: &str, query: &[(&str, String)]) -> Result<(T, Bytes), Failure> {
+        let response = match tokio::time::timeout(TIMEOUT, self.send(path, query)).await {
+            Ok(Ok(response)) => response,
+            Ok(Err(error)) if error.is::<LengthLimitError>() => return Err(Failure::TooLarge(error.to_string())),
+            Ok(Err(error)) => return Err(Failure::Other(format!("{}; check the URL", describe(&*error)))),
+            Err(_) => return Err(Failure::Other(format!("no response within {} s; try again", TIMEOUT.as_secs()))),
+        };
+        let status = response.status();
+        match serde_json::from_slice(response.body()) {
+            Ok(Response { data: Some(data), warnings, .. }) if status.is_success() => {
+                for warning in warnings {
+                    terminal::line(format_args!("warning: samples may be missing: {}", printable(&warning)));
+                }
+                Ok((data, response.into_body()))
+            }
+            Ok(Response { error: Some(error), .. }) if status == StatusCode::UNPROCESSABLE_ENTITY => {
+                Err(Failure::TooLarge(printable(&error)))
+            }
+            Ok(Response { error: Some(error), .. }) => {
+                let hint = if status == StatusCode::BAD_REQUEST { "check --selector" } else { "try again" };
+                Err(Failure::Other(format!("{}; {hint}", printable(&error))))
+            }
+            _ if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => Err(Failure::Other(format!(
+                "HTTP status {status}; set {TOKEN_VARIABLE} to a bearer token that may read it"
+            ))),
+            _ => Err(Failure::Other(format!(
+                "HTTP status {status}, and no response of Prometheus' API; give the URL below which /api/v1 is"
+            ))),
+        }
+    }
+
+    async fn send(&self, path: &str, query: &[(&str, String)]) -> Result<hyper::Response<Bytes>, tower::BoxError> {
+        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(query).finish();
+        let mut request =
+            Request::get(format!("{}/api/v1/{path}?{query}", self.base)).header(HOST, &self.endpoint.name);
+        if let Ok(token) = std::env::var(TOKEN_VARIABLE) {
+            request = request.header(AUTHORIZATION, format!("Bearer {}", token.trim()));
+        }
+        http::send(self.sockets.open(self.endpoint.address, Protocol::Http).await?, request.body(Bytes::new())?).await
+    }
+
+    fn error(&self, failure: Failure) -> Error {
+        let problem = match failure {
+            Failure::TooLarge(problem) => {
+                format!("{problem}; even one second is refused, so raise the server's limits")
+            }
+            Failure::Other(problem) => problem,
+        };
+        Error::environment(format!("--prometheus: {}: {problem}", self.endpoint.name))
+    }
+}
+
+/// Returns the server's address and the path of its URL. The error does not repeat the URL, which may have a password.
+fn parse_url(url: &str) -> Result<(Endpoint, String), String> {
+    let uri = url.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
+    let Some((uri, authority)) = uri.as_ref().and_then(|uri| Some((uri, uri.authority()?))) else {
+        return Err("this is no URL; write it as in http://localhost:9090".to_owned());
+    };
+    if authority.as_str().contains('@') {
+        return Err(format!("a user in the URL is not supported; set {TOKEN_VARIABLE} to a bearer token"));
+    }
+    let scheme = uri.scheme_str().unwrap_or_default();
+    let port = authority.port_u16().unwrap_or(if scheme == "https" { 443 } else { 80 });
+    let endpoint = addresses::parse_endpoint(&format!("{scheme}://{}", authority.host()), port)
+        .map_err(|problem| format!("{} {problem}; check the URL", authority.host()))?;
+    Ok((endpoint, uri.path().trim_end_matches('/').to_owned()))
+}
+
+fn target_matchers(labels: &Labels) -> String {
+    let matchers = ["job", "instance"].map(|name| {
+        // PromQL's strings have JSON's escapes.
+        format!("{name}={}", serde_json::Value::from(labels.get(name).map_or("", String::as_str)))
+    });
+    matchers.join(",")
+}

@@ -1,0 +1,79 @@
+//! The metrics that a diagnosis reads, and that `recorder collect` therefore requests from Prometheus.
+
+use strum::{EnumIter, EnumString, IntoStaticStr};
+
+/// A metric, named without the suffixes of a histogram.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, EnumIter, EnumString, IntoStaticStr)]
+pub enum Metric {
+    /// Histogram: syncs of the write-ahead log.
+    #[strum(serialize = "etcd_disk_wal_fsync_duration_seconds")]
+    WalSync,
+    /// Histogram: writes to that log, since etcd 3.5.14.
+    #[strum(serialize = "etcd_disk_wal_write_duration_seconds")]
+    WalWrite,
+    /// Histogram: commits of the database.
+    #[strum(serialize = "etcd_disk_backend_commit_duration_seconds")]
+    Commit,
+    /// Histogram: smoothed probes of the peer in the label `To`.
+    #[strum(serialize = "etcd_network_peer_round_trip_time_seconds")]
+    RoundTrip,
+    /// Histogram: finished defragmentations.
+    #[strum(serialize = "etcd_disk_backend_defrag_duration_seconds")]
+    Defrag,
+    /// Histogram: batches of compactions, in milliseconds.
+    #[strum(serialize = "etcd_debugging_mvcc_db_compaction_pause_duration_milliseconds")]
+    CompactionPause,
+    /// Heartbeats that were sent late, counted for each follower.
+    #[strum(serialize = "etcd_server_heartbeat_send_failures_total")]
+    LateHeartbeats,
+    /// Reads and applied writes that took more than 100 ms.
+    #[strum(serialize = "etcd_server_slow_apply_total")]
+    SlowRequests,
+    /// Proposals that failed.
+    #[strum(serialize = "etcd_server_proposals_failed_total")]
+    FailedProposals,
+    /// Proposals that wait for their commit.
+    #[strum(serialize = "etcd_server_proposals_pending")]
+    PendingProposals,
+    /// New leaders that the member learned of, also the same one after a loss of contact.
+    #[strum(serialize = "etcd_server_leader_changes_seen_total")]
+    LeaderChanges,
+    /// 1 while the member leads.
+    #[strum(serialize = "etcd_server_is_leader")]
+    IsLeader,
+    /// 1 while the member knows a leader.
+    #[strum(serialize = "etcd_server_has_leader")]
+    HasLeader,
+    /// Applied puts.
+    #[strum(serialize = "etcd_mvcc_put_total")]
+    Puts,
+    /// Served reads, and those in applied transactions.
+    #[strum(serialize = "etcd_mvcc_range_total", serialize = "etcd_debugging_mvcc_range_total")]
+    Ranges,
+    /// Bytes sent to clients.
+    #[strum(serialize = "etcd_network_client_grpc_sent_bytes_total")]
+    SentBytes,
+    /// CPU time in seconds.
+    #[strum(serialize = "process_cpu_seconds_total")]
+    CpuSeconds,
+    /// When the process started.
+    #[strum(serialize = "process_start_time_seconds")]
+    StartTime,
+    /// Whether a scrape succeeded.
+    #[strum(serialize = "up")]
+    Up,
+    /// Has the member's id in the label `server_id`.
+    #[strum(serialize = "etcd_server_id")]
+    ServerId,
+    /// Has etcd's version in the label `server_version`.
+    #[strum(serialize = "etcd_server_version")]
+    Version,
+}
+
+impl Metric {
+    /// Returns its name on a page.
+    pub fn name(self) -> &'static str {
+        // strum takes the longest name, which is the older one here.
+        if self == Self::Ranges { "etcd_mvcc_range_total" } else { self.into() }
+    }
+}

@@ -1,0 +1,31 @@
+//! `analyze diagnose` on sample incidents, on recorded ones with a known cause, and on damaged input.
+
+mod bad_input;
+mod recorded;
+mod samples;
+
+use std::path::{Path, PathBuf};
+
+use end_to_end::{Finished, Workplace, run, workspace};
+use serde_json::Value;
+
+/// Returns a file or folder of tests/fixtures/incidents.
+fn sample(path: &str) -> PathBuf {
+    workspace().join("tests/fixtures/incidents").join(path)
+}
+
+/// Runs the command in a folder.
+fn diagnose(folder: &Path, arguments: &str) -> Finished {
+    run(Workplace::new().analyze(&format!("diagnose {arguments}")).current_dir(folder))
+}
+
+fn findings(folder: &Path, paths: &str) -> Vec<Value> {
+    serde_json::from_str(&diagnose(folder, &format!("{paths} --format json")).expect_code(0).stdout).unwrap()
+}
+
+/// Returns the member, the cause and the confidence of each finding.
+fn answers(folder: &Path, paths: &str) -> Vec<String> {
+    let words =
+        |finding: &Value| ["member", "cause", "confidence"].map(|key| finding[key].as_str().unwrap_or("-")).join(" ");
+    findings(folder, paths).iter().map(words).collect()
+}

@@ -1,0 +1,156 @@
+//! `recorder collect` against real members and a real Prometheus, and the diagnosis of what it saves.
+
+use std::fs;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use end_to_end::external_cluster::Foreign;
+use end_to_end::processes::wait_until;
+use end_to_end::proxies::free_port;
+use end_to_end::{Workplace, run, skip};
+use serde_json::Value;
+
+fn raft_index(cluster: &Foreign) -> Value {
+    let status = cluster.etcdctl("endpoint status --write-out json").expect_code(0).stdout;
+    serde_json::from_str::<Value>(&status).unwrap()[0]["Status"]["raftIndex"].take()
+}
+
+#[test]
+fn collects_from_members_without_writing() {
+    let place = Workplace::new();
+    let cluster = Foreign::start(3, "");
+    cluster.etcdctl("put secret-key secret-value").expect_code(0);
+    let index = raft_index(&cluster);
+    let two = cluster.endpoints[..2].join(",");
+    let collected =
+        run(&mut place.recorder(&format!("collect --endpoints {two} --duration 2 --interval 1"))).expect_code(0);
+    assert_eq!(collected.stdout, "incident\n");
+    assert!(collected.stderr.contains("warning: no metrics of m2;"), "{}", collected.stderr);
+    assert_eq!(raft_index(&cluster), index);
+
+    let folder = place.path().join("incident");
+    let mut files: Vec<_> = fs::read_dir(&folder).unwrap().map(|entry| entry.unwrap().file_name()).collect();
+    files.sort();
+    assert_eq!(files, ["m0.metrics", "m1.metrics", "member_list.json", "status.jsonl"]);
+    assert!(files.iter().all(|file| !fs::read_to_string(folder.join(file)).unwrap().contains("secret")));
+    let text = run(&mut place.analyze("diagnose incident")).expect_code(0).stdout;
+    assert!(text.contains("Read 4 files.") && text.contains("m2: no log; no metrics."), "{text}");
+    assert_eq!(text.matches(" scrapes of ").count(), 2, "{text}");
+
+    let again = run(&mut place.recorder(&format!("collect --endpoints {two}"))).expect_code(2);
+    assert!(again.stderr.contains("incident is not empty"), "{}", again.stderr);
+}
+
+#[test]
+fn failed_collection_leaves_no_folder() {
+    let place = Workplace::new();
+    let closed = format!("127.0.0.1:{}", free_port());
+    let refusals = [
+        ("--endpoints CLOSED", 3),
+        ("--endpoints CLOSED --interval 100ms", 2),
+        ("--endpoints CLOSED --duration 2", 2),
+        ("--prometheus http://CLOSED --from 1h", 3),
+        ("--prometheus http://admin:secret@CLOSED --from 1h", 2),
+        ("--prometheus CLOSED --from 1h", 2),
+        ("--prometheus http://CLOSED --from 1h --to 2h", 2),
+        ("--prometheus http://CLOSED --from 200h", 2),
+        ("--prometheus http://CLOSED --from 2026-03-02T01:00:00", 2),
+    ];
+    let messages = refusals.map(|(arguments, code)| {
+        let refused = run(&mut place.recorder(&format!("collect {}", arguments.replace("CLOSED", &closed))));
+        assert!(!place.path().join("incident").exists(), "{arguments}");
+        refused.expect_code(code).stderr.replace(&closed, "CLOSED")
+    });
+    insta::assert_snapshot!(messages.concat());
+}
+
+/// A Prometheus server; it is killed when the value is dropped.
+struct Prometheus {
+    process: Child,
+    url: String,
+}
+
+impl Prometheus {
+    /// Starts a server that scrapes `targets` every second, and loads at most about two scrapes for a query.
+    fn start(place: &Workplace, targets: &[String]) -> Self {
+        let config = serde_json::json!({
+            "global": {"scrape_interval": "1s"},
+            "scrape_configs": [{"job_name": "etcd", "static_configs": [{"targets": targets}]}],
+        });
+        fs::write(place.path().join("prometheus.yml"), config.to_string()).unwrap();
+        let address = format!("127.0.0.1:{}", free_port());
+        let mut command = Command::new("prometheus");
+        command.args(["--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", "--query.max-samples=700"]);
+        command.arg(format!("--web.listen-address={address}")).current_dir(place.path());
+        let process = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        Self { process, url: format!("http://{address}") }
+    }
+
+    /// Returns the output of `promtool query instant`.
+    fn query(&self, query: &str) -> String {
+        run(Command::new("promtool").args(["query", "instant", &self.url, query])).stdout
+    }
+
+    fn wait_for(&self, query: &str) {
+        wait_until(query, Duration::from_secs(90), || self.query(query).contains("=>"));
+    }
+}
+
+impl Drop for Prometheus {
+    fn drop(&mut self) {
+        // An error means that it has exited.
+        let _ = self.process.kill().and_then(|()| self.process.wait());
+    }
+}
+
+#[test]
+fn collects_all_samples_from_a_prometheus_with_a_low_limit() {
+    if Command::new("prometheus").arg("--version").output().is_err() {
+        return skip("Prometheus is missing: apt-get install prometheus");
+    }
+    let place = Workplace::new();
+    let mut cluster = Foreign::start(3, "");
+    let server = Prometheus::start(&place, &cluster.endpoints);
+    server.wait_for("min(count_over_time(etcd_server_id[5m])) >= 6 and count(etcd_server_id) == 3");
+    cluster.kill(2);
+    server.wait_for("up == 0");
+
+    let collect =
+        |arguments: &str| run(&mut place.recorder(&format!("collect --prometheus {}{arguments}", server.url)));
+    collect(" --from 2m").expect_code(0);
+    let files = fs::read_dir(place.path().join("incident")).unwrap().count();
+    assert!(files > 3, "the server's limit did not split the range: {files} files");
+    let empty = collect(" --from 3h --to 2h -o other").expect_code(3).stderr;
+    assert!(empty.contains("has no samples of etcd in this range"), "{empty}");
+    let invalid = collect(" --from 2m --selector job=etcd -o other").expect_code(3).stderr;
+    assert!(invalid.contains("parse error") && invalid.contains("check --selector"), "{invalid}");
+    let elsewhere = collect("/grafana --from 2m -o other").expect_code(3).stderr;
+    assert!(elsewhere.contains("404"), "{elsewhere}");
+    assert!(!place.path().join("other").exists());
+
+    // promtool's dump is the same data by another route.
+    drop(server);
+    let dump =
+        run(Command::new("promtool").args(["tsdb", "dump", "tsdb"]).current_dir(place.path())).expect_code(0).stdout;
+    fs::write(place.path().join("dump.txt"), &dump).unwrap();
+    let killed = format!("{} did not respond to a scrape", cluster.endpoints[2]);
+    for input in ["incident", "dump.txt"] {
+        let text = run(&mut place.analyze(&format!("diagnose {input}"))).expect_code(0).stdout;
+        let text = text.split_whitespace().collect::<Vec<_>>().join(" ").replace(") did", " did");
+        assert!(text.contains(&killed) && text.matches(" scrapes of ").count() == 3, "{input}: {text}");
+    }
+    let is_killed_id = |line: &&str| line.contains("\"etcd_server_id\"") && line.contains(&cluster.endpoints[2]);
+    let dumped = dump.lines().filter(is_killed_id).filter(|line| !line.contains("NaN")).count();
+    assert_eq!(collected_times(&place, &cluster.endpoints[2]).len(), dumped);
+}
+
+/// Returns the times of the collected samples of a target's id.
+fn collected_times(place: &Workplace, instance: &str) -> std::collections::BTreeSet<String> {
+    let files =
+        fs::read_dir(place.path().join("incident")).unwrap().map(|entry| fs::read(entry.unwrap().path()).unwrap());
+    let responses: Vec<Value> = files.map(|bytes| serde_json::from_slice(&bytes).unwrap()).collect();
+    let series = responses.iter().flat_map(|response| response["data"]["result"].as_array().unwrap());
+    let ids = series
+        .filter(|series| series["metric"]["__name__"] == "etcd_server_id" && series["metric"]["instance"] == instance);
+    ids.flat_map(|series| series["values"].as_array().unwrap()).map(|sample| sample[0].to_string()).collect()
+}
