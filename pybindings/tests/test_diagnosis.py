@@ -1,13 +1,13 @@
 """`laggard.diagnose` gives what `analyze diagnose` prints."""
 
 import json
+from pathlib import Path
 
 import pytest
-from conftest import WORKSPACE
 
 import laggard
 
-INCIDENT = WORKSPACE / "tests" / "fixtures" / "incidents" / "kubectl-defrag"
+INCIDENT = Path(__file__).resolve().parents[2] / "tests" / "fixtures" / "incidents" / "kubectl-defrag"
 
 
 def test_diagnosis_equals_the_command_line(analyze):
