@@ -63,7 +63,9 @@ pub enum Error {
         count: usize,
     },
     /// The input has more sources than are kept in memory.
-    #[error("{path}: the input has more than {limit} hosts, pods and pages without a time; give those of one cluster")]
+    #[error(
+        "{path}: the input has more than {limit} hosts, pods and pages without a time; give the files of one cluster"
+    )]
     TooManySources {
         /// The file that exceeds the limit.
         path: String,

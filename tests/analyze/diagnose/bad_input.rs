@@ -164,3 +164,19 @@ fn names_stay_text_in_pictures_and_pages() {
         assert!(content.contains("&lt;script&gt;&amp;?") && !content.contains("<script"), "{file}");
     }
 }
+
+#[test]
+fn warnings_without_a_rule_are_not_called_nothing() {
+    let started = r#"{"ts":"2025-03-11T02:17:00Z","caller":"embed/etcd.go:1","msg":"starting an etcd server"}"#;
+    for fields in [
+        r#""msg":"apply request took too long","took":"3s","prefix":"read-only range ","request":"key"#,
+        r#""msg":"trace[7] linearizableReadLoop","duration":"400ms"}"#,
+        r#""msg":"prober found high clock drift","remote-peer-id":"b2"}"#,
+    ] {
+        let place = place_with(&[("log", format!("{started}\n{{\"ts\":\"2025-03-11T02:17:05Z\",{fields}\n"))]);
+        assert_eq!(answers(place.path(), "log"), ["- unknown possible"], "{fields}");
+        let finding = findings(place.path(), "log").remove(0);
+        assert_eq!(finding["evidence"][0]["line"], 2, "{finding}");
+        assert!(finding["against"].as_array().unwrap().is_empty(), "a cut line has no size: {finding}");
+    }
+}

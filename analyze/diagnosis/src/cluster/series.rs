@@ -178,7 +178,7 @@ pub(crate) fn within<T>(changes: &[Change<T>], span: Span) -> &[Change<T>] {
     &changes[..changes.partition_point(|change| change.span.start_ns <= span.end_ns)]
 }
 
-/// Adds up the samples of several intervals. The location is that of the largest sum.
+/// Adds up the samples of several intervals. The location is the line with the largest sum.
 pub(crate) fn merge<'a>(changes: impl IntoIterator<Item = &'a Change<Histogram>> + Clone) -> Option<Change<Histogram>> {
     let largest = changes.clone().into_iter().max_by(|one, other| one.value.sum().total_cmp(&other.value.sum()))?;
     let mut merged = Change { span: largest.span, value: Histogram::default(), location: largest.location };

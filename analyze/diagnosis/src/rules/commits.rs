@@ -70,9 +70,7 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
                 .against
                 .push("The network: a member that gets no messages counts most of its reads as slow.".to_owned());
             suspicion.against.push("Its disk: that time was not spent in commits.".to_owned());
-            suspicion
-                .open
-                .push("Whether its peers saw it too: their probes, one every 4 s, do not confirm it.".to_owned());
+            suspicion.open.push("Whether it was a pause: no second sign in this input confirms it.".to_owned());
             case.explain(Some(member.index), span);
             case.add(suspicion);
         }

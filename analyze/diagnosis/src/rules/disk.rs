@@ -23,7 +23,7 @@ pub(super) const STALL_S: f64 = 0.128;
 const STALLS_MIN: f64 = 3.0;
 /// Load and maintenance elsewhere raise the mean, but hardly above this.
 const SIDE_EFFECT_MAX_S: f64 = 0.1;
-/// A member stands out if its mean is this many times that of the others.
+/// A member stands out if its mean is this many times the others' mean.
 const CONTRAST: f64 = 3.0;
 const OPERATIONS: [(Metric, &str); 2] = [(Metric::WalSync, "WAL sync"), (Metric::WalWrite, "WAL write")];
 
@@ -91,7 +91,7 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
     }
 }
 
-/// Makes one suspicion of those of several members whose disks were about equally slow.
+/// Combines the suspicions of several members whose disks were about equally slow.
 fn combine(cluster: &Cluster, span: Span, parts: Vec<Suspicion>) -> Suspicion {
     let weight = parts.iter().map(|part| part.weight).fold(f64::INFINITY, f64::min);
     let mut suspicion = Suspicion::new(None, Cause::Disk, Some(span), weight / parts.len() as f64);

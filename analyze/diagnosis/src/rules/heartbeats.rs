@@ -82,7 +82,9 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, marks: &[&Mark]) -> Opt
         Some(syncs) => {
             suspicion.against.push(format!("Its disk: {}.", super::disk::describe(&syncs.value, "WAL sync")))
         }
-        None => suspicion.against.push("A slow sync: one of more than 1 s would have been logged.".to_owned()),
+        None => suspicion
+            .against
+            .push("A slow sync: etcd logs any of more than 1 s, and this log has none then.".to_owned()),
     }
     let has_write_times = writes.is_some_and(|writes| writes.value.count() > 0.0);
     suspicion.set_likely(is_disk_excluded && has_write_times && (gap_s >= LONG_GAP_S || gaps >= CONVINCING_GAPS));

@@ -179,7 +179,8 @@ pub(super) fn find_overload(cluster: &Cluster, case: &mut Case) {
             .expect("no group is empty");
         let mut suspicion = Suspicion::new(None, Cause::Overload, Some(span), span.seconds());
         let noun = if *metric == Metric::Puts { "puts" } else { "reads" };
-        let (before, during) = (surge.before_per_s, surge.change.per_second());
+        let before = surge.before_per_s;
+        let during = surge.change.per_second();
         suspicion.evidence.push((
             format!("The {noun} on {} rose from {before:.0} to {during:.0} a second", member.label),
             surge.change.location,

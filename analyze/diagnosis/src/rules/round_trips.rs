@@ -32,7 +32,7 @@ const CONTRAST: f64 = 3.0;
 /// What is taken from the samples of an interval. One of etcd's two probers connects anew for each probe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Statistic {
-    /// The middle of the faster prober's bucket. TLS handshakes do not affect it.
+    /// The middle of the faster prober's bucket. Only the first probe includes a TLS handshake.
     Fastest,
     /// Also shows trouble that hit only one prober.
     Mean,

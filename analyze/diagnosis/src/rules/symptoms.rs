@@ -20,6 +20,13 @@ pub(super) const EPISODE_GAP_NS: i64 = 30 * SECOND;
 /// Symptoms outlast their cause: queues drain, and peers reconnect.
 pub(super) const AFTERMATH_NS: i64 = 10 * SECOND;
 const ELECTIONS: [EventKind; 2] = [EventKind::Election, EventKind::LeaderLost];
+const OTHER_WARNINGS: [EventKind; 5] = [
+    EventKind::LateHeartbeat,
+    EventKind::ReadIndexLate,
+    EventKind::ReadIndexTrace,
+    EventKind::ClockDrift,
+    EventKind::Snapshot,
+];
 /// Waits that are spent within the member, and not for others.
 const LOCAL_WAITS: [EventKind; 2] = [EventKind::LateHeartbeat, EventKind::SlowApply];
 const COUNTERS: [(Metric, &str); 4] = [
@@ -66,9 +73,10 @@ pub(super) fn extent(cluster: &Cluster, span: Span) -> Option<Span> {
 
 /// Returns the times of a member's symptoms that overlap a span. Its log is more exact than its counters.
 fn spans(member: &Member, span: Span) -> Vec<Span> {
-    let kinds = [&SLOW_REQUESTS[..], &COMPLAINTS, &[EventKind::LateHeartbeat, EventKind::ReadIndexLate]].concat();
-    let logged = member.log.marks(&kinds, span).into_iter().chain(member.log.marks(&ELECTIONS, span));
-    let mut spans: Vec<_> = logged.map(|mark| mark.span).filter(|span| !is_starting(member, *span)).collect();
+    let kinds = [&SLOW_REQUESTS[..], &OTHER_WARNINGS].concat();
+    let mut spans: Vec<_> = member.log.marks(&kinds, span).into_iter().map(|mark| mark.span).collect();
+    let contact = member.log.marks(&COMPLAINTS, span).into_iter().chain(member.log.marks(&ELECTIONS, span));
+    spans.extend(contact.map(|mark| mark.span).filter(|span| !is_starting(member, *span)));
     for (metric, _) in COUNTERS {
         let raised = within(member.metrics.values(metric), span).iter().filter(|change| change.value > 0.0);
         spans.extend(raised.map(|change| change.span).filter(|span| member.log.marks(&kinds, *span).is_empty()));
@@ -131,9 +139,11 @@ fn describe(cluster: &Cluster, stalled: Option<&Member>, span: Span, symptoms: u
 
 fn other_symptoms(member: &Member, span: Span) -> Vec<(String, Location)> {
     let mut evidence = Vec::new();
-    let logged: [(&[EventKind], &str); 6] = [
+    let logged: [(&[EventKind], &str); 8] = [
         (&[EventKind::LateHeartbeat], "late heartbeat"),
-        (&[EventKind::ReadIndexLate], "late read confirmation"),
+        (&[EventKind::ReadIndexLate, EventKind::ReadIndexTrace], "late read confirmation"),
+        (&[EventKind::ClockDrift], "clock drift warning"),
+        (&[EventKind::Snapshot], "snapshot message"),
         (&[EventKind::Election], "election attempt"),
         (&[EventKind::LeaderLost], "lost leader"),
         (&[EventKind::PeerDown], "refused peer connection"),
@@ -167,11 +177,10 @@ fn other_symptoms(member: &Member, span: Span) -> Vec<(String, Location)> {
     evidence
 }
 
-/// Says so if all slow reads were small.
+/// Says so if the slow reads were small. A read that failed, or whose line was cut off, has no size.
 pub(super) fn describe_waiting(cluster: &Cluster, span: Span) -> Option<String> {
     let largest = cluster.marks(&[EventKind::SlowRead], span).iter().map(|mark| mark.bytes).max()?;
     let has_work = cluster.marks(&[EventKind::RequestTrace], span).iter().any(|mark| mark.step == Some(Step::Values));
-    let size = if largest == 0 { "nothing".to_owned() } else { format!("at most {}", bytes(largest as f64)) };
-    (largest < LARGE_BYTES / 10 && !has_work)
-        .then(|| format!("Large reads: the slow reads returned {size}, so they were probably waiting."))
+    ((1..LARGE_BYTES / 10).contains(&largest) && !has_work)
+        .then(|| format!("Large reads: the slow reads with a logged size returned at most {}.", bytes(largest as f64)))
 }

@@ -15,7 +15,7 @@ use crate::words::{counted, duration};
 
 /// Any long uptime has a few stalls.
 const STALLS_MIN: f64 = 20.0;
-/// Fewer syncs are those of a member's start.
+/// Fewer syncs all belong to a member's start.
 const SYNCS_MIN: f64 = 100.0;
 /// A bucket's bound: half of etcd's default heartbeat interval.
 const FAR_S: f64 = 0.0512;
@@ -170,7 +170,8 @@ pub(super) fn describe_health(cluster: &Cluster) -> Suspicion {
         .open
         .push("Whether the cluster is healthy: etcd reports requests as slow only from 100 ms on.".to_owned());
     if unmeasured.is_empty() {
-        suspicion.next_step = "If clients were slow at this time, look at them and at their network.".to_owned();
+        suspicion.next_step =
+            "If clients were slow at this time, measure their latency, and look at their network.".to_owned();
     } else {
         suspicion.open.push(format!("The sync times over time of {unmeasured}."));
     }
