@@ -260,6 +260,18 @@ mod tests {
         assert_eq!(lines.map(|line| patterns.activity(line)), [Some(true), Some(false), None]);
     }
 
+    #[test]
+    fn patroni_is_active_until_a_scheduled_demotion_begins() {
+        let (patroni, _) = crate::app::definition::load("patroni").unwrap();
+        let patterns = Patterns::new(&BTreeMap::new(), patroni.programs[0].election.as_ref()).unwrap();
+        let lines: [&[u8]; 3] = [
+            b"INFO: demoting self because DCS is not accessible and I was a leader",
+            b"INFO: Demoting self (offline)",
+            b"INFO: demoted self because failed to update leader lock in DCS",
+        ];
+        assert_eq!(lines.map(|line| patterns.activity(line)), [None, Some(false), Some(false)]);
+    }
+
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(42), failure_persistence: None, ..Default::default() })]
 
