@@ -29,7 +29,7 @@ TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openss
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync \
 	patroni=patroni /usr/lib/python3/dist-packages/etcd=python3-etcd /usr/share/doc/postgresql=postgresql \
-	prometheus=prometheus
+	prometheus=prometheus curl=curl
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
 

@@ -41,7 +41,7 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let place = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         // The recorder's own program starts the supervisor with the same arguments.
-        ["supervise"] => return ExitCode::from(serve::serve()),
+        ["supervise"] => return ExitCode::from(serve::serve(0)),
         [folder] => PathBuf::from(folder),
         _ => std::env::temp_dir(),
     };
@@ -62,7 +62,7 @@ fn measure(place: &Path) -> Result<()> {
     std::fs::remove_file(&path).map_err(failed)?;
     let memory = memfd_create("fsync-cost", MFdFlags::MFD_CLOEXEC).map_err(|errno| failed(errno.into()))?;
     let files = Arc::new(Files { disk: file, memory: memory.into() });
-    let supervisor = Arc::new(Supervisor::start("benchmark")?);
+    let supervisor = Arc::new(Supervisor::start("benchmark", 0)?);
     let mut disk = supervisor.fault_process()?;
     let (sender, reports) = channel();
     disk.report_to(move |report| drop(sender.send(report)))?;

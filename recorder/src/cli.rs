@@ -4,6 +4,7 @@ pub mod aim;
 pub mod bench;
 pub mod cluster_test;
 pub mod collect;
+pub mod conditions;
 mod etcd_options;
 pub mod fault;
 mod keys;
@@ -203,7 +204,11 @@ pub enum Command {
     },
     /// Answer a member's fsync calls, with a delay during a fault (started by the recorder itself)
     #[command(hide = true)]
-    Supervise,
+    Supervise {
+        /// Microseconds for which every call is held
+        #[arg(default_value_t = 0)]
+        latency_us: u64,
+    },
     /// Run a member for the recorder on another machine (started by the recorder itself, over SSH)
     #[command(hide = true)]
     Host,

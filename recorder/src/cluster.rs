@@ -1,5 +1,6 @@
 //! A running etcd cluster: its members, their locations in the network, and the [`Platform`] that they run on.
 
+mod conditions;
 pub mod consent;
 pub mod containers;
 pub mod endpoints;
@@ -19,7 +20,8 @@ use std::time::Duration;
 
 use etcd_client::StatusResponse;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use run_folder::spec::Scope;
+use run_folder::manifest::MeasuredConditions;
+use run_folder::spec::{Conditions, Scope};
 use tracing::debug;
 
 pub use self::member::{Member, MemberId, Ports};
@@ -70,6 +72,10 @@ pub struct Cluster {
     pub setup_notes: Vec<String>,
     /// The TCP ports of the cluster's traffic.
     pub ports: Ports,
+    /// The standing conditions.
+    pub conditions: Conditions,
+    /// Their measurements; absent before [`Cluster::establish_conditions`], and without any.
+    pub measured_conditions: Option<MeasuredConditions>,
     /// What the members run on.
     pub platform: Box<dyn Platform>,
 }
@@ -95,6 +101,8 @@ impl Cluster {
             engine: None,
             notes: Vec::new(),
             ports: Ports::default(),
+            conditions: Conditions::default(),
+            measured_conditions: None,
             platform: Box::new(platform),
         }
     }

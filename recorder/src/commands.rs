@@ -7,6 +7,7 @@ pub mod cluster_test;
 pub mod collect;
 pub mod doctor;
 pub mod hosts;
+pub mod like;
 pub mod random_faults;
 pub mod reproduce;
 pub mod severity_search;

@@ -39,6 +39,8 @@ pub struct Program {
     flags: Vec<String>,
     /// Whether its fsync calls are supervised.
     pub(crate) supervised: bool,
+    /// Time for which the supervisor holds every call.
+    disk_latency_us: u64,
 }
 
 impl Program {
@@ -95,7 +97,13 @@ impl Program {
         let version = text.lines().find_map(|line| line.strip_prefix("etcd Version: ")).ok_or_else(|| {
             Error::environment(format!("{}: is not etcd; name etcd's path with --etcd", path.display()))
         })?;
-        Ok(Self { path: path.to_owned(), version: version.trim().to_owned(), flags: Vec::new(), supervised: false })
+        Ok(Self {
+            path: path.to_owned(),
+            version: version.trim().to_owned(),
+            flags: Vec::new(),
+            supervised: false,
+            disk_latency_us: 0,
+        })
     }
 
     /// Returns its path.
@@ -111,6 +119,11 @@ impl Program {
     /// Returns the same program with supervised fsync calls, so that its disk can be made slow.
     pub fn with_supervised_disk(self) -> Self {
         Self { supervised: true, ..self }
+    }
+
+    /// Returns the same program with this time added to each fsync call.
+    pub(crate) fn with_disk_latency(self, disk_latency_us: u64) -> Self {
+        Self { supervised: self.supervised || disk_latency_us > 0, disk_latency_us, ..self }
     }
 
     /// Returns the flags of member `index` of a cluster at these addresses; they are recorded in the manifest.

@@ -5,8 +5,8 @@ use std::process::ExitCode;
 use clap::Parser;
 use recorder::cli::{Cli, Command, HostsCommand};
 use recorder::commands::{
-    self, bench, client_host, cluster_test, collect, doctor, hosts, random_faults, reproduce, severity_search, status,
-    sweep, tune, up,
+    self, bench, client_host, cluster_test, collect, doctor, hosts, like, random_faults, reproduce, severity_search,
+    status, sweep, tune, up,
 };
 use recorder::etcd::action::MemberAction;
 use recorder::faults::{fault_process, leftovers, seccomp};
@@ -21,7 +21,7 @@ fn main() -> ExitCode {
     app::launcher::remember_user();
     // Helper processes inherit the variable from a recorder that has warned already.
     if let Err(warning) = debug_log::init()
-        && !matches!(cli.command, Command::Hold | Command::Supervise | Command::Keep { .. })
+        && !matches!(cli.command, Command::Hold | Command::Supervise { .. } | Command::Keep { .. })
     {
         terminal::line(format_args!("warning: {warning}"));
     }
@@ -41,10 +41,13 @@ fn execute(command: &Command) -> Result<u8> {
         return Ok(code);
     }
     match command {
-        Command::Run(args) => match args.options.find {
-            Some(aim) => severity_search::record(&args.label, aim, &args.options),
-            None => invocation::record(&plan::run(&args.label, &args.options)?, &args.options.shared.places),
-        },
+        Command::Run(args) => {
+            let options = like::complete(&args.options)?;
+            match options.find {
+                Some(aim) => severity_search::record(&args.label, aim, &options),
+                None => invocation::record(&plan::run(&args.label, &options)?, &options.shared.places),
+            }
+        }
         Command::SlowLeader(typed) => invocation::record(&plan::slow_leader(typed)?, &typed.shared.places),
         Command::SlowFollower(typed) => invocation::record(&plan::slow_follower(typed)?, &typed.shared.places),
         Command::Sweep(typed) => sweep::record(typed),
@@ -78,7 +81,7 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Test(typed) => cluster_test::execute(typed),
         Command::Exec(typed) => up::exec(typed),
         Command::Faults(typed) => up::faults::execute(typed),
-        Command::Supervise => Ok(seccomp::serve::serve()),
+        Command::Supervise { latency_us } => Ok(seccomp::serve::serve(*latency_us)),
         Command::Hold => Ok(fault_process::serve::serve()),
         Command::Keep { uid, gid, command } => Ok(app::keeper::keep(uid.zip(*gid), command)),
         Command::Host => recorder::hosts::serve::serve(),

@@ -2,6 +2,7 @@
 
 mod app;
 pub mod bench;
+pub mod conditions;
 pub mod etcd;
 mod fault;
 pub mod file;
@@ -11,6 +12,7 @@ mod parts;
 pub mod precision;
 pub mod presets;
 mod range;
+pub mod small_clusters;
 pub mod sweep;
 #[cfg(test)]
 mod tests;
@@ -21,16 +23,15 @@ use std::path::PathBuf;
 
 use run_folder::Label;
 use run_folder::manifest::SweepPlace;
-use run_folder::spec::{
-    Attachment, Backend, ClusterSpec, EtcdSpec, FaultSpec, Load, Pacing, RunSpec, Target, WorkloadSpec,
-};
+use run_folder::spec::{Attachment, ClientPlace, ClusterSpec, FaultSpec, Load, Pacing, RunSpec, Target, WorkloadSpec};
 
 use crate::cli::fault::FaultArgs;
 use crate::cli::{FaultKind, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
 use crate::system::error::{OptionError, Result};
 use crate::system::units::{Millis, Percent};
 use fault::WindowOptions;
-use parts::{named_members, workload};
+use parts::workload;
+pub use parts::{DB_BYTES_MAX, DB_BYTES_MIN};
 
 /// A run spec with the paths and options of this machine.
 #[derive(Debug, Clone)]
@@ -208,8 +209,7 @@ fn check_rate(rate: f64, duration_ms: Option<u64>) -> Result<(), OptionError> {
 /// Returns the fault that a run's own options describe, without its window.
 fn first_fault(args: &FaultArgs, shared: &SharedOptions) -> Result<Option<FaultSpec>, OptionError> {
     let Some(fault) = args.spec()? else { return Ok(None) };
-    fault::check_members(&fault, ["--target", "--peer"], named_members(shared))?;
-    Ok(Some(fault))
+    fault::resolve_names(fault, ["--target", "--peer"], shared).map(Some)
 }
 
 /// Plans `recorder slow-leader`.
@@ -255,7 +255,7 @@ pub fn slow_follower(args: &SlowFollowerCommand) -> Result<PlannedRun, OptionErr
 fn planned(
     command: &str,
     label: &Label,
-    workload: WorkloadSpec,
+    mut workload: WorkloadSpec,
     mut faults: Vec<FaultSpec>,
     shared: &SharedOptions,
     names: WindowOptions,
@@ -268,17 +268,22 @@ fn planned(
         let cause = format!("with --target {} there is none", fault.target);
         return Err(OptionError::invalid("--attach", cause).value(&workload.attachment));
     }
+    let nodes = shared.nodes.unwrap_or_default().0;
+    let conditions = conditions::spec(&shared.conditions, nodes)?;
+    if conditions.places_clients() && matches!(workload.client_at, ClientPlace::Target | ClientPlace::Member(_)) {
+        return Err(OptionError::invalid("--client-at", "--zone or --rtt places the clients too").hint("leave one out"));
+    }
+    if let (Attachment::Target, Some(Target::Zone { members, .. })) =
+        (&workload.attachment, faults.first().map(|fault| &fault.target))
+    {
+        workload.attachment = Attachment::Member(members[0].clone());
+    }
     let also = faults.split_off(faults.len().min(1));
     let spec = RunSpec {
         label: label.clone(),
         seed: shared.seed.unwrap_or_else(drawn_seed),
         // Replaced once the cluster is known.
-        cluster: ClusterSpec {
-            backend: Backend::Sandbox,
-            nodes: shared.nodes.0,
-            etcd: EtcdSpec::default(),
-            database: parts::database(shared)?,
-        },
+        cluster: ClusterSpec { database: parts::database(shared)?, conditions, ..ClusterSpec::sandbox(nodes) },
         workload,
         fault: faults.pop(),
         also,

@@ -154,7 +154,7 @@ fn message<T: std::fmt::Debug>(result: recorder::system::error::Result<T>, parts
 #[ignore = "make test-all"]
 fn a_cluster_goes_up_elects_is_found_and_leaves_nothing() {
     on_engine("laggardtest-up-", |engine, names| async move {
-        for nodes in [3, 5] {
+        for nodes in [1, 5] {
             let made = engine.up(&spec(&names, nodes)).await.unwrap();
             assert!(made.made_by_us);
             assert_eq!(made.members.len(), usize::from(nodes));
@@ -620,8 +620,8 @@ fn a_missing_image_is_told_with_what_to_do() {
         assert_eq!(left(&names), "");
         let (chosen, note) = engine.choose_image(None).await.unwrap();
         assert!(note.is_some_and(|note| note.contains(&chosen)));
-        let few = UpSpec { nodes: 2, ..spec };
-        message(engine.up(&few).await, &["--nodes 2", "3 to 7"]);
+        let few = UpSpec { nodes: 0, ..spec };
+        message(engine.up(&few).await, &["--nodes 0", "1 to 7"]);
     });
 }
 

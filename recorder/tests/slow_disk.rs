@@ -30,7 +30,7 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         // The recorder's own program starts the supervisor with the same arguments.
-        ["supervise"] => ExitCode::from(serve::serve()),
+        ["supervise"] => ExitCode::from(serve::serve(0)),
         ["inside", place] => ExitCode::from(sandbox::run_inside(|| in_sandbox(Path::new(place))).expect("a sandbox")),
         // nextest lists tests before it runs them.
         ["--list", .., "--ignored"] => ExitCode::SUCCESS,
@@ -73,7 +73,8 @@ fn in_sandbox(place: &Path) -> u8 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
         let program = etcd::Program::find(None, None).expect("etcd is there").with_supervised_disk();
-        let mut cluster = Cluster::up(&vec![program; 3], place, None).await.expect("supervised members come up");
+        let mut cluster =
+            Cluster::up(&vec![program; 3], &Default::default(), place, None).await.expect("supervised members come up");
         let leader = cluster.leader().await.expect("members answer").expect("there is a leader");
 
         let mut disk = cluster.platform.fault_process(Site::Disk(leader)).expect("it is supervised");

@@ -1,7 +1,7 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
 use end_to_end::recorded::{
-    FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, NOTEBOOKS, Recorded,
+    FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, NOTEBOOKS, Recorded,
 };
 use end_to_end::{Workplace, run};
 use serde_json::Value;
@@ -96,6 +96,7 @@ fn every_format_has_a_fixture_whose_manifest_is_read_without_loss() {
         (FORMAT_6, "balanced"),
         (FORMAT_7, "stacked"),
         (FORMAT_8, "bursts"),
+        (FORMAT_9, "sites"),
     ];
     assert_eq!(fixtures.len() as u32, run_folder::FORMAT_VERSION);
     for (version, (bundle, label)) in (1..).zip(fixtures) {
@@ -141,6 +142,15 @@ fn a_recording_of_format_7_opens_whole() {
         verdict["sentence"].as_str().is_some_and(|text| text.contains("kube-controller-manager exited")),
         "{verdict}"
     );
+    run(&mut place.analyze("check")).expect_code(0);
+}
+
+#[test]
+fn a_recording_of_format_9_opens_whole() {
+    let place = Workplace::with_runs(FORMAT_9, &["sites"]);
+    let mut query = place.analyze("query --format csv");
+    let factors = run(query.arg("select target_asked, rtt, disk_latency, leader_asked from factors"));
+    assert_eq!(factors.expect_code(0).stdout.lines().last(), Some("west,east-west=60ms,west=5ms,etcd2"));
     run(&mut place.analyze("check")).expect_code(0);
 }
 

@@ -2,6 +2,7 @@
 
 mod access;
 mod certificate_kinds;
+mod conditions;
 mod etcd_flags;
 mod identity;
 mod large_values;

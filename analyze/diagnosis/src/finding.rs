@@ -1,12 +1,14 @@
 //! The findings of a diagnosis: suspicions of the same member and cause, merged and ordered.
 
 use std::cmp::Reverse;
+use std::path::PathBuf;
 
 use itertools::Itertools;
 use serde::Serialize;
 use strum::Display;
 
 use crate::cluster::Cluster;
+use crate::reproduction;
 use crate::rules::Suspicion;
 use crate::span::{self, Span};
 use crate::words::{TimeFormat, counted, duration};
@@ -102,9 +104,11 @@ pub struct Finding {
     pub open: Vec<String>,
     /// What to do next.
     pub next_step: String,
+    /// The command that injects this cause into a sandbox like the cluster, with an estimated strength.
+    pub reproduce: Option<String>,
 }
 
-pub(crate) fn from_suspicions(cluster: &Cluster, mut suspicions: Vec<Suspicion>) -> Vec<Finding> {
+pub(crate) fn from_suspicions(cluster: &Cluster, mut suspicions: Vec<Suspicion>, paths: &[PathBuf]) -> Vec<Finding> {
     for suspicion in &mut suspicions {
         let is_mixed = suspicion.member.take_if(|member| cluster.members[*member].is_mixed()).is_some();
         if is_mixed || cluster.has_mixed_clocks() || cluster.is_coarse {
@@ -116,10 +120,10 @@ pub(crate) fn from_suspicions(cluster: &Cluster, mut suspicions: Vec<Suspicion>)
         let weight: f64 = group.iter().map(|suspicion| suspicion.weight).sum();
         (*cause >= Cause::Unknown, *confidence, Reverse((weight * 1e3) as u64), *cause, *member)
     });
-    ordered.map(|(_, group)| merge(cluster, &group)).collect()
+    ordered.map(|(_, group)| merge(cluster, &group, paths)).collect()
 }
 
-fn merge(cluster: &Cluster, group: &[Suspicion]) -> Finding {
+fn merge(cluster: &Cluster, group: &[Suspicion], paths: &[PathBuf]) -> Finding {
     let worst = group.iter().max_by(|one, other| one.weight.total_cmp(&other.weight)).expect("no group is empty");
     let format = TimeFormat::new(&cluster.clocks);
     let spans = group.iter().flat_map(|suspicion| suspicion.span.iter().chain(&suspicion.recurrences)).copied();
@@ -144,6 +148,7 @@ fn merge(cluster: &Cluster, group: &[Suspicion]) -> Finding {
         against: worst.against.clone(),
         open: worst.open.clone(),
         next_step: worst.next_step.clone(),
+        reproduce: reproduction::command(cluster, worst, paths),
     }
 }
 

@@ -14,6 +14,7 @@ use std::path::{Path, PathBuf};
 
 use encoding_rs_io::DecodeReaderBytesBuilder;
 use flate2::read::MultiGzDecoder;
+use telemetry::log::Settings;
 use telemetry::time::Clock;
 
 use self::marks::Marks;
@@ -22,7 +23,7 @@ use crate::Error;
 use crate::span::Span;
 
 /// The path that means standard input.
-const STDIN: &str = "-";
+pub(crate) const STDIN: &str = "-";
 /// Bytes by which a format is recognized.
 const HEAD_BYTES: u64 = 4096;
 /// More hosts, pods and saved pages than this are not one cluster.
@@ -85,6 +86,8 @@ pub(crate) struct Source {
     pub(crate) scrapes: BTreeMap<i64, Page>,
     /// A page without a time.
     pub(crate) page: Option<Page>,
+    /// The latest version and timeouts.
+    pub(crate) settings: Settings,
     /// Whether Prometheus' target has any metric of etcd.
     pub(crate) is_etcd: bool,
 }
@@ -107,6 +110,8 @@ enum SourceKey {
 pub(crate) struct Listing {
     pub(crate) name: Option<String>,
     pub(crate) host: Option<String>,
+    /// Known for the members of a member list.
+    pub(crate) has_peer_tls: Option<bool>,
 }
 
 /// Everything that was read.

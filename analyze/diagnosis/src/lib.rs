@@ -2,15 +2,20 @@
 //!
 //! The steps: `input` reads the files, `cluster` merges them into members, `rules` finds causes, and `finding` words
 //! and orders them. `coverage` says what the input lacks, and [`timeline`] has the data of the picture.
+//! `description` says how the cluster usually is, and `reproduction` how to inject a cause into a sandbox like it.
 //!
 //! Of a log, only numbers, ids and the names of members are kept, so no result can contain a key or a token.
 
 mod cluster;
 mod coverage;
+mod description;
 mod finding;
 mod input;
+mod reproduction;
 mod rules;
 mod span;
+#[cfg(test)]
+mod tests;
 pub mod timeline;
 pub mod words;
 
@@ -18,6 +23,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use self::cluster::Cluster;
+pub use self::description::{Description, MemberDescription};
 pub use self::finding::{Cause, Confidence, Episode, Evidence, Finding};
 use self::input::Input;
 pub use self::span::Span;
@@ -79,13 +85,23 @@ pub enum Error {
 
 /// Diagnoses files, the files below folders, and standard input (`-`). `is_interrupted` is polled while reading.
 pub fn diagnose(paths: &[PathBuf], is_interrupted: &dyn Fn() -> bool) -> Result<Diagnosis, Error> {
+    let cluster = read(paths, is_interrupted)?;
+    let findings = finding::from_suspicions(&cluster, rules::apply(&cluster), paths);
+    let timeline = Timeline::new(&cluster, &findings);
+    Ok(Diagnosis { notes: coverage::notes(&cluster), findings, timeline })
+}
+
+/// Describes the cluster of the same input as [`diagnose`] takes.
+pub fn describe(paths: &[PathBuf]) -> Result<Description, Error> {
+    Ok(Description::new(&read(paths, &|| false)?))
+}
+
+fn read(paths: &[PathBuf], is_interrupted: &dyn Fn() -> bool) -> Result<Cluster, Error> {
     let cluster = Cluster::new(Input::read(paths, is_interrupted)?)?;
     if cluster.files.iter().all(|file| file.log_lines + file.samples == 0) {
         return Err(Error::NoInput(coverage::describe_skipped(&cluster).unwrap_or_else(|| "no such files".to_owned())));
     }
-    let findings = finding::from_suspicions(&cluster, rules::apply(&cluster));
-    let timeline = Timeline::new(&cluster, &findings);
-    Ok(Diagnosis { notes: coverage::notes(&cluster), findings, timeline })
+    Ok(cluster)
 }
 
 /// Groups values by their keys.

@@ -214,11 +214,11 @@ pub(crate) fn apply(cluster: &Cluster) -> Vec<Suspicion> {
 }
 
 /// Returns the number of lines that marks stand for.
-fn count(marks: &[&Mark]) -> u64 {
+pub(crate) fn count(marks: &[&Mark]) -> u64 {
     marks.iter().map(|mark| mark.count).sum()
 }
 
 /// Returns the mark with the longest wait.
-fn longest<'a>(marks: &[&'a Mark]) -> Option<&'a Mark> {
+pub(crate) fn longest<'a>(marks: &[&'a Mark]) -> Option<&'a Mark> {
     marks.iter().copied().max_by_key(|mark| mark.longest.length_ns())
 }

@@ -7,8 +7,8 @@ use chrono::{DateTime, Utc};
 use run_folder::manifest::{self, Clock, Cluster, Host, Leaders, Member, Rows};
 use run_folder::operation::{ENDPOINT_UNKNOWN, Kind};
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, Effect, EtcdSpec, FaultSpec, KeyDistribution, Mix, Pacing, Target,
-    WatchKind, WorkloadSpec,
+    Attachment, Backend, ClientPlace, ClusterSpec, Effect, FaultSpec, KeyDistribution, Mix, Pacing, Target, WatchKind,
+    WorkloadSpec,
 };
 use run_folder::{BASE_FORMAT_VERSION, FaultEvent, Label, Manifest, RunFolder, RunSpec, Status, folder};
 
@@ -113,9 +113,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
         cluster: ClusterSpec {
             // Of such members nothing but their addresses is known either.
             backend: Backend::Endpoints,
-            nodes: unknown.unless(metadata.whole("nodes"), "spec.cluster.nodes"),
-            etcd: EtcdSpec::default(),
-            database: None,
+            ..ClusterSpec::sandbox(unknown.unless(metadata.whole("nodes"), "spec.cluster.nodes"))
         },
         workload: workload(duration_ms, metadata, &mut unknown),
         fault,

@@ -101,13 +101,22 @@ impl Factors {
         without(&self.cohort, "/1/attachment")
     }
 
-    /// Returns what runs have in common that differ in nothing but etcd: sweep, workload, size of the cluster and faults.
+    /// Returns what runs have in common that differ in nothing but etcd: sweep, workload, size and conditions of the cluster, and faults.
     pub fn without_etcd(manifest: &Manifest) -> String {
         let mut spec = manifest.spec.as_planned();
         // A repeated run has the mechanism that `auto` stood for.
         spec.fault.iter_mut().chain(&mut spec.also).for_each(|fault| fault.mechanism = None);
         let sweep = manifest.sweep.as_ref().map(|place| &place.sweep);
-        json!([sweep, spec.workload, spec.cluster.backend, spec.cluster.nodes, spec.fault, spec.also]).to_string()
+        json!([
+            sweep,
+            spec.workload,
+            spec.cluster.backend,
+            spec.cluster.nodes,
+            spec.cluster.conditions,
+            spec.fault,
+            spec.also
+        ])
+        .to_string()
     }
 
     /// Whether the run should show no effect: it is complete, and has no fault or a null fault.

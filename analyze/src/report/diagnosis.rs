@@ -45,6 +45,7 @@ fn section(finding: &Finding) -> Markup {
                 (fact("Next", finding.next_step.lines().map(|line| html! {
                     @if line.starts_with(' ') { code { (line.trim()) } } @else { (line) }
                 })))
+                (fact("Reproduce", finding.reproduce.iter().map(|command| html! { code { (command) } })))
             }
         }
     }

@@ -58,7 +58,7 @@ factors! {
     "window", "text", "full for a fault from the start to the end of the run, otherwise mid", Computed(window);
     "at_ms" ("at"), "ms", "start of the first fault", Spec("/fault/at_ms");
     "for_ms" ("for"), "ms", "its length", Spec("/fault/for_ms");
-    "target_asked" ("target"), "text", "its target: leader, follower, all, all-but-leader, used or a name",
+    "target_asked" ("target"), "text", "its target: leader, follower, all, all-but-leader, used, a member or a zone",
         Computed(|run| known(run, "spec.fault.target", fault(run).map(|fault| fault.target.to_string())));
     "also", "text", "further faults", Computed(|run| further_faults(run, false));
     "tasks" ("do"), "text", "maintenance tasks", Computed(|run| further_faults(run, true));
@@ -114,6 +114,17 @@ factors! {
     "db_value_size", "bytes", "size of the values that fill it",
         Computed(|run| run.listed.manifest.spec.cluster.database.as_ref().map(|database| database.value_bytes).into());
     "members" ("nodes"), "count", "members of the cluster", Spec("/cluster/nodes");
+    "zones" ("zone"), "text", "zones and their members", Computed(|run| condition(run, "zone"));
+    "rtt", "text", "standing round-trip times, as in east-west=60ms", Computed(|run| condition(run, "rtt"));
+    "rtt_jitter", "text", "their random deviation", Computed(|run| condition(run, "rtt-jitter"));
+    "disk_latency", "text", "standing time added to each fsync", Computed(|run| condition(run, "disk-latency"));
+    "leader_asked" ("leader"), "text", "the member that was made the leader", Computed(|run| condition(run, "leader"));
+}
+
+/// Returns the value of an option for standing conditions.
+fn condition(run: &Run, option: &str) -> Value {
+    let options = run.listed.manifest.spec.cluster.conditions.options();
+    options.into_iter().find(|(name, _)| *name == option).map(|(_, value)| value).into()
 }
 
 fn fault(run: &Run) -> Option<&FaultSpec> {

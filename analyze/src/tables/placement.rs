@@ -94,7 +94,7 @@ impl Placement {
         let of_target = match target {
             Target::Leader => 0,
             Target::Follower => 1,
-            Target::Member(_) | Target::Used => 2,
+            Target::Member(_) | Target::Used | Target::Zone { .. } => 2,
             Target::AllButLeader => 3,
             Target::All => 4,
         };

@@ -15,6 +15,11 @@ pub(crate) fn render(diagnosis: &Diagnosis) -> String {
             text += &format!("{}{line}\n", if index == 0 { "  " } else { "    " });
         }
     }
+    if let Some(command) = diagnosis.findings.iter().find_map(|finding| finding.reproduce.as_ref()) {
+        text += &format!(
+            "\nTo reproduce it in a sandbox (adjust what the input does not show, such as the strength):\n  {command}\n"
+        );
+    }
     text
 }
 

@@ -178,6 +178,7 @@ impl PlacementRow {
             Target::AllButLeader => "all members but the leader".to_owned(),
             Target::Used => "the application's member".to_owned(),
             Target::Member(name) => name.clone(),
+            Target::Zone { name, .. } => format!("the zone {name}"),
         };
         let traffic = match (&placed.peer, placed.scope) {
             (Some(peer), _) => format!(", the link to {peer}"),

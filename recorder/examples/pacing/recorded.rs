@@ -15,8 +15,7 @@ use recorder::system::{host_info, terminal};
 use recorder::workload::Workloads;
 use recorder::workload::route::Route;
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, Scope, WatchKind,
-    WorkloadSpec,
+    Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, Scope, WatchKind, WorkloadSpec,
 };
 use run_folder::{Label, RunFolder, RunSpec};
 use tokio::sync::watch;
@@ -91,7 +90,7 @@ pub(crate) async fn record(cluster: &Cluster, place: &Path, workload: WorkloadSp
     let spec = RunSpec {
         label: Label::new("benchmark")?,
         seed: 1,
-        cluster: ClusterSpec { backend: Backend::Sandbox, nodes: MEMBERS, etcd: EtcdSpec::default(), database: None },
+        cluster: ClusterSpec::sandbox(MEMBERS),
         workload,
         fault: None,
         also: Vec::new(),

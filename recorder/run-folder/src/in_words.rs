@@ -29,7 +29,7 @@ impl Condition {
         let role = match &fault.target {
             Target::Leader => "the leader",
             Target::Follower => "a follower",
-            Target::Member(name) => name,
+            Target::Member(name) | Target::Zone { name, .. } => name,
             Target::All => "every member",
             Target::AllButLeader => "every follower",
             Target::Used => "the application's member",

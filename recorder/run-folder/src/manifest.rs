@@ -188,6 +188,40 @@ pub struct Cluster {
     /// Indices of the entries in `members` that are no member, but an endpoint that leads to several.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub shared_endpoints: Vec<usize>,
+    /// The standing conditions as measured before the cluster's first run; absent without any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub conditions: Option<MeasuredConditions>,
+}
+
+/// Measurements of standing conditions.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct MeasuredConditions {
+    /// One for each link with a round-trip time.
+    pub round_trips: Vec<MeasuredRoundTrip>,
+    /// One for each member with a disk latency.
+    pub fsyncs: Vec<MeasuredFsync>,
+}
+
+/// The round-trip time of a link.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct MeasuredRoundTrip {
+    /// Names of members, or `clients`.
+    pub ends: [String; 2],
+    /// The requested time.
+    pub asked_us: u64,
+    /// The shortest time of several TCP handshakes.
+    pub measured_us: f64,
+}
+
+/// The time of a member's fsync calls.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct MeasuredFsync {
+    /// Its name.
+    pub member: String,
+    /// The requested latency.
+    pub added_us: u64,
+    /// The mean of some calls by etcd's histogram, with the time of the real disk.
+    pub measured_us: f64,
 }
 
 impl Cluster {

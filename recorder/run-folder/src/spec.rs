@@ -2,6 +2,7 @@
 //! `analyze` groups runs by its fields. Units are at the end of names.
 
 mod app;
+mod conditions;
 mod effect;
 mod etcd;
 mod fault;
@@ -14,6 +15,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
 
 pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, Time};
+pub use self::conditions::{CLIENTS, Conditions, DiskLatency, RoundTrip, Zone};
 pub use self::effect::{BurstKind, Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
@@ -54,7 +56,9 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if self.faults().any(|fault| fault.effect.is_burst()) {
+        if !self.cluster.conditions.is_empty() {
+            9
+        } else if self.faults().any(|fault| fault.effect.is_burst()) {
             8
         } else if workload.needs_format_7() {
             7
@@ -133,6 +137,22 @@ pub struct ClusterSpec {
     /// What the database holds before the run; absent if only the workload writes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub database: Option<DatabaseSpec>,
+    /// What holds for the whole life of the cluster.
+    #[serde(default, skip_serializing_if = "Conditions::is_empty")]
+    pub conditions: Conditions,
+}
+
+impl ClusterSpec {
+    /// Returns a sandbox with the default etcd, an empty database and no conditions.
+    pub fn sandbox(nodes: u8) -> Self {
+        Self {
+            backend: Backend::Sandbox,
+            nodes,
+            etcd: EtcdSpec::default(),
+            database: None,
+            conditions: Conditions::default(),
+        }
+    }
 }
 
 /// A database that is filled before the run.

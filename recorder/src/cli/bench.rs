@@ -58,8 +58,8 @@ pub struct BenchCommand {
     /// Which cluster: the one of this kind that is up, else one that is made; docker:NAME for one of several clusters of containers
     #[arg(long, value_parser = ClusterParser::<KeptKind>::of_kinds(), default_value = "auto", help_heading = "Cluster")]
     pub cluster: KeptKind,
-    /// Number of members, 3 to 7, of a cluster that is made [default: 3]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(3..=7), help_heading = "Cluster")]
+    /// Number of members, 1 to 7, of a cluster that is made [default: 3]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=7), help_heading = "Cluster")]
     pub nodes: Option<u8>,
     /// The etcd of a cluster that is made.
     #[command(flatten)]

@@ -91,7 +91,7 @@ pub enum CheckName {
 }
 
 /// Possible sizes of the tested clusters.
-const NODE_COUNTS: [&str; 3] = ["3", "5", "7"];
+const NODE_COUNTS: [&str; 5] = ["1", "2", "3", "5", "7"];
 
 fn node_count() -> impl TypedValueParser<Value = u8> {
     PossibleValuesParser::new(NODE_COUNTS).map(|count| count.parse().expect("they are numbers"))

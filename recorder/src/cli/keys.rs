@@ -20,8 +20,8 @@ use crate::system::error::{OptionError, ValueError};
 
 /// The options of [`Places`] that a plan may vary; the others describe this machine.
 pub const ETCD_KEYS: [&str; 2] = ["etcd", "etcd-flag"];
-/// Other options that are not keys: a sweep draws each run's seed, and makes no searches.
-const NOT_KEYS: [&str; 4] = ["seed", "find", "repeat", "tolerance"];
+/// Other options that are not keys: a sweep draws each run's seed, makes no searches, and reads no other files.
+const NOT_KEYS: [&str; 5] = ["seed", "find", "repeat", "tolerance", "like"];
 
 /// The declarations of all options, by the name of their field.
 static ARGS: LazyLock<HashMap<String, Arg>> = LazyLock::new(|| {

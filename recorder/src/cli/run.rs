@@ -1,5 +1,7 @@
 //! The arguments of commands that record one run: `run`, `slow-leader` and `slow-follower`.
 
+use std::path::PathBuf;
+
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use run_folder::Label;
@@ -11,6 +13,7 @@ use run_folder::spec::{
 
 use super::Places;
 use super::aim::SearchTarget;
+use super::conditions::ConditionOptions;
 use super::fault::{ExtraFault, Task};
 use super::keys::options;
 use super::profiles::Profile;
@@ -22,6 +25,8 @@ Examples:
   recorder run delay20 --fault delay --value 20ms --at 10 --for 10
   recorder run defrag --db-size 1GB --rate 200 --duration 60 --do 'defrag target=leader at=20s'
   recorder run k8s --app kubernetes --fault pause --target used --at 10 --for 60
+  recorder run sites --zone east=etcd0,etcd1,clients --zone west=etcd2 --rtt east-west=60ms --leader etcd2
+  recorder run mine --like incident --fault fsync --value 50ms --at 10 --for 10
   recorder run slow --fault delay --value 1ms..1000ms --find 50% --attach target
   recorder run thin --fault rate --value 100mbit..100kbit --find 90% --repeat 5 --tolerance 5%
   recorder run slow --fault delay --value 1ms..100ms --find p99=50ms --rate 200
@@ -67,7 +72,7 @@ options! {
         #[arg(long = "for", value_name = "TIME", help_heading = "Fault")]
         pub lasting: Option<Millis>,
         /// Member to slow down: leader, follower (the second member, or the third if that one leads), all, all-but-leader, used
-        /// (the one that the active copy of --app is connected to), or a name
+        /// (the one that the active copy of --app is connected to), or the name of a member or a zone
         #[arg(long, value_name = "MEMBER", default_value = "follower", value_parser = Target::from_text, help_heading = "Fault")]
         pub target: Target,
         /// Another fault of the same run, as in 'pause target=etcd2 at=5s for=3s': KIND [VALUE] and any of target, at, for, scope, peer,
@@ -105,6 +110,10 @@ options! {
         /// A search ends when its bounds differ by no more than this, at least 1% [default: 10%]
         #[arg(long, value_name = "PERCENT", requires = "find", help_heading = "Search")]
         pub tolerance: Option<Percent>,
+        /// Imitate the cluster in this output of recorder collect, or other input of analyze diagnose: sets the options of
+        /// cluster and load that are not typed, and prints them; may be repeated
+        #[arg(long, value_name = "PATH", help_heading = "Standing conditions")]
+        pub like: Vec<PathBuf>,
         /// Options shared by all runs.
         #[command(flatten)]
         pub shared: SharedOptions,
@@ -310,8 +319,11 @@ options! {
         /// Size of each value that --db-size writes, 0.1kB to 1MB; smaller values mean more revisions [default: 16.384kB]
         #[arg(long, value_name = "SIZE", help_heading = "Cluster")]
         pub db_value_size: Option<Size>,
-        /// Number of members, 3 to 7; ignored for containers that already run
-        #[arg(long, value_name = "N", default_value = "3", help_heading = "Cluster")]
-        pub nodes: Nodes,
+        /// Number of members, 1 to 7; ignored for containers that already run [default: 3]
+        #[arg(long, value_name = "N", help_heading = "Cluster")]
+        pub nodes: Option<Nodes>,
+        /// What holds for the whole run.
+        #[command(flatten)]
+        pub conditions: ConditionOptions,
     }
 }

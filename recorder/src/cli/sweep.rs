@@ -108,6 +108,8 @@ pub enum Preset {
     Versions,
     /// A defragmentation of 1 and 2 GB on the leader, on a follower, and after the leadership moved: 6 runs
     Maintenance,
+    /// The etcd experiment of "One-Size-Fits-None" (NSDI 2025), by where the clients are: 78 runs, controls and baselines
+    Paper,
     /// A baseline, a slow follower and two controls in about a minute
     Quick,
 }

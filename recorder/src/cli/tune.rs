@@ -1,5 +1,7 @@
 //! The arguments of `recorder tune`.
 
+use std::path::PathBuf;
+
 use clap::Args;
 use run_folder::spec::FaultSpec;
 
@@ -13,6 +15,7 @@ Examples:
   recorder tune --rtt 10ms --survive 'pause for=1s'
   recorder tune --rtt 30ms --jitter 5ms --fsync 20ms --survive 'pause for=500ms; partition for=300ms' --budget 30m
   recorder tune --endpoints node1:2379,node2:2379,node3:2379 --survive 'pause for=1s'
+  recorder tune --like incident --survive 'pause for=1s'
 
 Each trial is a new cluster in a sandbox, with that network and disk. In every round the disturbances hit its leader, and then the \
 leader is killed, which shows how long clients wait. A timeout holds when no disturbance caused an election in 30 rounds. The runs \
@@ -37,12 +40,12 @@ Exit codes:
 )]
 pub struct TuneCommand {
     /// Round-trip time between members
-    #[arg(long, value_name = "TIME", required_unless_present = "endpoints", conflicts_with = "endpoints")]
+    #[arg(long, value_name = "TIME", required_unless_present_any = ["endpoints", "like"], conflicts_with = "endpoints")]
     pub rtt: Option<Micros>,
     /// Random deviation of the round-trip time, plus or minus
     #[arg(long, value_name = "TIME")]
     pub jitter: Option<Micros>,
-    /// Time that an fsync takes on the members' disks [default: that of --endpoints, else that of this machine]
+    /// Time that an fsync takes on the members' disks [default: as --endpoints or --like show it, else this machine's]
     #[arg(long, value_name = "TIME")]
     pub fsync: Option<Micros>,
     /// What must not cause an election, as in 'pause for=1s': KIND [VALUE] for=TIME and other words of `recorder run --also`; it hits the
@@ -52,9 +55,13 @@ pub struct TuneCommand {
     /// Time for all trials; a shorter one gives a less certain answer
     #[arg(long, value_name = "TIME", default_value = "15m")]
     pub budget: Millis,
-    /// Number of members, 3 to 7
-    #[arg(long, value_name = "N", default_value = "3")]
-    pub nodes: Nodes,
+    /// Take etcd's version, the number of members, the round-trip time and the disk from this output of recorder collect;
+    /// may be repeated
+    #[arg(long, value_name = "PATH", conflicts_with = "endpoints")]
+    pub like: Vec<PathBuf>,
+    /// Number of members, 3 to 7 [default: 3]
+    #[arg(long, value_name = "N")]
+    pub nodes: Option<Nodes>,
     /// Seed for random numbers [default: random]
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,

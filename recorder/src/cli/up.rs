@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand, ValueEnum};
 use run_folder::DEFAULT_RESULTS_DIR;
 
+use super::conditions::ConditionOptions;
 use super::{ClusterParser, EtcdOptions};
 
 pub(super) const UP_HELP: &str = "\
@@ -22,7 +23,7 @@ Exit codes:
 
 Examples:
   recorder up
-  recorder up --nodes 5
+  recorder up --nodes 5 --rtt 10ms --disk-latency 5ms
   etcdctl --endpoints 127.0.0.1:2379 put key value
   recorder exec -- etcdctl endpoint status --write-out table
   recorder down";
@@ -51,8 +52,8 @@ Examples:
 /// `recorder up`.
 #[derive(Debug, Args)]
 pub struct UpCommand {
-    /// Number of members, 3 to 7
-    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(3..=7))]
+    /// Number of members, 1 to 7
+    #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub nodes: u8,
     /// What the cluster runs in
     #[arg(long, value_enum, default_value = "sandbox")]
@@ -66,6 +67,9 @@ pub struct UpCommand {
     /// Folder for the members' data while the cluster is up [default: in DIR]
     #[arg(long, value_name = "DIR")]
     pub data_dir: Option<PathBuf>,
+    /// What holds while the cluster is up.
+    #[command(flatten)]
+    pub conditions: ConditionOptions,
 }
 
 /// What a cluster that stays up runs in, as typed.

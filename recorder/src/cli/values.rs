@@ -185,7 +185,13 @@ pub struct Nodes(pub u8);
 
 impl Nodes {
     /// The sizes of the clusters that the recorder creates.
-    pub const RANGE: RangeInclusive<u8> = 3..=7;
+    pub const RANGE: RangeInclusive<u8> = 1..=7;
+}
+
+impl Default for Nodes {
+    fn default() -> Self {
+        Self(3)
+    }
 }
 
 impl FromStr for Nodes {

@@ -2,9 +2,11 @@
 
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use run_folder::spec::{CLIENTS, Conditions, Distribution, Effect};
 
 use super::network_location::{NetworkLocation, client_threads};
 use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
@@ -19,11 +21,12 @@ use crate::etcd::process::Process;
 use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
 use crate::faults::protocol::ProcessKind;
+use crate::faults::queue::standing::StandingDelays;
 use crate::faults::{self, Mechanism};
 use crate::sandbox::network::{Host, Network};
 use crate::system::address::Address;
 use crate::system::data_dir::DataDir;
-use crate::system::error::Result;
+use crate::system::error::{Error, Result};
 use crate::system::{CLIENT_PORT, PEER_PORT, etcd_flags, host_info, terminal};
 use crate::transport::http;
 
@@ -38,18 +41,26 @@ struct Local {
     network: Network,
     access: Access,
     processes: MemberProcesses,
+    /// Only dropped. The lock makes them `Sync`.
+    _delays: Mutex<Vec<StandingDelays>>,
     data: DataDir,
 }
 
 impl Cluster {
     /// Starts a member of each program in the sandbox, with data in `data` that are fresh or copies of `filled`, and waits
     /// until all know the same leader.
-    pub async fn up(programs: &[etcd::Program], data: &Path, filled: Option<&FilledData>) -> Result<Self> {
-        let (local, members) = Local::start(programs, data, filled).await?;
+    pub async fn up(
+        programs: &[etcd::Program],
+        conditions: &Conditions,
+        data: &Path,
+        filled: Option<&FilledData>,
+    ) -> Result<Self> {
+        let (local, members) = Local::start(programs, conditions, data, filled).await?;
         let client = local.client_at(&local.network.client)?;
         let mut cluster = Self {
             flags: local.processes.flags(),
             data_file_system: host_info::file_system(data),
+            conditions: conditions.clone(),
             ..Self::new(members, client, local)
         };
         cluster.wait_until_ready().await?;
@@ -65,6 +76,7 @@ impl Local {
     /// other before either answers wait for two seconds.
     async fn start(
         programs: &[etcd::Program],
+        conditions: &Conditions,
         data: &Path,
         filled: Option<&FilledData>,
     ) -> Result<(Self, Vec<Member>)> {
@@ -73,6 +85,11 @@ impl Local {
             filled.restore(data.path(), &(0..programs.len()).map(member_name).collect::<Vec<_>>())?;
         }
         let network = Network::build(programs.len() as u8)?;
+        // Before the members start, so that all their own measurements include the delays.
+        let delays = delay_links(&network, conditions)?;
+        if !conditions.disk_latencies.is_empty() {
+            faults::try_here(Mechanism::Seccomp)?;
+        }
         let access = access(programs, &network)?;
         let has_tls = programs.iter().any(|program| etcd_flags::is_set(program.flags(), etcd_flags::TLS));
         let authority = has_tls.then(|| Authority::generate(data.path())).transpose()?;
@@ -81,6 +98,7 @@ impl Local {
         let mut members = Vec::new();
         for (index, (host, program)) in network.members.iter().zip(programs).enumerate() {
             let name = member_name(index);
+            let program = &program.clone().with_disk_latency(conditions.disk_latency_us(&name));
             let flags = program.flags_of(&addresses, index, &data.path().join(&name));
             let log = data.path().join(format!("{name}.log"));
             let certificate = authority.as_ref().map(|authority| authority.issue(&name, host.address)).transpose()?;
@@ -99,7 +117,10 @@ impl Local {
             }
             members.push(member);
         }
-        Ok((Self { network, access, processes: MemberProcesses::new(processes), data }, members))
+        Ok((
+            Self { network, access, processes: MemberProcesses::new(processes), _delays: delays.into(), data },
+            members,
+        ))
     }
 
     fn client_at(&self, host: &Host) -> Result<NetworkLocation> {
@@ -176,6 +197,34 @@ impl Platform for Local {
             Ok(())
         })
     }
+}
+
+/// Delays the packets that arrive at each host by half of their link's round-trip time.
+fn delay_links(network: &Network, conditions: &Conditions) -> Result<Vec<StandingDelays>> {
+    let members = network.members.iter().enumerate().map(|(index, host)| (member_name(index), host));
+    let hosts: Vec<_> = members.chain([(CLIENTS.to_owned(), &network.client)]).collect();
+    let mut delays = Vec::new();
+    for (index, (receiver, host)) in hosts.iter().enumerate() {
+        let mut senders = Vec::new();
+        for (name, sender) in &hosts {
+            let delay_us = conditions.round_trip_us(name, receiver).div_ceil(2);
+            let jitter_us = conditions.rtt_jitter_us / 2;
+            if delay_us > 0 {
+                senders
+                    .push((sender.address, Effect::Delay { delay_us, jitter_us, distribution: Distribution::Uniform }));
+            }
+        }
+        if !senders.is_empty() {
+            // A fixed seed, because the cluster may serve several runs.
+            let started = host.namespace.run(|| StandingDelays::start(&senders, (index * hosts.len()) as u64));
+            delays.push(
+                started.map_err(|error| {
+                    Error::environment(format!("--rtt: the queue shaper does not work here: {error}"))
+                })?,
+            );
+        }
+    }
+    Ok(delays)
 }
 
 /// Returns how the members of these programs are spoken to.

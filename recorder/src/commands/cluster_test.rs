@@ -52,6 +52,13 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
         );
         skipped.push(CheckName::MemberFailure);
     }
+    if cluster.nodes.len() < member_failure::NODES_MIN
+        && !typed.kill_member
+        && !skipped.contains(&CheckName::MemberFailure)
+    {
+        terminal::line("member-failure is skipped, because fewer than 3 members cannot do without one");
+        skipped.push(CheckName::MemberFailure);
+    }
     let runtime = super::runtime()?;
     let code = runtime.block_on(async {
         let signals = signals::install_counting()?;

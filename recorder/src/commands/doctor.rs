@@ -11,12 +11,12 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::app::definition;
-use crate::cli::EtcdOptions;
+use crate::cli::{EtcdOptions, Places};
 use crate::docker::Engine;
 use crate::docker::image::TOOLS_IMAGE;
 use crate::etcd::installed;
 use crate::faults::{self, Mechanism, seccomp};
-use crate::system::error::{Result, exit_code};
+use crate::system::error::{Error, Result, exit_code};
 use crate::system::{host_info, programs, subprocess, terminal};
 use crate::{etcd, plan, sandbox};
 
@@ -159,8 +159,17 @@ fn existing(place: &Path) -> PathBuf {
     place.ancestors().find(|folder| folder.is_dir()).unwrap_or(Path::new("/")).to_path_buf()
 }
 
+/// Measures fsync where the members' data would be, in microseconds.
+pub(super) fn fsync_us(places: &Places) -> Result<u64> {
+    let (option, dir) = places.own_data_dir().map_or(("--dir", &places.dir), |dir| ("--data-dir", dir));
+    fsync_ms(dir).map(|time_ms| (time_ms * 1e3) as u64).map_err(|error| {
+        let dir = dir.display();
+        Error::run(format!("{option} {dir}: the time of an fsync cannot be measured: {error}; name a writable folder"))
+    })
+}
+
 /// Measures fsync where runs would be recorded: the median of some small writes, in milliseconds.
-pub(super) fn fsync_ms(place: &Path) -> std::io::Result<f64> {
+fn fsync_ms(place: &Path) -> std::io::Result<f64> {
     let path = existing(place).join(format!(".fsync-{}", std::process::id()));
     let mut file = File::create_new(&path)?;
     let timed = (0..FSYNC_WRITES).map(|_| {

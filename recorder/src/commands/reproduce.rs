@@ -131,7 +131,7 @@ fn move_to_own_cluster(spec: &mut RunSpec, cluster: ClusterKind) {
     terminal::line(format_args!(
         "warning: the original measured members that the recorder did not start; this is the same workload on {nodes} of its own"
     ));
-    spec.cluster = ClusterSpec { backend, nodes, etcd: EtcdSpec::default(), ..spec.cluster };
+    spec.cluster = ClusterSpec { backend, nodes, etcd: EtcdSpec::default(), ..spec.cluster.clone() };
     spec.workload.client_at = ClientPlace::Auto;
 }
 

@@ -21,6 +21,7 @@ use crate::cli::aim::SearchTarget;
 use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::commands::sweep::adaptive::{AdaptiveSweep, Ended};
 use crate::plan::PlannedRun;
+use crate::plan::conditions;
 use crate::plan::find::SearchPlan;
 use crate::plan::sweep::length_ms;
 use crate::run::cluster_choice::Choice;
@@ -38,8 +39,8 @@ use report::Row;
 pub fn record(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<u8> {
     let plan = SearchPlan::new(label, aim, options)?;
     let places = &options.shared.places;
-    let choice = Choice::make(places, true)?;
     let mut first = plan.first()?;
+    let choice = Choice::make(&conditions::places(places, std::iter::once(&first.cluster))?, true)?;
     choice.apply(std::iter::once(&mut first))?;
     let first = PlannedRun::new("run", first, places);
     let etcd_version = requirements::programs(&first)?.version().to_owned();

@@ -26,7 +26,7 @@ use crate::hosts;
 use crate::plan::file::{CLIENT_AT, PlanFile};
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
-use crate::plan::{PlannedRun, value_size};
+use crate::plan::{PlannedRun, conditions, value_size};
 use crate::run::cluster_choice::Choice;
 use crate::run::requirements;
 use crate::system::error::{Error, OptionError, Result};
@@ -99,7 +99,8 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     let shared = common.as_ref().and_then(|common| SweepManifest::read(results, &common.id(&name)).ok());
     let mut plan = resume::plan(&file, &Asked { seed, repeat, ..asked.clone() }, earlier.as_ref().or(shared.as_ref()))?;
     let choose = if typed.dry_run { Choice::make_without_asking } else { Choice::make };
-    choose(&typed.places, plan.runs.iter().any(|run| run.spec.has_fault()))?
+    let places = conditions::places(&typed.places, plan.runs.iter().map(|run| &run.spec.cluster))?;
+    choose(&places, plan.runs.iter().any(|run| run.spec.has_fault()))?
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));
     plan.runs.iter().try_for_each(|run| value_size::check_request_limit(&run.spec))?;

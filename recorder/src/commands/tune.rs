@@ -5,7 +5,6 @@
 //! it.
 
 mod report;
-mod round_trip;
 mod search;
 mod surroundings;
 
@@ -22,6 +21,7 @@ use run_folder::{Label, RunFolder, SweepManifest, reader};
 use self::report::Report;
 use self::search::Search;
 use crate::cli::{ClusterKind, Places, TuneCommand};
+use crate::commands::like::Imitation;
 use crate::commands::severity_search::as_typed;
 use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::commands::sweep::adaptive::{AdaptiveSweep, Ended};
@@ -56,10 +56,17 @@ pub fn record(typed: &TuneCommand) -> Result<u8> {
             .hint("start a cluster there, and name it by --endpoints")
             .into());
     }
-    let places = Places { cluster: ClusterKind::Sandbox, endpoints: None, ..typed.places.clone() };
+    let mut places = Places { cluster: ClusterKind::Sandbox, endpoints: None, ..typed.places.clone() };
     let budget = Duration::from_millis(typed.budget.0);
-    let found = surroundings::find(typed)?;
-    let plan = TunePlan::new(found.surroundings, typed.survive.clone(), typed.nodes, places.clone())?;
+    let mut nodes = typed.nodes;
+    let mut imitation = (!typed.like.is_empty()).then(|| Imitation::read(&typed.like)).transpose()?;
+    if let Some(imitation) = &mut imitation {
+        imitation.set_version(&mut places.etcd);
+        imitation.set_nodes(&mut nodes);
+        imitation.print();
+    }
+    let found = surroundings::find(typed, imitation.as_ref().map(|imitation| &imitation.description))?;
+    let plan = TunePlan::new(found.surroundings, typed.survive.clone(), nodes.unwrap_or_default(), places.clone())?;
     let rounds = rounds_within(&plan, budget)?;
     let seed = typed.seed.unwrap_or_else(drawn_seed);
     let choice = Choice::make(&places, true)?;

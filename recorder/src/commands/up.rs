@@ -20,6 +20,7 @@ use crate::cluster::consent::{self, Intent};
 use crate::discovery::member_status::ClusterStatus;
 use crate::docker::Engine;
 use crate::faults::leftovers;
+use crate::plan::conditions;
 use crate::system::error::{Error, Result};
 use crate::system::etcd_flags::{TLS, USERS, is_set};
 use crate::system::{programs, subprocess, terminal};
@@ -46,7 +47,10 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
             0 => Ok(()),
             code => Err(Error::Said(code)),
         },
-        UpKind::Docker => containers::bring_up(typed, session),
+        UpKind::Docker => match conditions::spec(&typed.conditions, typed.nodes)?.options().first() {
+            Some((option, _)) => Err(conditions::needs_sandbox(&format!("--{option}"), "--cluster docker").into()),
+            None => containers::bring_up(typed, session),
+        },
     }
 }
 

@@ -6,7 +6,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use bollard::models::{ContainerInspectResponse, PortBinding};
 use itertools::Itertools;
 
-use super::naming::MEMBERS_MIN;
+use super::naming::MEMBERS_USUAL;
 use super::state::ContainerState;
 use super::{Engine, Naming, labels};
 use crate::system::error::{Error, Result};
@@ -244,7 +244,7 @@ fn check_complete(names: &Naming, listed: &[Listed]) -> Result<()> {
     let present: BTreeSet<u8> = listed.iter().filter_map(|member| names.index_of(&member.name)).collect();
     let highest = present.last().map_or(0, |index| index + 1);
     let said = listed.iter().filter_map(|member| said_size(&member.inspected)).max();
-    let expected = highest.max(said.unwrap_or(MEMBERS_MIN));
+    let expected = highest.max(said.unwrap_or(MEMBERS_USUAL));
     let missing: Vec<_> =
         (0..expected).filter(|index| !present.contains(index)).map(|index| names.member(index)).collect();
     if missing.is_empty() {

@@ -6,8 +6,8 @@ use itertools::Itertools;
 
 /// Maximum number of members.
 pub(super) const MEMBERS_MAX: u8 = 7;
-/// Minimum number of members.
-pub(super) const MEMBERS_MIN: u8 = 3;
+/// Number of members that is assumed if the containers do not say it.
+pub(super) const MEMBERS_USUAL: u8 = 3;
 
 /// The names of the members' containers.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,7 +11,7 @@ use run_folder::spec::EtcdSpec;
 use tracing::debug;
 
 use super::calls::Failure;
-use super::naming::{MEMBERS_MAX, MEMBERS_MIN};
+use super::naming::MEMBERS_MAX;
 use super::ports::{PublishPorts, is_port_taken};
 use super::session::{Liveness, SessionLabel, unique};
 use super::{Engine, FoundCluster, Naming, labels};
@@ -61,9 +61,9 @@ impl Engine {
     /// something fails, everything created so far is removed. That is impossible when this future is dropped: then call
     /// [`Self::remove_session`], or [`Self::down`] for a cluster that is kept.
     pub async fn up(&self, spec: &UpSpec) -> Result<FoundCluster> {
-        if !(MEMBERS_MIN..=MEMBERS_MAX).contains(&spec.nodes) {
+        if !(1..=MEMBERS_MAX).contains(&spec.nodes) {
             return Err(Error::usage(format!(
-                "--nodes {}: a cluster of containers has {MEMBERS_MIN} to {MEMBERS_MAX} members",
+                "--nodes {}: a cluster of containers has 1 to {MEMBERS_MAX} members",
                 spec.nodes
             )));
         }

@@ -9,7 +9,8 @@ use crate::system::error::{Error, Result};
 
 /// The flag of etcd that [`shutdown_timeout`] depends on.
 pub const ELECTION_TIMEOUT_FLAG: &str = "election-timeout";
-const ELECTION_TIMEOUT_DEFAULT: Duration = Duration::from_secs(1);
+/// etcd's default for it.
+pub const ELECTION_TIMEOUT_DEFAULT: Duration = Duration::from_secs(1);
 /// etcd does not start with a longer election timeout.
 const ELECTION_TIMEOUT_MAX: Duration = Duration::from_secs(50);
 

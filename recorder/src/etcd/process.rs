@@ -60,7 +60,7 @@ impl Process {
         install(certificate.as_ref(), &flags)
             .map_err(|error| Error::run(format!("{name}: its certificate cannot be written: {error}")))?;
         let (program, namespace) = (program.clone(), namespace.cloned());
-        let supervisor = program.supervised.then(|| Supervisor::start(name)).transpose()?;
+        let supervisor = program.supervised.then(|| Supervisor::start(name, program.disk_latency_us)).transpose()?;
         let child = spawn(&program, namespace.as_ref(), name, &flags, &log, supervisor.as_ref())?;
         Ok(Self { name: name.to_owned(), program, namespace, flags, log, log_start: 0, certificate, child, supervisor })
     }
@@ -139,7 +139,7 @@ impl Process {
     pub(super) fn start_again(&mut self) -> Result<()> {
         self.log_start = std::fs::metadata(&self.log).map_or(0, |log| log.len());
         if self.supervisor.as_mut().is_some_and(|supervisor| supervisor.ended().is_some()) {
-            self.supervisor = Some(Supervisor::start(&self.name)?);
+            self.supervisor = Some(Supervisor::start(&self.name, self.program.disk_latency_us)?);
         }
         let namespace = self.namespace.as_ref();
         self.child = spawn(&self.program, namespace, &self.name, &self.flags, &self.log, self.supervisor.as_ref())?;
@@ -152,7 +152,8 @@ impl Process {
         let program = installed::newest_of(version)?.with_flags(&asked.collect())?;
         self.flags.retain(|flag| !self.program.flags().contains(flag));
         self.flags.extend_from_slice(program.flags());
-        self.program = if self.program.supervised { program.with_supervised_disk() } else { program };
+        self.program =
+            Program { supervised: self.program.supervised, disk_latency_us: self.program.disk_latency_us, ..program };
         Ok(())
     }
 

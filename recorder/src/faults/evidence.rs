@@ -33,6 +33,17 @@ pub struct Probe {
     pub start_ns: i64,
     /// Duration in microseconds; `None` when there was no answer in time.
     pub connect_us: Option<f64>,
+    /// The standing round-trip time of its link.
+    pub standing: Standing,
+}
+
+/// A standing round-trip time, which is not part of any fault.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct Standing {
+    /// Its mean.
+    pub rtt_us: f64,
+    /// Its largest deviation.
+    pub jitter_us: f64,
 }
 
 impl Probe {
@@ -168,14 +179,12 @@ fn packets_missed(effect: Effect, counters: &Counters) -> Option<String> {
 
 /// Returns when a probe first showed that the fault was gone; `None` when none did.
 pub fn clear_confirmed_ns(event: &FaultEvent, window: &Window<'_>, probes: &[Probe]) -> Option<i64> {
-    let base_us = || {
-        let links = Links::new(window, probes);
-        median(&links.before).or_else(|| median(&links.untouched)).unwrap_or(0.0)
-    };
+    let links = Links::new(window, probes);
+    let base_us = median(&links.before).or_else(|| median(&links.untouched_base)).unwrap_or(links.standing.rtt_us);
     let limit_us = match event.delay_us {
-        Some(delay_us) => base_us() + delay_us / 2.0,
+        Some(delay_us) => base_us + delay_us / 2.0,
         // After a loss: an attempt that needed no retransmission.
-        None => 900_000.0,
+        None => 900_000.0 + links.standing.rtt_us,
     };
     // A delay below a quarter of a millisecond cannot be told from noise, so no limit is stricter than that.
     let limit_us = limit_us.max(250.0);

@@ -7,6 +7,7 @@ mod link;
 mod nfqueue;
 pub mod rules;
 mod shaper;
+pub mod standing;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

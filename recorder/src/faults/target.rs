@@ -9,6 +9,9 @@ pub fn resolve(target: &Target, names: &[String], leader: Option<usize>) -> Opti
         Target::Leader => Some(vec![leader.filter(|leader| *leader < names.len())?]),
         Target::Follower => Some(vec![follower(names.len(), leader?)]),
         Target::Member(name) => Some(names.iter().position(|known| known == name).into_iter().collect()),
+        Target::Zone { members, .. } => {
+            Some((0..names.len()).filter(|index| members.contains(&names[*index])).collect())
+        }
         // Only the running application shows it.
         Target::Used => None,
         Target::All => Some((0..names.len()).collect()),

@@ -2,8 +2,7 @@
 
 use run_folder::Label;
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, EtcdSpec, KeyDistribution, Mix, Pacing, RunSpec, WatchKind,
-    WorkloadSpec,
+    Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, RunSpec, WatchKind, WorkloadSpec,
 };
 
 use super::parts::{self, CONNECTIONS_MAX, in_range};
@@ -87,12 +86,7 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
         RunSpec {
             label: Label::new(label).expect("these labels are valid"),
             seed,
-            cluster: ClusterSpec {
-                backend: Backend::Sandbox,
-                nodes: typed.nodes.unwrap_or(DEFAULT_NODES),
-                etcd: EtcdSpec::default(),
-                database: None,
-            },
+            cluster: ClusterSpec::sandbox(typed.nodes.unwrap_or(DEFAULT_NODES)),
             workload: WorkloadSpec {
                 pacing: length.pacing,
                 duration_ms: length.duration_ms,

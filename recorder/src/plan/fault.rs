@@ -2,8 +2,9 @@
 
 use run_folder::spec::{Effect, FaultSpec, Peer, Target, us_as_typed};
 
+use super::conditions;
 use super::parts::{check_member, named_members};
-use crate::cli::RunOptions;
+use crate::cli::{RunOptions, SharedOptions};
 use crate::faults::netem::FAULTS_MAX;
 use crate::faults::placement;
 use crate::system::error::OptionError;
@@ -27,15 +28,27 @@ pub(super) fn additional(options: &RunOptions) -> Result<Vec<FaultSpec>, OptionE
     let tasks = options.tasks.iter().map(|task| ("--do", &task.0));
     let mut faults = Vec::new();
     for (option, fault) in also.chain(tasks) {
-        check_members(fault, ["target", "peer"], named_members(&options.shared))
-            .map_err(|error| error.within(option))?;
-        faults.push(fault.clone());
+        faults.push(
+            resolve_names(fault.clone(), ["target", "peer"], &options.shared).map_err(|error| error.within(option))?,
+        );
     }
     Ok(faults)
 }
 
+/// Checks the names in a fault, and recognizes a zone as its target. `options` are those of target and peer.
+pub(super) fn resolve_names(
+    fault: FaultSpec,
+    options: [&str; 2],
+    shared: &SharedOptions,
+) -> Result<FaultSpec, OptionError> {
+    let fault =
+        conditions::with_zone_target(fault, options[0], &shared.conditions.zones, shared.nodes.unwrap_or_default().0)?;
+    check_members(&fault, options, named_members(shared))?;
+    Ok(fault)
+}
+
 /// Refuses a target or a peer that is not a member.
-pub(super) fn check_members(fault: &FaultSpec, [target, peer]: [&str; 2], nodes: u8) -> Result<(), OptionError> {
+fn check_members(fault: &FaultSpec, [target, peer]: [&str; 2], nodes: u8) -> Result<(), OptionError> {
     if let Target::Member(name) = &fault.target {
         check_member(target, name, nodes)?;
     }

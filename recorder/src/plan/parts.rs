@@ -4,7 +4,7 @@ use std::ops::RangeInclusive;
 
 use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, WorkloadSpec};
 
-use super::{app, first_given, other_clients, value_size};
+use super::{app, conditions, first_given, other_clients, value_size};
 use crate::cli::{ClusterKind, SharedOptions};
 use crate::system::error::OptionError;
 use crate::system::units::{ByteCount, Millis, Size, bytes_in_words};
@@ -18,9 +18,10 @@ const KEYS_MAX: u32 = 10_000_000;
 const DEADLINE_MS_MAX: u64 = 600_000;
 const KEEPALIVE_DEFAULT: Millis = Millis(10_000);
 const KEEPALIVE_TIMEOUT_MS_MAX: u64 = 600_000;
-const DB_BYTES_MIN: u64 = 1_000_000;
+/// The least `--db-size`.
+pub const DB_BYTES_MIN: u64 = 1_000_000;
 /// Below the quota that the recorder gives its members, with room for the workload.
-const DB_BYTES_MAX: u64 = 7_000_000_000;
+pub const DB_BYTES_MAX: u64 = 7_000_000_000;
 const DB_VALUE_BYTES: RangeInclusive<u64> = 100..=1_000_000;
 /// Every member keeps an index of all revisions in memory.
 const DB_REVISIONS_MAX: u64 = 10_000_000;
@@ -30,7 +31,7 @@ pub(super) fn named_members(shared: &SharedOptions) -> u8 {
     let is_unknown = shared.places.cluster == ClusterKind::Docker || shared.places.endpoints.is_some();
     match shared.places.hosts.len() {
         0 if is_unknown => 0,
-        0 => shared.nodes.0,
+        0 => shared.nodes.unwrap_or_default().0,
         hosts => hosts as u8,
     }
 }
@@ -52,7 +53,9 @@ pub(super) fn workload(
     shared: &SharedOptions,
 ) -> Result<WorkloadSpec, OptionError> {
     let shared = &shared.with_profile();
-    if let Some(Attachment::Member(name)) = &shared.attach {
+    let attachment =
+        conditions::attachment(shared.attach.clone().unwrap_or(default_attachment), &shared.conditions.zones);
+    if let Attachment::Member(name) = &attachment {
         check_member("--attach", name, named_members(shared))?;
     }
     if let Some(ClientPlace::Member(name)) = &shared.client_at {
@@ -87,7 +90,7 @@ pub(super) fn workload(
         value_bytes,
         deadline_ms: deadline_ms(shared.deadline)?,
         warm_up_ms: shared.warm_up.0,
-        attachment: shared.attach.clone().unwrap_or(default_attachment),
+        attachment,
         client_at: shared.client_at.clone().unwrap_or(ClientPlace::Auto),
         keepalive_ms: Some(shared.keepalive.unwrap_or(KEEPALIVE_DEFAULT).0).filter(|ms| *ms > 0),
         keepalive_timeout_ms: keepalive_timeout_ms(shared)?,

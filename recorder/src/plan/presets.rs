@@ -17,6 +17,7 @@ impl Preset {
             Self::Placement => include_str!("presets/placement.toml"),
             Self::Maintenance => include_str!("presets/maintenance.toml"),
             Self::Versions => include_str!("presets/versions.toml"),
+            Self::Paper => include_str!("presets/paper.toml"),
             Self::Quick => include_str!("presets/quick.toml"),
         }
     }

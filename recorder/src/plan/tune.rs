@@ -4,17 +4,17 @@
 use std::time::Duration;
 
 use run_folder::Label;
-use run_folder::spec::{Direction, Distribution, Effect, FaultSpec, Scope, Shape, Target};
+use run_folder::spec::{Effect, FaultSpec, Shape, Target};
 
 use super::PlannedRun;
 use super::fault;
+use crate::cli::conditions::{ConditionOptions, Latency};
 use crate::cli::values::Nodes;
 use crate::cli::{Places, RunOptions};
 use crate::etcd::action::request_timeout;
 use crate::faults::netem::FAULTS_MAX;
-use crate::faults::placement;
 use crate::system::error::{OptionError, Result};
-use crate::system::units::Millis;
+use crate::system::units::{Micros, Millis};
 
 /// etcd refuses an election timeout below five heartbeat intervals, and one above 50 s.
 const ELECTION_HEARTBEATS_MIN: u64 = 5;
@@ -84,34 +84,18 @@ pub struct TunePlan {
 }
 
 impl TunePlan {
-    /// Checks that the disturbances can act together with the network and the disk.
+    /// Checks the disturbances and the number of members.
     pub fn new(
         surroundings: Surroundings,
-        mut survive: Vec<FaultSpec>,
+        survive: Vec<FaultSpec>,
         nodes: Nodes,
         places: Places,
     ) -> Result<Self, OptionError> {
-        let conditions = surroundings.conditions();
-        for disturbance in &mut survive {
-            fault::check_disturbance(disturbance, nodes.0)?;
-            // Only one fault can hold a packet. What arrives at a member is the network's.
-            if disturbance.effect == Effect::Partition && conditions.iter().any(|one| one.effect.is_on_packets()) {
-                disturbance.direction = Direction::Egress;
-            }
-            if let Some(condition) = conditions.iter().find(|condition| placement::collide(condition, disturbance)) {
-                let cause = format!(
-                    "{} would be at a member together with the {} of every trial, and only one of them would act",
-                    disturbance.in_words(),
-                    condition.in_words(),
-                );
-                let hint = if disturbance.effect.is_on_packets() {
-                    "let it hit what the member sends (direction=egress)"
-                } else {
-                    "leave --fsync out"
-                };
-                return Err(OptionError::invalid("--survive", cause).hint(hint));
-            }
+        if nodes.0 < 3 {
+            let cause = "fewer than 3 members cannot elect a leader in place of one that was killed";
+            return Err(OptionError::invalid("--nodes", cause).value(nodes.0).hint("use --nodes 3"));
         }
+        survive.iter().try_for_each(|disturbance| fault::check_disturbance(disturbance, nodes.0))?;
         Ok(Self { surroundings, survive, nodes, places })
     }
 
@@ -160,9 +144,8 @@ impl TunePlan {
 
     /// Returns the most rounds of a run.
     pub fn rounds_max(&self) -> u64 {
-        // Of the faults on packets, one is the network.
         let on_packets = self.survive.iter().filter(|fault| fault.effect.is_on_packets()).count() as u64;
-        (u64::from(FAULTS_MAX) - 1).checked_div(on_packets).unwrap_or(ROUNDS_MAX).clamp(1, ROUNDS_MAX)
+        u64::from(FAULTS_MAX).checked_div(on_packets).unwrap_or(ROUNDS_MAX).clamp(1, ROUNDS_MAX)
     }
 
     /// Returns a time in which an election may have to end, longer on a slow network and disk.
@@ -185,7 +168,6 @@ impl TunePlan {
             faults.push(FaultSpec { at_ms, for_ms: Some(for_ms), ..FaultSpec::new(Effect::Kill, Target::Leader) });
             at_ms += for_ms + self.slowed(RETURN_MS);
         }
-        faults.extend(self.surroundings.conditions());
         (faults, at_ms)
     }
 
@@ -198,7 +180,8 @@ impl TunePlan {
         let mut options =
             RunOptions { rate: Some(rate as f64), duration: Some(Millis(duration_ms)), ..RunOptions::default() };
         options.shared.warm_up = WARM_UP;
-        options.shared.nodes = self.nodes;
+        options.shared.nodes = Some(self.nodes);
+        options.shared.conditions = self.surroundings.conditions();
         options.shared.seed = Some(seed);
         options.shared.places = self.places.clone();
         let mut planned = super::run(&Label::new(format!("election{election_ms}_heartbeat{heartbeat_ms}"))?, &options)?;
@@ -222,19 +205,12 @@ impl TunePlan {
 }
 
 impl Surroundings {
-    /// Returns the faults that are in force for a whole run: they make its network and its disk.
-    fn conditions(&self) -> Vec<FaultSpec> {
-        let distribution = Distribution::Uniform;
-        // Both directions of a round trip are delayed where they arrive.
-        let (delay_us, jitter_us) = (self.rtt_us / 2, self.jitter_us / 2);
-        let network = FaultSpec {
-            scope: Scope::Peers,
-            direction: Direction::Ingress,
-            ..FaultSpec::new(Effect::Delay { delay_us, jitter_us, distribution }, Target::All)
-        };
-        let disk = Effect::Fsync { delay_us: self.added_fsync_us, jitter_us: 0, distribution };
-        let is_there = |fault: &FaultSpec| fault.effect.severity().is_some_and(|ms| ms > 0.0);
-        [network, FaultSpec::new(disk, Target::All)].into_iter().filter(is_there).collect()
+    /// Returns the standing conditions that make the network and the disk.
+    fn conditions(&self) -> ConditionOptions {
+        let [rtt, disk_latency] = [self.rtt_us, self.added_fsync_us]
+            .map(|time_us| Vec::from_iter((time_us > 0).then_some(Latency { place: None, time_us })));
+        let rtt_jitter = (self.rtt_us > 0).then_some(Micros(self.jitter_us));
+        ConditionOptions { rtt, rtt_jitter, disk_latency, ..ConditionOptions::default() }
     }
 }
 
@@ -300,10 +276,9 @@ mod tests {
         let faults: Vec<_> = run.faults().cloned().collect();
         let kinds: Vec<_> = faults.iter().map(|fault| fault.effect.kind()).collect();
         let rounds = ["pause", "partition", "kill"].repeat(4);
-        assert_eq!(kinds, [&rounds[..], &["delay", "fsync"]].concat());
+        assert_eq!(kinds, rounds);
         assert!(faults[2].for_ms.unwrap() >= 2 * timeouts.election_ms, "the leader stays dead until another one leads");
-        assert_eq!(faults[12].effect, Effect::delay(15_000));
-        assert_eq!((faults[12].for_ms, faults[12].direction), (None, Direction::Ingress));
+        assert_eq!(run.cluster.conditions.to_string(), "rtt 30ms, disk-latency 5ms");
         assert_eq!(run.cluster.etcd.flags("etcd0")["election-timeout"], timeouts.election_ms.to_string());
         assert_eq!(plan.rounds_max(), 10);
         let names = fault::WindowOptions { first: None, duration: "--duration" };
@@ -325,13 +300,5 @@ mod tests {
             "pause for=1s target=etcd9",
         ];
         insta::assert_snapshot!(refused.map(|text| plan(0, 0, text).unwrap_err().to_string()).join("\n"));
-    }
-
-    #[test]
-    fn disturbances_that_cannot_act_beside_the_network_are_refused() {
-        let refused = |survive| plan(10, 20, survive).unwrap_err().to_string();
-        assert!(refused("loss 5% direction=both for=1s").contains("direction=egress"));
-        assert!(refused("fsync 300ms for=1s").contains("leave --fsync out"));
-        assert!(plan(0, 0, "loss 5% direction=both for=1s; fsync 300ms for=1s").is_ok());
     }
 }

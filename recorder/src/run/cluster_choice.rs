@@ -5,8 +5,7 @@ use std::path::Path;
 use nix::unistd::geteuid;
 use run_folder::RunSpec;
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, Effect, EtcdSpec, FaultSpec, Maintenance, Peer, Scope, Target,
-    is_version,
+    Attachment, Backend, ClientPlace, ClusterSpec, Effect, EtcdSpec, FaultSpec, Maintenance, Peer, Target, is_version,
 };
 
 use crate::cli::{ClusterKind, Places};
@@ -16,6 +15,7 @@ use crate::docker::{Engine, clusters};
 use crate::etcd::installed;
 use crate::faults::{Mechanism, choose_mechanism, kinds, placement};
 use crate::plan;
+use crate::plan::small_clusters::{self, check_partners};
 use crate::run::external;
 use crate::system::error::{Error, Result};
 use crate::system::{runtime, signals, subprocess, terminal};
@@ -168,6 +168,7 @@ impl Choice {
                 spec.cluster.nodes = self.hosts;
             }
             self.apply_etcd(&mut spec.cluster)?;
+            plan::conditions::check_election_timeout(&spec.cluster)?;
             if self.backend == Backend::Sandbox {
                 spec.fault.iter_mut().chain(&mut spec.also).try_for_each(resolve_upgrade)?;
             }
@@ -226,11 +227,14 @@ impl Choice {
         Ok(())
     }
 
-    /// Refuses what containers do not support, before anything is started.
+    /// Refuses what the cluster does not support, before anything is started.
     fn check(&self, spec: &RunSpec) -> Result<()> {
         if self.backend == Backend::Hosts {
             self.check_names(spec)?;
             return spec.faults().try_for_each(|fault| check_on_hosts(fault, spec.cluster.nodes));
+        }
+        if self.members.is_none() {
+            small_clusters::check(spec)?;
         }
         if self.backend != Backend::Docker {
             return Ok(());
@@ -337,24 +341,6 @@ fn resolve_versions(etcd: &mut EtcdSpec) {
         if let Ok(found) = installed::newest_of(program) {
             *program = found.version;
         }
-    }
-}
-
-/// Refuses a fault that needs more members than the cluster has.
-fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
-    let what = match (&fault.target, &fault.peer, fault.scope) {
-        (Target::Follower | Target::AllButLeader, ..) => "a fault on a follower",
-        (_, Some(_), _) | (.., Scope::Peers) => "a fault between members",
-        _ => return Ok(()),
-    };
-    match members {
-        1 if fault.scope == Scope::Clients => {
-            Err(Error::usage(format!("{what} needs more than the one member that there is; take --target leader")))
-        }
-        1 => Err(Error::usage(format!(
-            "{what} needs more than the one member that there is; take --target leader and --scope all"
-        ))),
-        _ => Ok(()),
     }
 }
 

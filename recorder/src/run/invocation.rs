@@ -13,8 +13,8 @@ use crate::discovery::local_process::LocalProcess;
 use crate::etcd::Program;
 use crate::faults::process::cgroup::Groups;
 use crate::faults::{Mechanism, kinds, leftovers};
-use crate::plan::PlannedRun;
 use crate::plan::sweep::capacity_run;
+use crate::plan::{PlannedRun, conditions};
 use crate::run::cluster_choice::Choice;
 use crate::run::host_guard::{self, HostGuard};
 use crate::run::progress::{self, SweepProgress};
@@ -59,7 +59,8 @@ pub enum EndMessage {
 /// the sandbox are printed there.
 pub fn record(planned: &PlannedRun, places: &Places) -> Result<u8> {
     let mut planned = planned.clone();
-    Choice::make(places, planned.spec.has_fault())?.apply(std::iter::once(&mut planned.spec))?;
+    let places = conditions::places(places, std::iter::once(&planned.spec.cluster))?;
+    Choice::make(&places, planned.spec.has_fault())?.apply(std::iter::once(&mut planned.spec))?;
     let planned = if planned.lacks_capacity() { with_capacity(&planned)? } else { planned };
     record_batch(&Batch { runs: vec![(planned, EndMessage::All)] })
 }

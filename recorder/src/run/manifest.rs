@@ -65,6 +65,7 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         hosts: Vec::new(),
         voters: cluster.voters,
         outside_leaders: Vec::new(),
+        conditions: cluster.measured_conditions.clone(),
         shared_endpoints: (0..cluster.members.len()).filter(|index| cluster.member_index.is_shared(*index)).collect(),
     };
     member_ids(manifest, cluster);

@@ -186,6 +186,8 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
         Backend::Docker => format!("{members} in containers"),
         Backend::Endpoints => members,
     };
+    let conditions = &spec.cluster.conditions;
+    let members = if conditions.is_empty() { members } else { format!("{members} with {conditions}") };
     let place = match &workload.client_at {
         ClientPlace::Auto | ClientPlace::Own => String::new(),
         ClientPlace::Host if spec.cluster.backend != Backend::Docker => String::new(),

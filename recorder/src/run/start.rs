@@ -75,6 +75,7 @@ async fn prepare(
             inspect(planned, &mut cluster).await?;
         }
         fill_database(planned, members, &mut cluster).await?;
+        cluster.establish_conditions().await?;
         if let Some(member) = client_member(&planned.spec, &cluster).await? {
             cluster.place_clients(member)?;
         }
@@ -97,7 +98,7 @@ async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &Run
     let cluster = match members {
         ClusterSource::Programs(programs) => {
             let filled = filled_data(planned, programs).filter(FilledData::exists);
-            return Cluster::up(programs, &data, filled.as_ref()).await;
+            return Cluster::up(programs, &planned.spec.cluster.conditions, &data, filled.as_ref()).await;
         }
         ClusterSource::Hosts(hosts, programs) => {
             return Cluster::on_hosts(hosts, programs, &data, planned.places.data_dir.as_deref()).await;

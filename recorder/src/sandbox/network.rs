@@ -46,6 +46,15 @@ impl NetNamespace {
         Ok(setns(&self.0, CloneFlags::CLONE_NEWNET)?)
     }
 
+    /// Calls `task` on a temporary thread inside the namespace. Threads and programs that it starts stay there.
+    pub fn run<T: Send>(&self, task: impl FnOnce() -> Result<T> + Send) -> Result<T> {
+        let inside = || {
+            self.enter().map_err(|error| network_error(format!("a network namespace cannot be entered: {error}")))?;
+            task()
+        };
+        std::thread::scope(|scope| scope.spawn(inside).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+    }
+
     /// Makes `command` start inside the namespace.
     pub fn enter_on_exec(self: &std::sync::Arc<Self>, command: &mut Command) {
         let namespace = self.clone();
@@ -142,14 +151,7 @@ fn offloads_off(host: &Host, inner: &str, outer: &str) -> Result<()> {
     let failed = |error: std::io::Error| network_error(format!("offloads cannot be switched off: {error}"));
     // The links disappear with the sandbox, so nothing has to be restored.
     Offloads::off(outer).map_err(failed)?.stay_off();
-    let (namespace, inner) = (host.namespace.clone(), inner.to_owned());
-    std::thread::spawn(move || {
-        namespace.enter()?;
-        Offloads::off(&inner).map(Offloads::stay_off)
-    })
-    .join()
-    .unwrap_or_else(|_| Err(std::io::Error::other("the thread panicked")))
-    .map_err(failed)
+    host.namespace.run(|| Offloads::off(inner).map(Offloads::stay_off).map_err(failed))
 }
 
 fn network_error(problem: String) -> Error {

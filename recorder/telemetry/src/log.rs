@@ -4,6 +4,7 @@
 mod event;
 mod fields;
 mod identity;
+mod settings;
 #[cfg(test)]
 mod tests;
 mod wrapper;
@@ -12,6 +13,7 @@ pub use self::event::{Event, EventKind, Step};
 use self::fields::Fields;
 pub(crate) use self::fields::closing_quote;
 pub use self::identity::Identity;
+pub use self::settings::Settings;
 use self::wrapper::Wrapper;
 pub use self::wrapper::unquote;
 use crate::time::{Clock, Timestamp};
@@ -45,6 +47,8 @@ pub struct Line<'a> {
     pub event: Option<Event>,
     /// What the line says about who is who.
     pub identity: Identity<'a>,
+    /// What it says about the member's settings.
+    pub settings: Settings,
 }
 
 impl<'a> Line<'a> {
@@ -63,7 +67,8 @@ impl<'a> Line<'a> {
             (own, wrapped) => own.or(wrapped),
         };
         let identity = Identity::recognize(record.message, &record.fields, event.as_ref());
-        is_etcd.then_some(Self { origin: wrapper.origin, time, event, identity })
+        let settings = Settings::recognize(record.message, &record.fields);
+        is_etcd.then_some(Self { origin: wrapper.origin, time, event, identity, settings })
     }
 }
 

@@ -1,6 +1,7 @@
 //! Parses metrics as text: Prometheus' exposition format, OpenMetrics, and the output of `promtool tsdb dump`.
 
 mod known;
+pub mod probers;
 pub mod prometheus;
 
 use serde::{Deserialize, Serialize};

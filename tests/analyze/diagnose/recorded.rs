@@ -36,6 +36,24 @@ fn whole_input_gives_the_injected_member_and_cause() {
 }
 
 #[test]
+fn command_to_reproduce_has_the_injected_member_and_about_its_strength() {
+    let place = Workplace::new();
+    let mut commands = String::new();
+    for (folder, label) in incidents(&place) {
+        let findings = findings(&folder, ".");
+        let command = findings[0]["reproduce"].as_str().unwrap_or("nothing");
+        if let Some(injected) = label["fault"].as_str().and_then(|fault| fault.strip_prefix("fsync ")) {
+            let estimated = command.split(' ').skip_while(|word| *word != "--value").nth(1).unwrap();
+            let [injected_ms, estimated_ms] =
+                [injected, estimated].map(|time| time.replace("ms", "").parse::<f64>().unwrap());
+            assert!((0.7..1.4).contains(&(estimated_ms / injected_ms)), "{label}: {command}");
+        }
+        commands += &format!("{} on {}: {command}\n", label["fault"], label["member"]);
+    }
+    insta::assert_snapshot!(commands);
+}
+
+#[test]
 fn part_of_the_input_is_never_confidently_wrong() {
     let place = Workplace::new();
     let mut table = String::new();

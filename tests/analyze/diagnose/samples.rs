@@ -71,3 +71,25 @@ fn must_gather_names_members_by_their_pods_and_list() {
     let output = diagnose(place.path(), ".").expect_code(0).stdout;
     assert!(output.contains("etcd-cp1 could not reach cp3") && output.contains("cp3: no log; no metrics"), "{output}");
 }
+
+#[test]
+fn openmetrics_of_a_must_gather_show_a_slow_disk_by_buckets_alone() {
+    let mut dump = String::new();
+    for (pod, slow_per_scrape) in [("etcd-cp1", 0), ("etcd-cp2", 40), ("etcd-cp3", 0)] {
+        for bound in ["0.002", "0.004", "0.008", "0.016", "0.032", "0.064", "0.128", "0.256", "+Inf"] {
+            for scrape in 0..8_u64 {
+                let slow =
+                    if ["0.256", "+Inf"].contains(&bound) { slow_per_scrape * scrape.saturating_sub(4) } else { 0 };
+                let labels = format!(r#"instance="{pod}:9979",job="etcd",le="{bound}",pod="{pod}""#);
+                let count = 50_000 + 100 * scrape + slow;
+                let time_s = 1_772_413_000 + 30 * scrape;
+                dump += &format!("etcd_disk_wal_fsync_duration_seconds_bucket{{{labels}}} {count} {time_s}.456\n");
+            }
+        }
+    }
+    let place = Workplace::new();
+    fs::write(place.path().join("metrics.openmetrics"), dump + "# EOF\n").unwrap();
+    let findings = super::findings(place.path(), ".");
+    assert_eq!(["member", "cause"].map(|key| findings[0][key].as_str()), [Some("etcd-cp2"), Some("disk")]);
+    assert_eq!(findings[0]["episodes"][0]["start"], "2026-03-02T00:58:40.456Z");
+}

@@ -7,6 +7,7 @@ use std::time::Duration;
 use end_to_end::external_cluster::Foreign;
 use end_to_end::processes::wait_until;
 use end_to_end::proxies::free_port;
+use end_to_end::user_home::Home;
 use end_to_end::{Workplace, run, skip};
 use serde_json::Value;
 
@@ -39,6 +40,19 @@ fn collects_from_members_without_writing() {
 
     let again = run(&mut place.recorder(&format!("collect --endpoints {two}"))).expect_code(2);
     assert!(again.stderr.contains("incident is not empty"), "{}", again.stderr);
+}
+
+#[test]
+fn collects_with_tls_and_a_user() {
+    let home = Home::new();
+    let up = run(&mut home.up_command("--nodes 1 --tls --users")).expect_code(0).stdout;
+    let collect = format!("collect --endpoints {} --duration 1 --interval 1", up.split_whitespace().last().unwrap());
+    let refused = home.recorder(&collect).expect_code(3).stderr;
+    assert!(refused.contains("--cacert"), "{refused}");
+    home.recorder(&format!("{collect} --insecure-skip-tls-verify --user root:laggard")).expect_code(0);
+    home.recorder("down").expect_code(0);
+    let text = run(&mut home.place.analyze("diagnose incident")).expect_code(0).stdout;
+    assert!(text.contains("etcd0: no log; 2 scrapes of "), "{text}");
 }
 
 #[test]
@@ -128,13 +142,22 @@ fn collects_all_samples_from_a_prometheus_with_a_low_limit() {
     assert!(elsewhere.contains("404"), "{elsewhere}");
     assert!(!place.path().join("other").exists());
 
+    let now_s = std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() + 1;
+    let range =
+        format!("query_range?query=%7B__name__=~%22up%7Cetcd_server_id%22%7D&start={}&end={now_s}&step=1", now_s - 60);
+    let mut curl = Command::new("curl");
+    run(curl
+        .args(["--silent", "--noproxy", "*", "--output", "range.json", &format!("{}/api/v1/{range}", server.url)])
+        .current_dir(place.path()))
+    .expect_code(0);
+
     // promtool's dump is the same data by another route.
     drop(server);
     let dump =
         run(Command::new("promtool").args(["tsdb", "dump", "tsdb"]).current_dir(place.path())).expect_code(0).stdout;
     fs::write(place.path().join("dump.txt"), &dump).unwrap();
     let killed = format!("{} did not respond to a scrape", cluster.endpoints[2]);
-    for input in ["incident", "dump.txt"] {
+    for input in ["incident", "range.json", "dump.txt"] {
         let text = run(&mut place.analyze(&format!("diagnose {input}"))).expect_code(0).stdout;
         let text = text.split_whitespace().collect::<Vec<_>>().join(" ").replace(") did", " did");
         assert!(text.contains(&killed) && text.matches(" scrapes of ").count() == 3, "{input}: {text}");

@@ -67,7 +67,7 @@ fn kinds_and_names() {
         "run x --attach etcd3",
         "run x --mix put=1,post=2",
         "run x --mix put=0",
-        "run x --nodes 2",
+        "run x --nodes 0",
         "run x --concurrency 0",
         "run x --key-size 2",
         "run x --value-size 99999999",

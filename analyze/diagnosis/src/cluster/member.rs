@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use itertools::Itertools;
-use telemetry::log::EventKind;
+use telemetry::log::{EventKind, Settings};
 
 use super::series::Metrics;
 use crate::input::marks::Mark;
@@ -23,6 +23,9 @@ pub(crate) struct Member {
     pub(crate) id: Option<u64>,
     /// The ids in a log that several members wrote.
     mixed_ids: BTreeSet<u64>,
+    pub(crate) settings: Settings,
+    /// Known if it is in a member list.
+    pub(crate) has_peer_tls: Option<bool>,
     pub(crate) log: Log,
     pub(crate) metrics: Metrics,
 }
@@ -44,6 +47,8 @@ impl Member {
             let address = addresses.into_iter().next().or(listing.host);
             Self::named(id, name, address.or(file_names.find(|name| is_address(name)).map(str::to_owned)), path)
         };
+        member.has_peer_tls = member.id.and_then(|id| listings.get(&id)?.has_peer_tls);
+        member.settings = sources.iter().fold(Settings::default(), |known, source| source.settings.or(known));
         member.log.covered = sources.iter().filter_map(|source| source.logged).collect();
         member.metrics = Metrics::from_sources(sources);
         member
@@ -51,8 +56,8 @@ impl Member {
 
     /// Returns a member that only others mention.
     pub(super) fn without_input(id: u64, listing: Option<&Listing>) -> Self {
-        let Listing { name, host } = listing.cloned().unwrap_or_default();
-        Self::named(Some(id), name, host, "")
+        let Listing { name, host, has_peer_tls } = listing.cloned().unwrap_or_default();
+        Self { has_peer_tls, ..Self::named(Some(id), name, host, "") }
     }
 
     fn named(id: Option<u64>, name: Option<String>, address: Option<String>, path: &str) -> Self {

@@ -11,7 +11,8 @@ use crate::input::{Location, Source};
 use crate::span::Span;
 
 /// The metrics whose values count as they are. All others only grow.
-const GAUGES: [Metric; 4] = [Metric::Up, Metric::IsLeader, Metric::HasLeader, Metric::PendingProposals];
+const GAUGES: [Metric; 5] =
+    [Metric::DatabaseBytes, Metric::Up, Metric::IsLeader, Metric::HasLeader, Metric::PendingProposals];
 
 /// The increase of a metric between two scrapes, or a gauge at one.
 #[derive(Debug, Clone)]
@@ -61,6 +62,8 @@ impl Totals {
 pub(crate) struct Metrics {
     values: BTreeMap<Metric, Vec<Change<f64>>>,
     histograms: BTreeMap<(Metric, Option<u64>), Vec<Change<Histogram>>>,
+    /// Each histogram at the first scrape that has it. A peer's appears only with its first probe.
+    first_histograms: BTreeMap<(Metric, Option<u64>), Histogram>,
     /// From pages without a time, or else from the first scrape.
     pub(crate) totals: Option<Totals>,
     /// From the first scrape to the last, if there are several.
@@ -132,6 +135,8 @@ impl Metrics {
 
     fn add_histograms(&mut self, scrapes: &[(i64, Page)], metric: Metric, peer: Option<u64>) {
         let histograms = scrapes.iter().filter_map(|(time_ns, page)| Some((*time_ns, page.histogram(metric, peer)?)));
+        let first = histograms.clone().next().map(|(_, (histogram, _))| ((metric, peer), histogram.clone()));
+        self.first_histograms.extend(first);
         let changes =
             histograms.tuple_windows().filter_map(|((start_ns, (earlier, _)), (end_ns, (later, location)))| {
                 let span = Span::new(start_ns, end_ns);
@@ -143,6 +148,19 @@ impl Metrics {
 
     pub(crate) fn values(&self, metric: Metric) -> &[Change<f64>] {
         self.values.get(&metric).map_or(&[], Vec::as_slice)
+    }
+
+    /// Returns a gauge at the first scrape, or on a page without a time.
+    pub(crate) fn first_value(&self, gauge: Metric) -> Option<f64> {
+        let scraped = self.values(gauge).first().map(|change| change.value);
+        scraped.or_else(|| Some(self.totals.as_ref()?.later.value(gauge)?.0))
+    }
+
+    /// Returns the samples from the member's start to the first scrape, or to a page without a time.
+    pub(crate) fn first_histogram(&self, metric: Metric, peer: Option<u64>) -> Option<&Histogram> {
+        self.first_histograms
+            .get(&(metric, peer))
+            .or_else(|| Some(self.totals.as_ref()?.later.histogram(metric, peer)?.0))
     }
 
     pub(crate) fn histograms(&self, metric: Metric) -> &[Change<Histogram>] {

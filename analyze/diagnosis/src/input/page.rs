@@ -1,9 +1,7 @@
 //! The metrics of one member at one time, and their increase between two times.
 
-use std::str::FromStr;
-
 use telemetry::metrics::Metric;
-use telemetry::parse_id;
+use telemetry::{Version, parse_id, parse_version};
 
 use super::Location;
 
@@ -26,6 +24,8 @@ pub(super) struct SeriesKey {
     part: Part,
     /// The peer of a round trip, or the id in `etcd_server_id`.
     pub(super) id: Option<u64>,
+    /// The version in `etcd_server_version`.
+    pub(super) version: Option<Version>,
 }
 
 impl SeriesKey {
@@ -36,13 +36,14 @@ impl SeriesKey {
             Some((name, "sum")) => (name, Part::Sum),
             _ => (name, Part::Value),
         };
-        let metric = Metric::from_str(name).ok()?;
+        let metric = Metric::parse(name, &label)?;
         let id = match metric {
             Metric::RoundTrip => Some(label("To").and_then(parse_id)?),
             Metric::ServerId => Some(label("server_id").and_then(parse_id)?),
             _ => None,
         };
-        Some(Self { metric, part, id })
+        let version = (metric == Metric::Version).then(|| label("server_version").and_then(parse_version)).flatten();
+        Some(Self { metric, part, id, version })
     }
 }
 

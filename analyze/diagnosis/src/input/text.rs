@@ -125,6 +125,7 @@ impl TextReader<'_> {
         let time = line.time.map(|time| self.with_year(time));
         let source = &mut self.input.sources[index];
         source.is_etcd = true;
+        source.settings = line.settings.or(source.settings);
         if source.ids.len() + source.clusters.len() < IDS_MAX {
             source.ids.extend(line.identity.id);
             source.clusters.extend(line.identity.cluster);
@@ -192,6 +193,7 @@ impl Input {
         self.summary().samples += u64::from(is_etcd);
         let source = &mut self.sources[source];
         source.is_etcd |= is_etcd;
+        source.settings.version = key.version.or(source.settings.version);
         if key.metric == Metric::ServerId && source.ids.len() < IDS_MAX {
             source.ids.extend(key.id);
         }

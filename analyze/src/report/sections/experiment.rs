@@ -116,7 +116,9 @@ fn cluster(part: &Part) -> Markup {
         let image = cluster.image.as_ref().map_or(String::new(), |image| format!("; image {image}"));
         let engine = cluster.engine.as_ref().map_or(String::new(), |engine| format!("; engine {engine}"));
         let noun = if cluster.unsampled_voters() > 0 { "endpoint" } else { "member" };
-        format!("{} ({}): {how}{kept}{image}{engine}", counted(members.len(), noun), members.join(", "))
+        let conditions = &run.listed.manifest.spec.cluster.conditions;
+        let conditions = if conditions.is_empty() { String::new() } else { format!("; with {conditions}") };
+        format!("{} ({}): {how}{kept}{image}{engine}{conditions}", counted(members.len(), noun), members.join(", "))
     };
     html! {
         (fact("Cluster", &values(part, |run| known(run, "cluster.members", || words(run)))))
@@ -233,6 +235,7 @@ fn placed(fault: &FaultSpec) -> String {
         Target::AllButLeader => "all members but the leader".to_owned(),
         Target::Used => "the application's member".to_owned(),
         Target::Member(name) => name.clone(),
+        Target::Zone { name, .. } => format!("the zone {name}"),
     };
     let peer = fault.peer.as_ref().map_or(String::new(), |peer| match peer {
         Peer::Leader => ", only its link to the leader".to_owned(),

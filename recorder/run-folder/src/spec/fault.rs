@@ -164,6 +164,14 @@ pub enum Target {
     AllButLeader,
     /// The member that the application's active copy is connected to when the fault is injected.
     Used,
+    /// Every member of a zone.
+    #[strum(to_string = "{name}")]
+    Zone {
+        /// The zone's name.
+        name: String,
+        /// The names of its members.
+        members: Vec<String>,
+    },
 }
 
 /// The other member of a fault that hits one link between members; resolved when the fault is injected.

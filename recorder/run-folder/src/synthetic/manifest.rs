@@ -6,8 +6,8 @@ use super::Shape;
 use super::stream::{DEADLINE_NS, KEYS, MEMBERS};
 use crate::manifest::{Clock, Cluster, Generator, Host, Leaders, Manifest, Member, Rows, Status};
 use crate::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, Direction, EtcdSpec, FaultSpec, KeyDistribution, Mix, Pacing, Peer,
-    RunSpec, Scope, Target, WatchKind, WorkloadSpec,
+    Attachment, ClientPlace, ClusterSpec, Direction, FaultSpec, KeyDistribution, Mix, Pacing, Peer, RunSpec, Scope,
+    Target, WatchKind, WorkloadSpec,
 };
 
 /// Index of the leader in every synthetic run.
@@ -66,7 +66,7 @@ fn spec(run: &Shape) -> RunSpec {
     RunSpec {
         label: run.label.clone(),
         seed: run.seed,
-        cluster: ClusterSpec { backend: Backend::Sandbox, nodes: MEMBERS, etcd: EtcdSpec::default(), database: None },
+        cluster: ClusterSpec::sandbox(MEMBERS),
         workload: WorkloadSpec {
             pacing: Pacing::Closed,
             rate_per_s: None,

@@ -16,7 +16,9 @@ fn every_option_of_run_is_a_plan_key_or_a_known_exception() {
     let external_members = ["endpoints", "allow-remote", "metrics-endpoints", "quota"];
     let short_for_etcd_flags = ["tls", "users"];
     let chosen_by_the_sweep = ["seed", "find", "repeat", "tolerance"];
-    let exceptions = [&machine[..], &external_members, &short_for_etcd_flags, &chosen_by_the_sweep].concat();
+    let sets_other_options = ["like"];
+    let exceptions =
+        [&machine[..], &external_members, &short_for_etcd_flags, &chosen_by_the_sweep, &sets_other_options].concat();
     let cli = Cli::command();
     let options = cli.find_subcommand("run").unwrap().get_arguments().filter_map(Arg::get_long);
     assert_eq!(
@@ -48,6 +50,7 @@ fn keys_accept_the_same_values_as_options() {
         "get=2",
         "etcd",
         "defrag; compact",
+        "east=etcd0; west=etcd1",
     ];
     for arg in ARGS.values().filter(|arg| RunOptions::keys().contains(&arg.get_long().unwrap())) {
         let key = arg.get_long().unwrap();

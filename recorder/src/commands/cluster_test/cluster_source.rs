@@ -8,6 +8,7 @@ use serde::Serialize;
 
 use crate::access::Access;
 use crate::cli::cluster_test::{TestCommand, parse_node_count};
+use crate::cli::conditions::ConditionOptions;
 use crate::cli::up::{KeptKind, UpCommand, UpKind};
 use crate::commands::{block_on, up};
 use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
@@ -129,6 +130,7 @@ impl TestedCluster {
             etcd: typed.etcd.clone(),
             dir: typed.dir.clone().unwrap_or_else(|| DEFAULT_RESULTS_DIR.into()),
             data_dir: None,
+            conditions: ConditionOptions::default(),
         };
         up::bring_up(&up, SESSION)?;
         let kind = kept_kind(Some(cluster));
@@ -199,7 +201,9 @@ fn nodes_asked(typed: Option<u8>, variable: Option<String>) -> Result<Option<(u8
     let Some(text) = variable.filter(|text| !text.is_empty()) else { return Ok(None) };
     match parse_node_count(&text) {
         Some(count) => Ok(Some((count, "$NODES"))),
-        None => Err(Error::usage(format!("$NODES: {text:?} is not 3, 5 or 7; set it to one of them, or unset it"))),
+        None => {
+            Err(Error::usage(format!("$NODES: {text:?} is not 1, 2, 3, 5 or 7; set it to one of them, or unset it")))
+        }
     }
 }
 

@@ -14,7 +14,7 @@ use super::finding::{CheckError, Failure, Finding, in_words, names};
 use super::replication::{compare_content, wait_for_revision};
 
 /// Minimum number of members for a cluster that survives the loss of one.
-const NODES_MIN: usize = 3;
+pub(super) const NODES_MIN: usize = 3;
 /// Time with successful writes before the kill and after it, so that there are writes to lose and to catch up with.
 const STEADY: Duration = Duration::from_millis(500);
 /// Time limit for a write before the next attempt.

@@ -54,7 +54,7 @@ pub(super) async fn collect(url: &str, args: &CollectCommand) -> Result<()> {
     let (from_s, to_s) = range_s(args)?;
     let server = Server::new(url)?;
     let selector = args.selector.as_deref().unwrap_or_default().trim().trim_start_matches('{').trim_end_matches('}');
-    let names = Metric::iter().map(Metric::name).join("|");
+    let names = Metric::iter().map(Metric::name).dedup().join("|");
     let mut files = 0;
     let mut window_s = WINDOW_S;
     for target in server.find_targets(selector, from_s, to_s).await? {

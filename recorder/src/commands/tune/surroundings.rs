@@ -1,17 +1,20 @@
-//! Finds out what network and disk the trials need: as typed, as the members of `--endpoints` measure them, or as this
+//! Finds out what network and disk the trials need: as typed, as the members of `--endpoints` or `--like` measure them, or as this
 //! machine has them.
 
 use std::time::{Duration, Instant};
 
+use diagnosis::Description;
 use futures_util::future::join_all;
 use run_folder::sample::etcd::WAL_FSYNC;
+use telemetry::metrics::probers::Probers;
 use telemetry::metrics::samples_with_prefix;
+use telemetry::parse_version;
 
-use super::round_trip::Probers;
 use crate::cli::TuneCommand;
+use crate::commands::like::RTT_US_MIN;
 use crate::commands::{block_on, doctor};
 use crate::discovery::metrics::{self, MetricsSource};
-use crate::discovery::query;
+use crate::discovery::query::{self, Answer};
 use crate::plan::tune::Surroundings;
 use crate::system::address::Address;
 use crate::system::error::{Error, OptionError, Result};
@@ -23,8 +26,7 @@ use crate::transport::sockets::Sockets;
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 /// Connections to each member, where they have to show the round-trip time.
 const CONNECTIONS: usize = 5;
-/// The sandbox's own network is as fast as this.
-const RTT_US_MIN: u64 = 1_000;
+const FROM_PROBES: &str = "the slowest link, from the members' own probes";
 
 /// Network and disk, with their sources in words.
 #[derive(Debug)]
@@ -35,29 +37,26 @@ pub(super) struct Found {
 }
 
 /// Finds out the network and the disk. Must be called while the process has a single thread; it has one again afterwards.
-pub(super) fn find(typed: &TuneCommand) -> Result<Found> {
+pub(super) fn find(typed: &TuneCommand, like: Option<&Description>) -> Result<Found> {
     let rtt_us = typed.rtt.map(|rtt| rtt.0);
     let jitter_us = typed.jitter.unwrap_or_default().0;
     let asked_fsync_us = typed.fsync.map(|fsync| fsync.0);
     let named = typed.places.external.metrics_endpoints()?;
     let seen =
         typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?, named.as_deref())).transpose()?;
-    let (rtt_us, of_network) = match (rtt_us, &seen) {
-        (Some(rtt_us), _) => (rtt_us, "as given"),
-        (None, Some(seen)) => (seen.rtt_us, seen.rtt_source),
-        (None, None) => {
-            return Err(OptionError::new("--rtt", "or --endpoints has to say what the network is like").into());
-        }
+    let like_rtt_us = like.and_then(|like| longest_us(like.round_trips_s.values().copied()));
+    let like_fsync_us = like.and_then(|like| longest_us(like.members.iter().filter_map(|member| member.fsync_s)));
+    let (rtt_us, of_network) = match (rtt_us, &seen, like_rtt_us) {
+        (Some(rtt_us), ..) => (rtt_us, "as given"),
+        (None, Some(seen), _) => (seen.rtt_us, seen.rtt_source),
+        (None, None, Some(rtt_us)) => (rtt_us, FROM_PROBES),
+        (None, None, None) => return Err(OptionError::new("--like", "shows no round trips").hint("add --rtt").into()),
     };
     if jitter_us > rtt_us {
         return Err(OptionError::new("--jitter", "is larger than the round-trip time").into());
     }
-    let own_ms = doctor::fsync_ms(&typed.places.dir).map_err(|error| {
-        let dir = typed.places.dir.display();
-        Error::run(format!("--dir {dir}: the time of an fsync cannot be measured: {error}; name a writable folder"))
-    })?;
-    let own_us = (1000.0 * own_ms) as u64;
-    let (fsync_us, of_disk) = match (asked_fsync_us, seen.and_then(|seen| seen.fsync_us)) {
+    let own_us = doctor::fsync_us(&typed.places)?;
+    let (fsync_us, of_disk) = match (asked_fsync_us, seen.and_then(|seen| seen.fsync_us).or(like_fsync_us)) {
         (Some(fsync_us), _) => (fsync_us, "as given"),
         (None, Some(fsync_us)) => (fsync_us, "the slowest member's mean"),
         (None, None) => (own_us, "this machine's"),
@@ -106,7 +105,7 @@ fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
         let answered: Vec<&str> = pages.iter().map(String::as_str).collect();
         let fsync_us = longest_us(answered.iter().flat_map(|page| means_s(page, WAL_FSYNC)));
         if let Some(rtt_us) = peer_round_trip_us(sockets, endpoints, &answered).await {
-            return Ok(Seen { rtt_us, rtt_source: "the slowest link, from the members' own probes", fsync_us });
+            return Ok(Seen { rtt_us, rtt_source: FROM_PROBES, fsync_us });
         }
         let connected = join_all(endpoints.iter().map(|endpoint| connect_us(endpoint.address))).await;
         let rtt_us = connected.into_iter().flatten().max().ok_or_else(|| {
@@ -120,7 +119,7 @@ fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
 /// Returns the round-trip time of the slowest link that the metrics pages have measured.
 async fn peer_round_trip_us(sockets: &Sockets, endpoints: &[Endpoint], pages: &[&str]) -> Option<u64> {
     let answers = query::ask_all(sockets, endpoints.iter().map(|endpoint| endpoint.address)).await;
-    let probers = Probers::from_answers(&answers.iter().flatten().collect::<Vec<_>>());
+    let probers = probers(&answers.iter().flatten().collect::<Vec<_>>());
     let rtt_us = longest_us(pages.iter().flat_map(|page| probers.unwrap_or_default().round_trips_s(page)))?;
     if probers.is_none() {
         let problem = answers.iter().find_map(|answer| answer.as_ref().err());
@@ -131,6 +130,14 @@ async fn peer_round_trip_us(sockets: &Sockets, endpoints: &[Endpoint], pages: &[
         ));
     }
     Some(rtt_us)
+}
+
+/// Reads the versions and peer URLs that members report; `None` if none lists the members.
+fn probers(answers: &[&Answer]) -> Option<Probers> {
+    let list = answers.iter().find_map(|answer| answer.list.as_ref())?;
+    let mut peer_urls = list.members().iter().flat_map(|member| member.peer_urls());
+    let oldest = answers.iter().map(|answer| parse_version(answer.status.version())).min()?;
+    Some(Probers::new(peer_urls.all(|url| url.starts_with("https://")), oldest))
 }
 
 fn longest_us(times_s: impl Iterator<Item = f64>) -> Option<u64> {

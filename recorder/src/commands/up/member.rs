@@ -84,6 +84,9 @@ fn resolve<'a>(typed: &str, status: &'a ClusterStatus) -> Result<&'a MemberStatu
             names.join(", ")
         )));
     }
+    if typed == "follower" && members.len() == 1 {
+        return Err(Error::usage("a single member has no follower; name it, or write leader"));
+    }
     // A member that has ended is not the leader, even if the others have not noticed yet.
     let leads =
         |row: &MemberStatusRow| Some(&row.member) == status.leader.as_ref() && row.condition != Some(Condition::Ended);

@@ -3,7 +3,7 @@
 
 use run_folder::spec::Direction;
 
-use super::Probe;
+use super::{Probe, Standing};
 
 /// Fewer probes in the window are no evidence.
 pub(super) const PROBES_MIN: usize = 5;
@@ -95,14 +95,22 @@ pub(in crate::faults) struct Links {
     pub(super) during_ends: Vec<(f64, i64)>,
     pub(super) after: Vec<f64>,
     pub(super) untouched: Vec<f64>,
+    /// The same, as if their links had the standing round-trip time of the faulted one.
+    pub(super) untouched_base: Vec<f64>,
+    /// Of the faulted link.
+    pub(super) standing: Standing,
 }
 
 impl Links {
     pub(super) fn new(window: &Window<'_>, probes: &[Probe]) -> Self {
         // Only probes from one location: those from another slow member are delayed twice.
         let from = probes.iter().filter(|probe| window.is_crossed_by(probe)).map(|probe| probe.from).min().flatten();
+        let crossing = probes.iter().find(|probe| window.is_crossed_by(probe) && probe.from == from);
+        let standing = crossing.map(|probe| probe.standing).unwrap_or_default();
         let mut links = Self {
             from,
+            standing,
+            untouched_base: vec![],
             before: vec![],
             during: vec![],
             during_count: 0,
@@ -128,6 +136,7 @@ impl Links {
                 }
             } else if in_window && window.leaves_alone(probe) && !window.is_shared_by(probe) {
                 links.untouched.extend(probe.connect_us);
+                links.untouched_base.extend(probe.connect_us.map(|us| us - probe.standing.rtt_us + standing.rtt_us));
             }
         }
         links
@@ -146,8 +155,8 @@ impl Links {
     /// reduce the load.
     pub(super) fn base_us(&self) -> Option<f64> {
         let enough = |times: &&Vec<f64>| times.len() >= PROBES_MIN;
-        let base = Some(&self.untouched).filter(enough).or(Some(&self.before).filter(enough));
-        base.or(Some(&self.before)).and_then(|times| median(times)).or_else(|| median(&self.untouched))
+        let base = Some(&self.untouched_base).filter(enough).or(Some(&self.before).filter(enough));
+        base.or(Some(&self.before)).and_then(|times| median(times)).or_else(|| median(&self.untouched_base))
     }
 
     pub(super) fn first_during(&self, shows: impl Fn(f64) -> bool) -> Option<i64> {

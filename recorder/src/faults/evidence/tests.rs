@@ -21,6 +21,7 @@ fn probes(during_us: f64) -> Vec<Probe> {
         from: Some(from),
         start_ns: start_ms * 1_000_000,
         connect_us: Some(us),
+        standing: Standing::default(),
     };
     (0..150)
         .map(|tick| tick * 100)
@@ -59,7 +60,7 @@ fn held(mean_us: u64) -> Counters {
 #[test]
 fn a_delay_that_probes_and_shaper_show_is_confirmed() {
     let mut all = probes(10_400.0);
-    all.push(Probe { member: 1, from: Some(2), start_ns: 9_995_000_000, connect_us: Some(7_000.0) });
+    all.push(Probe { member: 1, from: Some(2), start_ns: 9_995_000_000, connect_us: Some(7_000.0), ..all[0] });
     let event = judged(DELAY, &all, held(10_100));
     assert_eq!(event.confirmed, Some(true), "{}", event.evidence);
     assert_eq!(event.probe_before_us, Some(300.0));
@@ -146,6 +147,7 @@ fn what_the_healing_lets_go_shows_no_delay() {
         member: 1,
         from: Some(2),
         start_ns: WINDOW.whole_until_ns - tick * 1_000_000,
+        standing: Standing::default(),
         connect_us: Some(tick as f64 * 1000.0 + 10_000.0),
     };
     let mut all = probes(2_000_300.0);
@@ -258,7 +260,8 @@ fn a_partition_lets_nothing_through() {
     assert_eq!(judged(Effect::Partition, &cut, dropped(300, 299)).confirmed, Some(false), "a packet got through");
     assert_eq!(judged(Effect::Partition, &probes(300.0), dropped(300, 300)).confirmed, Some(false), "connects did");
     let with_connect = |start_ms: i64| {
-        let probe = Probe { member: 1, from: Some(2), start_ns: start_ms * 1_000_000, connect_us: Some(50_000.0) };
+        let probe =
+            Probe { member: 1, from: Some(2), start_ns: start_ms * 1_000_000, connect_us: Some(50_000.0), ..cut[0] };
         let all: Vec<_> = cut.iter().copied().chain([probe]).collect();
         judged(Effect::Partition, &all, dropped(300, 300)).confirmed
     };
@@ -449,4 +452,20 @@ fn a_member_is_cut_off_when_nothing_is_acknowledged() {
     judge(&mut event, &asked(Effect::Partition), &WINDOW, &probes_cut_off(), Some(own), &dropped(1000, 1000));
     assert_eq!(event.confirmed, Some(true), "{}", event.evidence);
     assert_eq!((event.etcd_rtt_before_us, event.etcd_bytes), (Some(400.0), Some(400_000)));
+}
+
+#[test]
+fn standing_round_trips_are_subtracted_link_by_link() {
+    for (faulted_us, other_us) in [(60_000.0, 0.0), (0.0, 60_000.0)] {
+        let [delayed, unchanged] = [10_400.0, 300.0].map(|during_us| {
+            let mut all = probes(during_us);
+            for probe in &mut all {
+                probe.standing.rtt_us = if probe.member == WINDOW.member { faulted_us } else { other_us };
+                probe.connect_us = probe.connect_us.map(|us| us + probe.standing.rtt_us);
+            }
+            judged(DELAY, &all, held(10_100))
+        });
+        assert!(delayed.evidence.contains("10.09 ms achieved of 10 ms"), "{}", delayed.evidence);
+        assert_eq!([delayed.confirmed, unchanged.confirmed], [Some(true), Some(false)]);
+    }
 }

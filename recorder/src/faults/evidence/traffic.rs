@@ -64,7 +64,8 @@ pub(super) fn judge(
     // Then only probes show the fault, which is right for a link that etcd does not need, and must be known.
     let idle = || format!("; etcd itself hardly used this link ({})", kilobytes(carried));
     if asked.effect == Effect::Partition && asked.shape == Shape::Step && !window.is_shared() {
-        return match between(window.applied_ns + UNDER_WAY_NS, window.whole_until_ns) {
+        let standing_us = probes.iter().map(|probe| probe.standing.rtt_us).fold(0.0, f64::max);
+        return match between(window.applied_ns + UNDER_WAY_NS + (standing_us * 1e3) as i64, window.whole_until_ns) {
             Some(cut_off) if cut_off.acked > 0 => Err(format!(
                 "etcd's own connections went on: {} were acknowledged{}",
                 kilobytes(cut_off.acked),
@@ -83,7 +84,7 @@ pub(super) fn judge(
     let headers = counters.ip_header_bytes + tcp_header * counters.matched + HANDSHAKE_OPTION_BYTES * handshakes.first;
     let estimated = HANDSHAKE_OPTION_BYTES * handshakes.repeated;
     // With very little traffic the estimate would decide. It is left out if etcd's connections show the delay themselves.
-    let data = caught.saturating_sub(headers + if shows_delay(&during, asked.effect) { 0 } else { estimated });
+    let data = caught.saturating_sub(headers + if shows_delay(&during, seen) { 0 } else { estimated });
     if (data as f64) < SHARE_MIN * carried as f64 {
         return Err(format!(
             "only probes felt it: etcd's own connections carried {}, of which the fault met {}{}",
@@ -125,9 +126,11 @@ impl Handshakes {
 }
 
 /// Whether the round-trip time of etcd's connections shows a delay.
-fn shows_delay(traffic: &Traffic, effect: Effect) -> bool {
-    let Effect::Delay { delay_us, .. } = effect else { return false };
-    traffic.rtt_us.is_some_and(|rtt_us| f64::from(rtt_us) >= RTT_SHARE_MIN * delay_us as f64)
+fn shows_delay(traffic: &Traffic, seen: &Measurements<'_>) -> bool {
+    let Effect::Delay { delay_us, .. } = seen.asked.effect else { return false };
+    traffic
+        .rtt_us
+        .is_some_and(|rtt_us| f64::from(rtt_us) - seen.links.standing.rtt_us >= RTT_SHARE_MIN * delay_us as f64)
 }
 
 /// Names the connection that carried most, for a message.

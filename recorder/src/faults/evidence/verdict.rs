@@ -63,8 +63,9 @@ pub(super) fn delay(
         }
     };
     let asked_us = delay_us * delays_per_connect;
-    let base_us = links.base_us().unwrap_or(0.0);
-    let stray_us = 2.0 * jitter_us * delays_per_connect / (links.during.len().max(1) as f64).sqrt();
+    let base_us = links.base_us().unwrap_or(links.standing.rtt_us);
+    let stray_us =
+        2.0 * (jitter_us * delays_per_connect + links.standing.jitter_us) / (links.during.len().max(1) as f64).sqrt();
     let least_us = (SHOWN_SHARE_MIN * asked_us - stray_us).max(NOISE_US / 2.0);
     let Some(during_us) = event.probe_during_us.filter(|_| asked_us >= NOISE_US && links.during.len() >= PROBES_MIN)
     else {
@@ -90,7 +91,7 @@ pub(super) fn delay(
         ms(achieved_us),
         ms(asked_us)
     );
-    let whole_us = WHOLE_SHARE_MIN * asked_us - stray_us;
+    let whole_us = WHOLE_SHARE_MIN * (asked_us + links.standing.rtt_us) - stray_us;
     let most_us = SHOWN_SHARE_MAX * asked_us + 4.0 * SLACK_US + stray_us;
     let shown = during_us >= whole_us && (least_us..=most_us).contains(&achieved_us);
     if shown { Ok(text) } else { Err(text) }
@@ -127,7 +128,7 @@ fn changing_delay(
         _ if is_netem(seen.counters) => text += &format!("; {} packets went through netem", seen.counters.received),
         _ => problems.push("no packet was held to its full time"),
     }
-    let base_us = links.base_us().unwrap_or(0.0);
+    let base_us = links.base_us().unwrap_or(links.standing.rtt_us);
     let slowest_us = links.during.iter().copied().fold(0.0, f64::max);
     let is_shown = asked_us >= 4.0 * NOISE_US && links.during.len() >= PROBES_MIN;
     if is_shown {
@@ -282,7 +283,8 @@ pub(in crate::faults) fn packets_per_independent(effect: Effect) -> f64 {
 /// one is lost.
 pub(super) fn partition(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let counters = seen.counters;
-    let connected = seen.links.during.iter().filter(|us| **us < UNTOUCHED_CONNECT_US).count();
+    let connected =
+        seen.links.during.iter().filter(|us| **us < UNTOUCHED_CONNECT_US + seen.links.standing.rtt_us).count();
     let tried = seen.links.during_count;
     event.confirmed_ns = event.confirmed_ns.or(Some(seen.window.applied_ns));
     let attempts = match tried {
@@ -346,7 +348,7 @@ fn reorder_by_probes(
 ) -> Result<String, String> {
     let links = seen.links;
     let least_us = SHOWN_SHARE_MIN * delay_us * if seen.asked.shape.is_step() { 1.0 } else { seen.peak() };
-    let (tried, base_us) = (links.during.len(), links.base_us().unwrap_or(0.0));
+    let (tried, base_us) = (links.during.len(), links.base_us().unwrap_or(links.standing.rtt_us));
     let is_held = |connect_us: f64| connect_us - base_us >= least_us;
     let held = links.during.iter().filter(|connect_us| is_held(**connect_us)).count();
     event.confirmed_ns = links.first_during(is_held);

@@ -174,6 +174,8 @@ impl Filter {
 
 /// Prefix of the chains' names.
 const CHAIN_PREFIX: &str = "LAGGARD";
+/// The same for standing delays, which are not faults and must not be cleared as leftovers.
+const STANDING_PREFIX: &str = "STANDING";
 /// The first queue in the network namespace that this machine's programs share.
 const FIRST_ON_HOST: u32 = 20_000;
 /// Maximum number of queues of an injection.
@@ -184,6 +186,7 @@ const QUEUES_PER_INJECTION: u32 = 64;
 #[derive(Debug, Clone)]
 pub(super) struct Chains {
     injection: u32,
+    prefix: &'static str,
     family: Family,
     selectors: Vec<Selector>,
 }
@@ -191,7 +194,12 @@ pub(super) struct Chains {
 impl Chains {
     /// Chains for the IPv4 packets of these selectors.
     pub(super) fn new(injection: u32, selectors: &[Selector]) -> Self {
-        Self { injection, family: Family::Ipv4, selectors: selectors.to_vec() }
+        Self { injection, prefix: CHAIN_PREFIX, family: Family::Ipv4, selectors: selectors.to_vec() }
+    }
+
+    /// Chains for standing delays, in a namespace in which no fault has queues.
+    pub(super) fn standing(selectors: &[Selector]) -> Self {
+        Self { prefix: STANDING_PREFIX, ..Self::new(0, selectors) }
     }
 
     /// Returns the same chains for IPv6; `None` if they select packets by IPv4 addresses and not by ports alone.
@@ -224,7 +232,7 @@ impl Chains {
     }
 
     fn name(&self, number: usize) -> String {
-        format!("{CHAIN_PREFIX}{}-{number}", self.injection)
+        format!("{}{}-{number}", self.prefix, self.injection)
     }
 
     /// Returns a line for each chain.

@@ -25,9 +25,9 @@ pub const LISTENER: u8 = 0;
 pub const RECORDER: u8 = 1;
 
 /// Runs until the recorder and the members are gone. Returns the exit code.
-pub fn serve() -> u8 {
+pub fn serve(latency_us: u64) -> u8 {
     crate::system::scheduling::wake_promptly();
-    let result = Connection::from_stdin().and_then(|arrivals| Serving::new(arrivals).run());
+    let result = Connection::from_stdin().and_then(|arrivals| Serving::new(arrivals, latency_us).run());
     tracing::debug!(?result, "the supervisor exits");
     u8::from(result.is_err())
 }
@@ -50,8 +50,8 @@ struct Ready {
 }
 
 impl Serving {
-    fn new(arrivals: Connection) -> Self {
-        Self { supervisor: Supervisor::default(), arrivals: Some(arrivals), recorder: None }
+    fn new(arrivals: Connection, latency_us: u64) -> Self {
+        Self { supervisor: Supervisor::new(latency_us), arrivals: Some(arrivals), recorder: None }
     }
 
     /// Runs to the end, or until the kernel refuses something, which is reported.

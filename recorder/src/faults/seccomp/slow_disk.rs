@@ -20,13 +20,13 @@ pub struct Supervisor {
 }
 
 impl Supervisor {
-    /// Starts the supervisor of a member.
-    pub fn start(member: &str) -> Result<Self> {
+    /// Starts the supervisor of a member, which holds every call for `latency_us` in addition to any fault.
+    pub fn start(member: &str, latency_us: u64) -> Result<Self> {
         let start = || {
             let (ours, its) = Connection::pair()?;
             // The running program itself, even if its file has been moved or replaced.
             let mut command = Command::new("/proc/self/exe");
-            command.arg0("recorder").arg("supervise").stdin(its).stdout(Stdio::null());
+            command.arg0("recorder").arg("supervise").arg(latency_us.to_string()).stdin(its).stdout(Stdio::null());
             // In its own process group, so that signals to the recorder's group do not end a process that members
             // depend on.
             Ok(Self { child: command.process_group(0).spawn()?, connection: Arc::new(ours) })

@@ -1,10 +1,10 @@
 //! Decides when the calls of a member continue: at once, or after a delay while a fault is in force.
 //!
 //! It never blocks: its caller waits for the listeners and until [`Supervisor::next_ns`]. A call belongs to the fault
-//! that was in force when it was received.
+//! that was in force when its standing latency ended.
 
 use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::{BinaryHeap, VecDeque};
 use std::io;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 
@@ -25,6 +25,10 @@ pub struct Supervisor {
     /// Each with its own number, because a restarted member has a new listener.
     listeners: Vec<(u64, Listener)>,
     listeners_adopted: u64,
+    /// The standing latency, for which each call waits before a fault sees it.
+    latency_ns: i64,
+    /// Calls that wait for that, oldest first.
+    delayed: VecDeque<Held>,
     fault: Option<Fault>,
     /// Held calls, the next one due on top; empty without a fault.
     held: BinaryHeap<Reverse<Held>>,
@@ -56,6 +60,11 @@ struct Held {
 }
 
 impl Supervisor {
+    /// Returns a supervisor with a standing latency.
+    pub fn new(latency_us: u64) -> Self {
+        Self { latency_ns: latency_us as i64 * 1000, ..Self::default() }
+    }
+
     /// Adds a listener, whose calls are handled from then on.
     pub fn adopt(&mut self, listener: OwnedFd) {
         self.listeners.push((self.listeners_adopted, listener.into()));
@@ -75,6 +84,10 @@ impl Supervisor {
     /// Returns when [`Supervisor::step`] has something to do next; absent when no call is held and nothing is
     /// scheduled.
     pub fn next_ns(&self) -> Option<i64> {
+        self.delayed.front().map(|call| call.due_ns).into_iter().chain(self.fault_next_ns()).min()
+    }
+
+    fn fault_next_ns(&self) -> Option<i64> {
         let fault = self.fault.as_ref()?;
         let begin_ns = if fault.applied { i64::MAX } else { fault.injection.at_ns };
         let due_ns = self.held.peek().map_or(i64::MAX, |Reverse(held)| held.due_ns);
@@ -83,7 +96,19 @@ impl Supervisor {
 
     /// Does everything that is due.
     pub fn step(&mut self) -> io::Result<()> {
-        self.step_at(monotonic_ns())
+        let now_ns = monotonic_ns();
+        // Whether a call is within the window depends on the clock, not on how busy this loop was.
+        self.step_at(now_ns)?;
+        while let Some(call) = self.delayed.pop_front_if(|call| call.due_ns <= now_ns) {
+            match self.fault.as_mut().filter(|fault| fault.applied) {
+                Some(fault) => {
+                    fault.counters.received += 1;
+                    self.held.push(Reverse(Held { due_ns: now_ns + fault.hold_ns(), received_ns: now_ns, ..call }));
+                }
+                None => self.release(&call).map(drop)?,
+            }
+        }
+        self.release_due(now_ns)
     }
 
     fn step_at(&mut self, now_ns: i64) -> io::Result<()> {
@@ -112,14 +137,8 @@ impl Supervisor {
         let (listener, received) = (*listener, waiting.receive()?);
         let Some(id) = received else { return Ok(()) };
         let now_ns = monotonic_ns();
-        // Whether a call is within the window depends on the clock, not on how busy this loop was.
-        self.step_at(now_ns)?;
-        let Some(fault) = self.fault.as_mut().filter(|fault| fault.applied) else {
-            return self.listeners[place].1.release(id).map(drop);
-        };
-        fault.counters.received += 1;
-        self.held.push(Reverse(Held { due_ns: now_ns + fault.hold_ns(), received_ns: now_ns, listener, id }));
-        self.release_due(now_ns)
+        self.delayed.push_back(Held { due_ns: now_ns + self.latency_ns, received_ns: now_ns, listener, id });
+        self.step()
     }
 
     /// Handles a request from the recorder.

@@ -287,6 +287,17 @@ fn presets_have_the_labels_of_the_older_scripts() {
 }
 
 #[test]
+fn the_paper_preset_has_a_baseline_for_each_run() {
+    let runs = plan(Preset::Paper.text()).runs;
+    let (baselines, others): (Vec<_>, Vec<_>) = runs.iter().partition(|run| run.role == Role::Baseline);
+    assert_eq!(others.iter().filter(|run| run.role == Role::Experiment).count(), (5 + 4 + 4) * 2 * 3);
+    for run in others {
+        let attachment = run.spec.attachment_without_fault();
+        assert!(baselines.iter().any(|baseline| baseline.spec.workload.attachment == attachment), "{}", run.spec.label);
+    }
+}
+
+#[test]
 fn the_placement_preset_crosses_the_fault_with_the_clients() {
     let plan = plan(Preset::Placement.text());
     assert_eq!((plan.runs.len(), plan.runs.iter().filter(|run| run.role == Role::Experiment).count()), (29, 18));
@@ -358,7 +369,7 @@ fn errors_about_options_name_the_line_of_the_option() {
         "combine = \"both\"\n",
         "combine = \"zip\"\nkeys = [1, 2]\nnodes = [3, 5, 7]\n",
         "for = \"40s\"\nduration = \"30s\"\n",
-        "nodes = 2\n",
+        "nodes = 8\n",
         "keys = []\n",
         "keys = 1979-05-27\n",
         "keys = true\n",

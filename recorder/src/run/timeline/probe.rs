@@ -15,7 +15,7 @@ use tokio::time::MissedTickBehavior;
 
 use crate::cluster::Cluster;
 use crate::cluster::network_location::NetworkLocation;
-use crate::faults::evidence::Probe;
+use crate::faults::evidence::{Probe, Standing};
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
 use crate::system::lock;
@@ -64,6 +64,10 @@ impl Probes {
                 sockets,
                 address,
                 label,
+                standing: Standing {
+                    rtt_us: cluster.round_trip_us(from, index) as f64,
+                    jitter_us: cluster.conditions.rtt_jitter_us as f64,
+                },
                 clock,
                 sink: sink.cloned(),
                 finished: finished.clone(),
@@ -118,6 +122,7 @@ struct Link {
     sockets: Sockets,
     address: SocketAddr,
     label: String,
+    standing: Standing,
     clock: RunClock,
     sink: Option<RowSink>,
     finished: Arc<Mutex<Vec<Probe>>>,
@@ -155,7 +160,7 @@ impl Link {
             // Half at a time, so that this is rarely done.
             finished.drain(..KEPT_MAX / 2);
         }
-        finished.push(Probe { member: self.member, from: self.from, start_ns, connect_us });
+        finished.push(Probe { member: self.member, from: self.from, start_ns, connect_us, standing: self.standing });
     }
 }
 

@@ -123,3 +123,14 @@ proptest! {
         Line::parse(&unquote(&text));
     }
 }
+
+#[test]
+fn settings_are_read_from_the_lines_of_a_start() {
+    let expected =
+        Settings { version: Some([3, 5, 9]), heartbeat_ns: Some(250_000_000), election_ns: Some(2_500_000_000) };
+    let json = r#"{"caller":"embed/etcd.go:309","msg":"starting an etcd server","etcd-version":"3.5.9","heartbeat-interval":"250ms","election-timeout":"2.5s"}"#;
+    assert_eq!(Line::parse(json).unwrap().settings, expected);
+    let lines = ["etcdmain: etcd Version: 3.5.9", "etcdserver: heartbeat = 250ms", "etcdserver: election = 2500ms"];
+    let each = lines.map(|line| Line::parse(&format!("2026-01-02 03:04:05.000000 I | {line}")).unwrap().settings);
+    assert_eq!(each.into_iter().reduce(Settings::or), Some(expected));
+}

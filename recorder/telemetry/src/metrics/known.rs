@@ -2,6 +2,9 @@
 
 use strum::{EnumIter, EnumString, IntoStaticStr};
 
+/// The counter of requests, which is one metric for each gRPC method here.
+const REQUESTS: &str = "grpc_server_started_total";
+
 /// A metric, named without the suffixes of a histogram.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, EnumIter, EnumString, IntoStaticStr)]
 pub enum Metric {
@@ -50,6 +53,21 @@ pub enum Metric {
     /// Served reads, and those in applied transactions.
     #[strum(serialize = "etcd_mvcc_range_total", serialize = "etcd_debugging_mvcc_range_total")]
     Ranges,
+    /// Puts that clients sent to this member.
+    #[strum(serialize = "grpc_server_started_total/Put")]
+    PutRequests,
+    /// Likewise, reads.
+    #[strum(serialize = "grpc_server_started_total/Range")]
+    RangeRequests,
+    /// Likewise, transactions.
+    #[strum(serialize = "grpc_server_started_total/Txn")]
+    TxnRequests,
+    /// Likewise, deletions.
+    #[strum(serialize = "grpc_server_started_total/DeleteRange")]
+    DeleteRequests,
+    /// Size of the database without its free pages.
+    #[strum(serialize = "etcd_mvcc_db_total_size_in_use_in_bytes")]
+    DatabaseBytes,
     /// Bytes sent to clients.
     #[strum(serialize = "etcd_network_client_grpc_sent_bytes_total")]
     SentBytes,
@@ -71,9 +89,18 @@ pub enum Metric {
 }
 
 impl Metric {
+    /// Returns the metric of a series.
+    pub fn parse<'a>(name: &str, label: impl Fn(&str) -> Option<&'a str>) -> Option<Self> {
+        if name == REQUESTS { format!("{name}/{}", label("grpc_method")?).parse().ok() } else { name.parse().ok() }
+    }
+
     /// Returns its name on a page.
     pub fn name(self) -> &'static str {
-        // strum takes the longest name, which is the older one here.
-        if self == Self::Ranges { "etcd_mvcc_range_total" } else { self.into() }
+        match self {
+            // strum takes the longest name, which is the older one here.
+            Self::Ranges => "etcd_mvcc_range_total",
+            Self::PutRequests | Self::RangeRequests | Self::TxnRequests | Self::DeleteRequests => REQUESTS,
+            _ => self.into(),
+        }
     }
 }

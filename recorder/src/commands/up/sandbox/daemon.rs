@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use run_folder::spec::Backend;
+use run_folder::spec::{Backend, Conditions};
 use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 
@@ -37,6 +37,7 @@ pub(super) const CLIENT: &str = "client";
 /// connection closes earlier, the start is cancelled.
 pub(super) fn run_cluster(
     programs: &[etcd::Program],
+    conditions: &Conditions,
     folder: &StateFolder,
     state: &State,
     listeners: Vec<TcpListener>,
@@ -47,8 +48,12 @@ pub(super) fn run_cluster(
         let failed = |error: io::Error| Error::environment(format!("`recorder up` cannot be notified: {error}"));
         starter.set_nonblocking(true).map_err(failed)?;
         let mut starter = tokio::net::UnixStream::from_std(starter).map_err(failed)?;
+        let starting = async {
+            let mut cluster = Cluster::up(programs, conditions, &state.data, None).await?;
+            cluster.establish_conditions().await.map(|()| cluster)
+        };
         let cluster = tokio::select! {
-            cluster = Cluster::up(programs, &state.data, None) => cluster?,
+            cluster = starting => cluster?,
             signal = first_signal(signals.clone()) => return Err(interrupted(signal)),
             // Nothing is ever sent, so this is the end of the connection.
             _ = starter.read_u8() => return Err(interrupted("the end of `recorder up`")),

@@ -13,7 +13,7 @@ use nix::sys::signal::{SigmaskHow, Signal, kill, pthread_sigmask};
 use nix::sys::signalfd::SignalFd;
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, dup2_stderr, dup2_stdin, dup2_stdout, fork, setsid};
-use run_folder::spec::{Backend, ClusterSpec};
+use run_folder::spec::{ClusterSpec, Conditions};
 
 use super::daemon::run_cluster;
 use super::listeners;
@@ -32,6 +32,7 @@ pub(super) const READY: u8 = b'R';
 /// The sandbox to start.
 struct Planned {
     programs: Vec<etcd::Program>,
+    conditions: Conditions,
     /// Folder of the members' data.
     data: PathBuf,
     /// Its parent folder, if it was created for it.
@@ -42,17 +43,17 @@ impl Planned {
     fn new(typed: &UpCommand) -> Result<Self> {
         let options = typed.etcd.clone().with_environment();
         let cluster = ClusterSpec {
-            backend: Backend::Sandbox,
-            nodes: typed.nodes,
             etcd: plan::etcd::spec(&options)?,
-            database: None,
+            conditions: plan::conditions::spec(&typed.conditions, typed.nodes)?,
+            ..ClusterSpec::sandbox(typed.nodes)
         };
+        plan::conditions::check_election_timeout(&cluster)?;
         plan::etcd::check_members(&cluster.etcd, typed.nodes)?;
         let programs = requirements::sandbox_programs(&cluster, &options)?;
         let (option, place) = typed.data_dir.as_ref().map_or(("--dir", &typed.dir), |place| ("--data-dir", place));
         let made = !place.exists();
         let (data, place) = temporary_folder(option, place, "kept")?;
-        Ok(Self { programs, data, made: made.then_some(place) })
+        Ok(Self { programs, conditions: cluster.conditions, data, made: made.then_some(place) })
     }
 }
 
@@ -127,7 +128,8 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
     };
     folder.write_state(&state)?;
     let ended = sandbox::run_inside(|| {
-        run_cluster(&planned.programs, folder, &state, listeners, starter).map_or_else(print_error, |()| 0)
+        run_cluster(&planned.programs, &planned.conditions, folder, &state, listeners, starter)
+            .map_or_else(print_error, |()| 0)
     });
     // These errors are worded for runs, and offer to recover results that do not exist here.
     ended.map_err(|error| match error {

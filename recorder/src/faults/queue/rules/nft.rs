@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use itertools::Itertools;
 
-use super::{Chains, Family, Syntax};
+use super::{CHAIN_PREFIX, Chains, Family, Syntax};
 use crate::faults::protocol::{Hook, Way};
 
 /// The syntax of `nft`.
@@ -22,16 +22,14 @@ pub(super) const SYNTAX: Syntax = Syntax {
     clear,
 };
 
-/// Returns the family of the recorder's tables and the prefix of their names.
-fn table_prefix(family: Family) -> &'static str {
-    match family {
-        Family::Ipv4 => "ip laggard",
-        Family::Ipv6 => "ip6 laggard",
-    }
+/// Returns the family of tables, and the beginning of their names.
+fn table_prefix(family: Family, prefix: &str) -> String {
+    let family = if family == Family::Ipv4 { "ip" } else { "ip6" };
+    format!("{family} {}", prefix.to_lowercase())
 }
 
 fn table(chains: &Chains) -> String {
-    format!("{}{}", table_prefix(chains.family), chains.injection)
+    format!("{}{}", table_prefix(chains.family, chains.prefix), chains.injection)
 }
 
 fn create(chains: &Chains) -> String {
@@ -114,6 +112,7 @@ fn commands(chains: &Chains) -> String {
 
 /// Returns the rules of the recorder's tables in the output of `nft list ruleset`: table, chain and rule.
 fn ours(shown: &str, family: Family) -> impl Iterator<Item = (&str, &str, &str)> {
+    let prefix = table_prefix(family, CHAIN_PREFIX);
     let (mut table, mut chain) = ("", "");
     shown.lines().filter_map(move |line| {
         let line = line.trim();
@@ -126,7 +125,7 @@ fn ours(shown: &str, family: Family) -> impl Iterator<Item = (&str, &str, &str)>
             return None;
         }
         let is_rule = !line.is_empty() && line != "}" && !line.starts_with("type ");
-        (is_rule && table.starts_with(table_prefix(family))).then_some((table, chain, line))
+        (is_rule && table.starts_with(&prefix)).then_some((table, chain, line))
     })
 }
 

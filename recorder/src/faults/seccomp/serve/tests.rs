@@ -36,7 +36,7 @@ impl Stage {
     fn start() -> Self {
         let (members, arrivals) = Connection::pair().expect("a connection");
         let recorder = connect(&members);
-        let serving = std::thread::spawn(move || Serving::new(arrivals).run());
+        let serving = std::thread::spawn(move || Serving::new(arrivals, 0).run());
         Self { recorder, members: Arc::new(members), serving }
     }
 

@@ -4,11 +4,8 @@
 //! Each smooths its samples, and adds the result to the same histogram after 5 s and then every 30 s
 //! (`rafthttp/probing_status.go` in etcd).
 
-use run_folder::known_faults::version_numbers;
-use run_folder::sample::etcd::PEER_RTT;
-use telemetry::metrics::samples_with_prefix;
-
-use crate::discovery::query::Answer;
+use super::{Metric, samples_with_prefix};
+use crate::Version;
 
 const PROBE_INTERVAL_S: u32 = 4;
 const FIRST_OBSERVATION_S: u32 = 5;
@@ -18,11 +15,11 @@ const PROBE_WEIGHT: f64 = 0.125;
 /// After this many observations, the first probe has no weight any more.
 const SETTLED_OBSERVATIONS: u32 = 40;
 /// The histogram's lowest bucket. It counts the zeros that are observed until a peer first responds.
-const LOWEST_BUCKET: &str = "0.0001";
+pub const ZERO_BUCKET_S: f64 = 0.0001;
 
 /// How a cluster's members probe each other. The default gives the longest round-trip time.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub(super) struct Probers {
+pub struct Probers {
     /// Whether a new connection needs a TLS handshake.
     has_tls: bool,
     /// Whether smoothing starts at the first probe, as from etcd 3.7 on, instead of at zero.
@@ -30,28 +27,27 @@ pub(super) struct Probers {
 }
 
 impl Probers {
-    /// Reads the versions and peer URLs that members report; `None` if none lists the members.
-    pub(super) fn from_answers(answers: &[&Answer]) -> Option<Self> {
-        let list = answers.iter().find_map(|answer| answer.list.as_ref())?;
-        let mut peer_urls = list.members().iter().flat_map(|member| member.peer_urls());
-        let mut versions = answers.iter().map(|answer| version_numbers(answer.status.version()));
-        Some(Self {
-            has_tls: peer_urls.all(|url| url.starts_with("https://")),
-            starts_at_first_probe: versions.all(|version| version >= Some([3, 7, 0])),
-        })
+    /// Returns the probers of members that run this version.
+    pub fn new(has_tls: bool, version: Option<Version>) -> Self {
+        Self { has_tls, starts_at_first_probe: version >= Some([3, 7, 0]) }
     }
 
     /// Returns the round-trip time of each link that a member's metrics page has measured, in seconds.
-    pub(super) fn round_trips_s(self, page: &str) -> Vec<f64> {
-        let sums = samples_with_prefix(page, PEER_RTT).filter(|sample| sample.name.ends_with("_sum"));
-        sums.filter(|sum| sum.value > 0.0)
-            .filter_map(|sum| {
-                let peer = sum.label("To")?;
-                let count = histogram_value(page, "_count", peer, None)?;
-                let zeros = histogram_value(page, "_bucket", peer, Some(LOWEST_BUCKET)).unwrap_or(0.0);
-                Some(sum.value / self.expected_sum(((count - zeros) as u32).max(1)))
-            })
-            .collect()
+    pub fn round_trips_s(self, page: &str) -> Vec<f64> {
+        let sums = samples_with_prefix(page, Metric::RoundTrip.name()).filter(|sample| sample.name.ends_with("_sum"));
+        sums.filter_map(|sum| {
+            let peer = sum.label("To")?;
+            let count = histogram_value(page, "_count", peer, None)?;
+            let zeros = histogram_value(page, "_bucket", peer, Some(&ZERO_BUCKET_S.to_string())).unwrap_or(0.0);
+            self.round_trip_s(sum.value, count - zeros)
+        })
+        .collect()
+    }
+
+    /// Returns the round-trip time by a histogram's sum and its observations above [`ZERO_BUCKET_S`], both since the
+    /// member's start; `None` if it has measured nothing.
+    pub fn round_trip_s(self, sum_s: f64, observations: f64) -> Option<f64> {
+        (sum_s > 0.0).then(|| sum_s / self.expected_sum((observations as u32).max(1)))
     }
 
     /// Returns the histogram's sum after this many observations, in round trips.
@@ -74,7 +70,7 @@ impl Probers {
 }
 
 fn histogram_value(page: &str, suffix: &str, peer: &str, bucket: Option<&str>) -> Option<f64> {
-    samples_with_prefix(page, PEER_RTT)
+    samples_with_prefix(page, Metric::RoundTrip.name())
         .find(|sample| {
             sample.name.ends_with(suffix) && sample.label("To") == Some(peer) && sample.label("le") == bucket
         })
@@ -84,6 +80,8 @@ fn histogram_value(page: &str, suffix: &str, peer: &str, bucket: Option<&str>) -
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    const PEER_RTT: &str = "etcd_network_peer_round_trip_time_seconds";
 
     fn page(zeros: u32, count: u32, sum_s: f64) -> String {
         format!(

@@ -1,0 +1,238 @@
+//! Checks the options for standing conditions, and replaces the names of zones in other options.
+
+#[cfg(test)]
+mod tests;
+
+use itertools::Itertools;
+use run_folder::spec::{
+    Attachment, CLIENTS, ClusterSpec, Conditions, DiskLatency, FaultSpec, RoundTrip, Target, Zone, us_as_typed,
+};
+
+use crate::cli::conditions::{ConditionOptions, Latency};
+use crate::cli::values::FromText;
+use crate::cli::{ClusterKind, Places};
+use crate::etcd::action::{ELECTION_TIMEOUT_DEFAULT, ELECTION_TIMEOUT_FLAG};
+use crate::etcd::member_name;
+use crate::system::error::OptionError;
+
+/// Returns the conditions of a cluster with `nodes` members.
+pub fn spec(options: &ConditionOptions, nodes: u8) -> Result<Conditions, OptionError> {
+    let names = Names { members: (0..nodes).map(member_name).collect(), zones: &options.zones };
+    names.check_zones()?;
+    let conditions = Conditions {
+        zones: options.zones.clone(),
+        round_trips: options.rtt.iter().map(|rtt| names.round_trip(rtt)).collect::<Result<_, _>>()?,
+        rtt_jitter_us: options.rtt_jitter.unwrap_or_default().0,
+        disk_latencies: options.disk_latency.iter().map(|disk| names.disk_latency(disk)).collect::<Result<_, _>>()?,
+        leader: options.leader.as_ref().map(|leader| names.first_member("--leader", leader)).transpose()?,
+    };
+    check_all_apply(&conditions, &names)?;
+    check_jitter(&conditions)?;
+    Ok(conditions)
+}
+
+/// The members and the zones that options can name.
+struct Names<'a> {
+    members: Vec<String>,
+    zones: &'a [Zone],
+}
+
+impl Names<'_> {
+    fn hosts(&self) -> impl Iterator<Item = &str> + Clone {
+        self.members.iter().map(String::as_str).chain([CLIENTS])
+    }
+
+    fn zone(&self, name: &str) -> Option<&Zone> {
+        self.zones.iter().find(|zone| zone.name == name)
+    }
+
+    fn unknown(&self, option: &str, name: &str) -> OptionError {
+        let zones = self.zones.iter().map(|zone| &zone.name).join(", ");
+        let zones = if zones.is_empty() { "--zone defines zones".to_owned() } else { format!("the zones {zones}") };
+        OptionError::invalid(option, format!("there is no member or zone {name:?}"))
+            .hint(format!("the members are {}, and {zones}", self.members.join(", ")))
+    }
+
+    fn check_zones(&self) -> Result<(), OptionError> {
+        for (index, zone) in self.zones.iter().enumerate() {
+            let name = &zone.name;
+            let is_reserved = !matches!(Target::from_text(name), Ok(Target::Member(_)))
+                || !matches!(Attachment::from_text(name), Ok(Attachment::Member(_)));
+            if is_reserved
+                || self.hosts().contains(name.as_str())
+                || self.zones[..index].iter().any(|z| z.name == *name)
+            {
+                return Err(OptionError::invalid("--zone", format!("the name {name} is taken")).hint("choose another"));
+            }
+            for (position, host) in zone.hosts.iter().enumerate() {
+                if !self.hosts().contains(host.as_str()) {
+                    return Err(OptionError::invalid("--zone", format!("there is no member {host:?}"))
+                        .hint(format!("a zone can have {}", self.hosts().join(", "))));
+                }
+                let earlier = self.zones[..index].iter().find(|other| other.hosts.contains(host));
+                if let Some(other) = earlier.or(zone.hosts[..position].contains(host).then_some(zone)) {
+                    return Err(OptionError::invalid(
+                        "--zone",
+                        format!("{host} is in {} and again in {name}", other.name),
+                    )
+                    .hint("name it once"));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the member with this name, or the members of the zone.
+    fn members_at(&self, option: &str, name: &str) -> Result<Vec<String>, OptionError> {
+        let members: Vec<_> = match self.zone(name) {
+            Some(zone) => zone.members().cloned().collect(),
+            None => vec![
+                self.members.iter().find(|member| *member == name).ok_or_else(|| self.unknown(option, name))?.clone(),
+            ],
+        };
+        if members.is_empty() {
+            return Err(OptionError::invalid(option, format!("the zone {name} has no member")).hint("name another"));
+        }
+        Ok(members)
+    }
+
+    fn first_member(&self, option: &str, name: &str) -> Result<String, OptionError> {
+        Ok(self.members_at(option, name)?.swap_remove(0))
+    }
+
+    fn disk_latency(&self, latency: &Latency) -> Result<DiskLatency, OptionError> {
+        latency.place.iter().try_for_each(|place| self.members_at("--disk-latency", place).map(drop))?;
+        Ok(DiskLatency { place: latency.place.clone(), time_us: latency.time_us })
+    }
+
+    fn round_trip(&self, latency: &Latency) -> Result<RoundTrip, OptionError> {
+        let ends = latency.place.as_ref().map(|pair| self.split_pair(pair)).transpose()?;
+        Ok(RoundTrip { ends, time_us: latency.time_us })
+    }
+
+    fn is_end(&self, name: &str) -> bool {
+        self.hosts().contains(name) || self.zone(name).is_some()
+    }
+
+    /// Splits `east-west`. Names may have dashes too, as in `us-east-1a-us-east-1b`.
+    fn split_pair(&self, pair: &str) -> Result<[String; 2], OptionError> {
+        let splits = pair.match_indices('-').map(|(at, _)| [&pair[..at], &pair[at + 1..]]);
+        let best = splits.max_set_by_key(|ends| ends.iter().filter(|end| self.is_end(end)).count());
+        let Some(ends) = best.first() else {
+            return Err(OptionError::invalid("--rtt", format!("{pair:?} is not a pair"))
+                .hint("write it as in east-west=60ms, or east-east=1ms within a zone"));
+        };
+        if let Some(unknown) = ends.iter().find(|end| !self.is_end(end)) {
+            return Err(self.unknown("--rtt", unknown));
+        }
+        if best.len() > 1 {
+            return Err(OptionError::invalid("--rtt", format!("{pair} can be split into two zones in several ways"))
+                .hint("rename a zone"));
+        }
+        Ok(ends.map(str::to_owned))
+    }
+}
+
+/// Refuses a value that has no effect, which is probably not what was meant.
+fn check_all_apply(conditions: &Conditions, names: &Names<'_>) -> Result<(), OptionError> {
+    let links = names.hosts().cartesian_product(names.hosts());
+    let used: Vec<_> = links.filter_map(|(one, other)| conditions.round_trip_index(one, other)).collect();
+    if let Some(unused) = (0..conditions.round_trips.len()).find(|index| !used.contains(index)) {
+        let round_trip = &conditions.round_trips[unused];
+        let hint = match (&round_trip.ends, names.members.len()) {
+            (None, 1) => "a single member has no peers, so name its link, as in clients-etcd0=2ms",
+            (None, _) => "a time alone is for links between zones that no other value names",
+            (Some(_), _) => "name each pair once, with two different hosts in it",
+        };
+        return Err(OptionError::new("--rtt", "applies to no link").value(round_trip).hint(hint));
+    }
+    let used: Vec<_> = names.members.iter().filter_map(|member| conditions.disk_latency_index(member)).collect();
+    match (0..conditions.disk_latencies.len()).find(|index| !used.contains(index)) {
+        Some(unused) => Err(OptionError::new("--disk-latency", "applies to no member, because other values name them")
+            .value(&conditions.disk_latencies[unused])
+            .hint("leave it out")),
+        None => Ok(()),
+    }
+}
+
+fn check_jitter(conditions: &Conditions) -> Result<(), OptionError> {
+    let times_us = conditions.round_trips.iter().map(|round_trip| round_trip.time_us).filter(|time_us| *time_us > 0);
+    if conditions.rtt_jitter_us > times_us.min().unwrap_or(0) {
+        return Err(OptionError::new("--rtt-jitter", "is larger than a time of --rtt").hint("lower it, or raise --rtt"));
+    }
+    Ok(())
+}
+
+/// Refuses conditions under which no member would stay the leader. The flags of etcd must be complete.
+pub fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), OptionError> {
+    let timeouts_us = (0..cluster.nodes).map(|index| {
+        let flag = cluster.etcd.flags(&member_name(index)).get(ELECTION_TIMEOUT_FLAG).and_then(|ms| ms.parse().ok());
+        flag.unwrap_or(ELECTION_TIMEOUT_DEFAULT.as_millis() as u64).saturating_mul(1000)
+    });
+    let timeout_us = timeouts_us.min().unwrap_or(u64::MAX);
+    let members = (0..cluster.nodes).map(member_name);
+    let links = members.clone().cartesian_product(members.clone());
+    let round_trips = links.map(|(one, other)| ("--rtt", cluster.conditions.round_trip_us(&one, &other)));
+    let disks = members.map(|member| ("--disk-latency", cluster.conditions.disk_latency_us(&member)));
+    let Some((option, time_us)) = round_trips.chain(disks).find(|(_, time_us)| *time_us >= timeout_us) else {
+        return Ok(());
+    };
+    let cause = format!("is not below the election timeout ({})", us_as_typed(timeout_us));
+    Err(OptionError::new(option, cause).value(us_as_typed(time_us)).hint(format!(
+        "lower it, or raise the timeout to ten times as much by --etcd-flag {ELECTION_TIMEOUT_FLAG}=TIME"
+    )))
+}
+
+/// Returns the places for runs on these clusters: with a sandbox if any has conditions.
+pub fn places<'a>(places: &Places, mut clusters: impl Iterator<Item = &'a ClusterSpec>) -> Result<Places, OptionError> {
+    match clusters.find_map(|cluster| cluster.conditions.options().into_iter().next()) {
+        Some((option, _)) => in_sandbox(&format!("--{option}"), places),
+        None => Ok(places.clone()),
+    }
+}
+
+/// Returns the places with a sandbox, which `option` needs. Fails if they name another kind of cluster.
+pub fn in_sandbox(option: &str, places: &Places) -> Result<Places, OptionError> {
+    let other = super::first_given([
+        ("--cluster docker", places.cluster == ClusterKind::Docker),
+        ("--endpoints", places.endpoints.is_some()),
+        ("--hosts", !places.hosts.is_empty()),
+    ]);
+    match other {
+        Some(other) => Err(needs_sandbox(option, other)),
+        None => Ok(Places { cluster: ClusterKind::Sandbox, ..places.clone() }),
+    }
+}
+
+/// Returns the error for an option that does not go with `other`.
+pub fn needs_sandbox(option: &str, other: &str) -> OptionError {
+    OptionError::invalid(option, "only a sandbox has standing conditions").hint(format!("leave {other} out"))
+}
+
+/// Returns the fault with a zone as its target, if it names one.
+pub(super) fn with_zone_target(
+    fault: FaultSpec,
+    option: &str,
+    zones: &[Zone],
+    nodes: u8,
+) -> Result<FaultSpec, OptionError> {
+    let Target::Member(name) = &fault.target else { return Ok(fault) };
+    let names = Names { members: (0..nodes).map(member_name).collect(), zones };
+    if zones.is_empty() || names.members.contains(name) {
+        return Ok(fault);
+    }
+    let members = names.members_at(option, name)?;
+    if members.len() > 1 && (fault.peer.is_some() || fault.effect.is_maintenance()) {
+        return Err(OptionError::new(option, "has several members, and a task or a single link needs one")
+            .value(name)
+            .hint(format!("name one of {}", members.join(", "))));
+    }
+    Ok(FaultSpec { target: Target::Zone { name: name.clone(), members }, ..fault })
+}
+
+/// Returns the attachment with the first member of a zone in place of the zone.
+pub(super) fn attachment(attachment: Attachment, zones: &[Zone]) -> Attachment {
+    let Attachment::Member(name) = &attachment else { return attachment };
+    let first = zones.iter().find(|zone| zone.name == *name).and_then(|zone| zone.members().next());
+    first.map_or(attachment.clone(), |first| Attachment::Member(first.clone()))
+}

@@ -1,0 +1,55 @@
+//! Refuses what needs more members than a cluster has.
+
+use run_folder::spec::{Attachment, ClientPlace, Effect, FaultSpec, Maintenance, Peer, RunSpec, Scope, Target};
+
+use crate::system::error::{Error, OptionError, Result};
+
+/// Refuses a fault that needs a second member.
+pub fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
+    let what = match (&fault.target, &fault.peer, fault.scope) {
+        _ if members > 1 => return Ok(()),
+        (Target::Follower | Target::AllButLeader, ..) => "a fault on a follower",
+        (_, Some(_), _) | (.., Scope::Peers) => "a fault between members",
+        _ => return Ok(()),
+    };
+    let options = if fault.effect.is_maintenance() {
+        "target=leader"
+    } else if fault.scope == Scope::Clients || !fault.effect.is_on_packets() {
+        "--target leader"
+    } else {
+        "--target leader and --scope all"
+    };
+    Err(Error::usage(format!("{what} needs more than the one member that there is; take {options}")))
+}
+
+/// Checks a run on a new cluster, all of whose members are known.
+pub fn check(spec: &RunSpec) -> Result<()> {
+    let members = spec.cluster.nodes;
+    let too_few = format!("use --nodes {} or more", members + 1);
+    for fault in spec.faults() {
+        let is_in_member = matches!(spec.workload.client_at, ClientPlace::Target | ClientPlace::Member(_));
+        let (option, cause) = match (members, fault.effect) {
+            (1, Effect::Maintain { task: Maintenance::MoveLeader }) => ("--do", "no other member could lead"),
+            (1, Effect::Maintain { task: Maintenance::Replace }) => ("--do", "no other member has the data"),
+            (1, effect) if effect.is_on_packets() && is_in_member => {
+                ("--client-at", "inside the only member, the clients have no link that could be slowed")
+            }
+            (2, _) if fault.peer == Some(Peer::OtherFollower) => ("--peer", "two members have only one follower"),
+            _ => {
+                check_partners(fault, members)?;
+                continue;
+            }
+        };
+        return Err(OptionError::invalid(option, cause).hint(too_few).into());
+    }
+    // Without a fault, the clients avoid the default target too.
+    let hits_follower = spec.fault.is_none() || spec.faults().any(|fault| fault.target != Target::Leader);
+    if spec.workload.attachment == Attachment::HealthyFollower && (members == 1 || members == 2 && hits_follower) {
+        let cause = if members == 1 { "a single member has no follower" } else { "the only follower is the target" };
+        return Err(OptionError::invalid("--attach", cause)
+            .value(Attachment::HealthyFollower)
+            .hint("name a member, or use --nodes 3")
+            .into());
+    }
+    Ok(())
+}
