@@ -154,7 +154,7 @@ fn message<T: std::fmt::Debug>(result: recorder::system::error::Result<T>, parts
 #[ignore = "make test-all"]
 fn a_cluster_goes_up_elects_is_found_and_leaves_nothing() {
     on_engine("laggardtest-up-", |engine, names| async move {
-        for nodes in [1, 5] {
+        for nodes in [1, 3, 5] {
             let made = engine.up(&spec(&names, nodes)).await.unwrap();
             assert!(made.made_by_us);
             assert_eq!(made.members.len(), usize::from(nodes));

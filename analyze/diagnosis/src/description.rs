@@ -27,7 +27,7 @@ pub struct Description {
     pub leader: Option<usize>,
     /// By the positions of two members, the lower one first.
     pub round_trips_s: BTreeMap<(usize, usize), f64>,
-    /// Whether members encrypt their traffic, without which round trips may be a third too long.
+    /// Whether members encrypt their traffic. The CPU time of handshakes then counts as round trips.
     pub has_peer_tls: Option<bool>,
     /// What the database holds, without free pages.
     pub database_bytes: Option<u64>,

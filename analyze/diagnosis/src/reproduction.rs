@@ -27,7 +27,7 @@ const DATABASE_BYTES_MIN: u64 = 1_000_000;
 const MEMBERS_MAX: usize = 7;
 /// The strength of a delay that the input does not show.
 const DEFAULT_DELAY_S: f64 = 0.1;
-/// Syncs that took longer than this, and four times as long as usual, are those of the incident.
+/// Syncs that took longer than this, and four times as long as usual, belong to the incident.
 const SLOW_SYNC_MIN_S: f64 = 0.008;
 
 /// Returns the command, if the cause is one that the recorder can inject.

@@ -124,7 +124,7 @@ impl Imitation {
         }
         let actual = usize::from(nodes.unwrap_or_default().0);
         if count > 0 && actual != count {
-            self.differences.push(format!("{actual} members in place of {count}, so all get the median times"));
+            self.differences.push(format!("{actual} members in place of {count}"));
         }
         actual == count
     }
@@ -184,8 +184,9 @@ impl Imitation {
             (format!("{}-{}", member_name(one), member_name(other)), time_us)
         });
         conditions.rtt = self.set_latencies("rtt", "round trips", links.collect(), is_same_size);
-        if !conditions.rtt.is_empty() && self.description.has_peer_tls.is_none() {
-            self.unknown.push("whether members use TLS, with which --rtt is a third too long".to_owned());
+        if !conditions.rtt.is_empty() && self.description.has_peer_tls != Some(false) {
+            self.unknown
+                .push("how much of --rtt is TLS handshakes, which can be all of it (ping, and set --rtt)".to_owned());
         }
     }
 

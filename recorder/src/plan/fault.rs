@@ -35,7 +35,7 @@ pub(super) fn additional(options: &RunOptions) -> Result<Vec<FaultSpec>, OptionE
     Ok(faults)
 }
 
-/// Checks the names in a fault, and recognizes a zone as its target. `options` are those of target and peer.
+/// Checks the names in a fault, and recognizes a zone as its target. Errors name the target and the peer by `options`.
 pub(super) fn resolve_names(
     fault: FaultSpec,
     options: [&str; 2],

@@ -48,11 +48,14 @@ impl NetNamespace {
 
     /// Calls `task` on a temporary thread inside the namespace. Threads and programs that it starts stay there.
     pub fn run<T: Send>(&self, task: impl FnOnce() -> Result<T> + Send) -> Result<T> {
-        let inside = || {
-            self.enter().map_err(|error| network_error(format!("a network namespace cannot be entered: {error}")))?;
-            task()
-        };
-        std::thread::scope(|scope| scope.spawn(inside).join()).unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        std::thread::scope(|scope| {
+            let thread = scope.spawn(|| {
+                self.enter()
+                    .map_err(|error| network_error(format!("a network namespace cannot be entered: {error}")))?;
+                task()
+            });
+            thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        })
     }
 
     /// Makes `command` start inside the namespace.

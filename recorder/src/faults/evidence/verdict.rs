@@ -348,7 +348,8 @@ fn reorder_by_probes(
 ) -> Result<String, String> {
     let links = seen.links;
     let least_us = SHOWN_SHARE_MIN * delay_us * if seen.asked.shape.is_step() { 1.0 } else { seen.peak() };
-    let (tried, base_us) = (links.during.len(), links.base_us().unwrap_or(links.standing.rtt_us));
+    let tried = links.during.len();
+    let base_us = links.base_us().unwrap_or(links.standing.rtt_us);
     let is_held = |connect_us: f64| connect_us - base_us >= least_us;
     let held = links.during.iter().filter(|connect_us| is_held(**connect_us)).count();
     event.confirmed_ns = links.first_during(is_held);
