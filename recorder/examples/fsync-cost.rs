@@ -41,7 +41,7 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let place = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         // The recorder's own program starts the supervisor with the same arguments.
-        ["supervise"] => return ExitCode::from(serve::serve(0)),
+        ["supervise", latency_us] => return ExitCode::from(serve::serve(latency_us.parse().expect("a number"))),
         [folder] => PathBuf::from(folder),
         _ => std::env::temp_dir(),
     };

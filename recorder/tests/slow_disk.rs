@@ -30,7 +30,7 @@ fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         // The recorder's own program starts the supervisor with the same arguments.
-        ["supervise"] => ExitCode::from(serve::serve(0)),
+        ["supervise", latency_us] => ExitCode::from(serve::serve(latency_us.parse().expect("a number"))),
         ["inside", place] => ExitCode::from(sandbox::run_inside(|| in_sandbox(Path::new(place))).expect("a sandbox")),
         // nextest lists tests before it runs them.
         ["--list", .., "--ignored"] => ExitCode::SUCCESS,
