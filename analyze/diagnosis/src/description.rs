@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use itertools::Itertools;
 use telemetry::log::Settings;
 use telemetry::metrics::Metric;
-use telemetry::metrics::probers::{Probers, ZERO_BUCKET_S};
+use telemetry::metrics::probers::Probers;
 
 use crate::cluster::Cluster;
 use crate::cluster::member::Member;
@@ -115,7 +115,7 @@ fn round_trip_s(from: &Member, to: &Member, probers: Probers) -> Option<f64> {
 }
 
 fn estimate_s(probes: &Histogram, probers: Probers) -> Option<f64> {
-    probers.round_trip_s(probes.sum(), probes.count_above(ZERO_BUCKET_S))
+    probers.round_trip_s(probes.sum(), probes.buckets())
 }
 
 /// Returns the lower quartile of the intervals' means, or the mean since the member's start if that is lower.

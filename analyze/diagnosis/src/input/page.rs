@@ -63,6 +63,11 @@ impl Histogram {
             && self.buckets.is_sorted_by_key(|bucket| bucket.1)
     }
 
+    /// Returns the upper bounds with their cumulative counts.
+    pub(crate) fn buckets(&self) -> &[(f64, f64)] {
+        &self.buckets
+    }
+
     pub(crate) fn count(&self) -> f64 {
         self.buckets.last().map_or(0.0, |(_, count)| *count)
     }

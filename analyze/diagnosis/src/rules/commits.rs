@@ -40,6 +40,11 @@ pub(super) fn describe_idle_time(cluster: &Cluster, member: &Member, span: Span)
     describe(member, &idle_times(cluster, member, span))
 }
 
+/// Whether a member was idle within a span without reads that were waiting.
+pub(super) fn was_paused(cluster: &Cluster, member: &Member, span: Span) -> bool {
+    idle_times(cluster, member, span).iter().any(|idle| !has_waiting_reads(member, idle))
+}
+
 fn describe(member: &Member, idle: &[Change<f64>]) -> Option<(String, Location)> {
     let seconds = duration(idle.iter().map(|change| change.value).sum());
     let text = format!("{} committed nothing for about {seconds}, while the others kept committing", member.label);

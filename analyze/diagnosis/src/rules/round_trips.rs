@@ -26,6 +26,8 @@ const REPORT_NS: i64 = 30 * SECOND;
 const EXCESS_MIN_S: f64 = 0.008;
 /// A single raised link counts only from this excess on.
 const SINGLE_EXCESS_MIN_S: f64 = 0.05;
+/// A smaller excess may be no more than a busy host and the histogram's coarse buckets.
+const CLEAR_EXCESS_MIN_S: f64 = 0.025;
 /// Links are alike if their excesses differ by less than this factor.
 const CONTRAST: f64 = 3.0;
 
@@ -76,6 +78,10 @@ impl Report {
         self.from == member || self.to == member
     }
 
+    fn is_far_below(&self, other: &Self) -> bool {
+        self.excess_s() * CONTRAST < other.excess_s() || !self.is_raised() && 2.0 * self.seconds <= other.seconds
+    }
+
     fn is_raised(&self) -> bool {
         self.seconds >= 2.0 * self.usual_s + EXCESS_MIN_S
     }
@@ -88,11 +94,8 @@ fn reports(cluster: &Cluster, statistic: Statistic) -> Vec<Report> {
         let Some(id) = to.id else { continue };
         let measured =
             from.metrics.round_trips(id).iter().filter_map(|change| Some((change, statistic.compute(&change.value)?)));
-        let earlier = from
-            .metrics
-            .totals
-            .as_ref()
-            .and_then(|totals| statistic.compute(&totals.histogram(Metric::RoundTrip, Some(id))?.0));
+        let earlier =
+            from.metrics.first_histogram(Metric::RoundTrip, Some(id)).and_then(|probes| statistic.compute(probes));
         let sorted =
             measured.clone().map(|(_, seconds)| seconds).chain(earlier).sorted_by(f64::total_cmp).collect_vec();
         let Some(&usual_s) = sorted.get(sorted.len().saturating_sub(1) / 4) else { continue };
@@ -121,8 +124,11 @@ pub(super) fn normal_towards(cluster: &Cluster, member: &Member, span: Span, wai
 struct Links(BTreeMap<(usize, usize), Report>);
 
 impl Links {
-    fn new<'a>(reports: impl Iterator<Item = &'a Report>) -> Self {
-        let sorted = reports.sorted_by(|one, other| one.excess_s().total_cmp(&other.excess_s()));
+    /// Takes the reports of a span from all that there are, which are in the order of time.
+    fn new(reports: &[Report], span: Span) -> Self {
+        let later = &reports[reports.partition_point(|report| report.span.start_ns < span.start_ns)..];
+        let within = later.iter().take_while(|report| report.span.start_ns <= span.end_ns - REPORT_NS);
+        let sorted = within.sorted_by(|one, other| one.excess_s().total_cmp(&other.excess_s()));
         Self(sorted.map(|report| ((report.from, report.to), *report)).collect())
     }
 
@@ -171,14 +177,17 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case, pattern: Pattern) {
     // Handshakes make all means vary with the load.
     let statistics =
         if pattern == Pattern::NoMember { &[Statistic::Fastest][..] } else { &[Statistic::Fastest, Statistic::Mean] };
+    let means = reports(cluster, Statistic::Mean);
     for statistic in statistics {
         let reports = reports(cluster, *statistic);
         let raised = reports.iter().filter(|report| report.is_raised() && !case.is_attributed(report.lingering_span()));
         for (span, _) in span::group(raised.collect_vec(), |report| report.span, 0) {
-            let later = &reports[reports.partition_point(|report| report.span.start_ns < span.start_ns)..];
-            let links = Links::new(later.iter().take_while(|report| report.span.start_ns <= span.end_ns - REPORT_NS));
-            let Some(suspicion) = judge(cluster, &links, span, pattern) else { continue };
+            let Some(suspicion) = judge(cluster, &Links::new(&reports, span), span, pattern) else { continue };
             if let Some(member) = suspicion.member {
+                // The probers of a very slow member report apart, so that only the means cover its links.
+                if Links::new(&means, span).common_member().is_some_and(|(other, peers)| other != member && peers > 1) {
+                    continue;
+                }
                 case.explain(Some(member), span);
             }
             case.add(suspicion);
@@ -225,19 +234,25 @@ fn judge_member(
     suspicion: &mut Suspicion,
 ) -> Option<()> {
     suspicion.member = Some(member.index);
-    let inbound_s = links.worst(|report| report.to == member.index).map_or(0.0, Report::excess_s);
+    let inbound = links.worst(|report| report.to == member.index);
+    let inbound_s = inbound.map_or(0.0, Report::excess_s);
     let outbound = links.worst(|report| report.from == member.index);
     let excess_s = inbound_s.max(outbound.map_or(0.0, Report::excess_s));
     let syncs = member.metrics.samples(Metric::WalSync, span).map(|syncs| syncs.value);
     if syncs.is_some_and(|syncs| syncs.count_above(0.008) >= 3.0 && syncs.mean() > Some(CONTRAST * excess_s)) {
         return None;
     }
-    let is_one_way = outbound.is_some_and(|report| !report.is_raised() || report.excess_s() * CONTRAST < inbound_s);
-    let mut stalls = own_stalls(cluster, member, span, is_one_way);
+    let idle = commits::describe_idle_time(cluster, member, span);
+    let was_paused = commits::was_paused(cluster, member, span);
     // A member that gets no messages is idle too.
-    stalls.extend(commits::describe_idle_time(cluster, member, span).filter(|_| is_one_way));
+    let was_cut_off = idle.is_some() && !was_paused && outbound.is_some_and(Report::is_raised);
+    let kept_pace = inbound_s >= CLEAR_EXCESS_MIN_S && idle.is_none() && led_on_time(member, span);
+    let is_one_way =
+        !was_cut_off && !kept_pace && outbound.zip(inbound).is_some_and(|(own, inbound)| own.is_far_below(inbound));
+    let mut stalls = own_stalls(cluster, member, span, is_one_way);
+    stalls.extend(idle.filter(|_| is_one_way || outbound.is_none() && was_paused));
     let elsewhere = links.worst(|report| !report.touches(member.index));
-    let stands_out = peers > 1 && elsewhere.is_some();
+    let stands_out = peers > 1 && elsewhere.is_some_and(|report| excess_s >= CLEAR_EXCESS_MIN_S.max(report.seconds));
     if let Some(report) = elsewhere {
         suspicion.against.push(format!(
             "Trouble everywhere: round trips between the other members took {}.",
@@ -263,22 +278,33 @@ fn judge_member(
     } else {
         let normal = member.metrics.samples(Metric::WalSync, span).filter(|_| outbound.is_some());
         suspicion.set_likely(stands_out && normal.is_some());
+        if kept_pace {
+            suspicion.against.push("A pause: it was the leader, and sent every heartbeat on time.".to_owned());
+        }
         match normal {
             Some(syncs) => suspicion
                 .against
                 .push(format!("Its disk, or a lack of CPU time: {}.", disk::describe(&syncs.value, "WAL sync"))),
-            None => suspicion
-                .open
-                .push(format!("Whether {} was starved of CPU time: its own metrics are missing.", member.label)),
+            None => suspicion.open.push(format!(
+                "Whether {} was starved of CPU time: its own probes or syncs of that time are missing.",
+                member.label
+            )),
         }
     }
     Some(())
 }
 
+/// Whether a member led throughout a span without a late heartbeat, which a pause would have caused.
+fn led_on_time(member: &Member, span: Span) -> bool {
+    let roles = within(member.metrics.values(Metric::IsLeader), span);
+    let late = member.metrics.increase(Metric::LateHeartbeats, span);
+    !roles.is_empty() && roles.iter().all(|role| role.value > 0.0) && late.is_some_and(|late| late.value == 0.0)
+}
+
 /// Returns what a member measured within itself that a slow network does not cause, and that the others did not.
 fn own_stalls(cluster: &Cluster, member: &Member, span: Span, is_one_way: bool) -> Vec<(String, Location)> {
     let mut stalls = Vec::new();
-    // A few late heartbeats occur by chance. They can confirm a pause, but not outweigh the signs of a slow network.
+    // A few stalls occur by chance. They can confirm a pause, but not outweigh the signs of a slow network.
     let late_min = if is_one_way { 1 } else { 12 };
     let late = member.log.marks(&[EventKind::LateHeartbeat], span);
     let counted_late = member.metrics.increase(Metric::LateHeartbeats, span).filter(|late| late.value > 0.0);
@@ -296,13 +322,14 @@ fn own_stalls(cluster: &Cluster, member: &Member, span: Span, is_one_way: bool) 
     for (metric, noun) in [(Metric::WalSync, "WAL sync"), (Metric::Commit, "commit")] {
         let Some(samples) = member.metrics.samples(metric, span) else { continue };
         let others = cluster.others(member).filter_map(|other| other.metrics.samples(metric, span)).collect_vec();
-        // Several waits of a throttling period, or one of a pause.
-        let stalled = [(0.256, 1.0), (0.032, 10.0)].into_iter().find(|(bound_s, count_min)| {
-            let elsewhere = others.iter().map(|other| other.value.count_above(*bound_s)).fold(0.0, f64::max);
-            // Without others to compare with, the stalls must be frequent.
-            let usual = if others.is_empty() { samples.value.count() / 30.0 } else { elsewhere };
-            samples.value.count_above(*bound_s) >= count_min + CONTRAST * usual
-        });
+        // A few long waits, or many of a throttling period.
+        let stalled =
+            [(0.256, if is_one_way { 1.0 } else { 3.0 }), (0.032, 10.0)].into_iter().find(|(bound_s, count_min)| {
+                let elsewhere = others.iter().map(|other| other.value.count_above(*bound_s)).fold(0.0, f64::max);
+                // Without others to compare with, the stalls must be frequent.
+                let usual = if others.is_empty() { samples.value.count() / 30.0 } else { elsewhere };
+                samples.value.count_above(*bound_s) >= count_min + CONTRAST * usual
+            });
         if let Some((bound_s, _)) = stalled {
             let operations = counted(samples.value.count_above(bound_s) as u64, noun);
             let text = format!("{} had {operations} of more than {}", member.label, duration(bound_s));

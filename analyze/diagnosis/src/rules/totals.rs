@@ -17,6 +17,8 @@ use crate::words::{counted, duration};
 const STALLS_MIN: f64 = 20.0;
 /// Fewer syncs all belong to a member's start.
 const SYNCS_MIN: f64 = 100.0;
+/// Fewer reports of round trips still show the handshakes of a member's start.
+const PROBES_MIN: f64 = 8.0;
 /// A bucket's bound: half of etcd's default heartbeat interval.
 const FAR_S: f64 = 0.0512;
 /// Counts from which a member has been in trouble more than once in a while.
@@ -79,7 +81,7 @@ fn judge_disk(member: &Member, totals: &Totals) -> Option<Suspicion> {
 
 /// Returns the bounds of the round trip. Half of the probes open a connection first, so the lower quartile is taken.
 fn round_trip(probes: &Histogram) -> Option<(f64, f64)> {
-    probes.quantile_bucket(0.25)
+    probes.quantile_bucket(0.25).filter(|_| probes.count() >= PROBES_MIN)
 }
 
 fn judge_distance(cluster: &Cluster, member: &Member, totals: &Totals) -> Option<Suspicion> {

@@ -15,7 +15,7 @@ const PROBE_WEIGHT: f64 = 0.125;
 /// After this many observations, the first probe has no weight any more.
 const SETTLED_OBSERVATIONS: u32 = 40;
 /// The histogram's lowest bucket. It counts the zeros that are observed until a peer first responds.
-pub const ZERO_BUCKET_S: f64 = 0.0001;
+const ZERO_BUCKET_S: f64 = 0.0001;
 
 /// How a cluster's members probe each other. The default gives the longest round-trip time.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -34,47 +34,49 @@ impl Probers {
 
     /// Returns the round-trip time of each link that a member's metrics page has measured, in seconds.
     pub fn round_trips_s(self, page: &str) -> Vec<f64> {
-        let sums = samples_with_prefix(page, Metric::RoundTrip.name()).filter(|sample| sample.name.ends_with("_sum"));
-        sums.filter_map(|sum| {
-            let peer = sum.label("To")?;
-            let count = histogram_value(page, "_count", peer, None)?;
-            let zeros = histogram_value(page, "_bucket", peer, Some(&ZERO_BUCKET_S.to_string())).unwrap_or(0.0);
-            self.round_trip_s(sum.value, count - zeros)
-        })
-        .collect()
+        let samples = || samples_with_prefix(page, Metric::RoundTrip.name());
+        let links = samples().filter(|sample| sample.name.ends_with("_sum")).filter_map(|sum| {
+            let own = samples().filter(|sample| sample.label("To") == sum.label("To"));
+            let buckets: Vec<_> =
+                own.filter_map(|bucket| Some((bucket.label("le")?.parse().ok()?, bucket.value))).collect();
+            self.round_trip_s(sum.value, &buckets)
+        });
+        links.collect()
     }
 
-    /// Returns the round-trip time by a histogram's sum and its observations above [`ZERO_BUCKET_S`], both since the
-    /// member's start; `None` if it has measured nothing.
-    pub fn round_trip_s(self, sum_s: f64, observations: f64) -> Option<f64> {
-        (sum_s > 0.0).then(|| sum_s / self.expected_sum((observations as u32).max(1)))
+    /// Returns the round-trip time by a histogram since the member's start: its sum, and its bounds with cumulative
+    /// counts in ascending order. `None` if it has measured nothing.
+    pub fn round_trip_s(self, sum_s: f64, buckets: &[(f64, f64)]) -> Option<f64> {
+        let zeros = buckets.iter().rfind(|(bound_s, _)| *bound_s <= ZERO_BUCKET_S).map_or(0.0, |(_, count)| *count);
+        let observations = ((buckets.last()?.1 - zeros) as u32).max(1);
+        // Handshakes also cost CPU time, which the sum cannot tell from distance. The prober that keeps its connection
+        // has none, so the lower quartile limits the result.
+        let rank = observations.div_ceil(4);
+        let quartile = buckets.iter().find(|(_, count)| *count >= zeros + f64::from(rank));
+        let share = self.expected_observation((rank - 1) / 2, 1.0).min(1.0);
+        let limit_s = quartile.map_or(f64::INFINITY, |(bound_s, _)| bound_s / share);
+        (sum_s > 0.0).then(|| (sum_s / self.expected_sum(observations)).min(limit_s))
     }
 
     /// Returns the histogram's sum after this many observations, in round trips.
     fn expected_sum(self, observations: u32) -> f64 {
         let early = observations.min(SETTLED_OBSERVATIONS);
-        let early_sum: f64 = (0..early).map(|index| self.expected_observation(index / 2)).sum();
-        early_sum + f64::from(observations - early) * self.expected_observation(SETTLED_OBSERVATIONS)
+        let mean_probe = self.new_connection().midpoint(1.0);
+        let early_sum: f64 = (0..early).map(|index| self.expected_observation(index / 2, mean_probe)).sum();
+        early_sum + f64::from(observations - early) * self.expected_observation(SETTLED_OBSERVATIONS, mean_probe)
     }
 
-    /// Returns the mean of what the two probers observe in a round, in round trips.
-    fn expected_observation(self, round: u32) -> f64 {
-        // One round trip each for TCP's handshake, the handshake of TLS 1.3, and the request.
-        let new_connection = if self.has_tls { 3.0 } else { 2.0 };
-        let later_probe = (new_connection + 1.0) / 2.0;
-        // The first probe of both has to connect.
-        let first = if self.starts_at_first_probe { new_connection } else { PROBE_WEIGHT * new_connection };
-        let later_probes = (FIRST_OBSERVATION_S + round * OBSERVATION_INTERVAL_S) / PROBE_INTERVAL_S - 1;
-        later_probe + (first - later_probe) * (1.0 - PROBE_WEIGHT).powi(later_probes as i32)
+    /// Returns what a prober observes in a round, if each probe but its first takes `later_probe` round trips.
+    fn expected_observation(self, round: u32, later_probe: f64) -> f64 {
+        let first = self.new_connection() * if self.starts_at_first_probe { 1.0 } else { PROBE_WEIGHT };
+        let elapsed_s = FIRST_OBSERVATION_S + round.min(SETTLED_OBSERVATIONS) * OBSERVATION_INTERVAL_S;
+        later_probe + (first - later_probe) * (1.0 - PROBE_WEIGHT).powi((elapsed_s / PROBE_INTERVAL_S - 1) as i32)
     }
-}
 
-fn histogram_value(page: &str, suffix: &str, peer: &str, bucket: Option<&str>) -> Option<f64> {
-    samples_with_prefix(page, Metric::RoundTrip.name())
-        .find(|sample| {
-            sample.name.ends_with(suffix) && sample.label("To") == Some(peer) && sample.label("le") == bucket
-        })
-        .map(|sample| sample.value)
+    /// Returns the round trips of a probe that has to connect: TCP's and TLS 1.3's handshakes, and the request.
+    fn new_connection(self) -> f64 {
+        if self.has_tls { 3.0 } else { 2.0 }
+    }
 }
 
 #[cfg(test)]
@@ -85,7 +87,7 @@ mod tests {
 
     fn page(zeros: u32, count: u32, sum_s: f64) -> String {
         format!(
-            "{PEER_RTT}_bucket{{To=\"a\",le=\"0.0001\"}} {zeros}\n{PEER_RTT}_sum{{To=\"a\"}} {sum_s}\n{PEER_RTT}_count{{To=\"a\"}} {count}\n"
+            "{PEER_RTT}_bucket{{To=\"a\",le=\"0.0001\"}} {zeros}\n{PEER_RTT}_sum{{To=\"a\"}} {sum_s}\n{PEER_RTT}_bucket{{To=\"a\",le=\"+Inf\"}} {count}\n"
         )
     }
 
@@ -115,6 +117,23 @@ mod tests {
             let round_trip_s = probers.round_trips_s(&page(0, 2_000_000, 2e6 * mean_s))[0];
             assert!((round_trip_s - 0.1).abs() < 1e-4, "{round_trip_s}");
         }
+    }
+
+    #[test]
+    fn slow_handshakes_are_not_distance() {
+        // A link of 0.3 ms, on which a handshake costs 20 ms.
+        let buckets = [(0.0001, 0.0), (0.0002, 0.0), (0.0004, 500.0), (0.0128, 500.0), (0.0256, 1000.0)];
+        for version in [[3, 4, 23], [3, 7, 4]] {
+            let round_trip_s = Probers::new(true, Some(version)).round_trip_s(10.6, &buckets).unwrap();
+            assert!((0.0003..0.00041).contains(&round_trip_s), "{round_trip_s}");
+        }
+    }
+
+    #[test]
+    fn small_first_observations_do_not_lower_the_result() {
+        // Before 3.7, both probers first report a quarter of a round trip of 100 ms.
+        let round_trip_s = Probers::default().round_trip_s(0.05, &[(0.0128, 0.0), (0.0256, 2.0)]).unwrap();
+        assert!((round_trip_s - 0.1).abs() < 1e-9, "{round_trip_s}");
     }
 
     #[test]
