@@ -185,8 +185,9 @@ impl Imitation {
         });
         conditions.rtt = self.set_latencies("rtt", "round trips", links.collect(), is_same_size);
         if !conditions.rtt.is_empty() && self.description.has_peer_tls != Some(false) {
-            self.unknown
-                .push("how much of --rtt is TLS handshakes, which can be all of it (ping, and set --rtt)".to_owned());
+            self.unknown.push(
+                "how much of --rtt is TLS handshakes of members that just started (ping, and set --rtt)".to_owned(),
+            );
         }
     }
 

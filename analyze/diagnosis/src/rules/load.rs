@@ -195,7 +195,13 @@ pub(super) fn find_overload(cluster: &Cluster, case: &mut Case) {
                 .map(|change| (format!("{:.0} proposals were waiting on one member", change.value), change.location)),
         );
         let slow = symptoms::slow_requests(cluster, span);
-        suspicion.set_likely(!slow.is_empty() && pending.is_some());
+        let may_be_backlog = *metric == Metric::Puts
+            && cluster.members.len() > 1
+            && cluster.others(member).all(|other| other.metrics.increase(Metric::Puts, span).is_none());
+        suspicion.set_likely(!slow.is_empty() && pending.is_some() && !may_be_backlog);
+        if may_be_backlog {
+            suspicion.open.push(format!("Whether {} was catching up: the others' metrics are missing.", member.label));
+        }
         if slow.is_empty() {
             suspicion.open.push("Whether clients noticed: no request was counted as slower than 100 ms.".to_owned());
         }
