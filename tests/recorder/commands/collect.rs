@@ -1,6 +1,8 @@
 //! `recorder collect` against real members and a real Prometheus, and the diagnosis of what it saves.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -76,6 +78,28 @@ fn failed_collection_leaves_no_folder() {
         refused.expect_code(code).stderr.replace(&closed, "CLOSED")
     });
     insta::assert_snapshot!(messages.concat());
+}
+
+// Prometheus leaves bearer tokens to a proxy in front of it.
+#[test]
+fn token_is_sent_and_not_printed() {
+    let place = Workplace::new();
+    let proxy = TcpListener::bind("127.0.0.1:0").unwrap();
+    let mut command = place.recorder(&format!("collect --prometheus http://{} --from 1h", proxy.local_addr().unwrap()));
+    let request = std::thread::spawn(move || {
+        let (mut stream, _) = proxy.accept().unwrap();
+        let lines = BufReader::new(&stream).lines().map(Result::unwrap);
+        let head: Vec<_> = lines.take_while(|line| !line.is_empty()).collect();
+        stream.write_all(b"HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\n\r\n").unwrap();
+        head
+    });
+    let refusal = run(command.env("PROMETHEUS_TOKEN", "s3cret")).expect_code(3).stderr;
+    assert!(
+        refusal.contains("401") && refusal.contains("PROMETHEUS_TOKEN") && !refusal.contains("s3cret"),
+        "{refusal}"
+    );
+    let head = request.join().unwrap();
+    assert!(head.iter().any(|line| line.eq_ignore_ascii_case("authorization: Bearer s3cret")), "{head:?}");
 }
 
 /// A Prometheus server; it is killed when the value is dropped.

@@ -29,6 +29,8 @@ fn wrapped(line: &str) -> Vec<(String, Option<&'static str>)> {
         (format!("etcd-1  | {line}"), Some("etcd-1")),
         (format!("\"node-c journal: {}\"", line.replace('"', "\"\"")), Some("node-c")),
         (format!("17,info,\"{}\"", line.replace('"', "\"\"")), None),
+        (format!("\"Mar 2, 2026\",\"{}\",\"checked\",", line.replace('"', "\"\"")), None),
+        (format!("17;\"{}\";info", line.replace('"', "\"\"")), None),
     ]
 }
 
@@ -94,7 +96,7 @@ proptest! {
     #![proptest_config(crate::seeded())]
 
     #[test]
-    fn cut_line_has_no_wrong_numbers(format in 0..3_usize, wrapper in 0..13_usize, length in 0..260_usize) {
+    fn cut_line_has_no_wrong_numbers(format in 0..3_usize, wrapper in 0..15_usize, length in 0..260_usize) {
         let (text, _) = wrapped([JSON, CONSOLE, CAPNSLOG][format]).swap_remove(wrapper);
         let cut = unquote(&text[..length.min(text.len())]);
         if let Some(event) = Line::parse(&cut).and_then(|line| line.event) {

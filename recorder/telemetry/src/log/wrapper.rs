@@ -8,6 +8,7 @@ use crate::time::Timestamp;
 
 /// Limit on the name of a host or a pod, as in DNS.
 const NAME_BYTES_MAX: usize = 253;
+const SEPARATORS: [char; 3] = [',', ';', '\t'];
 
 /// A line of Docker's log files, or of `journalctl -o json`.
 #[derive(Deserialize)]
@@ -30,11 +31,28 @@ pub fn unquote(line: &str) -> Cow<'_, str> {
             _ => line.into(),
         };
     }
-    let last_field = line.strip_suffix('"').and_then(|line| {
-        let before_quotes = line.find("\"\"").unwrap_or(line.len());
-        line[..before_quotes].rfind(",\"").map(|comma| &line[comma + 2..]).or(line.strip_prefix('"'))
-    });
-    last_field.map_or(line.into(), |field| field.replace("\"\"", "\"").into())
+    longest_quoted_field(line).map_or(line.into(), |field| field.replace("\"\"", "\"").into())
+}
+
+/// Returns the longest quoted field of a CSV record, which is the message. `None` for other lines.
+fn longest_quoted_field(line: &str) -> Option<&str> {
+    let mut longest = "";
+    let mut rest = line;
+    while let Some((unquoted, quoted)) = rest.split_once('"') {
+        if !unquoted.is_empty() && !unquoted.ends_with(SEPARATORS) {
+            return None;
+        }
+        let mut end = quoted.find('"')?;
+        while quoted[end + 1..].starts_with('"') {
+            end += 2 + quoted[end + 2..].find('"')?;
+        }
+        longest = std::cmp::max_by_key(longest, &quoted[..end], |field| field.len());
+        rest = &quoted[end + 1..];
+        if !rest.is_empty() && !rest.starts_with(SEPARATORS) {
+            return None;
+        }
+    }
+    (!longest.is_empty()).then_some(longest)
 }
 
 /// What the prefixes of a line say.
