@@ -118,8 +118,14 @@ fn what_hosts_lack_is_named_with_the_next_step() {
         let said = std::fs::read_to_string(place.path().join(file)).expect("it said something");
         assert!(said.contains(expected), "{said}");
     }
-    let clocks = ["604800.000 s ahead", "1209600.000 s ahead"];
-    assert!(clocks.iter().all(|clock| shown.contains(clock)), "{shown}");
+    let clocks: Vec<_> = shown.lines().filter_map(|line| line.trim().strip_prefix("clock")).collect();
+    assert_eq!(clocks.len(), 2, "{shown}");
+    for (clock, weeks) in clocks.into_iter().zip([1.0, 2.0]) {
+        let (ahead_s, error_ms) = clock.trim().trim_end_matches(" ms").split_once(" s ahead, known to ").unwrap();
+        let off_ms = (ahead_s.parse::<f64>().unwrap() - weeks * 604_800.0).abs() * 1e3;
+        // The offset is rounded to milliseconds.
+        assert!(off_ms <= error_ms.parse::<f64>().unwrap() + 0.501, "{shown}");
+    }
     assert!(shown.contains("node2: removed"), "{shown}");
     assert!(RunFolder::list(&place.results()).unwrap_or_default().is_empty(), "nothing was recorded");
 }

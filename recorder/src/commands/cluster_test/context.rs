@@ -24,6 +24,7 @@ use crate::transport::sockets::Sockets;
 const KEYS_TTL_S: i64 = 300;
 /// Time limit for removing all keys.
 const CLEARING_TIMEOUT: Duration = Duration::from_secs(12);
+const CLEARING_PAUSE: Duration = Duration::from_millis(200);
 
 /// The cluster, for the duration of the test.
 pub(super) struct TestContext {
@@ -173,24 +174,32 @@ impl TestContext {
             return;
         }
         let clearing = async {
-            for (member, answer) in self.ask_all().await {
-                if answer.is_ok_and(|status| status.leader() != 0) && member.delete_all(&self.prefix).await.is_ok() {
-                    for lease in &leases {
-                        // Fails if the lease has expired or was revoked already.
-                        let _ = member.revoke(*lease).await;
-                    }
-                    return true;
-                }
+            // A member that was just started again may have caused an election.
+            while !self.try_to_clear(&leases).await {
+                tokio::time::sleep(CLEARING_PAUSE).await;
             }
-            false
         };
-        if !tokio::time::timeout(CLEARING_TIMEOUT, clearing).await.unwrap_or(false) {
+        if tokio::time::timeout(CLEARING_TIMEOUT, clearing).await.is_err() {
             let (prefix, minutes) = (&self.prefix, KEYS_TTL_S / 60);
             terminal::line(format_args!(
                 "the keys below {prefix} could not be removed, because no member accepts writes; they expire within \
                  {minutes} minutes after the cluster works again, or remove them with etcdctl del --prefix {prefix}"
             ));
         }
+    }
+
+    /// Returns whether a member removed the keys.
+    async fn try_to_clear(&self, leases: &[i64]) -> bool {
+        for (member, answer) in self.ask_all().await {
+            if answer.is_ok_and(|status| status.leader() != 0) && member.delete_all(&self.prefix).await.is_ok() {
+                for lease in leases {
+                    // Fails if the lease has expired or was revoked already.
+                    let _ = member.revoke(*lease).await;
+                }
+                return true;
+            }
+        }
+        false
     }
 }
 
