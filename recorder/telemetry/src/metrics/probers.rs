@@ -34,9 +34,9 @@ impl Probers {
 
     /// Returns the round-trip time of each link that a member's metrics page has measured, in seconds.
     pub fn round_trips_s(self, page: &str) -> Vec<f64> {
-        let samples = || samples_with_prefix(page, Metric::RoundTrip.name());
-        let links = samples().filter(|sample| sample.name.ends_with("_sum")).filter_map(|sum| {
-            let own = samples().filter(|sample| sample.label("To") == sum.label("To"));
+        let name = Metric::RoundTrip.name();
+        let links = samples_with_prefix(page, name).filter(|sample| sample.name.ends_with("_sum")).filter_map(|sum| {
+            let own = samples_with_prefix(page, name).filter(|sample| sample.label("To") == sum.label("To"));
             let buckets: Vec<_> =
                 own.filter_map(|bucket| Some((bucket.label("le")?.parse().ok()?, bucket.value))).collect();
             self.round_trip_s(sum.value, &buckets)
