@@ -33,6 +33,7 @@
 //! - `numbers`: rounds and formats numbers
 //! - [`interruption`]: cancels long work
 //! - `error`: errors and notes
+//! - `hypot`: keeps the crate from needing a newer glibc
 //!
 //! The crate never contacts a cluster and never changes a recording. Tables do not read files, and plots do not
 //! compute. A run that is not finished is never analysed without a note.
@@ -47,6 +48,7 @@ mod diagrams;
 mod error;
 mod gate;
 pub mod grouped;
+mod hypot;
 mod import;
 pub mod interruption;
 pub mod load;
