@@ -94,7 +94,8 @@ def test_an_interrupted_kernel_comes_back(long: Path) -> None:
     try:
         setup = client.execute_interactive(f"import laggard; runs = laggard.open({str(long)!r})", timeout=60)
         assert setup["content"]["status"] == "ok"
-        asked = client.execute("while True: runs.check()")
+        # By default the kernel aborts requests that arrive just after an error, which could include the next one.
+        asked = client.execute("while True: runs.check()", stop_on_error=False)
         time.sleep(1.0)
         manager.interrupt_kernel()
         interrupted = time.monotonic()
