@@ -201,11 +201,20 @@ impl Compare {
         // Effects are not compared where the leader changed on one side only, but that is itself a difference.
         let differ_in_elections =
             evidence[0].has_elections() != evidence[1].has_elections() && conclusion.has_difference();
-        if compared.rows.is_empty() && !(differ_in_elections && self.plot.is_none()) {
+        let has_effects = !compared.rows.is_empty();
+        if !has_effects && !differ_in_elections {
             return Err(Error::nothing(nothing_in_common((&a, &runs_a), (&b, &runs_b))));
         }
+        if !has_effects && self.plot.is_some() {
+            return Err(Error::nothing(
+                "--plot: there are no effects to draw, because the leader changed in the runs of one side only; leave \
+                 --plot out to see what differs",
+            ));
+        }
         let compared_of = |mut runs: Vec<Run>, label: fn(&CompareRow) -> &Option<String>| -> Vec<Run> {
-            runs.retain(|run| compared.rows.iter().any(|row| label(row).as_ref() == Some(&run.listed.label)));
+            if has_effects {
+                runs.retain(|run| compared.rows.iter().any(|row| label(row).as_ref() == Some(&run.listed.label)));
+            }
             runs
         };
         let (runs_a, runs_b) = (compared_of(runs_a, |row| &row.label_a), compared_of(runs_b, |row| &row.label_b));
@@ -226,7 +235,7 @@ impl Compare {
             &differences::of_sets(&listed_a, &listed_b),
             &differences::varying(&listed_a, &listed_b),
         );
-        let mut beside = vec![text::compare::overall(&compared.rows)];
+        let mut beside = vec![text::compare_sets::overall(&compared)];
         beside.extend(text::compare_sets::notes(&compared));
         if let Some(path) = &self.plot {
             let has_one = |runs: &[Run]| runs.iter().all(|run| run.listed.label == runs[0].listed.label);
@@ -275,7 +284,8 @@ fn nothing_in_common((a, runs_a): (&Set, &[Run]), (b, runs_b): (&Set, &[Run])) -
     };
     format!(
         "A and B have nothing in common that could be compared: A, {}, has {}; B, {}, has {}; labels are matched by name, or \
-         by the value of their fault where each side is one family, and mid runs are compared with mid ones only",
+         by the value of their fault where each side is one family; mid runs are compared with mid ones only, and runs in \
+         which the leader changed with such runs only",
         a.name,
         labels(runs_a),
         b.name,

@@ -1,6 +1,6 @@
 //! Prints the comparison of two sets.
 
-use super::compare::{Related, overall, points};
+use super::compare::{self, Related, points};
 use super::delta::percent;
 use super::differences;
 use crate::numbers::ratio_in_words as words;
@@ -12,6 +12,15 @@ use crate::tables::delta::IntervalKind;
 
 /// The short reason for a verdict on runs that acknowledged nothing.
 const NOTHING: &str = "acknowledged nothing";
+
+/// Returns the overall verdict on the effects in a sentence.
+pub fn overall(compared: &Compared) -> String {
+    if compared.rows.is_empty() {
+        "cannot tell: no effects were compared, because no run has a counterpart in the other set".to_owned()
+    } else {
+        compare::overall(&compared.rows)
+    }
+}
 
 /// Returns notes about how labels were matched, and which have no counterpart.
 pub fn notes(compared: &Compared) -> Vec<String> {
@@ -31,12 +40,30 @@ pub fn notes(compared: &Compared) -> Vec<String> {
 
 /// Returns the printed comparison: the verdict, the effects by label, labels without a counterpart, and the differences
 /// between the manifests. `runs` is the number of runs in each set, `varying` the fields that vary in both.
-pub fn table(
-    compared: &Compared,
-    (runs_a, runs_b): (usize, usize),
-    differing: &[Difference],
-    varying: &[String],
-) -> TextTable {
+pub fn table(compared: &Compared, runs: (usize, usize), differing: &[Difference], varying: &[String]) -> TextTable {
+    let mut text = if compared.rows.is_empty() {
+        let mut text = TextTable::default();
+        text.lead(&overall(compared));
+        text
+    } else {
+        effects_table(compared, runs)
+    };
+    notes(compared).iter().for_each(|note| text.note(note));
+    text.note("");
+    if differing.is_empty() {
+        text.note("the manifests of the runs that are compared do not differ in what was asked, nor in where it ran");
+    } else {
+        text.note("what differs in the manifests of the runs that are compared:");
+        differences::lines(differing).iter().for_each(|line| text.note(line));
+    }
+    if !varying.is_empty() {
+        text.note(&format!("what varies within the sets without telling them apart: {}", varying.join(", ")));
+    }
+    text
+}
+
+/// Returns the table of effects with its legend.
+fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextTable {
     let rows: Vec<CompareRow> = main_rows(&compared.rows).into_iter().cloned().collect();
     let group = |row: &CompareRow| {
         let has_changed = row.leader_changes_a + row.leader_changes_b > 0;
@@ -84,7 +111,7 @@ pub fn table(
         text.lead(&format!("A: {}, {}", row.a, counted(runs_a)));
         text.lead(&format!("B: {}, {}", row.b, counted(runs_b)));
     }
-    text.lead(&overall(&compared.rows));
+    text.lead(&overall(compared));
     text.lead("");
     if rows.len() < compared.rows.len() {
         text.note("all kinds of operation together");
@@ -109,16 +136,5 @@ pub fn table(
         lost.extend(note.filter(|note| !lost.contains(note)));
     }
     lost.iter().for_each(|note| text.note(note));
-    notes(compared).iter().for_each(|note| text.note(note));
-    text.note("");
-    if differing.is_empty() {
-        text.note("the manifests of the two sets do not differ in what was asked, nor in where it ran");
-    } else {
-        text.note("what differs in the manifests of the runs that are compared:");
-        differences::lines(differing).iter().for_each(|line| text.note(line));
-    }
-    if !varying.is_empty() {
-        text.note(&format!("what varies within the sets without telling them apart: {}", varying.join(", ")));
-    }
     text
 }

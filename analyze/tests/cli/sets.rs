@@ -9,7 +9,7 @@ use run_folder::synthetic::SweepShape;
 use run_folder::{Label, Manifest, RunFolder, Status, SweepManifest};
 
 use crate::Picture;
-use crate::planted::{analyze_in, plant_sweep, without_dir};
+use crate::planted::{S, analyze_in, plant_leaders, plant_sweep, without_dir};
 
 const FIRST: &str = "20270115_080000_slow";
 const SECOND: &str = "20270116_080000_slow";
@@ -183,6 +183,28 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(code == 3 && err.contains("unfinished") && err.contains("nothing to analyse"), "{err}");
     let (code, _, err) = compare(&[FIRST]);
     assert!(code == 2 && err.contains("is no run that repeats another"), "{err}");
+}
+
+#[test]
+fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
+    let results = tempfile::tempdir().expect("a folder");
+    sweep(results.path(), FIRST, 0, 1);
+    for run in RunFolder::list(results.path()).expect("runs") {
+        match run.label().as_str() {
+            "delay20_mid" => plant_leaders(&run, &[(0, 1), (4 * S, -1), (5 * S, 2), (9 * S, 2)]),
+            "delay5_mid" => plant_leaders(&run, &[(0, 1), (4 * S, 1), (5 * S, 1), (9 * S, 1)]),
+            _ => {}
+        }
+    }
+    let (code, out, err) = analyze_in(results.path(), &["compare", "delay20_mid", "delay5_mid"]);
+    assert_eq!((code, err.as_str()), (0, ""));
+    assert_snapshot!("elections_on_one_side", out);
+
+    let picture = results.path().join("picture.svg");
+    let args = ["compare", "delay20_mid", "delay5_mid", "--plot", picture.to_str().expect("a path")];
+    let (code, out, err) = analyze_in(results.path(), &args);
+    assert_eq!((code, out.as_str(), picture.exists()), (3, "", false));
+    assert_snapshot!("no_effects_to_draw", err);
 }
 
 #[test]

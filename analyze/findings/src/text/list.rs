@@ -144,6 +144,7 @@ pub(super) fn every_run(finding: &Finding) -> String {
     let unit = finding.quantity.unit();
     match level.runs() {
         1 => "in a single run".to_owned(),
+        runs if numbers::is_duration(finding.quantity) => format!("in each of {runs} runs"),
         runs => format!(
             "in each of {runs} runs: {} against {}",
             numbers::range(unit, level.range()),

@@ -83,7 +83,7 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
             format!("{} of {}", level.events(), counted(level.runs() as u64, "run"))
         }
         _ if unit == Unit::Count && level.runs() > 1 => format!("{} in {} runs", level.events(), level.runs()),
-        _ if unit == Unit::Ms && quantity.quantile().is_none() => {
+        _ if is_duration(quantity) => {
             let (low, high) = level.range();
             if level.is_lower_bound() && low < high {
                 format!("{} to at least {}", value(unit, low), value(unit, high))
@@ -93,6 +93,11 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
         }
         _ => format!("{at_least}{}", value(unit, level.value)),
     }
+}
+
+/// Whether the quantity is the length of an episode, which [`level`] writes as the range over the runs.
+pub(super) fn is_duration(quantity: Quantity) -> bool {
+    quantity.unit() == Unit::Ms && quantity.quantile().is_none()
 }
 
 #[cfg(test)]
