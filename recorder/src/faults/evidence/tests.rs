@@ -247,6 +247,14 @@ fn a_loss_must_agree_with_its_counters() {
 }
 
 #[test]
+fn the_mean_loss_of_bursts_is_rounded() {
+    let bursts =
+        Effect::Gemodel { enter_percent: 5.0, leave_percent: 30.0, bad_loss_percent: 100.0, good_loss_percent: 0.0 };
+    let evidence = judged(bursts, &probes(300.0), dropped(7000, 1000)).evidence;
+    assert!(evidence.contains("achieved of 14.29 % asked"), "{evidence}");
+}
+
+#[test]
 fn a_partition_lets_nothing_through() {
     let cut = || {
         probes(0.0).into_iter().map(|probe| {

@@ -234,8 +234,11 @@ pub(super) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
     let (low, high) = wilson(Z_SHOWN);
     event.loss_low_percent = Some(low * 100.0);
     event.loss_high_percent = Some(high * 100.0);
+    // The mean loss of bursts is computed, and can have any number of digits.
+    let is_bursty = matches!(seen.asked.effect, Effect::Gemodel { .. });
+    let shown_percent = if is_bursty { format!("{loss_percent:.2}") } else { loss_percent.to_string() };
     let text = format!(
-        "{} of {} packets were dropped: {:.2} % [{:.2}, {:.2}] achieved of {loss_percent} % asked",
+        "{} of {} packets were dropped: {:.2} % [{:.2}, {:.2}] achieved of {shown_percent} % asked",
         counters.dropped,
         counters.received,
         counters.dropped as f64 / counters.received as f64 * 100.0,
