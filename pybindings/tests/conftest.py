@@ -1,4 +1,4 @@
-"""What tests share: the recordings of the notebooks, made-up large runs, and the programs to compare with."""
+"""What tests share: recorded sweeps, made-up large runs, and the programs to compare with."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ import pytest
 import laggard
 
 WORKSPACE = Path(__file__).resolve().parents[2]
-RECORDED = WORKSPACE / "notebooks" / "data" / "recorded.tar.zst"
+RECORDED = WORKSPACE / "tests" / "fixtures" / "sweeps" / "recorded.tar.zst"
 
 
 def program(name: str) -> Path:
@@ -49,7 +49,7 @@ def analyze(analyzer: Path):
 
 @pytest.fixture(scope="session")
 def runs() -> laggard.Runs:
-    """The recorded runs of the notebooks, in their bundle."""
+    """Three recorded sweeps, in their bundle."""
     return laggard.open(RECORDED)
 
 

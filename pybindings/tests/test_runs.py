@@ -17,7 +17,7 @@ import pytest
 import laggard
 from laggard import errors
 
-RECORDED = Path(__file__).resolve().parents[2] / "notebooks" / "data" / "recorded.tar.zst"
+RECORDED = Path(__file__).resolve().parents[2] / "tests" / "fixtures" / "sweeps" / "recorded.tar.zst"
 
 
 def copied(run: laggard.Run, results: Path) -> Path:

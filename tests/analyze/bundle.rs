@@ -1,14 +1,14 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
 use end_to_end::recorded::{
-    FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, NOTEBOOKS, Recorded,
+    FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, Recorded, SWEEPS,
 };
 use end_to_end::{Workplace, run};
 use serde_json::Value;
 
 #[test]
 fn recorded_sweeps_give_the_same_tables_from_a_bundle() {
-    let place = Workplace::with_runs(NOTEBOOKS, &["baseline", "delay20_full", "delay20_mid"]);
+    let place = Workplace::with_runs(SWEEPS, &["baseline", "delay20_full", "delay20_mid"]);
     let bundled = run(&mut place.analyze("bundle --no-report -o paper.tar.zst")).expect_code(0);
     assert_eq!(bundled.stdout, "paper.tar.zst\n");
     // Two sweeps with two baselines for each of three repeats, and three runs of two labels.

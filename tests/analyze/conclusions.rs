@@ -1,6 +1,6 @@
 //! Headlines of real recordings, checked against the numbers of `analyze summary` and against known bugs of etcd.
 
-use end_to_end::recorded::NOTEBOOKS;
+use end_to_end::recorded::SWEEPS;
 use end_to_end::{Workplace, run, workspace};
 use serde_json::Value;
 
@@ -30,7 +30,7 @@ fn values_by_run(summary: &[Value], label: &str, phase: &str, column: &str) -> V
 
 #[test]
 fn the_interval_next_to_a_time_is_that_of_the_time() {
-    let verdict = &table(NOTEBOOKS, "verdict --pattern delay50_mid")[0];
+    let verdict = &table(SWEEPS, "verdict --pattern delay50_mid")[0];
     // The three medians are 102.5, 102.8 and 103.4 ms.
     let expected = "the median put took 103 ms (95 % interval 102 to 104 ms) instead of 2.3 ms";
     assert!(text(verdict, "headline").contains(expected), "{verdict}");
@@ -38,17 +38,17 @@ fn the_interval_next_to_a_time_is_that_of_the_time() {
 
 #[test]
 fn a_slow_tail_is_the_headline_although_the_median_hardly_moves() {
-    let verdict = &table(NOTEBOOKS, "verdict --pattern loss5_mid")[0];
+    let verdict = &table(SWEEPS, "verdict --pattern loss5_mid")[0];
     assert!(text(verdict, "headline").contains("the slowest 1 % of puts took 210 ms"), "{verdict}");
-    let findings = table(NOTEBOOKS, "verdict --pattern loss5_mid --findings");
+    let findings = table(SWEEPS, "verdict --pattern loss5_mid --findings");
     assert_eq!(finding(&findings, "response_p50")["answer"], "cannot tell");
 }
 
 #[test]
 fn every_latency_finding_agrees_with_the_summary() {
-    let summary = table(NOTEBOOKS, "summary");
+    let summary = table(SWEEPS, "summary");
     let mut checked = 0;
-    for row in table(NOTEBOOKS, "verdict --findings") {
+    for row in table(SWEEPS, "verdict --findings") {
         let label = text(&row, "subject");
         if !text(&row, "quantity").starts_with("response_") || ["baseline", "null_mid"].contains(&label) {
             continue;

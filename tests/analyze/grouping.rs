@@ -76,7 +76,7 @@ fn a_slow_follower_stands_out_among_round_robin_clients() {
 
 #[test]
 fn the_queries_of_the_manual_return_rows() {
-    let place = Workplace::with_runs("notebooks/data/recorded.tar.zst", &["delay50_mid", "loss5_mid"]);
+    let place = Workplace::with_runs("tests/fixtures/sweeps/recorded.tar.zst", &["delay50_mid", "loss5_mid"]);
     let commands = crate::repo::docs::commands(&workspace().join("docs/sql.md"));
     let queries: Vec<_> = commands.iter().filter(|words| words[1] == "query").collect();
     assert_eq!(queries.len(), 5);

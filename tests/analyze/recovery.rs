@@ -1,6 +1,6 @@
 //! Recovery, causes and verdicts of recorded faults, compared with the rows of the runs.
 
-use end_to_end::recorded::{FIXTURE, NOTEBOOKS, Recorded};
+use end_to_end::recorded::{FIXTURE, Recorded, SWEEPS};
 use end_to_end::{Workplace, run};
 use run_folder::operation::{Kind, Outcome};
 use serde_json::Value;
@@ -63,7 +63,7 @@ fn a_slow_follower_is_explained_and_told() {
 
 #[test]
 fn a_fault_to_the_end_has_no_recovery_to_draw() {
-    let place = Workplace::with_runs(NOTEBOOKS, &["delay20_full"]);
+    let place = Workplace::with_runs(SWEEPS, &["delay20_full"]);
     for row in place.table("recovery --by run") {
         assert!(row["recovery_s"].is_null() && row["recovery_censored"].is_null(), "{row}");
         assert_eq!(row["why"], "the fault lasts to the end of the run");

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use end_to_end::recorded::NOTEBOOKS;
+use end_to_end::recorded::SWEEPS;
 use end_to_end::{Workplace, chromium, run, workspace};
 use run_folder::RunFolder;
 use serde_json::{Value, json};
@@ -15,7 +15,7 @@ const PAPER: u32 = 703;
 
 #[test]
 fn a_recorded_sweep_becomes_a_page_for_screens_phones_and_paper() {
-    let place = Workplace::with_runs(NOTEBOOKS, &["baseline", "slowleader_full20ms", "slowleader_mid20ms"]);
+    let place = Workplace::with_runs(SWEEPS, &["baseline", "slowleader_full20ms", "slowleader_mid20ms"]);
     let printed = run(&mut place.analyze("report --sweep latest")).expect_code(0);
     let page = place.path().join(printed.stdout.trim());
     let text = fs::read_to_string(&page).expect("the printed path is a file");

@@ -195,7 +195,7 @@ def file_keys(programs: Programs) -> Iterator[str]:
 def bundle_keys(programs: Programs) -> Iterator[str]:
     """Yields the keys in the files of a new bundle of recorded sweeps."""
     unpack = ["tar", "--zstd", "--extract", "--strip-components=1", "--directory", str(programs.home), "--file"]
-    subprocess.run([*unpack, ROOT / "notebooks/data/recorded.tar.zst", "laggard-bundle/etcd_bench_results"], check=True)
+    subprocess.run([*unpack, ROOT / "tests/fixtures/sweeps/recorded.tar.zst", "laggard-bundle/etcd_bench_results"], check=True)
     programs.run("analyze", "bundle", "--pattern", "delay20_mid", "--no-report", "--output", "new.tar.zst")
     subprocess.run([*unpack, programs.home / "new.tar.zst"], check=True)
     for name in ["bundle.json", "environment.json"]:

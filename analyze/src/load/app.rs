@@ -3,7 +3,7 @@
 use std::iter;
 use std::sync::Arc;
 
-use arrow::array::RecordBatch;
+use arrow_array::RecordBatch;
 use findings::app::AppSummary;
 use polars::prelude::DataFrame;
 use run_folder::phases::Phases;

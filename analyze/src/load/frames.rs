@@ -4,8 +4,8 @@
 use std::mem::transmute;
 use std::path::PathBuf;
 
-use arrow::array::{Array, RecordBatch};
-use arrow::ffi::{FFI_ArrowArray, FFI_ArrowSchema, to_ffi};
+use arrow_array::ffi::{FFI_ArrowArray, FFI_ArrowSchema, to_ffi};
+use arrow_array::{Array, RecordBatch};
 use polars::prelude::*;
 use polars_arrow::array::StructArray;
 use polars_arrow::ffi::{ArrowArray, ArrowSchema, import_array_from_c, import_field_from_c};
@@ -34,7 +34,7 @@ pub(super) fn whole(mut frames: impl Iterator<Item = Result<DataFrame>>) -> Resu
 }
 
 fn frame(batch: RecordBatch) -> PolarsResult<DataFrame> {
-    let rows = arrow::array::StructArray::from(batch);
+    let rows = arrow_array::StructArray::from(batch);
     let (array, schema) = to_ffi(&rows.to_data()).map_err(|error| polars_err!(ComputeError: "{error}"))?;
     // SAFETY: the interface prescribes how both crates lay out these structs, and `arrow` has just filled them in.
     let rows = unsafe {

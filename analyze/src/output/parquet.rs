@@ -1,7 +1,7 @@
 //! Writes a frame as a Parquet file.
 
-use arrow::array::RecordBatchReader;
-use arrow::ffi_stream::RecordBatchStreamReader;
+use arrow_array::RecordBatchReader;
+use arrow_array::ffi_stream::RecordBatchStreamReader;
 use parquet::arrow::ArrowWriter;
 use parquet::basic::{Compression, ZstdLevel};
 use parquet::errors::Result;

@@ -75,7 +75,7 @@ impl Recorded {
         }
     }
 
-    fn file_schema(self) -> arrow::datatypes::SchemaRef {
+    fn file_schema(self) -> arrow_schema::SchemaRef {
         match self {
             Self::Operations => operation::schema(),
             Self::Samples => sample::schema(),
@@ -89,7 +89,7 @@ impl Recorded {
         let file_schema = self.file_schema();
         let recorded = file_schema.fields().iter().map(|field| {
             let dtype = match field.data_type() {
-                arrow::datatypes::DataType::Boolean => DataType::Boolean,
+                arrow_schema::DataType::Boolean => DataType::Boolean,
                 other if other.is_integer() => DataType::Int64,
                 other if other.is_floating() => DataType::Float64,
                 _ => DataType::String,

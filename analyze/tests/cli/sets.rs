@@ -9,23 +9,15 @@ use run_folder::synthetic::SweepShape;
 use run_folder::{Label, Manifest, RunFolder, Status, SweepManifest};
 
 use crate::Picture;
-use crate::planted::{S, analyze_in, plant_leaders, plant_sweep, without_dir};
+use crate::planted::{S, analyze_in, delays, plant_leaders, plant_sweep, without_dir};
 
 const FIRST: &str = "20270115_080000_slow";
 const SECOND: &str = "20270116_080000_slow";
+const COMPARED: &[&str] = &["baseline", "delay5_mid", "delay20_mid", "delay100_mid", "delay20_full"];
 
 /// Writes a sweep of delays with its manifest, as if made from this plan.
-fn sweep(results: &Path, id: &str, days: i64, seed: u64) {
-    let shape = SweepShape {
-        id: id.to_owned(),
-        only: "delay".to_owned(),
-        has_full: true,
-        repeats: 3,
-        seconds: 9,
-        rate_per_s: 200,
-        seed,
-    };
-    plant_sweep(results, &shape, days);
+fn sweep(results: &Path, id: &str, days: i64, seed: u64, labels: Option<&[&str]>) {
+    plant_sweep(results, &SweepShape { seed, ..delays(id, 3) }, days, labels);
     let start = DateTime::from_timestamp(1_800_000_000, 0).expect("a time") + TimeDelta::days(days);
     fs::create_dir_all(results.join("sweeps")).expect("a folder");
     let mut manifest = SweepManifest::new(results, Label::new("slow").expect("a label"), start);
@@ -47,7 +39,7 @@ fn is_narrow(out: &str) -> bool {
 #[test]
 fn the_danger_zone_of_a_sweep() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), FIRST, 0, 1);
+    sweep(results.path(), FIRST, 0, 1, None);
     let (code, out, err) = analyze_in(results.path(), &["severity"]);
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(is_narrow(&out), "{out}");
@@ -87,7 +79,7 @@ fn the_danger_zone_of_a_sweep() {
 #[test]
 fn a_picture_of_severity() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), FIRST, 0, 1);
+    sweep(results.path(), FIRST, 0, 1, None);
     let (code, out, err) = analyze_in(results.path(), &["plot", "--kind", "severity", "--with-data"]);
     assert_eq!((code, err.as_str()), (0, ""));
     let paths: Vec<&str> = out.lines().collect();
@@ -118,8 +110,8 @@ fn a_picture_of_severity() {
 #[test]
 fn sweeps_patterns_and_folders_against_each_other() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), FIRST, 0, 1);
-    sweep(results.path(), SECOND, 1, 2);
+    sweep(results.path(), FIRST, 0, 1, Some(COMPARED));
+    sweep(results.path(), SECOND, 1, 2, Some(COMPARED));
     let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare"], args].concat());
     let (code, out, err) = compare(&[FIRST, SECOND]);
     assert_eq!((code, err.as_str()), (0, ""));
@@ -127,30 +119,15 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(out.contains(&format!("\nA: sweep {FIRST}, ")) && out.contains(&format!("\nB: sweep {SECOND}, ")), "{out}");
     assert!(is_narrow(&out), "{out}");
     assert!(!out.contains("\ndiffer: "), "the same made twice: {out}");
-    assert!(out.contains("\ndelay20_full\nduring/baseline  ops_per_s          3, 3"), "{out}");
+    assert!(out.contains("\ndelay20_full\nduring/baseline  ops_per_s        3, 3"), "{out}");
     assert!(out.contains("do not differ in what was asked"), "{out}");
-    let (_, again, _) = compare(&[FIRST, SECOND]);
-    assert_eq!(out, again);
-
-    // A sweep by its manifest, by its plan, and as the latest.
-    let manifest = results.path().join("sweeps").join(format!("{FIRST}.json"));
-    let plan = results.path().join("slow.toml");
-    fs::write(&plan, "seed = 2\n").expect("a plan");
-    let (manifest, plan) = (manifest.to_str().expect("a path"), plan.to_str().expect("a path"));
-    let (code, by_file, err) = compare(&[manifest, plan]);
-    assert_eq!((code, err.as_str(), &by_file), (0, "", &out));
-    assert_eq!(compare(&[FIRST, "latest"]).1, out);
-    fs::write(plan, "seed = 3\n").expect("a plan");
-    let (code, _, err) = compare(&[FIRST, plan]);
-    assert!(code == 3 && err.contains("made from this plan as it stands"), "{err}");
 
     // Patterns: another fault differs; families are matched by their values.
-    let (code, out, _) = compare(&["delay5_mid", "delay100_mid", "--format", "csv"]);
+    let (code, out, err) = compare(&["delay5_mid", "delay100_mid", "--format", "csv"]);
     assert!(code == 0 && out.starts_with("a,b,label_a,label_b,sweeps_a,sweeps_b,kind,compared,metric,"), "{out}");
     let both = format!("\"{FIRST}, {SECOND}\"");
     let row = format!("delay5_mid,delay100_mid,{both},{both},all,during/before,ops_per_s,6,6,");
     assert!(out.contains(&row) && out.contains(",differ"), "{out}");
-    let (_, _, err) = compare(&["delay5_mid", "delay100_mid", "--format", "csv"]);
     assert!(err.contains("note: differ: ") && err.contains("each has one"), "{err}");
 
     // A run against its label, and another results folder.
@@ -160,7 +137,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(code == 0 && out.contains(", 1 run\n") && out.contains("1, 6"), "{out}{err}");
     assert!(err.contains("both sides have 2027") && err.contains("agrees with itself"), "{err}");
     let other = tempfile::tempdir().expect("a folder");
-    sweep(other.path(), FIRST, 0, 3);
+    sweep(other.path(), FIRST, 0, 3, Some(COMPARED));
     let (code, out, err) = compare(&[FIRST, other.path().to_str().expect("a path")]);
     assert!(code == 0 && out.contains("B: results folder "), "{out}{err}");
     assert!(!out.contains("\ndiffer: "), "{out}");
@@ -168,7 +145,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
     // Nothing in common, nothing there, nothing finished.
     let (code, out, err) = compare(&["delay*_mid", "delay*_full"]);
     assert!(
-        (code, out.as_str()) == (3, "") && err.contains("nothing in common") && err.contains("delay100_full"),
+        (code, out.as_str()) == (3, "") && err.contains("nothing in common") && err.contains("delay20_full"),
         "{err}"
     );
     let (code, _, err) = compare(&["delay*_mid", "speed*"]);
@@ -188,7 +165,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
 #[test]
 fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), FIRST, 0, 1);
+    sweep(results.path(), FIRST, 0, 1, Some(&["delay5_mid", "delay20_mid"]));
     for run in RunFolder::list(results.path()).expect("runs") {
         match run.label().as_str() {
             "delay20_mid" => plant_leaders(&run, &[(0, 1), (4 * S, -1), (5 * S, 2), (9 * S, 2)]),
@@ -210,8 +187,8 @@ fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
 #[test]
 fn a_name_that_is_two_things() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), FIRST, 0, 1);
-    sweep(&results.path().join("delay20_mid"), FIRST, 0, 2);
+    sweep(results.path(), FIRST, 0, 1, Some(&["delay20_mid"]));
+    sweep(&results.path().join("delay20_mid"), FIRST, 0, 2, Some(&["delay20_mid"]));
     let (code, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mid"]);
     assert_eq!(code, 0);
     assert!(out.contains("B: results folder "), "{out}");
@@ -224,8 +201,8 @@ fn a_name_that_is_two_things() {
 #[test]
 fn pictures_of_comparisons() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), FIRST, 0, 1);
-    sweep(results.path(), SECOND, 1, 2);
+    sweep(results.path(), FIRST, 0, 1, Some(&COMPARED[..4]));
+    sweep(results.path(), SECOND, 1, 2, Some(&COMPARED[..4]));
     let to = results.path().join("picture.svg");
     let path = to.to_str().expect("a path");
     let (code, _, err) = analyze_in(results.path(), &["compare", FIRST, SECOND, "--plot", path]);
@@ -253,4 +230,27 @@ fn pictures_of_comparisons() {
     let (code, _, err) = analyze_in(results.path(), &["compare", &runs[0], &runs[1], "--plot", path]);
     assert_eq!((code, err.as_str()), (0, ""));
     assert!(Picture::read(&to).has("the whole run"));
+}
+
+#[test]
+fn every_name_of_a_sweep_gives_the_same_comparison() {
+    let results = tempfile::tempdir().expect("a folder");
+    sweep(results.path(), FIRST, 0, 1, Some(&["delay20_mid"]));
+    sweep(results.path(), SECOND, 1, 2, Some(&["delay20_mid"]));
+    let compare = |args: &[&str]| analyze_in(results.path(), &[&["compare"], args].concat());
+    let (_, out, _) = compare(&[FIRST, SECOND]);
+    let (_, again, _) = compare(&[FIRST, SECOND]);
+    assert_eq!(out, again);
+
+    // A sweep by its manifest, by its plan, and as the latest.
+    let manifest = results.path().join("sweeps").join(format!("{FIRST}.json"));
+    let plan = results.path().join("slow.toml");
+    fs::write(&plan, "seed = 2\n").expect("a plan");
+    let (manifest, plan) = (manifest.to_str().expect("a path"), plan.to_str().expect("a path"));
+    let (code, by_file, err) = compare(&[manifest, plan]);
+    assert_eq!((code, err.as_str(), &by_file), (0, "", &out));
+    assert_eq!(compare(&[FIRST, "latest"]).1, out);
+    fs::write(plan, "seed = 3\n").expect("a plan");
+    let (code, _, err) = compare(&[FIRST, plan]);
+    assert!(code == 3 && err.contains("made from this plan as it stands"), "{err}");
 }

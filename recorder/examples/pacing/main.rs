@@ -10,8 +10,8 @@
 mod recorded;
 mod stub;
 
-use arrow::array::AsArray;
-use arrow::datatypes::Int64Type;
+use arrow_array::cast::AsArray;
+use arrow_array::types::Int64Type;
 use recorded::{MEMBERS, in_sandbox, puts, record};
 use recorder::cluster::Cluster;
 use recorder::etcd;

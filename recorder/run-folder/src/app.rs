@@ -83,6 +83,6 @@ macro_rules! stored_as_text {
 stored_as_text!(AppKind, AppOutcome);
 
 /// Arrow schema of `app.parquet`; the columns are the fields of [`AppRow`] in their order.
-pub fn schema() -> arrow::datatypes::SchemaRef {
+pub fn schema() -> arrow_schema::SchemaRef {
     AppRow::schema()
 }

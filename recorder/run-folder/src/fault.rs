@@ -1,7 +1,7 @@
 //! Rows of `faults.parquet`: one for each fault and target member, with what was requested, what was done, and the
 //! evidence.
 
-use arrow::datatypes::SchemaRef;
+use arrow_schema::SchemaRef;
 use serde::{Deserialize, Serialize};
 
 use crate::table_row::{TableRow, table_row};
@@ -138,6 +138,6 @@ pub fn schema() -> SchemaRef {
 }
 
 /// Converts faults to the columns of [`schema`].
-pub fn to_batch(faults: &[FaultEvent]) -> arrow::array::RecordBatch {
+pub fn to_batch(faults: &[FaultEvent]) -> arrow_array::RecordBatch {
     FaultEvent::batch(faults)
 }

@@ -31,7 +31,7 @@ table_row!(FinalKey {
 });
 
 /// Arrow schema of `final_state.parquet`; the columns are the fields of [`FinalKey`] in their order.
-pub fn schema() -> arrow::datatypes::SchemaRef {
+pub fn schema() -> arrow_schema::SchemaRef {
     FinalKey::schema()
 }
 

@@ -9,8 +9,8 @@ mod logs;
 mod quantiles;
 mod texts;
 
-use arrow::array::AsArray;
-use arrow::datatypes::Int64Type;
+use arrow_array::cast::AsArray;
+use arrow_array::types::Int64Type;
 
 use crate::operation::{Kind, Outcome};
 use crate::{Manifest, Result, RunFolder, reader};

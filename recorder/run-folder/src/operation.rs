@@ -3,8 +3,8 @@
 //! All times are nanoseconds after the run's time 0 on the monotonic clock; those of the warm-up are negative. service
 //! time = end - start; response time = end - intended.
 
-use arrow::array::RecordBatch;
-use arrow::datatypes::SchemaRef;
+use arrow_array::RecordBatch;
+use arrow_schema::SchemaRef;
 
 use crate::table_row::{TableRow, Text, table_row};
 

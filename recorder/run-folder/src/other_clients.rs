@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::ops::Add;
 
-use arrow::array::AsArray;
-use arrow::datatypes::{Int32Type, Int64Type};
+use arrow_array::cast::AsArray;
+use arrow_array::types::{Int32Type, Int64Type};
 
 use crate::operation::{ErrorKind, Kind, Outcome};
 use crate::{Manifest, Result, RunFolder, reader};

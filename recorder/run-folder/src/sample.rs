@@ -3,8 +3,8 @@
 //! The table is long, not wide, so that a new metric is a new value of `metric` and not a new column. The names are in
 //! [`metric`], [`etcd`] and [`sign`].
 
-use arrow::array::RecordBatch;
-use arrow::datatypes::SchemaRef;
+use arrow_array::RecordBatch;
+use arrow_schema::SchemaRef;
 use serde::{Deserialize, Serialize};
 
 use crate::table_row::{TableRow, table_row};

@@ -9,9 +9,9 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::mpsc::{self, Receiver};
 
-use arrow::array::{RecordBatch, RecordBatchReader};
-use arrow::datatypes::SchemaRef;
-use arrow::error::ArrowError;
+use arrow_array::{RecordBatch, RecordBatchReader};
+use arrow_schema::ArrowError;
+use arrow_schema::SchemaRef;
 use parquet::arrow::ProjectionMask;
 use parquet::arrow::arrow_reader::{ArrowReaderMetadata, ArrowReaderOptions, ParquetRecordBatchReaderBuilder};
 
@@ -164,7 +164,7 @@ impl Source {
         })?;
         match <[RecordBatch; 1]>::try_from(batches) {
             Ok([batch]) => Ok(batch),
-            Err(several) => arrow::compute::concat_batches(&self.schema, &several),
+            Err(several) => arrow_select::concat::concat_batches(&self.schema, &several),
         }
     }
 }

@@ -5,10 +5,12 @@
 
 use std::sync::Arc;
 
-use arrow::array::{
-    Array, ArrayRef, AsArray, BooleanArray, Float64Array, Int8Array, Int32Array, Int64Array, RecordBatch, StringArray,
+use arrow_array::cast::AsArray;
+use arrow_array::types::{Float64Type, Int8Type, Int32Type, Int64Type};
+use arrow_array::{
+    Array, ArrayRef, BooleanArray, Float64Array, Int8Array, Int32Array, Int64Array, RecordBatch, StringArray,
 };
-use arrow::datatypes::{DataType, Float64Type, Int8Type, Int32Type, Int64Type, SchemaRef};
+use arrow_schema::{DataType, SchemaRef};
 
 /// A struct that is one row of a table.
 pub(crate) trait TableRow: Sized {
@@ -47,9 +49,9 @@ macro_rules! table_row {
     };
     ($row:ident { $($column:ident: $cell:ty,)* }) => {
         impl $crate::table_row::TableRow for $row {
-            fn schema() -> arrow::datatypes::SchemaRef {
+            fn schema() -> arrow_schema::SchemaRef {
                 use $crate::table_row::Cell;
-                use arrow::datatypes::{Field, Schema, SchemaRef};
+                use arrow_schema::{Field, Schema, SchemaRef};
                 // Every table that is opened is compared with it.
                 static SCHEMA: std::sync::LazyLock<SchemaRef> = std::sync::LazyLock::new(|| {
                     Schema::new(vec![$(Field::new(stringify!($column), <$cell>::TYPE, <$cell>::NULLABLE),)*]).into()
@@ -57,13 +59,13 @@ macro_rules! table_row {
                 SCHEMA.clone()
             }
 
-            fn batch(rows: &[Self]) -> arrow::array::RecordBatch {
+            fn batch(rows: &[Self]) -> arrow_array::RecordBatch {
                 use $crate::table_row::Cell;
                 let columns = vec![$(<$cell>::column(rows, |row: &Self| &row.$column),)*];
-                arrow::array::RecordBatch::try_new(Self::schema(), columns).expect("columns come from the schema's list")
+                arrow_array::RecordBatch::try_new(Self::schema(), columns).expect("columns come from the schema's list")
             }
 
-            fn rows(batch: &arrow::array::RecordBatch) -> Result<Vec<Self>, &'static str> {
+            fn rows(batch: &arrow_array::RecordBatch) -> Result<Vec<Self>, &'static str> {
                 use $crate::table_row::Cell;
                 $(let mut $column = match batch.column_by_name(stringify!($column)) {
                     Some(column) => <$cell>::cells(column),

@@ -11,7 +11,7 @@ mod round_trip;
 mod streamed;
 mod torn_journals;
 
-use arrow::array::RecordBatch;
+use arrow_array::RecordBatch;
 use tempfile::TempDir;
 
 use crate::operation::{ErrorKind, Kind, Outcome};

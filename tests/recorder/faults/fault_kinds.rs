@@ -342,7 +342,7 @@ fn faults_on_two_members_at_once() {
     assert_all_confirmed(&run);
     let (end, outcome) = (run.longs("end_ns"), run.texts("outcome"));
     let endpoints = run.operations.column_by_name("endpoint").expect("the column is there");
-    let endpoints = arrow::array::AsArray::as_primitive::<arrow::datatypes::Int8Type>(endpoints);
+    let endpoints = arrow_array::cast::AsArray::as_primitive::<arrow_array::types::Int8Type>(endpoints);
     let answers = |member: i8, from_s: f64, to_s: f64| {
         (0..end.len())
             .filter(|row| outcome[*row].as_deref() == Some("ok") && endpoints.value(*row) == member)

@@ -106,10 +106,10 @@ fn mixed_kinds_record_what_reads_saw_and_transactions_decided() {
         assert!(rows.len() > 200, "{} of {kind}", rows.len());
         for row in rows.into_iter().filter(|row| outcomes[*row].as_deref() == Some("ok")) {
             assert!(!kind.starts_with("get") || seen[row].is_some(), "a get without what it saw");
-            assert_eq!(arrow::array::Array::is_null(decided, row), kind != "txn", "{kind}");
+            assert_eq!(arrow_array::Array::is_null(decided, row), kind != "txn", "{kind}");
         }
     }
-    let decided = arrow::array::AsArray::as_boolean(decided);
+    let decided = arrow_array::cast::AsArray::as_boolean(decided);
     assert!(decided.true_count() > 0 && decided.false_count() > 0, "with 50 keys some transactions must lose");
 }
 
@@ -167,7 +167,7 @@ fn an_open_window_under_even_pacing_lasts_to_the_end_of_the_schedule() {
 fn transactions_go_on_succeeding_beside_deletions() {
     let (_place, run) = record("run cas --mix txn=5,delete=1 --keys 20 --operations 3000 --concurrency 4 --warm-up 0");
     let decided = run.operations.column_by_name("txn_succeeded").unwrap();
-    let decided = arrow::array::AsArray::as_boolean(decided);
+    let decided = arrow_array::cast::AsArray::as_boolean(decided);
     assert!(decided.true_count() > decided.false_count() / 4, "{} of {}", decided.true_count(), decided.len());
 }
 
@@ -199,7 +199,7 @@ fn poisson_arrivals_and_zipfian_keys() {
     );
     let due = run.due_after_warm_up() as f64;
     assert!((due - 1200.0).abs() < 5.0 * 1200f64.sqrt(), "{due} operations at 300/s in 4 s");
-    let keys = arrow::array::AsArray::as_primitive::<arrow::datatypes::Int32Type>(&run.operations["key"]);
+    let keys = arrow_array::cast::AsArray::as_primitive::<arrow_array::types::Int32Type>(&run.operations["key"]);
     let first = keys.values().iter().filter(|key| **key == 0).count() as f64 / due;
     assert!((0.13..0.25).contains(&first), "key 0 has a share of {first}");
 }

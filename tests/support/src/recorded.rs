@@ -3,9 +3,10 @@
 use std::fs::{self, File};
 use std::path::Path;
 
-use arrow::array::{Array, AsArray, RecordBatch};
-use arrow::compute::concat_batches;
-use arrow::datatypes::{Float64Type, Int8Type, Int64Type};
+use arrow_array::cast::AsArray;
+use arrow_array::types::{Float64Type, Int8Type, Int64Type};
+use arrow_array::{Array, RecordBatch};
+use arrow_select::concat::concat_batches;
 use run_folder::folder::split_stamp;
 use run_folder::operation::Kind;
 use run_folder::sample::Sample;
@@ -15,8 +16,8 @@ use crate::{Workplace, workspace};
 
 /// Runs of every kind of operation, an election, a killed member, a slow follower: see `tests/fixtures/record`.
 pub const FIXTURE: &str = "tests/fixtures/recorded.tar.zst";
-/// Sweeps of puts under delay and loss, with repeats and baselines.
-pub const NOTEBOOKS: &str = "notebooks/data/recorded.tar.zst";
+/// Sweeps of puts under delay and loss, with repeats and baselines, as commit 06873d94 released them.
+pub const SWEEPS: &str = "tests/fixtures/sweeps/recorded.tar.zst";
 
 /// Two runs of the first version of the format.
 pub const FORMAT_1: &str = "tests/fixtures/format1.tar.zst";

@@ -41,7 +41,7 @@ fn a_newer_entry_of_a_fault_replaces_the_older_one() {
 fn without_column(path: &std::path::Path, column: &str) {
     let batches = parquet::arrow::arrow_reader::ParquetRecordBatchReaderBuilder::try_new(File::open(path).unwrap());
     let batches: Vec<_> = batches.unwrap().build().unwrap().map(|batch| batch.unwrap()).collect();
-    let keep = |batch: &arrow::array::RecordBatch| {
+    let keep = |batch: &arrow_array::RecordBatch| {
         let schema = batch.schema();
         let kept: Vec<_> = (0..schema.fields().len()).filter(|at| schema.field(*at).name() != column).collect();
         batch.project(&kept).unwrap()
@@ -91,7 +91,7 @@ fn a_batch_has_only_the_columns_asked_for() {
 /// The struct's own serialization lists its fields, independently of the table's list.
 #[test]
 fn columns_of_faults_and_samples_are_the_fields_of_their_structs() {
-    fn check(row: &impl serde::Serialize, schema: &arrow::datatypes::Schema) {
+    fn check(row: &impl serde::Serialize, schema: &arrow_schema::Schema) {
         let json = serde_json::to_string(row).unwrap();
         let position = |name: &str| json.find(&format!("\"{name}\":")).unwrap_or_else(|| panic!("no field {name}"));
         assert!(schema.fields().iter().map(|field| position(field.name())).is_sorted(), "{json}");

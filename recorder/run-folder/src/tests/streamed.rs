@@ -1,7 +1,7 @@
 //! Tables that are streamed have the rows of the table, in their order, whatever is asked for of them.
 
-use arrow::array::RecordBatchReader;
-use arrow::compute::concat_batches;
+use arrow_array::RecordBatchReader;
+use arrow_select::concat::concat_batches;
 
 use super::*;
 use crate::stream::{RecordedTable, Source};

@@ -1,8 +1,8 @@
 //! Runs with several netem faults: kinds that only netem has, shapes, and overlapping and successive faults. They are
 //! checked by clients' operations, samples, and the evidence in the fault rows.
 
-use arrow::array::AsArray;
-use arrow::datatypes::Float64Type;
+use arrow_array::cast::AsArray;
+use arrow_array::types::Float64Type;
 use run_folder::sample::metric;
 use run_folder::{FaultEvent, Status, reader};
 
@@ -153,8 +153,8 @@ fn sampled(recorded: &Recorded, metric: &str, member: i8, from_s: f64, to_s: f64
     for batch in batches {
         let batch = batch.expect("a batch can be read");
         let column = |name: &str| batch.column_by_name(name).expect("it was asked for");
-        let times = column("time_ns").as_primitive::<arrow::datatypes::Int64Type>();
-        let members = column("member").as_primitive::<arrow::datatypes::Int8Type>();
+        let times = column("time_ns").as_primitive::<arrow_array::types::Int64Type>();
+        let members = column("member").as_primitive::<arrow_array::types::Int8Type>();
         let (metrics, all) = (column("metric").as_string::<i32>(), column("value").as_primitive::<Float64Type>());
         for row in 0..batch.num_rows() {
             let is_then = (from_s..to_s).contains(&(times.value(row) as f64 / 1e9));
