@@ -10,6 +10,7 @@ pub mod cdf;
 pub(crate) mod compare;
 pub(crate) mod delta;
 pub(crate) mod diagnosis;
+pub(crate) mod fixed_rate;
 pub(crate) mod grouped;
 pub(crate) mod latency;
 pub(crate) mod members;

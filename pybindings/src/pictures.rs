@@ -38,12 +38,12 @@ type Drawn = (String, Option<String>, Vec<(&'static str, Answer)>);
 pub(crate) fn draw(
     py: Python<'_>,
     runs: &Selection,
-    kind: &str,
+    kind: Option<&str>,
     scale: Option<&str>,
     by: Vec<String>,
     condition: Option<&str>,
 ) -> PyResult<(Vec<Picture>, Vec<String>, Vec<String>)> {
-    let kind = choice(py, "kind", kind)?;
+    let kind = kind.map(|kind| choice(py, "kind", kind)).transpose()?;
     let scale = scale.map(|scale| choice(py, "scale", scale)).transpose()?;
     let grouping = grouping(py, &by, condition)?;
     let asked = runs.asked.clone();

@@ -6,6 +6,7 @@
 mod app;
 mod groups;
 mod kinds;
+mod over_time;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -33,9 +34,9 @@ pub(super) use kinds::{plotted, sampled};
 pub(crate) struct Plot {
     #[command(flatten)]
     runs: Selection,
-    /// What to draw
-    #[arg(long, value_enum, default_value = "throughput")]
-    kind: PlotKind,
+    /// What to draw [default: throughput; for runs at a fixed rate, together with their median and p99]
+    #[arg(long, value_enum)]
+    kind: Option<PlotKind>,
     /// Scale of the shares of --kind cdf [default: nines]
     #[arg(long, value_enum)]
     scale: Option<Scale>,
@@ -147,7 +148,7 @@ impl Plot {
                 "--output {}: --kind {} draws one picture a run, and {} runs match; leave --output out, or choose one run, \
                  as with --dir RUN",
                 path.display(),
-                self.kind,
+                self.kind.unwrap_or_default(),
                 drawn.len()
             )));
         }
@@ -158,7 +159,7 @@ impl Plot {
                 None => {
                     let subject = drawn.run.unwrap_or_else(|| file_name(&self.runs));
                     path_beside(&self.runs.dir, "plots", subject, |name| {
-                        format!("{}_{name}{}.svg", self.kind, suffix(&self.grouping))
+                        format!("{}_{name}{}.svg", self.kind.unwrap_or_default(), suffix(&self.grouping))
                     })?
                 }
             };

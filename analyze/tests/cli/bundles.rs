@@ -36,7 +36,7 @@ impl Place {
         fs::create_dir_all(place.results().join("sweeps")).expect("a folder");
         sweep.ended_unix_ns = Some(sweep.started_unix_ns + 1);
         sweep.write(&place.results()).expect("a sweep");
-        plant_sweep(&place.results(), &shape, 0);
+        plant_sweep(&place.results(), &shape, 0, None);
         place
     }
 
@@ -504,7 +504,7 @@ fn an_interrupted_command_leaves_no_temporary_folder() {
     use std::process::Stdio;
 
     let place = Place::with_sweep();
-    place.bundle(&[], "all.tar.zst");
+    place.bundle(&["--no-report"], "all.tar.zst");
     for (name, number) in [("INT", 2), ("TERM", 15), ("HUP", 1)] {
         // Signals that are ignored where the tests run, as by `nohup`, are ignored by what is started there too.
         let mut command = Command::new("env");

@@ -7,7 +7,7 @@ use analyze::cli::Cli;
 use analyze::columns::{TABLES, markdown};
 use clap::CommandFactory;
 
-use crate::planted::{analyze, analyze_in, sweep};
+use crate::planted::{analyze, analyze_in, delays, plant_sweep};
 use crate::sweeps::SWEEP;
 
 /// Names of what is documented beside commands: tables behind plots, and files.
@@ -19,7 +19,7 @@ const NO_TABLES: [&str; 4] = ["diagnose", "plot", "diagram", "query"];
 #[test]
 fn tables_have_the_columns_that_are_documented_and_no_others() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), SWEEP, 2, 0);
+    plant_sweep(results.path(), &delays(SWEEP, 2), 0, Some(&["baseline", "delay5_mid", "delay20_mid", "delay20_full"]));
     let runs = run_folder::RunFolder::list(results.path()).expect("runs");
     let (a, b) = (runs[0].name(), runs[1].name());
     // Every variant of every command that writes a table; a new one belongs here and into the documentation.

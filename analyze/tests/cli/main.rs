@@ -3,6 +3,7 @@
 mod app;
 mod bundles;
 mod columns;
+mod default_plot;
 mod diagrams;
 mod gate;
 mod grouping;

@@ -1,10 +1,9 @@
 //! Writes run folders in which every row is known.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Command, Output};
-use std::sync::{Mutex, PoisonError};
 
 use chrono::{DateTime, TimeDelta};
 use run_folder::operation::{ErrorKind, Kind, Outcome};
@@ -81,34 +80,40 @@ pub(crate) fn plant(
     folder
 }
 
-/// Writes a sweep of delays with runs of 9 seconds, as if it had begun `days` later.
-pub(crate) fn sweep(results: &Path, id: &str, repeats: u32, days: i64) {
-    let (id, only) = (id.to_owned(), "delay".to_owned());
-    plant_sweep(results, &SweepShape { id, only, has_full: true, repeats, seconds: 9, rate_per_s: 200, seed: 1 }, days);
+/// Returns a sweep of delays with runs of 9 seconds.
+pub(crate) fn delays(id: &str, repeats: u32) -> SweepShape {
+    SweepShape {
+        id: id.to_owned(),
+        only: "delay".to_owned(),
+        has_full: true,
+        repeats,
+        seconds: 9,
+        rate_per_s: 200,
+        seed: 1,
+    }
 }
 
-/// Writes a sweep, as if it had begun `days` later.
-pub(crate) fn plant_sweep(results: &Path, shape: &SweepShape, days: i64) {
-    type Files = Vec<(PathBuf, Vec<u8>)>;
-    /// Sweeps that were generated before, because copying them is much faster.
-    static GENERATED: Mutex<BTreeMap<String, Files>> = Mutex::new(BTreeMap::new());
-    let generate = || {
-        let generated = tempfile::tempdir().expect("a folder");
-        let mut now = DateTime::from_timestamp(1_800_000_000, 0).expect("a time") + TimeDelta::days(days);
-        for run in synthetic::planned(shape) {
-            synthetic::write_run(generated.path(), &run, now).expect("a run");
-            now += TimeDelta::minutes(1);
+/// Writes [`delays`], as if it had begun `days` later.
+pub(crate) fn sweep(results: &Path, id: &str, repeats: u32, days: i64) {
+    plant_sweep(results, &delays(id, repeats), days, None);
+}
+
+/// As [`sweep`], with one run of each kind: a baseline, a control, two values of a fault, and one that lasts throughout.
+pub(crate) fn small_sweep(results: &Path, id: &str, repeats: u32, days: i64) {
+    let labels = ["baseline", "null_mid", "delay5_mid", "delay20_mid", "delay20_full"];
+    plant_sweep(results, &delays(id, repeats), days, Some(&labels));
+}
+
+/// Writes a sweep, as if it had begun `days` later. With `labels`, it writes only the first run of each of them in
+/// every repeat, which saves most of a test's time.
+pub(crate) fn plant_sweep(results: &Path, shape: &SweepShape, days: i64, labels: Option<&[&str]>) {
+    let start = DateTime::from_timestamp(1_800_000_000, 0).expect("a time") + TimeDelta::days(days);
+    let mut seen = BTreeSet::new();
+    for (minute, run) in (0..).zip(synthetic::planned(shape)) {
+        let is_first = seen.insert((run.label.clone(), run.place.as_ref().map(|place| place.repeat)));
+        if labels.is_none_or(|labels| is_first && labels.contains(&run.label.as_str())) {
+            synthetic::write_run(results, &run, start + TimeDelta::minutes(minute)).expect("a run");
         }
-        let runs = RunFolder::list(generated.path()).expect("runs");
-        let files = runs.iter().flat_map(|run| fs::read_dir(run.dir()).expect("a folder").flatten());
-        let relative = |path: &Path| path.strip_prefix(generated.path()).expect("a file in it").to_owned();
-        files.map(|file| (relative(&file.path()), fs::read(file.path()).expect("a file"))).collect()
-    };
-    let mut generated = GENERATED.lock().unwrap_or_else(PoisonError::into_inner);
-    for (path, content) in generated.entry(format!("{days} {shape:?}")).or_insert_with(generate) {
-        let path = results.join(path);
-        fs::create_dir_all(path.parent().expect("a run folder")).expect("a folder");
-        fs::write(path, content).expect("a file");
     }
 }
 

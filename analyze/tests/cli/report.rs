@@ -7,7 +7,9 @@ use std::path::Path;
 use roxmltree::{Document, Node, ParsingOptions};
 use run_folder::{FaultEvent, Manifest, RunFolder, Status, reader};
 
-use crate::planted::{S, analyze, analyze_in, plant, plant_faults, plant_leaders, put, slow_middle, sweep};
+use crate::planted::{
+    S, analyze, analyze_in, plant, plant_faults, plant_leaders, put, slow_middle, small_sweep, sweep,
+};
 
 /// Runs `analyze report` and gives its exit code, the page, and what was said beside it.
 fn report(results: &Path, args: &[&str]) -> (i32, String, String) {
@@ -32,7 +34,7 @@ fn text(node: Node<'_, '_>) -> String {
 #[test]
 fn the_page_needs_nothing_else_and_everything_in_it_can_be_reached() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), "20270115_080000_slow", 2, 0);
+    small_sweep(results.path(), "20270115_080000_slow", 2, 0);
     let (code, page, err) = report(results.path(), &[]);
     assert_eq!((code, err.as_str()), (0, ""));
     let tree = parsed(&page);
@@ -74,7 +76,7 @@ fn the_page_needs_nothing_else_and_everything_in_it_can_be_reached() {
 #[test]
 fn every_section_is_there_in_reading_order() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), "20270115_080000_slow", 2, 0);
+    small_sweep(results.path(), "20270115_080000_slow", 2, 0);
     let (_, page, _) = report(results.path(), &["--sweep", "latest"]);
     let tree = parsed(&page);
     let anchors: Vec<&str> = named(&tree, "h2").filter_map(|node| node.attribute("id")).collect();
@@ -206,8 +208,8 @@ fn recorded_text_is_text() {
 #[test]
 fn sweeps_have_parts_of_their_own() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), "20270115_080000_slow", 2, 0);
-    sweep(results.path(), "20270117_080000_slow", 2, 2);
+    small_sweep(results.path(), "20270115_080000_slow", 2, 0);
+    small_sweep(results.path(), "20270117_080000_slow", 2, 2);
     let (code, page, err) = report(results.path(), &["--pattern", "delay20*"]);
     assert_eq!((code, err.as_str()), (0, ""), "baselines are found though no pattern names them");
     let tree = parsed(&page);

@@ -10,7 +10,7 @@ use run_folder::synthetic::{self, SweepShape};
 use run_folder::{FaultEvent, Manifest, Part, RunFolder};
 
 use crate::Picture;
-use crate::planted::{MS, analyze, analyze_in, plant, plant_faults, put, sweep};
+use crate::planted::{MS, analyze, analyze_in, delays, plant, plant_faults, plant_sweep, put, small_sweep, sweep};
 
 pub(crate) const SWEEP: &str = "20270115_080000_slow";
 
@@ -28,8 +28,9 @@ fn run_of(results: &Path, label: &str) -> RunFolder {
 #[test]
 fn tables_for_people_fit_120_characters() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), SWEEP, 2, 0);
-    sweep(results.path(), "20270117_080000_slow", 1, 2);
+    let labels = ["baseline", "unusedlink_mid", "delay100_full", "delay100_mid", "delay50_mid", "delay5_mid"];
+    plant_sweep(results.path(), &delays(SWEEP, 2), 0, Some(&labels));
+    plant_sweep(results.path(), &delays("20270117_080000_slow", 1), 2, Some(&labels[..4]));
     for folder in RunFolder::list(results.path()).expect("runs") {
         let because = "1 of 100 operations began 267 ms late or more for no other reason (limit 20 ms)";
         edit(&folder, |manifest| {
@@ -97,8 +98,8 @@ fn effects_of_a_sweep_with_baselines_that_the_pattern_leaves_out() {
 #[test]
 fn a_sweep_is_chosen_by_its_id_or_as_the_latest() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), SWEEP, 1, 0);
-    sweep(results.path(), "20270116_080000_slow", 1, 1);
+    small_sweep(results.path(), SWEEP, 1, 0);
+    small_sweep(results.path(), "20270116_080000_slow", 1, 1);
     let count = |args: &[&str]| {
         let (code, out, err) = analyze_in(results.path(), args);
         assert_eq!(code, 0, "{err}");
@@ -209,7 +210,7 @@ fn runs_in_which_the_leader_changed_are_told_apart() {
 #[test]
 fn runs_that_measure_the_capacity_are_left_out_unless_named() {
     let results = tempfile::tempdir().expect("a folder");
-    sweep(results.path(), SWEEP, 1, 0);
+    small_sweep(results.path(), SWEEP, 1, 0);
     let capacity = run_of(results.path(), "delay5_mid");
     edit(&capacity, |manifest| manifest.sweep.as_mut().expect("a sweep").role = Role::Capacity);
     let (code, out, err) = analyze_in(results.path(), &["delta", "--format", "csv"]);

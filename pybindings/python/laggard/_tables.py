@@ -305,12 +305,13 @@ class Tables:
         a, b = (self._name(), self._selected()), (other._name(), other._selected())
         return _table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
-    def plot(self, kind: str = "throughput", *, scale: str | None = None, by: _Keys = None, where: str | None = None) -> Plot:
+    def plot(self, kind: str | None = None, *, scale: str | None = None, by: _Keys = None, where: str | None = None) -> Plot:
         """Draws a picture.
 
         Args:
             kind: ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``, ``severity``, ``placement``,
                 ``timeouts``, ``app-severity``, or ``members`` or ``app``, which are of one run.
+                By default throughput, and for runs at a fixed rate also their median and p99.
             scale: Of a ``cdf``: ``"nines"`` or ``"linear"``.
             by, where: As in :meth:`summary`, with a line for each group; for ``throughput``, ``latency``, ``cdf`` and ``delta``.
 
@@ -325,4 +326,4 @@ class Tables:
         pictures, notes, unreadable = _core.draw(self._selected(), kind, scale, _keys(by), where)
         for message in unreadable:
             warnings.warn(message, LaggardWarning, stacklevel=2)
-        return Plot(kind, pictures[0], notes)
+        return Plot(kind or "throughput", pictures[0], notes)

@@ -5,7 +5,7 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::{Data, Drawn, app, groups, notes, subject};
+use super::{Data, Drawn, app, groups, notes, over_time, subject};
 use crate::commands::grouped;
 use crate::commands::open_runs::{all, as_if_faulted, map, map_compared, measured, select};
 use crate::commands::placement::{NOTHING as NO_PLACEMENT, placements};
@@ -34,9 +34,10 @@ use crate::tables::{cdf, runs};
 use crate::{Error, Message, Messages, OptionName, Result, text};
 
 /// The kinds of plots.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum PlotKind {
     /// Acknowledged operations per second, and the share of the others
+    #[default]
     Throughput,
     /// Response and service time over time, one panel per run or, with many repeats, per label
     Latency,
@@ -69,17 +70,20 @@ impl fmt::Display for PlotKind {
 }
 
 /// Draws a plot of the selected runs: one picture, or one per run. Skipped and unreadable runs are added to the messages.
+/// Without a kind it draws throughput, and for runs at a fixed rate also latency.
 ///
 /// # Errors
 /// [`Error::Nothing`] when no run is valid, [`Error::Usage`] when the plot cannot show these runs, and errors of making
 /// the tables.
 pub fn draw(
     selection: &Selection,
-    kind: PlotKind,
+    kind: Option<PlotKind>,
     scale: Option<Scale>,
     grouping: &Grouping,
     messages: &mut Messages,
 ) -> Result<Vec<Drawn>> {
+    let is_default = kind.is_none();
+    let kind = kind.unwrap_or_default();
     if scale.is_some() && kind != PlotKind::Cdf {
         return Err(Error::usage(
             OptionName::Scale
@@ -101,10 +105,15 @@ pub fn draw(
                 return Err(Error::usage(problem + "; leave them out, or draw throughput, latency, cdf or delta"));
             }
         };
+        if is_default {
+            let note =
+                Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; see ");
+            messages.note(note + OptionName::Kind + " latency");
+        }
         return Ok(vec![groups::draw(selection, chart, grouping, messages)?]);
     }
     let draw = match kind {
-        PlotKind::Throughput => draw_throughput,
+        PlotKind::Throughput => return Ok(vec![over_time::draw(selection, is_default, messages)?]),
         PlotKind::Latency => draw_latency,
         PlotKind::Cdf => return Ok(vec![draw_cdf(selection, scale.unwrap_or_default(), messages)?]),
         PlotKind::Delta => return Ok(vec![draw_delta(selection, grouping, messages)?]),
@@ -121,7 +130,7 @@ pub fn draw(
 }
 
 /// Returns the selected runs, ordered by label, with repeats ordered by time, and notes about them.
-fn in_reading_order(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Run>, Vec<Message>)> {
+pub(super) fn in_reading_order(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Run>, Vec<Message>)> {
     let mut runs = selected(selection, messages)?;
     let notes = notes(&runs);
     runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
@@ -130,23 +139,6 @@ fn in_reading_order(selection: &Selection, messages: &mut Messages) -> Result<(V
 
 fn selected(selection: &Selection, messages: &mut Messages) -> Result<Vec<Run>> {
     select(selection, CapacityRuns::LeaveOut, messages)
-}
-
-fn draw_throughput(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let (opened, notes) = in_reading_order(selection, messages)?;
-    let runs = map(&opened, messages, |run| {
-        let operations = run.operations(&throughput::COLUMNS_NEEDED)?;
-        let facts = run.facts(&operations)?;
-        plotted(run, &operations, &facts, throughput::rows(&operations, &facts)?)
-    })?;
-    let across = plots::combine_repeats(&runs, throughput::across);
-    let svg = plots::throughput::draw_svg(&runs, &across, &subject(selection))?;
-    let seconds: Vec<ThroughputRow> = runs.into_iter().flat_map(|run| run.table).collect();
-    let tables = vec![
-        Data::new("seconds", ThroughputRow::frame(&seconds)?),
-        Data::new("labels", throughput::RepeatsRow::frame(&across.concat())?),
-    ];
-    Ok(Drawn { svg, run: None, tables, notes })
 }
 
 fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
@@ -294,7 +286,7 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     if rows.is_empty() {
         return Err(Error::nothing(
             OptionName::Kind
-                + " timeouts: no run has a fault that disturbs the cluster, as a pause of the leader; \
+                + " timeouts: no sampled run has a fault that disturbs the cluster, as a pause of the leader; \
                    `recorder tune` makes such runs",
         ));
     }

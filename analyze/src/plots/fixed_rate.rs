@@ -1,0 +1,182 @@
+//! Draws the default plot of runs at a fixed rate: for each label, latency above throughput and failed requests.
+//!
+//! At a fixed rate, throughput alone stays flat until the cluster falls behind, however slow its responses get.
+
+use super::axis::{Axis, extent, linear_ticks, log_ms, log_ticks};
+use super::canvas::{Anchor, BLUE, Canvas, GREEN, INK, LineStyle, Stroke, VERMILLION};
+use super::panels::{Heading, Labelled, NOTE, Panel, TICK, join_notes};
+use super::sections::{Sections, Shape, left_of};
+use super::{PlottedRun, by_label, counted, grouped};
+use crate::Result;
+use crate::load::Factors;
+use crate::numbers::number;
+use crate::tables::latency::{self, LatencyRow, Quantiles};
+use crate::tables::throughput::ThroughputRow;
+
+const MEDIAN: LineStyle = (BLUE, Stroke::Solid);
+const P99: LineStyle = (VERMILLION, Stroke::Solid);
+const THROUGHPUT: LineStyle = (GREEN, Stroke::Solid);
+/// The median is thicker than the other lines, for print in grey.
+const THICK: f64 = 2.4;
+const THIN: f64 = 1.3;
+const FAILED_ALPHA: f64 = 0.55;
+/// Share of a label's area that latency takes.
+const LATENCY_SHARE: f64 = 0.62;
+const PANEL_GAP: f64 = 18.0;
+const X_TITLE: &str = "time after the start of the measurement (s)";
+const Y_TITLE: &str = "upper panels: response time (ms, logarithmic); lower panels: requests per second";
+
+/// The plotted tables of a run.
+#[derive(Debug)]
+pub(crate) struct Series {
+    pub(crate) latency: Vec<LatencyRow>,
+    pub(crate) throughput: Vec<ThroughputRow>,
+}
+
+type Run = PlottedRun<Series>;
+
+/// Returns the length of the latency bins. At 200 requests a second, a p99 needs half a second.
+pub(crate) fn bin_ns(longest_run_ns: i64) -> i64 {
+    latency::bin_ns(longest_run_ns, 125).max(500_000_000)
+}
+
+/// Draws the runs as SVG, all with the same scales. `subject` says which runs these are.
+pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
+    let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
+    let description = format!("Response time and throughput over time of {subject}. {}", descriptions.join(" "));
+    let heading = Heading::of_runs("Latency and throughput", runs, subject, description);
+    let groups = by_label(runs);
+    let factors: Vec<&Factors> = groups.iter().map(|(_, group)| &group[0].factors).collect();
+
+    let time_range = (0.0, runs.iter().map(|run| run.end_s).fold(1.0, f64::max));
+    let time_ticks = linear_ticks(time_range, 4);
+    let latency_range = latency_range(runs);
+    let mut latency_ticks = log_ticks(latency_range);
+    latency_ticks.retain(|tick| tick.is_decade());
+    let rate_range = rate_range(runs);
+    let rate_ticks = linear_ticks(rate_range, 3);
+    let left = left_of(&latency_ticks).max(left_of(&rate_ticks));
+    let layout = Sections::new(&factors, (left, heading.bottom() + 74.0), Shape::Square, (time_range, latency_range));
+
+    let notes = join_notes([
+        Some(
+            "Shaded: fault. Latency (of acknowledged requests) and failures are drawn at the time the requests were due.",
+        ),
+        (groups.len() < runs.len()).then_some("Each run has its own lines."),
+        runs.iter().any(PlottedRun::has_changes).then_some("▼ leader changed."),
+    ]);
+    layout.draw(&heading, (X_TITLE, Y_TITLE), &notes, draw_key, |canvas, index, area, labelled| {
+        let (_, group) = &groups[index];
+        let divide = area.top() + LATENCY_SHARE * (area.bottom() - area.top());
+        let upper = Panel { y: Axis { values: latency_range, pixels: (divide, area.top()) }, ..*area };
+        let lower = Panel { y: Axis { values: rate_range, pixels: (area.bottom(), divide + PANEL_GAP) }, ..*area };
+        for window_s in group.iter().filter_map(|run| run.window_s) {
+            upper.shade(canvas, window_s, 1.0)?;
+            lower.shade(canvas, window_s, 1.0)?;
+        }
+        upper.axes(canvas, &[], &latency_ticks, Labelled { x: false, ..labelled })?;
+        lower.axes(canvas, &time_ticks, &rate_ticks, labelled)?;
+        draw_latency(canvas, &upper, group)?;
+        draw_rates(canvas, &lower, group)?;
+        if labelled.y {
+            canvas.text((upper.left() + 3.0, upper.top() + 8.0), Anchor::Left, NOTE, "ms")?;
+            canvas.text((lower.left() + 3.0, lower.top() + 8.0), Anchor::Left, NOTE, "requests/s")?;
+        }
+        Ok(captions(group))
+    })
+}
+
+/// Returns whole decades around all drawn times, as log10 of milliseconds.
+fn latency_range(runs: &[Run]) -> (f64, f64) {
+    let bins = runs.iter().flat_map(|run| &run.table.latency).map(LatencyRow::response);
+    let (low, high) = extent(bins.flat_map(|bin| [bin.p50_ms, bin.p99_ms]).flatten().map(log_ms)).unwrap_or((0.5, 0.5));
+    ((low - 0.05).floor(), (high + 0.05).ceil())
+}
+
+fn rate_range(runs: &[Run]) -> (f64, f64) {
+    let acknowledged = runs.iter().flat_map(whole_seconds).map(|second| second.ops_per_s);
+    let failed = runs.iter().flat_map(|run| &run.table.latency).map(failed_per_s);
+    (0.0, 1.25 * acknowledged.chain(failed).fold(1.0, f64::max))
+}
+
+/// Omits a last second that the workload did not fill, which would look like a drop.
+fn whole_seconds(run: &Run) -> impl Iterator<Item = &ThroughputRow> {
+    run.table.throughput.iter().filter(|second| second.length_s >= 1.0)
+}
+
+fn failed_per_s(bin: &LatencyRow) -> f64 {
+    bin.not_ok as f64 / bin.length_s
+}
+
+fn span_s(bin: &LatencyRow) -> (f64, f64) {
+    (bin.from_s, bin.from_s + bin.length_s)
+}
+
+/// Repeats are drawn over each other, so their lines are translucent.
+fn alpha(group: &[&Run]) -> f64 {
+    if group.len() > 1 { 0.7 } else { 1.0 }
+}
+
+fn draw_latency(canvas: &Canvas<'_>, panel: &Panel, group: &[&Run]) -> Result<()> {
+    for run in group {
+        // A bin without a response breaks the lines.
+        for bins in run.table.latency.split(|bin| bin.ok == 0) {
+            panel.line(canvas, &latency_steps(bins, |times| times.p50_ms), MEDIAN, alpha(group), THICK)?;
+            panel.line(canvas, &latency_steps(bins, |times| times.p99_ms), P99, alpha(group), THIN)?;
+        }
+        for change in &run.leader_changes {
+            panel.marker(canvas, change.at_s, INK)?;
+        }
+    }
+    let hints = group.iter().flat_map(|run| &run.table.latency).filter_map(|bin| {
+        let times = bin.response();
+        Some((span_s(bin), format!("median {} ms, p99 {} ms", number(times.p50_ms?), number(times.p99_ms?))))
+    });
+    panel.hints(canvas, hints);
+    Ok(())
+}
+
+fn latency_steps(bins: &[LatencyRow], quantile: fn(&Quantiles) -> Option<f64>) -> Vec<(f64, f64)> {
+    let values = bins.iter().filter_map(|bin| Some((span_s(bin), log_ms(quantile(bin.response())?))));
+    values.flat_map(|((from_s, to_s), value)| [(from_s, value), (to_s, value)]).collect()
+}
+
+fn draw_rates(canvas: &Canvas<'_>, panel: &Panel, group: &[&Run]) -> Result<()> {
+    /// Even a single failed request must be visible.
+    const BAR_HEIGHT_MIN: f64 = 3.0;
+    for bin in group.iter().flat_map(|run| &run.table.latency).filter(|bin| bin.not_ok > 0) {
+        let (from_s, to_s) = span_s(bin);
+        let top = panel.y.at(failed_per_s(bin)).min(panel.bottom() - BAR_HEIGHT_MIN);
+        canvas.rectangle((panel.x.at(from_s), top), (panel.x.at(to_s), panel.bottom()), INK, FAILED_ALPHA)?;
+    }
+    let mut hints = Vec::new();
+    for run in group {
+        let mut steps = Vec::new();
+        for row in whole_seconds(run) {
+            let from_s = row.second as f64;
+            steps.extend([(from_s, row.ops_per_s), (from_s + 1.0, row.ops_per_s)]);
+            hints.push(((from_s, from_s + 1.0), format!("{} acknowledged", grouped(row.ok))));
+        }
+        panel.line(canvas, &steps, THROUGHPUT, alpha(group), THIN)?;
+    }
+    panel.hints(canvas, hints);
+    Ok(())
+}
+
+/// Returns how many requests failed, in wordings from long to short.
+fn captions(group: &[&Run]) -> Vec<String> {
+    let due: u64 = group.iter().map(|run| run.due()).sum();
+    let failed = grouped(due - group.iter().map(|run| run.acknowledged()).sum::<u64>());
+    let share = format!("{failed} of {} failed", grouped(due));
+    let with_runs = (group.len() > 1).then(|| format!("{}, {share}", counted(group.len(), "run")));
+    with_runs.into_iter().chain([share, format!("{failed} failed")]).collect()
+}
+
+fn draw_key(canvas: &Canvas<'_>, (mut x, y): (f64, f64)) -> Result<()> {
+    for (name, style, width) in [("p99", P99, THIN), ("median", MEDIAN, THICK), ("acknowledged", THROUGHPUT, THIN)] {
+        canvas.stroke(&[(x, y), (x + 22.0, y)], style, 1.0, width)?;
+        x = canvas.text_until((x + 28.0, y), TICK, name)? + 16.0;
+    }
+    canvas.rectangle((x, y - 6.0), (x + 22.0, y + 6.0), INK, FAILED_ALPHA)?;
+    canvas.text((x + 28.0, y), Anchor::Left, TICK, "failed or timed out")
+}
