@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
+use run_folder::sample::metric;
 use run_folder::spec::Pacing;
-use run_folder::{Manifest, Result, RunFolder, reader};
+use run_folder::{Manifest, Result, RunFolder, leaders, reader};
 
 use crate::app::AppSummary;
 use crate::bootstrap::{Bootstrap, PhaseIntervals};
@@ -65,6 +66,20 @@ impl RunSummary {
         let intervals = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, found)| *found);
         PhaseLevels::new(&self.phases, phase, self.phase(phase)?, intervals.unwrap_or_default())
     }
+}
+
+/// Whether the samples show a change of leader during the workload.
+///
+/// # Errors
+/// When the folder cannot be read.
+pub fn has_leader_change(folder: &RunFolder, manifest: &Manifest) -> Result<bool> {
+    let mut reported = Vec::new();
+    reader::each_sample(folder, |sample| {
+        let member = sample.member.filter(|_| sample.metric == metric::LEADER);
+        reported.extend(member.map(|member| (sample.time_ns, member, sample.value as i64)));
+    })?;
+    let changes = leaders::changes(reported, manifest.cluster.deciding_members());
+    Ok(changes.iter().any(|change| change.time_ns < manifest.clock.workload_end_ns))
 }
 
 /// Returns what a run's application and clients experienced, and the kind of its operations. The findings lack what

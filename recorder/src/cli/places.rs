@@ -102,6 +102,11 @@ impl Default for Places {
 }
 
 impl Places {
+    /// Whether no option chose the cluster.
+    pub fn is_automatic(&self) -> bool {
+        self.cluster == ClusterKind::Auto && self.endpoints.is_none() && self.hosts.is_empty()
+    }
+
     /// Returns `--data-dir` if it is a folder of this machine.
     pub fn own_data_dir(&self) -> Option<&PathBuf> {
         self.data_dir.as_ref().filter(|_| self.hosts.is_empty())

@@ -10,6 +10,7 @@ use super::Places;
 
 pub(super) const SWEEP_HELP: &str = "\
 Examples:
+  recorder sweep
   recorder sweep --preset quick
   recorder sweep --preset slow-follower --duration 30 --dry-run
   recorder sweep --preset slow-leader --print-plan > mine.toml
@@ -30,8 +31,8 @@ Exit codes:
 /// `recorder sweep`.
 #[derive(Debug, Clone, Args)]
 pub struct SweepCommand {
-    /// The plan, a TOML file; or take one that comes with the recorder by --preset
-    #[arg(value_name = "PLAN.toml", required_unless_present = "preset", conflicts_with = "preset")]
+    /// The plan, a TOML file [default: the preset slow-follower-short]
+    #[arg(value_name = "PLAN.toml", conflicts_with = "preset")]
     pub plan: Option<PathBuf>,
     /// A plan that comes with the recorder
     #[arg(long, value_enum)]
@@ -96,6 +97,8 @@ pub enum Scheduler {
 pub enum Preset {
     /// One follower loses or delays packets, its clients stay with it: 24 runs, controls and baselines
     SlowFollower,
+    /// The same with runs of 15 s instead of 2 minutes: about ten minutes in all
+    SlowFollowerShort,
     /// The leader delays packets, clients ask all members: 12 runs, controls and baselines
     SlowLeader,
     /// As the older scripts had it: ten clients inside the slow follower's network, each waiting for its answers; 40 runs, controls and baselines
@@ -110,6 +113,6 @@ pub enum Preset {
     Maintenance,
     /// The etcd experiment of "One-Size-Fits-None" (NSDI 2025), by where the clients are: 78 runs, controls and baselines
     Paper,
-    /// A baseline, a slow follower and two controls in about a minute
+    /// A follower with a delay and two levels of loss, a baseline and two controls: under two minutes
     Quick,
 }

@@ -4,16 +4,17 @@
 //! could contradict them after `kill -9`. So a sweep that was killed at any moment can be resumed.
 
 pub(crate) mod adaptive;
+mod default_plan;
 mod estimate;
 mod job_file;
 mod parts;
 mod plan_table;
 mod resume;
 mod running;
+mod summary;
 mod until;
 
 use std::collections::BTreeSet;
-use std::path::Path;
 
 use run_folder::sweep::{Asked, SweepLock, SweepRun};
 use run_folder::{Label, RunFolder, SweepManifest};
@@ -99,7 +100,11 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     let shared = common.as_ref().and_then(|common| SweepManifest::read(results, &common.id(&name)).ok());
     let mut plan = resume::plan(&file, &Asked { seed, repeat, ..asked.clone() }, earlier.as_ref().or(shared.as_ref()))?;
     let choose = if typed.dry_run { Choice::make_without_asking } else { Choice::make };
-    let places = conditions::places(&typed.places, plan.runs.iter().map(|run| &run.spec.cluster))?;
+    let mut places = conditions::places(&typed.places, plan.runs.iter().map(|run| &run.spec.cluster))?;
+    if typed.plan.is_none() && typed.preset.is_none() {
+        default_plan::announce(&plan);
+        places.cluster = default_plan::choose_cluster(&places, typed.dry_run)?;
+    }
     choose(&places, plan.runs.iter().any(|run| run.spec.has_fault()))?
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));
@@ -221,12 +226,12 @@ fn check_etcd_flags(args: &SweepCommand, plan: &SweepPlan) -> Result<()> {
 
 /// Returns the plan's name, the plan, and its text.
 fn plan_of(typed: &SweepCommand) -> Result<(Label, PlanFile, String)> {
-    if let Some(preset) = typed.preset {
+    let Some(path) = &typed.plan else {
+        let preset = typed.preset.unwrap_or(default_plan::PRESET);
         let name = name_of(&preset);
         let file = PlanFile::parse(&format!("preset {name}"), preset.text())?;
         return Ok((Label::new(name)?, file, preset.text().to_owned()));
-    }
-    let path = typed.plan.as_deref().unwrap_or(Path::new(""));
+    };
     let (file, text) = PlanFile::read(path)?;
     let stem = path.file_stem().and_then(|stem| stem.to_str()).unwrap_or_default();
     let name: String = stem.chars().map(|c| if Label::may_hold(c) { c } else { '-' }).collect();

@@ -11,6 +11,7 @@ impl Preset {
     pub fn text(self) -> &'static str {
         match self {
             Self::SlowFollower => include_str!("presets/slow-follower.toml"),
+            Self::SlowFollowerShort => include_str!("presets/slow-follower-short.toml"),
             Self::SlowLeader => include_str!("presets/slow-leader.toml"),
             Self::SlowFollowerStudy => include_str!("presets/slow-follower-study.toml"),
             Self::SlowLeaderStudy => include_str!("presets/slow-leader-study.toml"),

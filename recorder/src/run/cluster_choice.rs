@@ -54,8 +54,7 @@ impl Choice {
     ///
     /// On a terminal, asks before it chooses containers that Laggard did not start.
     pub fn make(places: &Places, has_faults: bool) -> Result<Self> {
-        let is_automatic = places.cluster == ClusterKind::Auto && places.endpoints.is_none() && places.hosts.is_empty();
-        if is_automatic && !consent::may_use_containers(Intent::Load)? {
+        if places.is_automatic() && !consent::may_use_containers(Intent::Load)? {
             return Self::make_without_asking(&Places { cluster: ClusterKind::Sandbox, ..places.clone() }, has_faults);
         }
         Self::make_without_asking(places, has_faults)

@@ -7,6 +7,11 @@ pub fn value(unit: Unit, value: f64) -> String {
     with_digits(unit, value, 0)
 }
 
+/// Formats a time for a table whose heading says that it is in milliseconds.
+pub fn milliseconds(ms: f64) -> String {
+    format!("{ms:.digits$}", digits = usize::from(ms < 10.0))
+}
+
 fn with_digits(unit: Unit, value: f64, extra: usize) -> String {
     let (number, name) = number_and_unit(unit, value, extra);
     number + name

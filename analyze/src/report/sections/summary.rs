@@ -137,7 +137,7 @@ fn median(times: &Times) -> Option<f64> {
 
 fn mean_ms<'a>(rows: impl Iterator<Item = &'a SummaryRow>, percentile: fn(&Times) -> Option<f64>) -> String {
     let times: Vec<f64> = rows.filter_map(|row| percentile(row.response())).collect();
-    let mean = stats::geometric_mean(&times).map(|ms| format!("{ms:.digits$}", digits = usize::from(ms < 10.0)));
+    let mean = stats::geometric_mean(&times).map(numbers::milliseconds);
     or_missing(mean.as_deref())
 }
 

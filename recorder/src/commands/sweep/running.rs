@@ -7,12 +7,13 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use run_folder::manifest::{Role, Status, SweepPlace};
-use run_folder::spec::{Backend, FaultSpec};
+use run_folder::spec::Backend;
 use run_folder::sweep::{Attempt, SweepRun};
 use run_folder::{Manifest, RunFolder, SweepManifest};
 
 use super::adaptive::Ended;
 use super::estimate::Estimator;
+use super::summary;
 use super::until::Until;
 use crate::cli::SweepCommand;
 use crate::plan::PlannedRun;
@@ -306,6 +307,9 @@ impl<'a> RunningSweep<'a> {
             let (median_s, longest_s) = (gaps_ns[gaps_ns.len() / 2] as f64 / 1e9, *longest_ns as f64 / 1e9);
             terminal::line(format_args!("between two runs {median_s:.1} s went by, {longest_s:.1} s at most"));
         }
+        if ended.is_none() {
+            summary::print(&self.manifest, &results);
+        }
         for run in unfinished.iter().filter(|run| self.was_tried(run)) {
             let (reason, folder) = match run.attempts.last() {
                 Some(attempt) => (attempt.status.to_string(), attempt.run.as_str()),
@@ -313,7 +317,6 @@ impl<'a> RunningSweep<'a> {
             };
             terminal::line(format_args!("  {}: {reason} ({folder})", run.spec.label));
         }
-        let dir = results.display();
         let left = unfinished.len();
         let code = match ended {
             Some(Ended::Interrupted) => {
@@ -328,18 +331,7 @@ impl<'a> RunningSweep<'a> {
                 terminal::line("--resume tries what failed again");
                 exit_code::RUN_FAILED
             }
-            None => {
-                let differ = |pair: &[SweepRun]| pair[0].spec.cluster.etcd != pair[1].spec.cluster.etcd;
-                let has_recovery = self.manifest.runs.iter().any(|run| run.spec.faults().any(FaultSpec::has_end));
-                let (table, plot) = match has_recovery && self.manifest.runs.windows(2).any(differ) {
-                    true => ("etcd", "recovery"),
-                    false => ("delta", "delta"),
-                };
-                terminal::line(format_args!(
-                    "next: analyze {table} --dir {dir} --sweep latest; analyze plot --dir {dir} --sweep latest --kind {plot}"
-                ));
-                self.until.as_ref().map_or(0, Until::code)
-            }
+            None => self.until.as_ref().map_or(0, Until::code),
         };
         terminal::data(self.manifest.path(&results).display());
         Ok(code)

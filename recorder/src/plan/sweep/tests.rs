@@ -266,9 +266,12 @@ fn presets_have_the_labels_of_the_older_scripts() {
         assert_eq!((workload.pacing, workload.concurrency), (Pacing::Closed, 10), "so that throughput falls");
     }
     let quick = plan_of(Preset::Quick);
-    assert_eq!(labels(&quick), ["baseline", "delay50_mid", "null_mid", "unusedlink_mid"]);
-    assert!(quick.planned_ms() + 4 * 2_500 <= 65_000, "about a minute");
-    for plan in [follower, leader, quick].into_iter().chain(studies) {
+    assert_eq!(labels(&quick), ["baseline", "delay50_mid", "loss5_mid", "loss20_mid", "null_mid", "unusedlink_mid"]);
+    assert!(quick.planned_ms() + 6 * 2_500 <= 120_000, "under two minutes");
+    let short = plan_of(Preset::SlowFollowerShort);
+    assert_eq!(sorted(&short, Role::Experiment), sorted(&follower, Role::Experiment));
+    assert!(short.planned_ms() + 32 * 2_500 <= 600_000, "ten minutes");
+    for plan in [follower, short, leader, quick].into_iter().chain(studies) {
         assert_eq!(sorted(&plan, Role::Control), ["null_mid", "unusedlink_mid"]);
         assert!(!sorted(&plan, Role::Baseline).is_empty());
         let control = |label: &str| {

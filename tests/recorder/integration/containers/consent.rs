@@ -152,6 +152,25 @@ fn declined_containers_are_left_alone() {
 }
 
 #[test]
+fn default_sweep_uses_others_containers_only_after_yes() {
+    let Some(_) = ready() else { return };
+    let home = Home::new();
+    let member = LoneMember::start("");
+
+    let screen =
+        Terminal::recorder(&home, "sweep --duration 1 </dev/null").answer("[1/32] baseline: ", CTRL_C).expect_code(130);
+    assert!(screen.contains("using a sandbox"), "{screen}");
+    // Ctrl-D closes the input, which counts as no answer.
+    let unanswered = Terminal::recorder(&home, "sweep --duration 1 --force").answer(QUESTION, "\x04");
+    unanswered.answer("[1/32] baseline: ", CTRL_C).expect_code(130);
+    assert_eq!(member.revision(), 1, "nothing was written");
+
+    // A single member has no follower to slow down.
+    let screen = Terminal::recorder(&home, "sweep --force").answer(QUESTION, "y\n").expect_code(2);
+    assert!(screen.contains("using the containers"), "{screen}");
+}
+
+#[test]
 fn containers_are_used_after_yes_without_an_answer_and_without_a_terminal() {
     let Some(_) = ready() else { return };
     let home = Home::new();
@@ -195,6 +214,8 @@ fn containers_of_laggard_and_its_compose_file_need_no_consent() {
 
     let project = Project::new("docker-compose", "docker-compose-etcd.yml", 3);
     project.compose("up --detach").expect_code(0);
+    let planned = without_terminal(&home, "sweep --dry-run").expect_code(0);
+    assert!(planned.stderr.contains("using the containers"), "{}", planned.stderr);
     Terminal::recorder(&home, "kill etcd1").expect_no_question();
 }
 

@@ -6,13 +6,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use findings::Contrast;
-use findings::recording::RunSummary;
+use findings::recording::{RunSummary, has_leader_change};
 use findings::summary::Counts;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
-use run_folder::sample::metric;
 use run_folder::spec::{ClusterSpec, WorkloadSpec};
-use run_folder::{Label, RunFolder, SweepManifest, leaders, reader};
+use run_folder::{Label, RunFolder, SweepManifest};
 
 use crate::cli::aim::Measure;
 use crate::system::error::Error;
@@ -94,18 +93,12 @@ impl RunResult {
         let manifest = folder.manifest()?;
         let run = RunSummary::read(&folder, &manifest)?;
         let level = |phase| Level::new(&run, phase, measure);
-        let mut reported = Vec::new();
-        reader::each_sample(&folder, |sample| {
-            let member = sample.member.filter(|_| sample.metric == metric::LEADER);
-            reported.extend(member.map(|member| (sample.time_ns, member, sample.value as i64)));
-        })?;
-        let changes = leaders::changes(reported, manifest.cluster.deciding_members());
         let (workload, cluster, etcd_version) = manifest.comparable();
         Ok(Self {
             before: level(Phase::Before),
             during: level(Phase::During),
             all: level(Phase::All),
-            leader_changed: changes.iter().any(|change| change.time_ns < manifest.clock.workload_end_ns),
+            leader_changed: has_leader_change(&folder, &manifest)?,
             comparable: (workload, cluster.clone(), etcd_version.to_owned()),
         })
     }

@@ -1,0 +1,34 @@
+//! What `recorder sweep` does without a plan. A newcomer types that, so it explains itself and avoids others' containers.
+
+use super::estimate::Estimator;
+use crate::cli::{ClusterKind, Places, Preset};
+use crate::cluster::consent;
+use crate::plan::sweep::SweepPlan;
+use crate::system::error::Result;
+use crate::system::terminal;
+
+pub(super) const PRESET: Preset = Preset::SlowFollowerShort;
+
+/// Says what the sweep records, and how long that takes.
+pub(super) fn announce(plan: &SweepPlan) {
+    terminal::line(format_args!(
+        "This sweep gives one follower 5 to 50 % packet loss or 10 to 100 ms of delay, for a whole run (_full) or its\n\
+         middle third (_mid), while clients send it 200 puts a second. Its {} runs take about {}.\n\
+         For full-length runs of 2 minutes each: recorder sweep --preset slow-follower\n",
+        plan.runs.len(),
+        Estimator::default().total(plan.runs.iter().map(|run| &run.spec))
+    ));
+}
+
+/// Returns the kind of cluster, which is the user's if an option chose one.
+pub(super) fn choose_cluster(places: &Places, is_dry_run: bool) -> Result<ClusterKind> {
+    if !places.is_automatic() {
+        return Ok(places.cluster);
+    }
+    Ok(match consent::opt_in(!is_dry_run)? {
+        // Still refuses containers that have other clients.
+        consent::OptIn::OurComposeFile => ClusterKind::Auto,
+        consent::OptIn::Agreed => ClusterKind::Docker,
+        consent::OptIn::No => ClusterKind::Sandbox,
+    })
+}
