@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use itertools::Itertools;
+use run_folder::known_faults::version_numbers;
 use run_folder::spec::is_version;
 
 use crate::system::error::{Error, Result};
@@ -23,6 +24,9 @@ use crate::system::{CLIENT_PORT, PEER_PORT, programs};
 
 /// Environment variables that members inherit.
 const ENVIRONMENT_KEPT: [&str; 6] = ["PATH", "HOME", "TMPDIR", "ETCD_UNSUPPORTED_ARCH", "GOMAXPROCS", "GODEBUG"];
+
+/// Earlier versions lack flags that every member gets, such as `--logger`.
+const OLDEST_VERSION: [u32; 3] = [3, 4, 0];
 
 /// Name of a member by index.
 pub fn member_name(index: impl std::fmt::Display) -> String {
@@ -45,22 +49,13 @@ pub struct Program {
 
 impl Program {
     /// Finds an etcd: `asked` is a path, a name on PATH, or a version that is installed here; without it, the etcd on PATH
-    /// is taken, else the newest one that is installed. Fails if it is not exactly `version_asked`.
+    /// is taken, else the newest one that is installed. Fails if it is too old, or not exactly `version_asked`.
     pub fn find(asked: Option<&Path>, version_asked: Option<&str>) -> Result<Self> {
         let program = match asked {
             Some(asked) => Self::asked(asked)?,
-            None => match programs::find("etcd") {
-                Some(path) => Self::at(&path)?,
-                None => installed::all().first().cloned().ok_or_else(|| {
-                    Error::environment(format!(
-                        "no etcd on PATH; install it (Debian, Ubuntu: apt install etcd-server), {}, or name it with --etcd \
-                         or $ETCD",
-                        installed::how_to()
-                    ))
-                })?,
-            },
+            None => Self::find_default()?,
         };
-        match version_asked.map(|asked| asked.trim_start_matches('v')) {
+        let program = match version_asked.map(|asked| asked.trim_start_matches('v')) {
             Some(version) if version != program.version => {
                 // Without a program that was named, any of that version will do.
                 let other = installed::all().iter().find(|other| asked.is_none() && other.version == version);
@@ -73,7 +68,33 @@ impl Program {
                 })
             }
             _ => Ok(program),
+        }?;
+        if program.is_too_old() {
+            let [major, minor, _] = OLDEST_VERSION;
+            return Err(Error::environment(format!(
+                "{program} is etcd {}, but {major}.{minor} or later is needed; {}, or name a newer etcd with --etcd",
+                program.version,
+                installed::how_to()
+            )));
         }
+        Ok(program)
+    }
+
+    /// Returns the etcd on PATH or, if that is missing or too old, the newest one that is installed.
+    fn find_default() -> Result<Self> {
+        let on_path = programs::find("etcd").map(|path| Self::at(&path)).transpose()?;
+        let usable = on_path.filter(|program| !program.is_too_old());
+        usable.or_else(|| installed::all().first().cloned()).ok_or_else(|| {
+            Error::environment(format!(
+                "no etcd on PATH; install it (Debian 12, Ubuntu 24.04 or later: apt install etcd-server), {}, or name it \
+                 with --etcd or $ETCD",
+                installed::how_to()
+            ))
+        })
+    }
+
+    fn is_too_old(&self) -> bool {
+        version_numbers(&self.version).is_some_and(|version| version < OLDEST_VERSION)
     }
 
     fn asked(asked: &Path) -> Result<Self> {
