@@ -25,7 +25,7 @@ pub mod repeats;
 pub mod replication;
 pub mod reported_leaders;
 pub mod runs;
-mod sample_series;
+pub(crate) mod sample_series;
 mod sampled;
 pub mod samples;
 pub mod severity;

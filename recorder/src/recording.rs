@@ -5,6 +5,7 @@
 
 pub mod live;
 pub mod samplers;
+pub mod ticker;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, TrySendError, sync_channel};
@@ -17,7 +18,7 @@ use run_folder::{
     AppRow, AppWriter, FaultEvent, FaultsWriter, Operation, OperationsWriter, RunFolder, RunLock, RunSpec, Sample,
     SamplesWriter,
 };
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tracing::{debug, trace};
 
 use crate::system::error::{Error, Result};
@@ -43,6 +44,7 @@ enum Note {
 struct Shared {
     /// Not a bounded channel, which would touch all its memory at the start, and put each row where no cache has it.
     operations: Mutex<Vec<Operation>>,
+    operation_ended: Notify,
     app_rows: Mutex<Vec<AppRow>>,
     lost: AtomicU64,
     closing: AtomicBool,
@@ -138,6 +140,12 @@ impl RowSink {
     /// Records an operation.
     pub fn operation(&self, operation: Operation) {
         self.enqueue(&self.shared.operations, operation);
+        self.shared.operation_ended.notify_waiters();
+    }
+
+    /// Waits until another operation has ended.
+    async fn next_operation(&self) {
+        self.shared.operation_ended.notified().await;
     }
 
     /// Records a row of the application.

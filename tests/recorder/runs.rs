@@ -5,3 +5,4 @@ mod clock;
 mod crashes;
 mod debug_log;
 mod recording;
+mod sampling;

@@ -16,7 +16,7 @@ one member were slower than the 95th percentile of those before it (or failed), 
 time before it. A member noticed it when its log, or a counter of its /metrics page, showed more of a sign within a second than \
 within any second before. Both are looked for until 1 s after the fault's end.
 
-Signs in logs are dated by the lines' own timestamps; counters are read once a second, so that what only they show may be \
+Signs in logs are dated by the lines' own timestamps; counters are read once a second by default, so that what only they show may be \
 a second late. External clusters have no logs here. Runs without a fault are taken as if there had been one in \
 their middle third: what they show are false alarms.";
 

@@ -14,6 +14,7 @@ use crate::load::{Factors, Run, Selection};
 use crate::tables::causes::CausesRow;
 use crate::tables::delta::Measured;
 use crate::tables::recovery::{RecoveryRow, Rule};
+use crate::tables::sample_series::BETWEEN_MAX_NS;
 use crate::{Messages, Result};
 
 /// The selected runs with their tables.
@@ -77,6 +78,11 @@ pub(super) fn context(run: &Run, leader_changes: usize, checks: &[Finding]) -> R
         members: manifest.cluster.members.len(),
         leader_changes,
         is_client_saturated: manifest.generator.as_ref().is_some_and(|generator| generator.client_saturated.is_some()),
+        has_sparse_scrapes: manifest
+            .spec
+            .workload
+            .sample_interval()
+            .is_none_or(|interval| interval.as_nanos() > BETWEEN_MAX_NS as u128),
         is_imported: manifest.imported.is_some(),
         is_closed_loop: manifest.spec.workload.pacing == Pacing::Closed || !manifest.knows("spec.workload.pacing"),
         wrong_answers: wrong_answers(checks),

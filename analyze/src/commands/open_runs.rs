@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use polars::prelude::*;
 use run_folder::manifest::Role;
@@ -10,6 +11,7 @@ use run_folder::{RunFolder, Status};
 
 use crate::gate::evaluate::Absent;
 use crate::load::{self, CapacityRuns, Factors, Run, RunInfo, Selection, Terms, imported};
+use crate::numbers::counted;
 use crate::tables::delta::{self, Measured};
 use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::TableRow;
@@ -48,7 +50,32 @@ pub(super) fn open(folders: Vec<RunFolder>, terms: Terms, messages: &mut Message
     interruption::check()?;
     messages.note_all(imported::note(runs.iter().map(|run| &run.listed)));
     messages.note_all(load::other_etcds(runs.iter().map(|run| &run.listed)));
+    messages.note_all(unsampled_note(&runs));
+    messages.note_all(unoptimised_note(&runs));
     if runs.is_empty() { Err(nothing(folders.len())) } else { Ok(runs) }
+}
+
+fn unsampled_note(runs: &[Run]) -> Option<String> {
+    let count = runs.iter().filter(|run| run.listed.manifest.spec.workload.sample_interval().is_none()).count();
+    (count > 0).then(|| {
+        format!(
+            "sampling was off in {}: elections, disks and logs are not measured, even where a column counts 0",
+            counted(count, "run")
+        )
+    })
+}
+
+/// Returns advice the first time that an unoptimised build opens millions of rows.
+fn unoptimised_note(runs: &[Run]) -> Option<String> {
+    const MANY_ROWS: u64 = 2_000_000;
+    static WAS_GIVEN: AtomicBool = AtomicBool::new(false);
+    let rows = runs.iter().map(|run| run.listed.manifest.rows.operations).fold(0, u64::saturating_add);
+    (cfg!(debug_assertions) && rows >= MANY_ROWS && !WAS_GIVEN.swap(true, Ordering::Relaxed)).then(|| {
+        format!(
+            "this build is not optimised, and slow with {:.1} million rows; use `make install`, or `pip install .` for Python",
+            rows as f64 / 1e6
+        )
+    })
 }
 
 /// Applies `work` to every run. There are errors about damaged ones; it fails if none remains.

@@ -41,6 +41,8 @@ pub struct RunContext {
     pub leader_changes: usize,
     /// Whether the load generator, not the cluster, was the limit.
     pub is_client_saturated: bool,
+    /// Whether the members' metrics were scraped too seldom to cover the whole fault.
+    pub has_sparse_scrapes: bool,
     /// Whether the run was imported from older files.
     pub is_imported: bool,
     /// Whether clients wait for each response before their next request, or may have.
@@ -124,7 +126,11 @@ impl Tables<'_> {
         ] {
             let mut rows: Vec<&CausesRow> =
                 causes.iter().filter(|row| row.metric == metric && row.judged.is_some()).collect();
-            let is_complete = quantity == Quantity::Steal || rows.len() >= context.members;
+            let is_complete = match quantity {
+                Quantity::Steal => true,
+                Quantity::Fsync | Quantity::Commit if context.has_sparse_scrapes => false,
+                _ => rows.len() >= context.members,
+            };
             rows.retain(|row| quantity != Quantity::OtherLinks || row.is_faulted == Some(false));
             let samples = rows.into_iter().filter_map(|row| sampled(row, quantity, &causes));
             let worst = samples.max_by(|a, b| a.is_raised.cmp(&b.is_raised).then(a.value.total_cmp(&b.value)));

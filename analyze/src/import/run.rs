@@ -311,6 +311,7 @@ fn workload(duration_ms: Option<u64>, metadata: &Pairs, unknown: &mut Unknown) -
         client_at: client_at.map_or(ClientPlace::Own, |name| ClientPlace::Member(name.to_owned())),
         keepalive_ms: None,
         keepalive_timeout_ms: None,
+        sample_interval_ms: None,
         leases: None,
         lock: None,
         watchers: 0,

@@ -1,7 +1,7 @@
 //! The table `factors`: one row for each run, with a column for everything that a plan can vary.
 
 use polars::prelude::*;
-use run_folder::spec::{FaultSpec, KEEPALIVE_TIMEOUT_MS, WorkloadSpec};
+use run_folder::spec::{FaultSpec, KEEPALIVE_TIMEOUT_MS, SAMPLE_INTERVAL_MS, WorkloadSpec};
 use serde_json::Value;
 
 use crate::load::Run;
@@ -108,6 +108,8 @@ factors! {
     "value_size", "bytes", "size of values", Spec("/workload/value_bytes");
     "deadline_ms" ("deadline"), "ms", "timeout of an operation", Spec("/workload/deadline_ms");
     "warm_up_ms" ("warm-up"), "ms", "length of the warm-up", Spec("/workload/warm_up_ms");
+    "sample_interval_ms" ("sample-interval"), "ms", "time between two scrapes of a member's metrics; 0 without sampling",
+        Computed(|run| run.listed.manifest.imported.is_none().then(|| workload(run).sample_interval_ms.unwrap_or(SAMPLE_INTERVAL_MS)).into());
     "etcd" ("etcd-flag"), "text", "etcd's version, and the flags of the run", Computed(|run| run.factors.etcd.clone().into());
     "db_size", "bytes", "size to which the database is filled", Spec("/cluster/database/bytes");
     "db_history_percent" ("db-history"), "percent", "share of it that is old revisions", Spec("/cluster/database/history_percent");

@@ -74,7 +74,7 @@ pub(super) const OBSERVATIONS_MIN: f64 = 20.0;
 /// Smaller counts are rounding errors of the interpolation.
 const LEAST_COUNT: f64 = 1e-6;
 /// Maximum distance between two samples of a counter for interpolation.
-pub(super) const BETWEEN_MAX_NS: i64 = 2_500_000_000;
+pub(crate) const BETWEEN_MAX_NS: i64 = 2_500_000_000;
 /// Maximum distance of the first and the last sample from an edge that they are used for.
 const EDGE_NS: i64 = 500_000_000;
 

@@ -54,10 +54,11 @@ pub struct TimeoutsOfRun {
 }
 
 impl TimeoutsOfRun {
-    /// Judges a run; `None` if nothing disturbed it. The frames have [`COLUMNS_NEEDED`] and [`SAMPLES_NEEDED`].
+    /// Judges a run; `None` if nothing disturbed it, or its terms were not sampled.
+    /// The frames have [`COLUMNS_NEEDED`] and [`SAMPLES_NEEDED`].
     pub fn of(run: &Listed, operations: &DataFrame, samples: &DataFrame) -> PolarsResult<Option<Self>> {
         let mut disturbances = Disturbances::new(&run.faults);
-        if disturbances.is_empty() {
+        if disturbances.is_empty() || run.manifest.spec.workload.sample_interval().is_none() {
             return Ok(None);
         }
         for sample in sampled(samples)?.filter(|sample| sample.metric == RAFT_TERM) {

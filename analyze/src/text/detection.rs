@@ -68,7 +68,7 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
     if without > 0 {
         let runs = if without == 1 { "1 run".to_owned() } else { format!("{without} runs") };
         text.note(&format!(
-            "members' logs were not recorded in {runs}: signs there are those of counters, up to a second late"
+            "members' logs were not recorded in {runs}: only counters, if they were sampled, show signs there, up to one scrape late"
         ));
     }
     if detection.iter().any(|row| row.factors.fault.is_none()) {

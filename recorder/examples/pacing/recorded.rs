@@ -15,7 +15,8 @@ use recorder::system::{host_info, terminal};
 use recorder::workload::Workloads;
 use recorder::workload::route::Route;
 use run_folder::spec::{
-    Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, Scope, WatchKind, WorkloadSpec,
+    Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, SAMPLE_INTERVAL_MS, Scope, WatchKind,
+    WorkloadSpec,
 };
 use run_folder::{Label, RunFolder, RunSpec};
 use tokio::sync::watch;
@@ -65,6 +66,7 @@ pub(crate) fn puts(concurrency: u32, duration_ms: u64) -> WorkloadSpec {
         client_at: ClientPlace::Own,
         keepalive_ms: None,
         keepalive_timeout_ms: None,
+        sample_interval_ms: None,
         leases: None,
         lock: None,
         watchers: 0,
@@ -102,7 +104,7 @@ pub(crate) async fn record(cluster: &Cluster, place: &Path, workload: WorkloadSp
     let clock = RunClock::starting_in(lead);
     let (_stop, stopped) = watch::channel(false);
     let probes = Probes::start(cluster, &[Scope::All], &[], clock, recording.sink());
-    let samplers = Samplers::start(cluster, clock, recording.sink(), None);
+    let samplers = Samplers::start(cluster, Duration::from_millis(SAMPLE_INTERVAL_MS), clock, recording.sink(), None);
     let cpu_ns = host_info::own_usage().0;
     workload.execute(cluster, clock, stopped).await?;
     drop((probes, samplers));

@@ -9,6 +9,7 @@ mod fault;
 mod other_clients;
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
@@ -292,12 +293,25 @@ pub struct WorkloadSpec {
     /// The application that runs concurrently with the operations; absent without one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub app: Option<Box<AppSpec>>,
+    /// Time between two scrapes of a member's metrics; 0 if nothing is sampled, absent if it is [`SAMPLE_INTERVAL_MS`].
+    /// Sampling is load too, so only runs with the same interval are compared.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sample_interval_ms: Option<u64>,
 }
+
+/// The default time between two scrapes of a member's metrics.
+pub const SAMPLE_INTERVAL_MS: u64 = 1_000;
 
 /// The default time limit for the response to a keepalive ping, which is etcdctl's.
 pub const KEEPALIVE_TIMEOUT_MS: u64 = 6_000;
 
 impl WorkloadSpec {
+    /// Returns the time between two scrapes of a member's metrics; `None` if sampling is off.
+    pub fn sample_interval(&self) -> Option<Duration> {
+        let interval_ms = self.sample_interval_ms.unwrap_or(SAMPLE_INTERVAL_MS);
+        (interval_ms > 0).then(|| Duration::from_millis(interval_ms))
+    }
+
     /// Whether older programs would fail to read it, or would repeat it with other clients.
     fn needs_format_7(&self) -> bool {
         self.app.is_some()

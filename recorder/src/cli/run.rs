@@ -17,7 +17,7 @@ use super::conditions::ConditionOptions;
 use super::fault::{ExtraFault, Task};
 use super::keys::options;
 use super::profiles::Profile;
-use super::values::{FromText, Lock, Nodes};
+use super::values::{FromText, Lock, Nodes, SampleInterval};
 use crate::system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
 
 pub(super) const RUN_HELP: &str = "\
@@ -294,6 +294,10 @@ options! {
         /// Seed for random numbers [default: random, and kept in the manifest]
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub seed: Option<u64>,
+        /// Time between two scrapes of each member's metrics, 100ms to 1m; with off, neither metrics, status nor logs are
+        /// sampled, so elections and disks are not measured [default: 1s]
+        #[arg(long, value_name = "TIME", help_heading = "Output")]
+        pub sample_interval: Option<SampleInterval>,
         /// Application to run on the cluster: kubernetes, kubernetes-external, patroni, a .toml file, or a command as in
         /// './server --etcd {endpoints}'; lowers the default load to --rate 20
         #[arg(long, value_name = "APP", help_heading = "Application")]

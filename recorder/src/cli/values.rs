@@ -38,7 +38,7 @@ macro_rules! impl_from_text {
     )*};
 }
 
-impl_from_text!(FromStr::from_str: Micros, Millis, Percent, Size, ByteCount, Nodes, Lock, SearchTarget, ExtraFault, Task);
+impl_from_text!(FromStr::from_str: Micros, Millis, Percent, Size, ByteCount, Nodes, SampleInterval, Lock, SearchTarget, ExtraFault, Task);
 impl_from_text!(choice: FaultKind, Distribution, Scope, Direction, Pacing, KeyDistribution, LeaseKind, WatchKind, Profile);
 impl_from_text!(number: u8, u32, u64, f64);
 impl_from_text!(verbatim: String, Amount);
@@ -200,6 +200,26 @@ impl FromStr for Nodes {
     fn from_str(text: &str) -> Result<Self, ValueError> {
         let nodes = text.parse().ok().filter(|nodes| Self::RANGE.contains(nodes));
         nodes.map(Self).ok_or_else(|| ValueError::new(format!("{text} is not in {:?}", Self::RANGE)))
+    }
+}
+
+/// The value of `--sample-interval` in milliseconds; 0 stands for `off`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct SampleInterval(pub u64);
+
+impl FromStr for SampleInterval {
+    type Err = ValueError;
+
+    fn from_str(text: &str) -> Result<Self, ValueError> {
+        if text == "off" {
+            return Ok(Self(0));
+        }
+        match text.parse() {
+            Ok(Millis(interval_ms @ 100..=60_000)) => Ok(Self(interval_ms)),
+            _ => {
+                Err(ValueError::new(format!("{text:?} is not a time from 100ms to 1m")).hint("use such a time, or off"))
+            }
+        }
     }
 }
 

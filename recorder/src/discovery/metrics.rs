@@ -3,6 +3,7 @@
 mod configured;
 
 use std::error::Error as StdError;
+use std::future::ready;
 use std::time::{Duration, Instant};
 
 use chrono::{DateTime, SecondsFormat, Utc};
@@ -51,7 +52,8 @@ pub struct Attempt {
     /// The page, or the reason why there is none.
     pub page: std::result::Result<MetricsPage, String>,
     time: DateTime<Utc>,
-    duration: Duration,
+    /// How long the response took.
+    pub duration: Duration,
 }
 
 impl Attempt {
@@ -84,7 +86,16 @@ impl MetricsSource {
 
     /// Fetches the page. The error names the address.
     pub async fn fetch(&self, timeout: Duration) -> std::result::Result<MetricsPage, String> {
-        let page = match tokio::time::timeout(timeout, http::get(&self.sockets, self.address, "/metrics")).await {
+        self.fetch_with_pause(timeout, ready(())).await
+    }
+
+    async fn fetch_with_pause(
+        &self,
+        timeout: Duration,
+        pause: impl Future<Output = ()>,
+    ) -> std::result::Result<MetricsPage, String> {
+        let request = http::get_with_pause(&self.sockets, self.address, "/metrics", pause);
+        let page = match tokio::time::timeout(timeout, request).await {
             Ok(Ok(response)) if response.status().is_success() => MetricsPage::parse(response.body()),
             Ok(Ok(response)) => Err(format!("HTTP status {}", response.status())),
             Ok(Err(error)) => Err(describe(&*error)),
@@ -95,10 +106,21 @@ impl MetricsSource {
 
     /// Fetches the page, and notes when and for how long.
     pub async fn attempt(&self, timeout: Duration) -> Attempt {
+        self.attempt_with_pause(timeout, ready(())).await
+    }
+
+    /// As [`Self::attempt`], but awaits `pause` once the response has begun. The pause is not part of the duration.
+    pub async fn attempt_with_pause(&self, timeout: Duration, pause: impl Future<Output = ()>) -> Attempt {
         let time = Utc::now();
         let started = Instant::now();
-        let page = self.fetch(timeout).await;
-        Attempt { page, time, duration: started.elapsed() }
+        let mut paused = Duration::ZERO;
+        let timed_pause = async {
+            let pause_started = Instant::now();
+            pause.await;
+            paused = pause_started.elapsed();
+        };
+        let page = self.fetch_with_pause(timeout, timed_pause).await;
+        Attempt { page, time, duration: started.elapsed() - paused }
     }
 
     /// Fetches the page from a member's client address, or else from where its process is configured to serve it.
@@ -155,7 +177,8 @@ pub fn describe(error: &(dyn StdError + 'static)) -> String {
 
 impl MetricsPage {
     fn parse(body: &[u8]) -> std::result::Result<Self, String> {
-        let text = String::from_utf8_lossy(body).into_owned();
+        // The strict conversion is much faster.
+        let text = String::from_utf8(body.to_vec()).unwrap_or_else(|_| String::from_utf8_lossy(body).into_owned());
         let ids = samples_with_prefix(&text, Metric::ServerId.name()).filter_map(|sample| sample.label("server_id"));
         match ids.filter_map(telemetry::parse_id).collect::<Vec<_>>()[..] {
             [member_id] => Ok(Self { member_id, text }),

@@ -108,6 +108,7 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
                 client_at: ClientPlace::Auto,
                 keepalive_ms: KEEPALIVE_MS,
                 keepalive_timeout_ms: None,
+                sample_interval_ms: None,
                 leases: None,
                 lock: None,
                 watchers: 0,

@@ -2,7 +2,9 @@
 
 use std::ops::RangeInclusive;
 
-use run_folder::spec::{Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, WorkloadSpec};
+use run_folder::spec::{
+    Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, SAMPLE_INTERVAL_MS, WorkloadSpec,
+};
 
 use super::{app, conditions, first_given, other_clients, value_size};
 use crate::cli::{ClusterKind, SharedOptions};
@@ -100,6 +102,7 @@ pub(super) fn workload(
         watch_kind: shared.watch_kind.unwrap_or_default(),
         on_timeout: other_clients::on_timeout(shared)?,
         app: app::spec(shared)?,
+        sample_interval_ms: shared.sample_interval.map(|interval| interval.0).filter(|ms| *ms != SAMPLE_INTERVAL_MS),
     })
 }
 

@@ -13,14 +13,14 @@ use members::MemberSampler;
 use raw::MemberFiles;
 use run_folder::Sample;
 use run_folder::sample::metric;
-use tokio::time::MissedTickBehavior;
 
 use crate::cluster::Cluster;
 use crate::recording::RowSink;
+use crate::recording::ticker::{Slot, Ticker};
 use crate::system::clock::RunClock;
 use crate::system::host_info;
 
-const METRICS_INTERVAL: Duration = Duration::from_secs(1);
+const RECORDER_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Running samplers; dropping them ends them.
 #[derive(Debug)]
@@ -33,15 +33,22 @@ pub struct Samplers {
 
 impl Samplers {
     /// Starts sampling all members and the recorder. `raw` gets their logs and metrics pages.
-    pub fn start(cluster: &Cluster, clock: RunClock, sink: &RowSink, raw: Option<MemberFiles>) -> Self {
+    pub fn start(
+        cluster: &Cluster,
+        scrape_interval: Duration,
+        clock: RunClock,
+        sink: &RowSink,
+        raw: Option<MemberFiles>,
+    ) -> Self {
         let members = MemberSampler::new(cluster, clock, sink, raw.clone());
         let mut tasks = Vec::new();
         for (index, member) in cluster.members.iter().enumerate() {
             tasks.push(member.location.spawn(members.clone().sample_status(index, member.clone())).abort_handle());
         }
-        for source in &cluster.metrics {
+        for (index, source) in cluster.metrics.iter().enumerate() {
+            let ticker = Ticker::new(Slot::Scrape(index), scrape_interval, clock, sink);
             let location = &cluster.members[source.endpoint.unwrap_or(0)].location;
-            tasks.push(location.spawn(members.clone().sample_metrics(source.clone())).abort_handle());
+            tasks.push(location.spawn(members.clone().sample_metrics(source.clone(), ticker)).abort_handle());
         }
         tasks.push(tokio::spawn(sample_recorder(clock, sink.clone())).abort_handle());
         Self { tasks, members, logs: Some(MemberLogs::start(cluster, clock, sink, raw.as_ref())), raw }
@@ -65,16 +72,10 @@ impl Drop for Samplers {
     }
 }
 
-fn ticks(interval: Duration) -> tokio::time::Interval {
-    let mut ticks = tokio::time::interval(interval);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-    ticks
-}
-
 async fn sample_recorder(clock: RunClock, sink: RowSink) {
-    let mut ticks = ticks(METRICS_INTERVAL);
+    let mut ticker = Ticker::new(Slot::Recorder, RECORDER_INTERVAL, clock, &sink);
     loop {
-        ticks.tick().await;
+        ticker.tick().await;
         let (cpu_ns, rss_bytes) = host_info::own_usage();
         let values = [
             (metric::RECORDER_CPU_S, cpu_ns as f64 / 1e9),

@@ -29,7 +29,7 @@ const PROCESS_POLL: Duration = Duration::from_millis(100);
 pub(super) struct Observers {
     pub(super) usage_at_start: Usage,
     pub(super) probes: Probes,
-    pub(super) samplers: Samplers,
+    pub(super) samplers: Option<Samplers>,
     pub(super) stall_detector: StallDetector,
     /// What the progress display shows of the faults.
     pub(super) phase: watch::Sender<FaultPhase>,
@@ -47,8 +47,14 @@ impl Observers {
         sweep_progress: Option<SweepProgress>,
     ) -> Result<Self> {
         let usage_at_start = Usage::now();
-        let probes = Probes::start(cluster, &probed_scopes(spec), &single_links(spec, cluster, leader), clock, sink);
-        let samplers = Samplers::start(cluster, clock, sink, raw);
+        let sample_interval = spec.workload.sample_interval();
+        // A fault needs its evidence even if nothing else is sampled.
+        let probes = if sample_interval.is_some() || spec.fault.is_some() {
+            Probes::start(cluster, &probed_scopes(spec), &single_links(spec, cluster, leader), clock, sink)
+        } else {
+            Probes::default()
+        };
+        let samplers = sample_interval.map(|interval| Samplers::start(cluster, interval, clock, sink, raw));
         let stall_detector = StallDetector::start(clock)?;
         let phase = watch::Sender::default();
         let progress = Progress::start(spec, clock, sink, phase.subscribe(), sweep_progress);

@@ -49,6 +49,9 @@ pub fn check(planned: &PlannedRun) -> Result<ClusterSource> {
 /// Checks that the programs for a planned run are installed.
 pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
     plan::value_size::check_request_limit(&planned.spec)?;
+    if planned.places.keep_raw && planned.spec.workload.sample_interval().is_none() {
+        return Err(Error::usage("--keep-raw: with --sample-interval off, no logs or metrics are read; leave one out"));
+    }
     if let Some(app) = &planned.spec.workload.app {
         definition::check_installed(app)?;
         check_app_can_verify(&planned.spec.cluster)?;

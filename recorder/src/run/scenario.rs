@@ -162,7 +162,9 @@ impl Scenario<'_> {
         let Outcome { trouble, workload_end_ns, mut injected, healed } = outcome;
         drop((observers.progress, observers.probes, faults));
         self.cluster.platform.wait_for_logs().await;
-        manifest.warnings.extend(observers.samplers.finish(&self.cluster.names()).await);
+        if let Some(samplers) = observers.samplers {
+            manifest.warnings.extend(samplers.finish(&self.cluster.names()).await);
+        }
         manifest.clock.workload_end_ns = *workload_end_ns.as_ref().unwrap_or(&clock.now_ns());
         manifest.clock.ended_unix_ns = clock::unix_ns();
         let unconfirmed = injected.iter_mut().find_map(|injected| injected.unconfirmed.take());

@@ -177,6 +177,7 @@ mod tests {
             client_at: run_folder::spec::ClientPlace::Own,
             keepalive_ms: None,
             keepalive_timeout_ms: None,
+            sample_interval_ms: None,
             leases: None,
             lock: None,
             watchers: 0,

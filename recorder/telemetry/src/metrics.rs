@@ -67,9 +67,17 @@ pub fn samples(page: &str) -> impl Iterator<Item = Sample<'_>> {
     page.lines().filter_map(Sample::parse)
 }
 
-/// Returns the samples of a page whose names begin with `prefix`, without parsing the others.
-pub fn samples_with_prefix<'a>(page: &'a str, prefix: &'a str) -> impl Iterator<Item = Sample<'a>> {
-    page.lines().filter(move |line| line.starts_with(prefix)).filter_map(Sample::parse)
+/// Returns the samples of a page whose names begin with `prefix`.
+pub fn samples_with_prefix<'a>(page: &'a str, prefix: &str) -> std::vec::IntoIter<Sample<'a>> {
+    samples_with_prefixes(page, &[prefix]).into_iter()
+}
+
+/// Returns the samples of a page whose names begin with one of `prefixes`, without parsing the others.
+///
+/// The recorder calls it during a run. A lazy iterator would be compiled with the caller, which may not be optimised.
+pub fn samples_with_prefixes<'a>(page: &'a str, prefixes: &[&str]) -> Vec<Sample<'a>> {
+    let lines = page.lines().filter(|line| prefixes.iter().any(|prefix| line.starts_with(prefix)));
+    lines.filter_map(Sample::parse).collect()
 }
 
 fn parse_timestamp(text: &str) -> Option<i64> {

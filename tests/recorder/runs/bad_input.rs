@@ -1,6 +1,8 @@
 //! Invalid arguments: each gives one clear error that names the argument and the documented exit code, and leaves no
 //! files.
 
+use std::process::Command;
+
 use end_to_end::{Workplace, run};
 use insta::assert_snapshot;
 
@@ -105,6 +107,30 @@ fn etcd_that_is_not_there() {
     check("run x --duration 1 --etcd /nowhere/etcd", ENVIRONMENT, &["--etcd", "/nowhere/etcd"]);
     check("run x --duration 1 --etcd /bin/true", ENVIRONMENT, &["is not etcd"]);
     check("run x --duration 1 --etcd-version 9.9.9", ENVIRONMENT, &["ETCD_VERSION", "9.9.9", "--etcd"]);
+}
+
+#[test]
+fn etcd_that_is_too_old() {
+    let place = Workplace::new();
+    // The first line that Ubuntu 22.04's etcd prints.
+    let script = r"printf '#!/bin/sh\necho etcd Version: 3.3.25\n' >etcd && chmod +x etcd";
+    run(Command::new("sh").args(["-c", script]).current_dir(place.path())).expect_code(0);
+    let finished = run(place.recorder("sweep").env("PATH", place.path())).expect_code(ENVIRONMENT);
+    assert_snapshot!(finished.stderr.replace(place.path().to_str().unwrap(), "DIR"));
+
+    // The advice works.
+    let unpack = r#"mkdir -p laggard/etcd/release && ln -s "$(command -v etcd)" laggard/etcd/release"#;
+    run(Command::new("sh").args(["-c", unpack]).current_dir(place.path())).expect_code(0);
+    run(place.recorder("run x --operations 1 --warm-up 0").env("PATH", place.path())).expect_code(0);
+}
+
+#[test]
+fn sample_intervals() {
+    assert_snapshot!(usage_errors(&[
+        "run x --sample-interval 0",
+        "run x --sample-interval never",
+        "run x --sample-interval off --keep-raw"
+    ]));
 }
 
 #[test]

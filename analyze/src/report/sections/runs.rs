@@ -122,6 +122,7 @@ fn leaders(run: &ReportedRun) -> String {
     }
     words += &format!(", {} at the end", name(leaders.end));
     match run.plotted.leader_changes.as_slice() {
+        [] if manifest.spec.workload.sample_interval().is_none() => words + "; not measured in between",
         [] => words + "; no change seen",
         changes => {
             let changes =

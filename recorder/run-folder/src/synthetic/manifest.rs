@@ -88,6 +88,7 @@ fn spec(run: &Shape) -> RunSpec {
             client_at: ClientPlace::Own,
             keepalive_ms: None,
             keepalive_timeout_ms: None,
+            sample_interval_ms: None,
             leases: None,
             lock: None,
             watchers: 0,

@@ -166,7 +166,8 @@ async fn follow_container(
     mut end: watch::Receiver<bool>,
 ) -> Option<String> {
     let mut pieces = std::pin::pin!(engine.log_pieces(&name));
-    let mut ticks = super::ticks(PASS);
+    let mut ticks = tokio::time::interval(PASS);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
     let problem = loop {
         tokio::select! {
             piece = pieces.next() => match piece {

@@ -9,14 +9,15 @@ use itertools::Itertools;
 use run_folder::Sample;
 use run_folder::leaders::outside_name;
 use run_folder::sample::{etcd, metric};
+use telemetry::metrics::samples_with_prefixes;
 use tracing::{debug, trace};
 
 use super::raw::MemberFiles;
-use super::{METRICS_INTERVAL, ticks};
 use crate::cluster::member_index::MemberIndex;
 use crate::cluster::{Cluster, Member};
 use crate::discovery::metrics::{self, MetricsPage, MetricsSource};
 use crate::recording::RowSink;
+use crate::recording::ticker::{Slot, Ticker};
 use crate::system::clock::RunClock;
 use crate::system::lock;
 use crate::transport::client;
@@ -24,6 +25,8 @@ use crate::transport::client;
 const STATUS_INTERVAL: Duration = Duration::from_millis(100);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);
 const METRICS_TIMEOUT: Duration = Duration::from_secs(2);
+/// Time for etcd to write a page. Reading its many small chunks as they arrive would keep a second CPU busy.
+const RENDER_TIME: Duration = Duration::from_millis(10);
 /// Interval of the pages that `--keep-raw` keeps, less some slack for ticks that are late.
 const RAW_INTERVAL: Duration = Duration::from_millis(4_500);
 
@@ -70,10 +73,10 @@ impl MemberSampler {
                 return lock(&self.coverage).failures.push(format!("{} was not sampled: {error}", member.name));
             }
         };
-        let mut ticks = ticks(STATUS_INTERVAL);
+        let mut ticker = Ticker::new(Slot::Status, STATUS_INTERVAL, self.clock, &self.sink);
         let mut highest_term = 0;
         loop {
-            ticks.tick().await;
+            ticker.tick().await;
             let start_ns = self.clock.now_ns();
             let response = client::status(&mut client, STATUS_TIMEOUT).await;
             let time_ns = self.clock.now_ns();
@@ -101,16 +104,17 @@ impl MemberSampler {
         }
     }
 
-    pub(super) async fn sample_metrics(self, source: MetricsSource) {
-        let mut ticks = ticks(METRICS_INTERVAL);
+    pub(super) async fn sample_metrics(self, source: MetricsSource, mut ticker: Ticker) {
         let mut raw_due = Instant::now();
         let mut member = source.endpoint;
         loop {
-            ticks.tick().await;
+            ticker.tick().await;
             let started = Instant::now();
-            let attempt = source.attempt(METRICS_TIMEOUT).await;
+            let start_ns = self.clock.now_ns();
+            let attempt = source.attempt_with_pause(METRICS_TIMEOUT, ticker.pause(RENDER_TIME)).await;
+            let time_ns = start_ns + attempt.duration.as_nanos() as i64;
             match &attempt.page {
-                Ok(page) => member = self.record_page(source.endpoint, page),
+                Ok(page) => member = self.record_page(time_ns, source.endpoint, page),
                 Err(problem) => {
                     debug!(endpoint = source.endpoint, problem, "no metrics");
                     lock(&self.coverage).scrape_problems.insert(problem.clone());
@@ -125,15 +129,13 @@ impl MemberSampler {
     }
 
     /// Records the metrics of a page that are kept as samples, and returns the page's member.
-    fn record_page(&self, endpoint: Option<usize>, page: &MetricsPage) -> Option<usize> {
-        let time_ns = self.clock.now_ns();
+    fn record_page(&self, time_ns: i64, endpoint: Option<usize>, page: &MetricsPage) -> Option<usize> {
         let member = match endpoint {
             Some(endpoint) => self.index.responder(endpoint, page.member_id),
             None => self.index.resolve(page.member_id),
         }?;
         lock(&self.coverage).with_metrics.insert(member);
-        let lines = page.text.lines().filter(|line| etcd::ALL.iter().any(|name| line.starts_with(name)));
-        let samples = lines.filter_map(telemetry::metrics::Sample::parse).map(|entry| {
+        let samples = samples_with_prefixes(&page.text, etcd::ALL).into_iter().map(|entry| {
             let label = entry.labels().map(|(name, value)| format!("{name}={value}")).join(",");
             Sample {
                 label: Some(label).filter(|label| !label.is_empty()),

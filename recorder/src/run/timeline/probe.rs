@@ -1,6 +1,6 @@
 //! Measures TCP connect times to each member ten times a second.
 //!
-//! Probes run throughout every run, with or without a fault, so that all runs have the same small load. They are
+//! Probes run throughout every sampled run, with or without a fault, so that all have the same small load. They are
 //! recorded as samples, and serve as evidence that a fault had the requested effect. UDP echoes would add nothing: they
 //! agreed with connect times, and needed a copy of each rule.
 
@@ -11,12 +11,12 @@ use std::time::Duration;
 use run_folder::Sample;
 use run_folder::sample::metric;
 use run_folder::spec::Scope;
-use tokio::time::MissedTickBehavior;
 
 use crate::cluster::Cluster;
 use crate::cluster::network_location::NetworkLocation;
 use crate::faults::evidence::{Probe, Standing};
 use crate::recording::RowSink;
+use crate::recording::ticker::{Slot, Ticker};
 use crate::system::clock::RunClock;
 use crate::system::lock;
 use crate::transport::sockets::Sockets;
@@ -26,7 +26,7 @@ const INTERVAL: Duration = Duration::from_millis(100);
 const KEPT_MAX: usize = 200_000;
 
 /// Running probes; dropping them ends them.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Probes {
     tasks: Vec<tokio::task::AbortHandle>,
     /// Whether all probes come from the clients' location.
@@ -50,7 +50,7 @@ impl Probes {
         let only_from_clients = !cluster.platform.can_probe_peers() || members == 1;
         let scopes = if only_from_clients { &[Scope::Clients] } else { scopes };
         let finished = Arc::new(Mutex::new(Vec::new()));
-        let probe = |(index, from): (usize, Option<usize>), sink: Option<&RowSink>| {
+        let probe = |(index, from): (usize, Option<usize>), is_recorded: bool| {
             let member = &cluster.members[index];
             let (place, address) = match from {
                 None => (&cluster.client, member.client_address.tcp()?),
@@ -69,16 +69,17 @@ impl Probes {
                     jitter_us: cluster.conditions.rtt_jitter_us as f64,
                 },
                 clock,
-                sink: sink.cloned(),
+                sink: is_recorded.then(|| sink.clone()),
                 finished: finished.clone(),
             };
-            Some(place.spawn(link.probe_forever(place.clone())).abort_handle())
+            let ticker = Ticker::new(Slot::Probe, INTERVAL, clock, sink);
+            Some(place.spawn(link.probe_forever(place.clone(), ticker)).abort_handle())
         };
         let usual: Vec<_> = scopes.iter().flat_map(|scope| links(*scope, members)).collect();
         let more = unprobed(&usual, single);
-        let tasks = usual.into_iter().filter_map(|link| probe(link, Some(sink)));
+        let tasks = usual.into_iter().filter_map(|link| probe(link, true));
         Self {
-            tasks: tasks.chain(more.into_iter().filter_map(|link| probe(link, None))).collect(),
+            tasks: tasks.chain(more.into_iter().filter_map(|link| probe(link, false))).collect(),
             only_from_clients,
             finished,
         }
@@ -129,11 +130,9 @@ struct Link {
 }
 
 impl Link {
-    async fn probe_forever(self, place: NetworkLocation) {
-        let mut ticks = tokio::time::interval(INTERVAL);
-        ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
+    async fn probe_forever(self, place: NetworkLocation, mut ticker: Ticker) {
         loop {
-            ticks.tick().await;
+            ticker.tick().await;
             // Each in its own task: with packet loss one takes seconds, and must not delay the next.
             place.spawn(self.clone().probe());
         }
