@@ -1,9 +1,11 @@
 # Builds, tests and measures Laggard; `make help` lists the targets.
 #
-# Targets use cargo's dev profile (see Cargo.toml), except `make dist` and the benchmarks.
+# Targets use cargo's dev profile (see Cargo.toml), except `make install`, `make dist` and the benchmarks.
 
 SHELL := /bin/bash
 RESULTS ?= etcd_bench_results
+PREFIX ?= $(HOME)/.local
+BIN = $(patsubst ~/%,$(HOME)/%,$(PREFIX))/bin
 PROGRAMS := $(or $(CARGO_TARGET_DIR),target)/debug
 RECORDER := $(PROGRAMS)/recorder
 ANALYZE := $(PROGRAMS)/analyze
@@ -15,15 +17,17 @@ WHEELS := $(TARGET)/wheels
 MATURIN := $(TARGET)/python/maturin
 TESTED := $(TARGET)/python/tested
 OLDER := $(TARGET)/python/older
+JUPYTER := $(TARGET)/python/jupyter
 LINTERS := $(TARGET)/python/linters
 
 # The etcd of tests and images. Once built, it comes before any other on PATH.
 CURRENT_ETCD := 3.7.4
+USER_PATH := $(PATH)
 export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 
 # program=package pairs for .ci/need.
 BUILD_NEEDS := cc=gcc protoc=protobuf-compiler /usr/include/google/protobuf/descriptor.proto=libprotobuf-dev
-RUN_NEEDS := etcd=etcd-server ip=iproute2 iptables-restore=iptables
+RUN_NEEDS := ip=iproute2 iptables-restore=iptables
 TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
 	rsvg-convert=librsvg2-bin /usr/lib/python3/dist-packages/pandas=python3-pandas
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
@@ -36,33 +40,39 @@ VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod s
 # Profile of wheels. dev builds in half the time of release, which pip uses.
 PROFILE ?= dev
 NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
-# Folder of the distributed files. Those of other profiles than release-lto are only for tests.
-DIST = $(TARGET)/dist$(if $(filter-out release-lto,$(PROFILE)),-$(PROFILE))
+# Folder of the distributed files. Those of other profiles than release are only for tests.
+DIST = $(TARGET)/dist$(if $(filter-out release,$(PROFILE)),-$(PROFILE))
 
-.PHONY: help demo test test-integration test-all test-python test-python-older python-env wheel dist test-dist notebooks needs-python test-netem lint check-packages lint-workflows build images needs-demo needs-etcd needs-test needs-integration needs-images needs-bench-analyze bench-recording bench-client bench-fsync bench-pacing bench-shaper bench-sweep bench-analyze bench-diagnose bench-logs pictures bench-python
+# Huge pages, and keeping freed ones, spare rustc page faults.
+export MALLOC_CONF = thp:always,metadata_thp:always,dirty_decay_ms:-1,narenas:1
+
+.PHONY: $(shell grep -oE '^[a-z-]+:' Makefile | tr -d :)
 
 help: ## List targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
 
-# Both shorten the first build: nothing is edited yet, and huge pages spare rustc page faults.
-demo: export CARGO_INCREMENTAL = 0
-demo: export MALLOC_CONF = thp:always,metadata_thp:always
-demo: needs-demo build ## Record a quick sweep (baseline, slow follower, controls) and plot it (about a minute after the build)
-	$(RECORDER) sweep --preset quick --cluster sandbox --force --dir $(RESULTS)
-	$(ANALYZE) delta --sweep latest --dir $(RESULTS)
-	@echo
-	@echo "Run folders:"
-	@ls -d $(RESULTS)/*_*/
-	@echo "Plots:"
-	@$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind latency
-	@$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind delta
-	@$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind throughput
-	@echo
-	@echo "Next, slow the leader's disk down, and read what that did:"
-	@echo "  $(RECORDER) run disk --fault fsync --value 20ms --target leader --at 10 --for 10 --cluster sandbox --dir $(RESULTS)"
-	@echo "  $(ANALYZE) verdict --pattern disk --dir $(RESULTS)"
+# The analyzer is built after the recording, so that the first result comes sooner and no compiler disturbs it.
+demo: needs-demo ## Record a follower with a delay and with packet loss, and plot it
+	cargo build --workspace --bin recorder
+	$(RECORDER) sweep --preset quick --cluster sandbox --force --dir "$(RESULTS)"
+	@printf '\nBuilding analyze for the plot and the report; the first time takes about as long as for the recorder.\n'
+	@cargo build --quiet --workspace --bins
+	@printf 'Plot:   ' && $(ANALYZE) plot --sweep latest --dir "$(RESULTS)"
+	@printf 'Report: ' && $(ANALYZE) report --sweep latest --dir "$(RESULTS)"
+	@echo 'To use both programs: export PATH="$(abspath $(PROGRAMS)):$$PATH"'
 
-test: needs-test build ## Run the tests that need no daemons, in 10 minutes (TEST=name: any tests whose names contain it)
+install: needs-build ## Build optimised programs, and put them into ~/.local/bin (PREFIX=/usr/local: into its bin)
+	cargo build --release --workspace --bins
+	install -D --strip --target-directory "$(BIN)" $(TARGET)/release/recorder $(TARGET)/release/analyze
+	@[ "$$(command -v analyze)" -ef "$(BIN)/analyze" ] || echo 'To use them: export PATH="$(BIN):$$PATH"'
+
+notebook: needs-python ## Open the quick start in Jupyter, with the demo's build (JUPYTER_FLAGS=--no-browser: only print its address)
+	python3 -m venv $(JUPYTER)
+	$(JUPYTER)/bin/pip install --quiet --disable-pip-version-check --config-settings profile=$(PROFILE) '.[notebooks]'
+	source $(JUPYTER)/bin/activate && jupyter lab --ServerApp.root_dir=. $(if $(filter 0,$(shell id -u)),--allow-root) \
+		$(JUPYTER_FLAGS) notebooks/1_quick_start.ipynb
+
+test: needs-test build ## Run the tests that need no daemons (TEST=name: any tests whose names contain it)
 ifdef TEST
 	.ci/test '$(TEST)'
 else
@@ -85,17 +95,21 @@ $(TESTED)/made: pybindings/tests/requirements.txt
 	$(TESTED)/bin/pip install --quiet --no-compile --disable-pip-version-check --requirement $<
 	touch $@
 
-python-env: wheel $(TESTED)/made ## Make an environment with the wheel and all that its tests need
-	$(TESTED)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps $(NEWEST_WHEEL)
+python-env: needs-python $(TESTED)/made ## Make an environment with the module, the programs and all that their tests need
+	$(TESTED)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps --config-settings profile=$(PROFILE) .
 
-test-python: python-env ## Test `import laggard`: types, pytest, notebooks
+# It runs alone, because it records faults.
+README_TEST := pybindings/tests/test_readme.py
+
+test-python: needs-demo python-env ## Test `import laggard`: types, pytest, notebooks
 	cargo build --workspace --bins --example generate-runs
 ifdef TEST
 	$(TESTED)/bin/python -m pytest -q pybindings/tests -k '$(TEST)'
 else
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy --package laggard
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
-	$(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests
+	$(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests --ignore $(README_TEST)
+	$(TESTED)/bin/python -m pytest -q --timeout 900 $(README_TEST)
 endif
 
 test-python-older: wheel ## Test tables with the older pandas
@@ -109,7 +123,7 @@ wheel: needs-python ## Build the wheel of `import laggard` into target/wheels (P
 	@[ -x $(MATURIN)/bin/maturin ] || { python3 -m venv $(MATURIN) && $(MATURIN)/bin/pip install --quiet --disable-pip-version-check 'maturin>=1.9,<2'; }
 	$(MATURIN)/bin/maturin build --manifest-path pybindings/Cargo.toml --out $(WHEELS) --profile $(PROFILE)
 
-dist: PROFILE = release-lto
+dist: PROFILE = release
 dist: needs-python ## Build what people download into target/dist: a tarball, a Debian package, a wheel with module and programs
 	@.ci/need dpkg-deb=dpkg
 	cargo build --workspace --profile $(PROFILE) --bins --example recorder-manual --example analyze-manual
@@ -117,7 +131,7 @@ dist: needs-python ## Build what people download into target/dist: a tarball, a 
 	$(MATURIN)/bin/pip install --quiet --disable-pip-version-check wheel
 	packaging/pack $(TARGET)/$(PROFILE:dev=debug) $$(ls -t $(WHEELS)/$(PROFILE)/laggard-*.whl | head -1) $(MATURIN)/bin/python $(DIST)
 
-test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a fresh place, record a run there and plot it (PROFILE=release-lto: what people get)
+test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a fresh place, record a run there and plot it (PROFILE=release: what people get)
 	$(MAKE) dist PROFILE=$(PROFILE)
 	tests/support/dist $(DIST)
 
@@ -150,8 +164,12 @@ build: ## Build the two programs
 images: needs-images build ## Build the Docker images laggard/etcd and laggard/tools
 	compose/images/build all --recorder $(RECORDER)
 
+needs-build:
+	@.ci/need $(BUILD_NEEDS)
+
 needs-demo:
 	@.ci/need $(BUILD_NEEDS) $(RUN_NEEDS)
+	@PATH="$(USER_PATH)" .ci/need-etcd $(CURRENT_ETCD)
 
 needs-images: needs-etcd
 	@.ci/need docker=docker.io
@@ -175,6 +193,10 @@ needs-integration: needs-test
 bench-recording: ## Bytes and CPU time a recorded row, and memory, from 1 M to 60 M rows
 	cargo run --release --package run-folder --example recording-cost -- --rows 1000000,8000000,60000000
 
+bench-sampling: needs-etcd needs-demo ## How much sampling slows the requests of a healthy cluster (6 minutes; PROFILE=release: as it is installed)
+	cargo build --profile $(PROFILE) --workspace --bins
+	tests/benches/sampling --programs $(TARGET)/$(PROFILE:dev=debug)
+
 bench-sweep: needs-demo ## What goes by between the runs of a sweep (its last lines say)
 	cargo build --release --workspace --bins
 	@set -e; runs=$$(mktemp -d); trap 'rm -rf "$$runs"' EXIT; \
@@ -191,32 +213,32 @@ bench-logs: ## Time and memory of analyze diagnose on 1 GB of logs, next to jq (
 	tests/benches/logs $(TARGET)/$(PROFILE:dev=debug)/analyze
 
 pictures: needs-demo build ## Record the two sweeps of docs/ (15 minutes) and draw its pictures
-	$(RECORDER) sweep --preset slow-follower --duration 12 --force --dir $(RESULTS)
-	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --pattern 'loss*_mid' --output docs/pictures/throughput.svg
+	$(RECORDER) sweep --cluster sandbox --force --dir $(RESULTS)
+	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --pattern 'loss*_mid' --output docs/pictures/loss.svg
 	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind cdf --pattern 'delay*_full' --output docs/pictures/cdf.svg
 	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind delta --output docs/pictures/delta.svg
 	$(RECORDER) sweep --preset slow-leader --duration 12 --force --dir $(RESULTS)
 	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind latency --pattern 'slowleader_mid*' --output docs/pictures/latency.svg
 
-notebooks: needs-demo build python-env ## Record the data of the notebooks anew (20 minutes) and run them
+notebooks: needs-etcd needs-demo build python-env ## Record the data of the notebooks anew (20 minutes) and run them
 	notebooks/data/record $(RECORDER) $(ANALYZE)
 	cd notebooks && $(abspath $(TESTED))/bin/python run *.ipynb
 
 bench-pacing: needs-demo ## How exactly the open loop starts operations against a stub, beside a bare thread
-	cargo build --profile release-lto --workspace --example pacing
-	$(TARGET)/release-lto/examples/pacing
+	cargo build --release --workspace --example pacing
+	$(TARGET)/release/examples/pacing
 
 bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measured from outside, as the Markdown of docs/trust.md (5 minutes; PARTS='--only delay': a part of it)
 	@cargo run --quiet --release --package recorder --example shaper -- $(PARTS)
 
 bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, beside etcd's own load generator (10 minutes)
-	cargo build --profile release-lto --workspace --bins --example bare-client
-	tests/benches/client --recorder $(TARGET)/release-lto/recorder --bare $(TARGET)/release-lto/examples/bare-client --benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)"
+	cargo build --release --workspace --bins --example bare-client
+	tests/benches/client --recorder $(TARGET)/release/recorder --bare $(TARGET)/release/examples/bare-client --benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)"
 
 bench-fsync: ## What the supervisor of slow disks costs a call, and how exactly it holds (PLACE=folder: on that disk)
 	cargo run --release --package recorder --example fsync-cost -- $(PLACE)
 
-bench-analyze: PROFILE = release-lto
+bench-analyze: PROFILE = release
 bench-analyze: needs-bench-analyze ## Time and memory of analyze beside DuckDB, polars and pandas on made-up runs (PARTS='--only sweep': a part of it)
 	cargo build --profile $(PROFILE) --workspace --bin analyze --example generate-runs
 	$(BENCH_PYTHON)/bin/python tests/benches/compare --programs $(TARGET)/$(PROFILE) $(PARTS)
@@ -225,7 +247,7 @@ needs-bench-analyze:
 	@python3 -m venv $(BENCH_PYTHON) && $(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --requirement tests/benches/requirements.txt
 
 bench-python: needs-bench-analyze ## Time and memory of `import laggard` beside pyarrow and analyze (PARTS='--only open': a part of it)
-	cargo build --profile release-lto --workspace --bins --example generate-runs
-	$(MAKE) wheel PROFILE=release-lto WHEELS=$(WHEELS)/release-lto
-	$(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps $$(ls -t $(WHEELS)/release-lto/*.whl | head -1)
-	$(BENCH_PYTHON)/bin/python tests/benches/bindings --programs $(TARGET)/release-lto $(PARTS)
+	cargo build --release --workspace --bins --example generate-runs
+	$(MAKE) wheel PROFILE=release WHEELS=$(WHEELS)/release
+	$(BENCH_PYTHON)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps $$(ls -t $(WHEELS)/release/*.whl | head -1)
+	$(BENCH_PYTHON)/bin/python tests/benches/bindings --programs $(TARGET)/release $(PARTS)

@@ -12,14 +12,17 @@ jobs:
   build:
     strategy:
       matrix:
-        # The oldest there are, so that systems with an older C library can run what is built. ARM is untested.
-        runner: [ubuntu-22.04, ubuntu-22.04-arm]
+        # ARM is untested.
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
     runs-on: ${{ matrix.runner }}
+    # Programs built on Debian 12 run with glibc 2.34, whatever the runner has. The tests' sandbox needs the privileges.
+    container:
+      image: rust:1-bookworm
+      options: --privileged
     steps:
       - uses: actions/checkout@v5
-      - run: rustup toolchain install stable --profile minimal
       - run: make dist
-      - run: make test-dist PROFILE=release-lto
+      - run: make test-dist PROFILE=release
       - uses: actions/upload-artifact@v5
         with:
           name: ${{ matrix.runner }}
