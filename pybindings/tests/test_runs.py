@@ -171,7 +171,7 @@ def test_a_forked_process_is_refused_and_takes_nothing_away(runs: laggard.Runs) 
 
 
 def test_tables_of_one_kind_of_operation() -> None:
-    every_kind = RECORDED.parents[2] / "tests" / "fixtures" / "recorded.tar.zst"
+    every_kind = RECORDED.parents[1] / "recorded.tar.zst"
     runs = laggard.open(every_kind, of="get")
     kinds = runs.summary().to_pandas()["kind"]
     assert set(kinds) == {"get"}

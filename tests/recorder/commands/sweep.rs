@@ -363,7 +363,7 @@ fn plans_that_cannot_be_made_are_refused_before_anything_is_recorded() {
     let place = Workplace::new();
     let finished = run(&mut place.recorder("sweep nowhere.toml")).expect_code(2);
     assert!(finished.stderr.contains("nowhere.toml"), "{}", finished.stderr);
-    run(&mut place.recorder("sweep")).expect_code(2);
+    run(&mut place.recorder("sweep plan.toml --preset quick")).expect_code(2);
 
     // A week of runs.
     let place = place_with(&delays("\"50ms\""));
