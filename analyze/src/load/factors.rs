@@ -126,6 +126,11 @@ impl Factors {
 
     /// Order for reading: experiments, controls, baselines; families by name, and within a family by the fault's value.
     pub fn reading_order(&self, other: &Self) -> Ordering {
+        self.sweep.cmp(&other.sweep).then_with(|| self.order_across_sweeps(other))
+    }
+
+    /// As [`Self::reading_order`], which keeps each sweep together, but regardless of the sweep.
+    pub(crate) fn order_across_sweeps(&self, other: &Self) -> Ordering {
         let rank = |role: Role| match role {
             Role::Experiment => 0,
             Role::Control => 1,
@@ -133,9 +138,8 @@ impl Factors {
             Role::Capacity => 3,
         };
         let value = |factors: &Self| factors.value.unwrap_or(0.0);
-        self.sweep
-            .cmp(&other.sweep)
-            .then_with(|| rank(self.role).cmp(&rank(other.role)))
+        rank(self.role)
+            .cmp(&rank(other.role))
             .then_with(|| reading_order(&self.family, &other.family))
             .then_with(|| value(self).total_cmp(&value(other)))
             .then_with(|| reading_order(&self.label, &other.label))

@@ -45,7 +45,8 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!("Response time and throughput over time of {subject}. {}", descriptions.join(" "));
     let heading = Heading::of_runs("Latency and throughput", runs, subject, description);
-    let groups = by_label(runs);
+    let mut groups = by_label(runs);
+    groups.sort_by(|(_, a), (_, b)| a[0].factors.order_across_sweeps(&b[0].factors));
     let factors: Vec<&Factors> = groups.iter().map(|(_, group)| &group[0].factors).collect();
 
     let time_range = (0.0, runs.iter().map(|run| run.end_s).fold(1.0, f64::max));

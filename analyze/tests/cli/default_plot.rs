@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use run_folder::Operation;
+use run_folder::manifest::{Role, SweepPlace};
 use run_folder::operation::Outcome;
 use run_folder::spec::Pacing;
 
@@ -60,4 +61,20 @@ fn explicit_kind_and_tables_have_only_throughput() {
     let [plotted, table] =
         ["plot", "throughput"].map(|command| analyze_in(results.path(), &[command, "--format", "csv"]));
     assert_eq!(plotted, table);
+}
+
+#[test]
+fn panels_of_several_sweeps_are_in_one_order() {
+    let results = tempfile::tempdir().unwrap();
+    for (sweep, label) in [("demo", "loss5_mid"), ("demo", "loss20_mid"), ("grid", "loss10_mid")] {
+        plant(results.path(), label, &slow_middle(), true, |manifest| {
+            manifest.spec.workload.pacing = Pacing::Constant;
+            manifest.sweep =
+                Some(SweepPlace { sweep: sweep.to_owned(), number: 1, repeat: 1, role: Role::Experiment, part: None });
+        });
+    }
+    let (_, path, _) = analyze_in(results.path(), &["plot"]);
+    let mut titles = Picture::read(Path::new(path.trim())).texts;
+    titles.retain(|text| text.starts_with("loss"));
+    assert_eq!(titles, ["loss5_mid", "loss10_mid", "loss20_mid"]);
 }
