@@ -52,8 +52,10 @@ help: ## List targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 20
 
 # The analyzer is built after the recording, so that the first result comes sooner and no compiler disturbs it.
+# Without sync, the kernel writes the build's files during the first runs, which can stall etcd's disk.
 demo: needs-demo ## Record a follower with a delay and with packet loss, and plot it
 	cargo build --workspace --bin recorder
+	@sync --file-system $(RECORDER)
 	$(RECORDER) sweep --preset quick --cluster sandbox --force --dir "$(RESULTS)"
 	@printf '\nBuilding analyze for the plot and the report; the first time takes about as long as for the recorder.\n'
 	@cargo build --quiet --workspace --bins
