@@ -193,9 +193,9 @@ fn the_readme_leads_to_every_page_through_the_index() {
 }
 
 #[test]
-fn the_readme_shows_the_real_output_of_its_example() {
-    let readme = std::fs::read_to_string(workspace().join("README.md")).expect("a page");
-    let (_, example) = readme.split_once("    $ analyze ").expect("an example");
+fn manual_shows_the_real_output_of_its_verdict() {
+    let page = std::fs::read_to_string(workspace().join("docs/findings.md")).expect("a page");
+    let (_, example) = page.split_once("    $ analyze ").expect("an example");
     let mut lines = example.lines().take_while(|line| !line.is_empty());
     let args = lines.next().expect("a command").split(' ');
     let shown: Vec<&str> = lines.map(|line| line.strip_prefix("    ").expect("a line of code")).collect();
