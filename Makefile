@@ -40,7 +40,7 @@ VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod s
 # Profile of wheels. dev builds in half the time of release, which pip uses.
 PROFILE ?= dev
 NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
-# Folder of the distributed files. Those of other profiles than release are only for tests.
+# Folder of the distributed files. Files built with any profile but release are only for tests.
 DIST = $(TARGET)/dist$(if $(filter-out release,$(PROFILE)),-$(PROFILE))
 
 # Huge pages, and keeping freed ones, spare rustc page faults.

@@ -1,6 +1,6 @@
 """The build backend (PEP 517) of the top folder: maturin's wheel of the module, with both programs added.
 
-maturin builds either a module or programs, and only those of one crate.
+maturin builds either a module or programs, and from one crate only.
 `pip install --config-settings profile=dev .` reuses the unoptimised build of `make demo`.
 """
 
