@@ -99,9 +99,11 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     };
     let shared = common.as_ref().and_then(|common| SweepManifest::read(results, &common.id(&name)).ok());
     let mut plan = resume::plan(&file, &Asked { seed, repeat, ..asked.clone() }, earlier.as_ref().or(shared.as_ref()))?;
-    let choose = if typed.dry_run { Choice::make_without_asking } else { Choice::make };
+    // The default plan asks its own question about containers.
+    let is_default = typed.plan.is_none() && typed.preset.is_none();
+    let choose = if typed.dry_run || is_default { Choice::make_without_asking } else { Choice::make };
     let mut places = conditions::places(&typed.places, plan.runs.iter().map(|run| &run.spec.cluster))?;
-    if typed.plan.is_none() && typed.preset.is_none() {
+    if is_default {
         default_plan::announce(&plan);
         places.cluster = default_plan::choose_cluster(&places, typed.dry_run)?;
     }

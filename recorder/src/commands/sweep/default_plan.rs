@@ -27,8 +27,7 @@ pub(super) fn choose_cluster(places: &Places, is_dry_run: bool) -> Result<Cluste
     }
     Ok(match consent::opt_in(!is_dry_run)? {
         // Still refuses containers that have other clients.
-        consent::OptIn::OurComposeFile => ClusterKind::Auto,
-        consent::OptIn::Agreed => ClusterKind::Docker,
+        consent::OptIn::OurComposeFile | consent::OptIn::Agreed => ClusterKind::Auto,
         consent::OptIn::No => ClusterKind::Sandbox,
     })
 }
