@@ -1,6 +1,6 @@
 //! What users have written into scripts keeps working: commands, options, values, columns, JSON keys and Python names.
 //!
-//! `tests/fixtures/interface` lists what commits 0a6255a, 2254106 and 06873d94 offered. Only a release adds lines to it, with
+//! `tests/fixtures/interface` lists what the releases up to 6cce98a0 offered. Only a release adds lines to it, with
 //! `interface.py freeze`; a change never removes any.
 
 use std::process::Command;
