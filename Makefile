@@ -195,9 +195,9 @@ needs-integration: needs-test
 bench-recording: ## Bytes and CPU time a recorded row, and memory, from 1 M to 60 M rows
 	cargo run --release --package run-folder --example recording-cost -- --rows 1000000,8000000,60000000
 
-bench-sampling: needs-etcd needs-demo ## How much sampling slows the requests of a healthy cluster (6 minutes; PROFILE=release: as it is installed)
+bench-sampling: needs-etcd needs-demo ## How much sampling slows the requests of a healthy cluster (6 minutes; PROFILE=release: as it is installed; INTERVAL=2s)
 	cargo build --profile $(PROFILE) --workspace --bins
-	tests/benches/sampling --programs $(TARGET)/$(PROFILE:dev=debug)
+	tests/benches/sampling --programs $(TARGET)/$(PROFILE:dev=debug) $(if $(INTERVAL),--interval $(INTERVAL))
 
 bench-sweep: needs-demo ## What goes by between the runs of a sweep (its last lines say)
 	cargo build --release --workspace --bins
