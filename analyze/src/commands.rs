@@ -1,4 +1,4 @@
-//! Runs the commands: each finds runs, makes a table of each run, combines the tables, and writes the result.
+//! Runs the commands: each loads what it needs of the model, computes its result, and writes it.
 
 mod app;
 mod bundle;
@@ -11,11 +11,11 @@ mod detection;
 mod diagnose;
 mod diagram;
 mod etcd;
-mod evidence;
+
 mod gate;
 mod grouped;
 mod import;
-mod open_runs;
+
 mod options;
 mod per_run;
 mod placement;
@@ -28,13 +28,15 @@ mod severity;
 mod verdict;
 
 use std::path::PathBuf;
+use std::sync::LazyLock;
 
 use clap::{Args, Subcommand};
 use polars::prelude::DataFrame;
 
 use crate::bundle::Session;
+use crate::columns::{DocumentedTable, other_tables};
 use crate::conclusions::finding_rows::FindingRow;
-use crate::load::{Run, Selection};
+use crate::load::{Listed, Selection};
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::tables::runs;
@@ -118,81 +120,92 @@ pub(crate) enum Command {
     Import(import::Import),
 }
 
-/// The commands that make a table of runs and have no other output.
-#[derive(Debug, Subcommand)]
-pub(crate) enum TableCommand {
-    /// List runs: status, fault, target, measured window; also unfinished and failed ones
-    #[command(after_help = EXIT_CODES, mut_arg("include_failed", |always| always.hide(true)))]
-    List(Table<per_run::List>),
-    /// Summarise runs by kind of operation and phase: counts, throughput, exact percentiles
-    #[command(after_help = EXIT_CODES)]
-    Summary(Table<per_run::Summary>),
-    /// Count operations in each second of each run
-    #[command(after_help = EXIT_CODES)]
-    Throughput(Table<per_run::Throughput>),
-    /// Show how many times slower a fault made things, with 95 % intervals
-    #[command(after_help = with_exit_codes(delta::HELP))]
-    Delta(Table<delta::Delta>),
-    /// Show the distribution of latencies: a dense grid of exact quantiles by run, kind and phase
-    #[command(after_help = EXIT_CODES)]
-    Cdf(Table<per_run::Cdf>),
-    /// Run an SQL query over the operations, samples, faults and computed tables of runs
-    #[command(after_help = with_exit_codes(query::HELP))]
-    Query(Table<query::Sql>),
-    /// Show how much performance is lost at each value of a fault, and from which value on it is too much
-    #[command(after_help = with_exit_codes(severity::HELP))]
-    Severity(Table<severity::Severity>),
-    /// Show the effect of a slow member on clients, by the location of the fault and of the clients
-    #[command(after_help = with_exit_codes(placement::HELP))]
-    Placement(Table<placement::Placements>),
-    /// Show disks, network, replication and CPU of each member in each second
-    #[command(after_help = with_exit_codes(&samples::help()))]
-    Samples(Table<samples::Samples>),
-    /// Show how runs recovered after their faults: recovery times, operations lost, gaps without a write
-    #[command(after_help = with_exit_codes(recovery::HELP))]
-    Recovery(Table<recovery::Recovery>),
-    /// Show how soon a fault slowed clients, appeared in members' logs or metrics, and caused an election
-    #[command(after_help = with_exit_codes(detection::HELP))]
-    Detection(Table<detection::Detection>),
-    /// Compare etcd's versions and flags under the same fault: which is worse, in what, and how certainly
-    #[command(after_help = with_exit_codes(etcd::HELP))]
-    Etcd(Table<etcd::Etcd>),
-    /// Show which measurements of the members changed during a fault
-    #[command(after_help = with_exit_codes(causes::HELP))]
-    Causes(Table<causes::Causes>),
-    /// Show what applications did: failed and slow requests, exits, events, failovers, time without an active copy
-    #[command(after_help = with_exit_codes(app::HELP))]
-    App(Table<app::App>),
-    /// Describe the effect of a fault in one sentence and a list of findings, by run, label or sweep
-    #[command(after_help = with_exit_codes(verdict::HELP))]
-    Verdict(Table<verdict::Verdict>),
-    /// Check whether the cluster's answers are consistent with etcd's guarantees, and whether recordings are complete
-    #[command(after_help = with_exit_codes(check::HELP))]
-    Check(Table<check::Check>),
+/// The registry of tables. An entry gives a [`Query`] its subcommand, its place in `analyze columns` and, after `as`, its
+/// name in SQL.
+macro_rules! tables {
+    ($($(#[$attribute:meta])* $command:ident($options:ty) $(as $sql_name:literal)?,)*) => {
+        /// The commands that make a table of runs and have no other output.
+        #[derive(Debug, Subcommand)]
+        pub(crate) enum TableCommand {
+            $($(#[$attribute])* $command(Table<$options>),)*
+        }
+
+        impl TableCommand {
+            fn write(&self, messages: &mut Messages) -> Result<()> {
+                match self {
+                    $(Self::$command(args) => args.output.write(args.query.answer(&args.runs, messages)?, messages),)*
+                }
+            }
+        }
+
+        /// The description of every table.
+        pub static TABLES: LazyLock<Vec<DocumentedTable>> =
+            LazyLock::new(|| [$(<$options>::describe(),)* Gate::describe(), other_tables()].concat());
+
+        const SQL_TABLES: &[SqlTable] = &[$($(SqlTable {
+            name: $sql_name,
+            compute: |runs, messages| <$options>::default().answer(runs, messages),
+            describe: <$options>::describe,
+        },)?)*];
+    };
 }
 
-impl TableCommand {
-    /// Returns the options of the command, the selected runs, and the output.
-    fn parts(&self) -> (&dyn Query, &Selection, &TableOutput) {
-        match self {
-            Self::List(table) => table.parts(),
-            Self::Summary(table) => table.parts(),
-            Self::Throughput(table) => table.parts(),
-            Self::Delta(table) => table.parts(),
-            Self::Cdf(table) => table.parts(),
-            Self::Query(table) => table.parts(),
-            Self::Severity(table) => table.parts(),
-            Self::Placement(table) => table.parts(),
-            Self::Samples(table) => table.parts(),
-            Self::Recovery(table) => table.parts(),
-            Self::Detection(table) => table.parts(),
-            Self::Etcd(table) => table.parts(),
-            Self::Causes(table) => table.parts(),
-            Self::App(table) => table.parts(),
-            Self::Verdict(table) => table.parts(),
-            Self::Check(table) => table.parts(),
-        }
-    }
+tables! {
+    /// List runs: status, fault, target, measured window; also unfinished and failed ones
+    #[command(after_help = EXIT_CODES, mut_arg("include_failed", |always| always.hide(true)))]
+    List(List) as "runs",
+    /// Summarise runs by kind of operation and phase: counts, throughput, exact percentiles
+    #[command(after_help = EXIT_CODES)]
+    Summary(Summary) as "summary",
+    /// Count operations in each second of each run
+    #[command(after_help = EXIT_CODES)]
+    Throughput(Throughput) as "throughput",
+    /// Show how many times slower a fault made things, with 95 % intervals
+    #[command(after_help = with_exit_codes(delta::HELP))]
+    Delta(Delta) as "delta",
+    /// Show the distribution of latencies: a dense grid of exact quantiles by run, kind and phase
+    #[command(after_help = EXIT_CODES)]
+    Cdf(Cdf) as "cdf",
+    /// Run an SQL query over the operations, samples, faults and computed tables of runs
+    #[command(after_help = with_exit_codes(query::HELP))]
+    Query(Sql),
+    /// Show how much performance is lost at each value of a fault, and from which value on it is too much
+    #[command(after_help = with_exit_codes(severity::HELP))]
+    Severity(Severity) as "severity",
+    /// Show the effect of a slow member on clients, by the location of the fault and of the clients
+    #[command(after_help = with_exit_codes(placement::HELP))]
+    Placement(Placements) as "placement",
+    /// Show disks, network, replication and CPU of each member in each second
+    #[command(after_help = with_exit_codes(&samples::help()))]
+    Samples(Samples) as "samples_by_second",
+    /// Show how runs recovered after their faults: recovery times, operations lost, gaps without a write
+    #[command(after_help = with_exit_codes(recovery::HELP))]
+    Recovery(Recovery) as "recovery",
+    /// Show how soon a fault slowed clients, appeared in members' logs or metrics, and caused an election
+    #[command(after_help = with_exit_codes(detection::HELP))]
+    Detection(Detection) as "detection",
+    /// Compare etcd's versions and flags under the same fault: which is worse, in what, and how certainly
+    #[command(after_help = with_exit_codes(etcd::HELP))]
+    Etcd(Etcd) as "etcd",
+    /// Show which measurements of the members changed during a fault
+    #[command(after_help = with_exit_codes(causes::HELP))]
+    Causes(Causes) as "causes",
+    /// Show what applications did: failed and slow requests, exits, events, failovers, time without an active copy
+    #[command(after_help = with_exit_codes(app::HELP))]
+    App(App) as "app_summary",
+    /// Describe the effect of a fault in one sentence and a list of findings, by run, label or sweep
+    #[command(after_help = with_exit_codes(verdict::HELP))]
+    Verdict(Verdict) as "verdict",
+    /// Check whether the cluster's answers are consistent with etcd's guarantees, and whether recordings are complete
+    #[command(after_help = with_exit_codes(check::HELP))]
+    Check(Check),
+}
+
+/// A table that SQL sees as its command prints it without options.
+struct SqlTable {
+    name: &'static str,
+    compute: fn(&Selection, &mut Messages) -> Result<Answer>,
+    describe: fn() -> Vec<DocumentedTable>,
 }
 
 /// The arguments of a command that makes a table of runs.
@@ -206,14 +219,11 @@ pub(crate) struct Table<Q: Args> {
     output: TableOutput,
 }
 
-impl<Q: Args + Query> Table<Q> {
-    fn parts(&self) -> (&dyn Query, &Selection, &TableOutput) {
-        (&self.query, &self.runs, &self.output)
-    }
-}
-
 /// The options of a table, which the command line and Python both build. `Default` has the command line's defaults.
 pub trait Query {
+    /// Describes its table, and then any others that its options choose.
+    fn describe() -> Vec<DocumentedTable>;
+
     /// Validates the options and makes the table. Notes, and errors of single runs, are added to `messages`.
     fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer>;
 }
@@ -260,8 +270,8 @@ impl Answer {
     }
 
     /// Adds a note about runs in which the clients were the bottleneck.
-    fn with_saturation(mut self, runs: &[Run]) -> Self {
-        let note = runs::saturation_note(runs.iter().map(|run| (run.listed.run.as_str(), &run.listed.manifest)));
+    fn with_saturation<'a>(mut self, runs: impl Iterator<Item = &'a Listed>) -> Self {
+        let note = runs::saturation_note(runs);
         note.iter().for_each(|note| self.text.note(note));
         self
     }
@@ -289,10 +299,7 @@ pub(crate) fn run(command: Command) -> Messages {
 
 fn write(command: Command, messages: &mut Messages) -> Result<()> {
     match command {
-        Command::Table(command) => {
-            let (query, runs, output) = command.parts();
-            output.write(query.answer(runs, messages)?, messages)
-        }
+        Command::Table(command) => command.write(messages),
         Command::Compare(compare) => compare.output.write(compare.answer(messages)?, messages),
         Command::Diagnose(args) => args.write(messages),
         Command::Plot(plot) => plot.write(messages),

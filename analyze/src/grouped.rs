@@ -13,6 +13,7 @@ mod times;
 
 use clap::Args;
 
+use crate::load::Run;
 use crate::sql::Condition;
 use crate::sql::factors::Factor;
 
@@ -37,6 +38,18 @@ pub struct Grouping {
 }
 
 impl Grouping {
+    /// Applies the condition's terms about factors to `runs`, and returns the grouping for the operations of the
+    /// remaining runs and their baselines. If no run meets them, nothing changes, which gives an empty table.
+    pub fn select_runs(&self, runs: &mut Vec<Run>) -> crate::Result<Self> {
+        let Some(condition) = &self.condition else { return Ok(self.clone()) };
+        let matching = condition.matching_runs(runs)?;
+        if matching.is_empty() {
+            return Ok(self.clone());
+        }
+        *runs = matching;
+        Ok(Self { by: self.by.clone(), condition: condition.for_operations() })
+    }
+
     /// Whether this is the default grouping: all operations of each run together.
     pub fn is_default(&self) -> bool {
         let is_named_by_run = self.factors().iter().all(|factor| ["run", "label"].contains(&factor.name));

@@ -17,9 +17,13 @@
 //! Findings:
 //! - [`conclusions`]: verdicts and comparisons, built on the crate [`findings`] and on checks
 //! - `gate`: rules that runs must keep
-//! - [`check`]: whether etcd's responses are consistent with its guarantees
+//! - [`effects`]: tables that compare runs with their references, and pool repeats
+//!
+//! Model:
+//! - [`model`]: runs reduced to typed results, with their baselines, repeats and gaps; **start here**
 //!
 //! Compute:
+//! - [`check`]: whether etcd's responses are consistent with its guarantees
 //! - [`grouped`]: tables for `--by` and `--where`, computed by polars expressions
 //! - [`sql`]: SQL queries and conditions, and the tables that they see
 //! - [`tables`]: computes tables from a run's rows, with the crate [`stats`]
@@ -45,6 +49,7 @@ pub mod columns;
 pub mod commands;
 pub mod conclusions;
 mod diagrams;
+pub mod effects;
 mod error;
 mod gate;
 pub mod grouped;
@@ -52,6 +57,7 @@ mod hypot;
 mod import;
 pub mod interruption;
 pub mod load;
+pub mod model;
 mod numbers;
 pub mod output;
 pub mod plots;

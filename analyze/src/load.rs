@@ -33,7 +33,9 @@ pub(crate) use for_checks::OlderFiles;
 pub use listed::Listed;
 pub use parts::{missing, other_etcds};
 pub use run_info::RunInfo;
-pub use selection::{Pattern, Selection, SweepChoice, companions, find, parse_kind, sort_by_likeness};
+pub use selection::{
+    Pattern, Selection, SweepChoice, companions, find, no_match, parse_kind, results_folder, sort_by_likeness,
+};
 
 const KIND: &str = "kind";
 
@@ -78,7 +80,7 @@ pub struct Run {
     /// The factors by which it is grouped and compared.
     pub factors: Factors,
     /// As in [`Terms`].
-    of_kind: Option<Kind>,
+    pub(crate) of_kind: Option<Kind>,
 }
 
 /// Opens run folders: reads manifests and faults, and checks that every file is complete. Returns the valid runs, ordered
@@ -140,7 +142,7 @@ fn open_one<T>(folder: &RunFolder, terms: Terms, make: impl Fn(&RunFolder, Manif
         Status::Running => return Ok(Found::LeftOut(unfinished(folder).into())),
         Status::Failed { reason, .. } if !terms.include_failed => {
             return Ok(Found::LeftOut(
-                Message::from(format!("failed: {reason}; take it in with ")) + OptionName::IncludeFailed,
+                Message::from(format!("failed: {reason}; include it with ")) + OptionName::IncludeFailed,
             ));
         }
         Status::Finished | Status::Failed { .. } => {}
@@ -158,7 +160,7 @@ fn open_one<T>(folder: &RunFolder, terms: Terms, make: impl Fn(&RunFolder, Manif
 
 /// Returns the next step for a run that is being recorded, or whose recorder was killed.
 fn unfinished(folder: &RunFolder) -> String {
-    let dir = folder.dir().display();
+    let dir = run_folder::shell::quoted(&folder.dir().to_string_lossy());
     format!("unfinished; if its recorder is gone, make it whole with `recorder recover {dir}`")
 }
 
@@ -320,7 +322,7 @@ impl Run {
         })
     }
 
-    /// Reads `columns` of the samples.
+    /// Reads `columns` of the samples, or all if none is named.
     pub fn samples(&self, columns: &[&str]) -> Result<DataFrame> {
         let path = self.folder.samples_parquet();
         frames::whole(frames::frames(path, &|| reader::samples(&self.folder, columns))?)

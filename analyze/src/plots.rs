@@ -26,18 +26,21 @@ pub(crate) mod timeline;
 pub(crate) mod timeouts;
 
 pub(crate) use panels::shared_window;
-use run_folder::manifest::Role;
 
+use crate::effects::delta::NOT_OK_SHARE;
 use crate::load::Factors;
+use crate::model::{Analysis, Results, RunAnalysis};
 use crate::numbers::{counted, grouped};
-use crate::tables::delta::NOT_OK_SHARE;
 use crate::tables::throughput::PhaseRate;
+use crate::tables::{runs, seconds};
 
 /// A run in plots, with the table that is drawn.
 #[derive(Debug, Clone)]
 pub(crate) struct PlottedRun<T = ()> {
     pub(crate) run: String,
     pub(crate) factors: Factors,
+    /// See [`RunAnalysis::is_baseline`].
+    pub(crate) is_baseline: bool,
     /// The fault in words, with its measured window.
     pub(crate) fault: String,
     /// The workload in words.
@@ -62,10 +65,31 @@ pub(crate) struct LeaderChange {
 }
 
 impl<T> PlottedRun<T> {
-    /// Returns the run with another table.
-    pub(crate) fn with<U>(self, table: U) -> PlottedRun<U> {
-        let Self { run, factors, fault, workload, window_s, end_s, deadline_ms, leader_changes, rates, .. } = self;
-        PlottedRun { run, factors, fault, workload, window_s, end_s, deadline_ms, leader_changes, rates, table }
+    /// Describes a run that was loaded with [`crate::model::Need::Rates`].
+    pub(crate) fn new(run: &RunAnalysis, table: T) -> Self {
+        let manifest = &run.listed.manifest;
+        let leader_changes = run.leader_changes.iter().map(|change| {
+            let [from, to] = [change.from, change.to].map(|index| manifest.leader_name(index as usize));
+            LeaderChange { at_s: seconds(change.time_ns), from, to }
+        });
+        Self {
+            run: run.name().to_owned(),
+            factors: run.factors.clone(),
+            is_baseline: run.is_baseline(),
+            fault: runs::fault_in_words(&run.listed),
+            workload: runs::workload_in_words(&manifest.spec.workload),
+            window_s: run.info.phases.window().map(|window| window.seconds()),
+            end_s: seconds(run.info.phases.end_ns()),
+            deadline_ms: run.info.deadline_ms,
+            leader_changes: leader_changes.collect(),
+            rates: run.results.rates.clone(),
+            table,
+        }
+    }
+
+    /// Returns each selected run with one of its tables.
+    pub(crate) fn all(analysis: &Analysis, table: impl Fn(&Results) -> T) -> Vec<Self> {
+        analysis.selected().map(|run| Self::new(run, table(&run.results))).collect()
     }
 
     fn label(&self) -> &str {
@@ -182,8 +206,14 @@ fn changed_runs<T>(runs: &[PlottedRun<T>]) -> Option<String> {
 /// Returns the group of baselines that the runs of another group can be compared with.
 fn baseline_of<T>(groups: &[Group<'_, T>], at: usize) -> Option<usize> {
     let cohort = &groups[at].1[0].factors.cohort;
-    let is_it = |(_, runs): &Group<'_, T>| runs[0].factors.role == Role::Baseline && runs[0].factors.cohort == *cohort;
-    groups.iter().position(is_it).filter(|&baseline| baseline != at)
+    groups
+        .iter()
+        .position(|(_, runs)| {
+            runs[0].factors.cohort == *cohort
+                && steady(runs).next().is_some()
+                && steady(runs).all(|run| run.is_baseline)
+        })
+        .filter(|&baseline| baseline != at)
 }
 
 /// Minimum number of repeats for which a label is drawn as the median of its runs and the band between the outermost.

@@ -16,21 +16,9 @@ mod sections;
 mod tables;
 
 use maud::Markup;
-use polars::prelude::*;
-use run_folder::{AppRow, SweepManifest};
+use run_folder::SweepManifest;
 
-use crate::conclusions::check::CheckRow;
-use crate::conclusions::observed::RunContext;
-use crate::load::Listed;
-use crate::plots::PlottedRun;
-use crate::plots::members::Sampled;
-use crate::tables::app::AppRun;
-use crate::tables::detection::DetectionRow;
-use crate::tables::latency::LatencyRow;
-use crate::tables::recovery::RecoveryRow;
-use crate::tables::recovery::curve::CurveRow;
-use crate::tables::summary::SummaryRow;
-use crate::tables::throughput::ThroughputRow;
+use crate::model::{Analysis, RunAnalysis};
 
 pub(crate) use page::html;
 pub(crate) use tables::Tables;
@@ -57,39 +45,12 @@ pub(crate) struct Part {
     pub(crate) sweep: Option<String>,
     /// The sweep's manifest, if it exists.
     pub(crate) plan: Option<SweepManifest>,
-    /// The runs, in reading order, repeats in order of time.
-    pub(crate) runs: Vec<ReportedRun>,
-    /// For each run, in the order of `runs`, the distribution that it is compared with where it has no `before`.
-    pub(crate) references: Vec<Option<DataFrame>>,
-}
-
-/// The data of a run for the report.
-pub(crate) struct ReportedRun {
-    pub(crate) listed: Listed,
-    pub(crate) plotted: PlottedRun,
-    pub(crate) summary: Vec<SummaryRow>,
-    pub(crate) throughput: Vec<ThroughputRow>,
-    pub(crate) latency: Vec<LatencyRow>,
-    /// [`crate::tables::cdf::table`].
-    pub(crate) cdf: DataFrame,
-    /// Data of its members, for runs whose members are shown.
-    pub(crate) members: Option<Sampled>,
-    pub(crate) app: Option<AppRun>,
-    /// The rows of its application, for runs whose application is drawn.
-    pub(crate) app_rows: Option<Vec<AppRow>>,
-    pub(crate) recovery: Vec<RecoveryRow>,
-    /// The curve around the fault's end; empty where there is no recovery.
-    pub(crate) recovery_curve: Vec<CurveRow>,
-    pub(crate) detection: DetectionRow,
-    /// The data of its verdict.
-    pub(crate) context: RunContext,
-    pub(crate) checks: Vec<CheckRow>,
+    pub(crate) analysis: Analysis,
 }
 
 impl Part {
-    /// Returns the runs with one of their tables, for plots.
-    fn plotted<T>(&self, table: impl Fn(&ReportedRun) -> T) -> Vec<PlottedRun<T>> {
-        self.runs.iter().map(|run| run.plotted.clone().with(table(run))).collect()
+    fn runs(&self) -> impl Iterator<Item = &RunAnalysis> + Clone {
+        self.analysis.selected()
     }
 
     /// Describes the part, for titles of pictures.

@@ -1,15 +1,24 @@
 //! SQL over recordings: whole queries, and conditions on operations. polars plans and runs them.
+//!
+//! The SQL front end of polars gets some valid queries wrong without an error. `rewrite` reduces a query to forms that it
+//! gets right, or refuses it. `pybindings/tests/test_sql.py` compares random queries with DuckDB.
 
 mod condition;
 pub mod factors;
+mod grouping;
+mod join_size;
+mod joins;
 mod per_run;
 mod plan;
 mod query;
 pub mod recorded;
+mod rewrite;
 mod scan;
 mod syntax;
 pub(crate) mod text_keys;
+mod tree;
 mod widen;
+mod window;
 
 pub use condition::Condition;
 pub use query::Query;

@@ -1,25 +1,21 @@
-//! Computes tables from frames. The functions read no files, so that every table can be tested with made-up rows.
-//! Only the methods of `Run` in `leadership` request their samples from [`crate::load`].
+//! Computes the tables of a single run from its frames. The functions read no files, so that every table can be tested
+//! with synthetic rows.
 //!
 //! Column names end in their unit. Missing is null, never zero and never NaN. Functions fail where a frame lacks a
 //! column or holds what the format does not allow.
 
-pub(crate) mod app;
 pub mod causes;
 pub mod cdf;
-pub mod compare;
-pub mod delta;
 pub mod detection;
 pub mod disk_latency;
 pub(crate) mod factors;
 pub(crate) mod group_by;
-mod groups;
+pub(crate) mod groups;
 pub mod latency;
 pub mod leader_periods;
 mod leadership;
-pub mod levels;
+pub mod metric;
 pub mod outside_leaders;
-pub mod placement;
 pub mod recovery;
 pub mod repeats;
 pub mod replication;
@@ -28,8 +24,6 @@ pub mod runs;
 pub(crate) mod sample_series;
 mod sampled;
 pub mod samples;
-pub mod severity;
-mod spread;
 pub mod status_replies;
 pub mod summary;
 pub mod table_row;
@@ -67,9 +61,11 @@ pub(crate) fn outcomes(operations: &DataFrame) -> PolarsResult<Vec<Outcome>> {
 
 /// An operation. Kind, start and endpoint are absent where a frame lacks their columns.
 #[derive(Debug, Clone, Copy)]
-struct Operation<'a> {
-    kind: &'a str,
-    intended_ns: i64,
+pub(crate) struct Operation<'a> {
+    pub(crate) kind: &'a str,
+    /// Numbers the kinds of a frame from 0, in the order in which they first occur.
+    kind_index: usize,
+    pub(crate) intended_ns: i64,
     start_ns: Option<i64>,
     end_ns: i64,
     endpoint: Option<i8>,
@@ -82,11 +78,11 @@ impl Operation<'_> {
         Timing { intended_ns, start_ns: self.start_ns.unwrap_or(intended_ns), end_ns, outcome }
     }
 
-    fn is_ok(&self) -> bool {
+    pub(crate) fn is_ok(&self) -> bool {
         self.outcome == Outcome::Ok
     }
 
-    fn response_ns(&self) -> i64 {
+    pub(crate) fn response_ns(&self) -> i64 {
         self.end_ns.saturating_sub(self.intended_ns)
     }
 
@@ -102,31 +98,78 @@ impl Operation<'_> {
 }
 
 /// Returns the operations, row by row.
-fn operations(frame: &DataFrame) -> PolarsResult<impl Iterator<Item = Operation<'_>>> {
-    let column = |name: &str| frame.column(name).ok();
-    let kinds = column("kind").map(Column::str).transpose()?.map(|kinds| kinds.iter());
-    let starts_ns = column("start_ns").map(Column::i64).transpose()?.map(|starts_ns| starts_ns.iter());
-    let endpoints = column("endpoint").map(Column::i8).transpose()?.map(|endpoints| endpoints.iter());
-    let rows = or_none(kinds)
-        .zip(or_none(starts_ns))
-        .zip(or_none(endpoints))
-        .zip(integers(frame, "intended_ns")?.into_no_null_iter())
-        .zip(integers(frame, "end_ns")?.into_no_null_iter())
-        .zip(outcomes(frame)?);
-    Ok(rows.map(|(((((kind, start_ns), endpoint), intended_ns), end_ns), outcome)| {
-        let kind = kind.unwrap_or_default();
-        Operation { kind, intended_ns, start_ns, end_ns, endpoint, outcome }
+pub(crate) fn operations(frame: &DataFrame) -> PolarsResult<impl Iterator<Item = Operation<'_>>> {
+    let mut kinds = PlIndexSet::default();
+    let kind_indices = match frame.column("kind") {
+        Ok(column) => codes(column.str()?, |kind| Ok(kinds.insert_full(kind).0 as u32))?,
+        Err(_) => vec![kinds.insert_full("").0 as u32; frame.height()],
+    };
+    let mut intended_ns = integers(frame, "intended_ns")?.data_views().flatten();
+    let mut ends_ns = integers(frame, "end_ns")?.data_views().flatten();
+    let mut starts_ns =
+        frame.column("start_ns").ok().map(Column::i64).transpose()?.map(|column| column.downcast_iter().flatten());
+    let mut endpoints =
+        frame.column("endpoint").ok().map(Column::i8).transpose()?.map(|column| column.downcast_iter().flatten());
+    // Zipping all six columns is several times slower, because the compiler stops inlining.
+    Ok(kind_indices.into_iter().zip(outcomes(frame)?).map_while(move |(kind_index, outcome)| {
+        Some(Operation {
+            kind: kinds[kind_index as usize],
+            kind_index: kind_index as usize,
+            intended_ns: *intended_ns.next()?,
+            start_ns: starts_ns.as_mut().and_then(|cells| cells.next()?.copied()),
+            end_ns: *ends_ns.next()?,
+            endpoint: endpoints.as_mut().and_then(|cells| cells.next()?.copied()),
+            outcome,
+        })
     }))
 }
 
-/// Returns the cells of a column, or endless missing ones.
-fn or_none<T>(cells: Option<impl Iterator<Item = Option<T>>>) -> impl Iterator<Item = Option<T>> {
-    cells.into_iter().flatten().chain(std::iter::repeat_with(|| None))
+/// Which kinds of operation get a costly result.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum KindDetail {
+    /// Each kind, and their total.
+    #[default]
+    Each,
+    /// Only the total, or the only kind.
+    Total,
+}
+
+/// Folds operations into one value for each kind, in the order of tables. The last one is the total, which is named
+/// after the only kind if there is just one.
+fn fold_by_kind<T: Clone>(
+    frame: &DataFrame,
+    detail: KindDetail,
+    empty: &T,
+    add: impl Fn(&mut T, &Operation<'_>),
+) -> PolarsResult<Vec<(String, T)>> {
+    let mut total = empty.clone();
+    let mut kinds: Vec<(String, T)> = Vec::new();
+    for operation in operations(frame)? {
+        if operation.kind_index == kinds.len() {
+            // Until a second kind appears, the total stands for the first.
+            if let ([(_, first)], KindDetail::Each) = (&mut kinds[..], detail) {
+                first.clone_from(&total);
+            }
+            kinds.push((operation.kind.to_owned(), empty.clone()));
+        }
+        add(&mut total, &operation);
+        if detail == KindDetail::Each && kinds.len() > 1 {
+            add(&mut kinds[operation.kind_index].1, &operation);
+        }
+    }
+    let name = if kinds.len() == 1 { kinds.remove(0).0 } else { ALL_KINDS.to_owned() };
+    kinds.retain(|_| detail == KindDetail::Each);
+    kinds.sort_by_key(|(kind, _)| groups::place_of_kind(kind));
+    kinds.push((name, total));
+    Ok(kinds)
 }
 
 /// Returns a code for each string of a column with few distinct ones. `code_of` is called only for strings that are not
 /// among the most recent ones: strings are compared by their 16-byte views, without reading their text.
-fn codes<T: Copy>(column: &StringChunked, mut code_of: impl FnMut(&str) -> PolarsResult<T>) -> PolarsResult<Vec<T>> {
+fn codes<'a, T: Copy>(
+    column: &'a StringChunked,
+    mut code_of: impl FnMut(&'a str) -> PolarsResult<T>,
+) -> PolarsResult<Vec<T>> {
     const KEPT: usize = 8;
     // The view of a missing string may be that of another one.
     polars_ensure!(column.null_count() == 0, ComputeError: "column {} has rows without a value", column.name());
@@ -159,7 +202,7 @@ pub(crate) fn integers<'a>(operations: &'a DataFrame, name: &str) -> PolarsResul
     Ok(column)
 }
 
-fn ms(ns: i64) -> f64 {
+pub(crate) fn ms(ns: i64) -> f64 {
     ns as f64 / 1e6
 }
 

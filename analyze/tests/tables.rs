@@ -1,11 +1,19 @@
 //! Tables of known rows, for which every result is known.
 
-use analyze::load::RunInfo;
-use analyze::tables::delta::{self, Measured};
+use std::sync::LazyLock;
+
+use analyze::effects::delta;
+use analyze::load::{Factors, Listed, RunInfo};
+use analyze::model::{Analysis, RunAnalysis};
+use analyze::tables::summary::Summary;
 use analyze::tables::{latency, throughput};
 use polars::prelude::*;
 use run_folder::FaultEvent;
+use run_folder::Manifest;
+use run_folder::leaders::LeaderChange;
 use run_folder::phases::Phases;
+use run_folder::spec::{Effect, FaultSpec, Target};
+use run_folder::synthetic::{Shape, write_run};
 
 #[path = "tables/compared.rs"]
 mod compared;
@@ -15,6 +23,8 @@ mod coverage;
 mod distributions;
 #[path = "tables/effects.rs"]
 mod effects;
+#[path = "tables/levels.rs"]
+mod levels;
 #[path = "tables/machines.rs"]
 mod machines;
 #[path = "tables/placements.rs"]
@@ -24,7 +34,7 @@ mod related;
 #[path = "tables/severities.rs"]
 mod severities;
 
-/// The summary as the frame that other tables read.
+/// The summary as a frame.
 mod summary {
     use analyze::load::RunInfo;
     use analyze::tables::summary::{SummaryRow, rows};
@@ -73,12 +83,38 @@ fn facts(has_fault: bool) -> RunInfo {
     }
 }
 
-fn by_run(runs: &[Measured]) -> DataFrame {
-    delta::frame_by_run(&delta::by_run(runs).expect("rows")).expect("a frame")
+/// A selected run whose fault, if it has one, is a delay on the leader.
+fn analysed(name: &str, factors: Factors, leader_changes: usize, summary: Summary) -> RunAnalysis {
+    static MANIFEST: LazyLock<Manifest> = LazyLock::new(|| {
+        let results = tempfile::tempdir().expect("a folder");
+        let folder = write_run(results.path(), &Shape::busy(1, 1), Default::default()).expect("a run");
+        folder.manifest().expect("a manifest")
+    });
+    let mut manifest = MANIFEST.clone();
+    manifest.spec.fault = factors.fault.is_some().then(|| FaultSpec::new(Effect::delay(20_000), Target::Leader));
+    let listed = Listed { run: name.to_owned(), label: factors.label.clone(), manifest, faults: Vec::new() };
+    let mut run = RunAnalysis::new(listed, factors, facts(true));
+    run.leader_changes = vec![LeaderChange { time_ns: S, from: 0, to: 1 }; leader_changes];
+    run.results.summary = summary;
+    run
 }
 
-fn by_label(runs: &[Measured]) -> DataFrame {
-    delta::frame_by_label(&delta::by_label(runs).expect("rows")).expect("a frame")
+fn summarise(operations: &DataFrame, info: &RunInfo, is_baseline: bool) -> Summary {
+    let mut summary = Summary::new(operations, info).expect("a summary");
+    summary.add_intervals(operations, info, is_baseline, Default::default()).expect("intervals");
+    summary
+}
+
+fn model(runs: &[RunAnalysis]) -> Analysis {
+    Analysis::new(runs.to_vec(), Vec::new())
+}
+
+fn by_run(runs: &[RunAnalysis]) -> DataFrame {
+    delta::frame_by_run(&delta::by_run(&model(runs)).expect("rows")).expect("a frame")
+}
+
+fn by_label(runs: &[RunAnalysis]) -> DataFrame {
+    delta::frame_by_label(&delta::by_label(&model(runs)).expect("rows")).expect("a frame")
 }
 
 /// The cells of the row of a kind and a phase.

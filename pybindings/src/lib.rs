@@ -30,11 +30,6 @@ mod _core {
     #[pymodule_export]
     use crate::pictures::{Picture, draw, report};
     #[pymodule_export]
-    use crate::queries::{
-        app_summary, causes, cdf, check, columns, compare, delta, detection, etcd, findings, gate, list_runs,
-        placement, query, recovery, samples, severity, summary, throughput, verdict,
-    };
-    #[pymodule_export]
     use crate::recorded::Rows;
     #[pymodule_export]
     use crate::selection::{FoundRun, Place, Selection, matching};
@@ -42,9 +37,9 @@ mod _core {
     use crate::tables::Answer;
 
     #[pymodule_init]
-    fn init(_module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
+    fn init(module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {
         crate::work::begin();
-        Ok(())
+        crate::queries::add_to(module)
     }
 
     /// The version of the tool, as in manifests.

@@ -12,6 +12,36 @@ use crate::selection::Selection;
 use crate::tables::Answer;
 use crate::work::apart;
 
+/// Adds the functions of this file to the Python module.
+pub(crate) fn add_to(module: &Bound<'_, PyModule>) -> PyResult<()> {
+    macro_rules! add {
+        ($($function:ident),*) => { $(module.add_function(wrap_pyfunction!($function, module)?)?;)* };
+    }
+    add!(
+        app_summary,
+        causes,
+        cdf,
+        check,
+        columns,
+        compare,
+        delta,
+        detection,
+        etcd,
+        findings,
+        gate,
+        list_runs,
+        placement,
+        query,
+        recovery,
+        samples,
+        severity,
+        summary,
+        throughput,
+        verdict
+    );
+    Ok(())
+}
+
 fn compute(
     py: Python<'_>,
     work: impl FnOnce(&mut Messages) -> analyze::Result<commands::Answer> + Send + 'static,
@@ -31,67 +61,62 @@ fn answer(py: Python<'_>, runs: &Selection, options: impl Query + Send + 'static
 }
 
 #[pyfunction]
-pub(crate) fn list_runs(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
+fn list_runs(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
     answer(py, runs, commands::List::default())
 }
 
 #[pyfunction]
-pub(crate) fn summary(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
+fn summary(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
     answer(py, runs, commands::Summary { grouping: grouping(py, &by, condition)?, wide: false })
 }
 
 #[pyfunction]
-pub(crate) fn throughput(
-    py: Python<'_>,
-    runs: &Selection,
-    by: Vec<String>,
-    condition: Option<&str>,
-) -> PyResult<Answer> {
+fn throughput(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
     answer(py, runs, commands::Throughput { grouping: grouping(py, &by, condition)? })
 }
 
 #[pyfunction]
-pub(crate) fn cdf(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
+fn cdf(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
     answer(py, runs, commands::Cdf { grouping: grouping(py, &by, condition)? })
 }
 
 #[pyfunction]
-pub(crate) fn delta(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
+fn delta(py: Python<'_>, runs: &Selection, by: Vec<String>, condition: Option<&str>) -> PyResult<Answer> {
     answer(py, runs, commands::Delta { grouping: grouping(py, &by, condition)?, wide: false })
 }
 
 #[pyfunction]
-pub(crate) fn placement(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
+fn placement(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
     answer(py, runs, commands::Placements::default())
 }
 
 #[pyfunction]
-pub(crate) fn check(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
+fn check(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
     answer(py, runs, commands::Check::default())
 }
 
 #[pyfunction]
-pub(crate) fn detection(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
+fn detection(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
     answer(py, runs, commands::Detection::default())
 }
 
 #[pyfunction]
-pub(crate) fn app_summary(py: Python<'_>, runs: &Selection, by: &str) -> PyResult<Answer> {
+fn app_summary(py: Python<'_>, runs: &Selection, by: &str) -> PyResult<Answer> {
     answer(py, runs, commands::App { by: choice(py, "by", by)? })
 }
 
 #[pyfunction]
-pub(crate) fn causes(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
+fn causes(py: Python<'_>, runs: &Selection) -> PyResult<Answer> {
     answer(py, runs, commands::Causes::default())
 }
 
 #[pyfunction]
-pub(crate) fn query(py: Python<'_>, runs: &Selection, sql: String) -> PyResult<Answer> {
+fn query(py: Python<'_>, runs: &Selection, sql: String) -> PyResult<Answer> {
     answer(py, runs, commands::Sql { sql })
 }
 
 #[pyfunction]
-pub(crate) fn compare(
+fn compare(
     py: Python<'_>,
     a: (String, PyRef<'_, Selection>),
     b: (String, PyRef<'_, Selection>),
@@ -108,7 +133,7 @@ pub(crate) fn compare(
 }
 
 #[pyfunction]
-pub(crate) fn severity(
+fn severity(
     py: Python<'_>,
     runs: &Selection,
     metric: Vec<String>,
@@ -124,39 +149,39 @@ pub(crate) fn severity(
 }
 
 #[pyfunction]
-pub(crate) fn samples(py: Python<'_>, runs: &Selection, metric: Vec<String>) -> PyResult<Answer> {
+fn samples(py: Python<'_>, runs: &Selection, metric: Vec<String>) -> PyResult<Answer> {
     answer(py, runs, commands::Samples { metrics: metric })
 }
 
 #[pyfunction]
-pub(crate) fn recovery(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
+fn recovery(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
     let rule = RecoveryOptions { hold_s, share };
     answer(py, runs, commands::Recovery { by: choice(py, "by", by)?, rule, wide: false })
 }
 
 #[pyfunction]
-pub(crate) fn verdict(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
+fn verdict(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
     let rule = RecoveryOptions { hold_s, share };
     answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, findings: false })
 }
 
 #[pyfunction]
-pub(crate) fn findings(py: Python<'_>, runs: &Selection, by: &str) -> PyResult<Answer> {
+fn findings(py: Python<'_>, runs: &Selection, by: &str) -> PyResult<Answer> {
     answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, findings: true, ..Default::default() })
 }
 
 #[pyfunction]
-pub(crate) fn etcd(py: Python<'_>, runs: &Selection, findings: bool) -> PyResult<Answer> {
+fn etcd(py: Python<'_>, runs: &Selection, findings: bool) -> PyResult<Answer> {
     answer(py, runs, commands::Etcd { findings, ..Default::default() })
 }
 
 #[pyfunction]
-pub(crate) fn gate(py: Python<'_>, runs: &Selection, rules: Vec<String>, file: Option<PathBuf>) -> PyResult<Answer> {
+fn gate(py: Python<'_>, runs: &Selection, rules: Vec<String>, file: Option<PathBuf>) -> PyResult<Answer> {
     let rules = rules.iter().map(|rule| parse(py, "rule", rule)).collect::<PyResult<_>>()?;
     answer(py, runs, commands::Gate { file, rules })
 }
 
 #[pyfunction]
-pub(crate) fn columns(py: Python<'_>, table: Option<String>) -> PyResult<Answer> {
+fn columns(py: Python<'_>, table: Option<String>) -> PyResult<Answer> {
     compute(py, move |_| commands::describe_columns(table.as_deref()))
 }

@@ -123,6 +123,6 @@ fn parsed(py: Python<'_>, text: &str) -> PyResult<Pattern> {
 #[pyfunction]
 pub(crate) fn matching(py: Python<'_>, pattern: &str, labels: Vec<String>) -> PyResult<Vec<String>> {
     let pattern = parsed(py, pattern)?;
-    let matches = |label: &String| run_folder::Label::new(label).is_ok_and(|label| pattern.matches(&label));
+    let matches = |label: &String| pattern.matches(label);
     Ok(labels.into_iter().filter(matches).collect())
 }

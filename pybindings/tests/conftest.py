@@ -6,12 +6,22 @@ import os
 import subprocess
 from pathlib import Path
 
+import pyarrow
 import pytest
 
 import laggard
 
 WORKSPACE = Path(__file__).resolve().parents[2]
-RECORDED = WORKSPACE / "tests" / "fixtures" / "sweeps" / "recorded.tar.zst"
+FIXTURES = WORKSPACE / "tests" / "fixtures"
+RECORDED = FIXTURES / "sweeps" / "recorded.tar.zst"
+
+
+def unpack(bundle: Path, folder: Path) -> Path:
+    """Unpacks a bundle, and returns the folder with its runs."""
+    folder.mkdir(parents=True, exist_ok=True)
+    with pyarrow.input_stream(bundle, compression="zstd") as stream:
+        subprocess.run(["tar", "x", "-C", folder], input=stream.read(), check=True)
+    return next(folder.rglob("manifest.json")).parents[1]
 
 
 def program(name: str) -> Path:

@@ -130,3 +130,23 @@ def test_excerpt_counts_all_rows_of_a_long_result(runs: laggard.Runs) -> None:
     table = runs[:15].query("SELECT op_id FROM operations")
     assert len(table) > 10_000
     assert f"the first 60 of {len(table)} rows" in repr(table)
+
+
+@pytest.mark.parametrize("condition", ["repeat = 1", "repeat = 1 AND outcome = 'ok'", "NOT (repeat > 1 OR outcome <> 'ok')"])
+def test_condition_on_a_factor_keeps_the_rates(runs, condition):
+    repeats = runs.filter(label="delay50_mid")
+    [whole] = repeats.summary(by="label", where=condition).to_pandas().query("phase == 'all'").itertuples()
+    assert (whole.runs, round(whole.ops_per_s)) == (1, 100)
+    assert repeats.throughput(by="label", where=condition).to_pandas()["ops_per_s"].median() == 100
+
+
+@pytest.mark.parametrize("condition", ["fault_value = 50", "fault_value = 50 AND kind = 'put'"])
+def test_condition_on_a_factor_keeps_the_baselines(runs, condition):
+    selected = runs.filter(label="delay*_full").delta(where=condition).to_pandas()
+    assert list(selected["baselines"]) == [6]
+    assert selected.equals(runs.filter(label="delay50_full").delta().to_pandas())
+
+
+def test_rounding_of_a_fixed_rate_is_not_significant(runs):
+    effects = runs.filter(label="delay50_follower_clients_round-robin").delta(by="role").to_pandas()
+    assert effects["response_p50_ms_significant"].any() and not effects["ops_per_s_significant"].any()

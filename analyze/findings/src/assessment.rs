@@ -18,7 +18,9 @@ use std::collections::BTreeSet;
 use stats::intervals::{Bounded, Tested};
 
 use crate::quantity::Scale;
-use crate::{Answer, Certainty, Contrast, Doubt, Finding, Level, Observation, Observations, Quantity, Unit};
+use crate::{
+    Against, Answer, Certainty, Contrast, Doubt, Finding, Level, Observation, Observations, Quantity, Unit, contrast,
+};
 
 /// Latencies and throughputs within this factor count as unchanged.
 pub const MARGIN: f64 = 1.25;
@@ -72,6 +74,16 @@ pub fn compare(runs: &[Observations], other: &[Observations], pairs: usize, marg
         }
     });
     ranked(findings)
+}
+
+/// Withdraws every reassuring answer, because planned runs or the end of a recording are missing. Harm remains harm.
+pub fn mark_incomplete(findings: Vec<Finding>) -> Vec<Finding> {
+    ranked(findings.into_iter().map(|finding| match finding.answer {
+        Answer::Unchanged { .. } | Answer::Better(_) => {
+            Finding { answer: Answer::cannot_tell(Doubt::Incomplete), ..finding }
+        }
+        _ => finding,
+    }))
 }
 
 fn ranked(findings: impl Iterator<Item = Finding>) -> Vec<Finding> {
@@ -161,13 +173,10 @@ impl Sides {
         }
         let logs: Vec<f64> = level.values().map(f64::ln).collect();
         let reference_logs: Vec<f64> = reference.values().map(f64::ln).collect();
-        let contrast = if self.is_paired {
-            Contrast::paired(&logs, &reference_logs)
-        } else {
-            Contrast::independent(&logs, &reference_logs)
-        };
+        let contrast = self.contrast(level, reference, contrast::Scale::Logarithm);
         let test = contrast.as_ref().and_then(Contrast::test);
-        let interval = test.map(|test| (test.low, test.high)).or_else(|| self.within_run_interval(level, reference));
+        // The intervals within two different runs say nothing about how much runs differ.
+        let interval = contrast.as_ref().and_then(Contrast::interval).filter(|_| test.is_some() || self.is_paired);
         let ratio = level.value / reference.value;
         let margin = rule.margin.ln();
         let runs = level.runs().min(reference.runs());
@@ -210,12 +219,15 @@ impl Sides {
         }
     }
 
-    /// Returns the interval of the ratio's logarithm for a single run that is compared with itself. Two different runs
-    /// have none: their own intervals say nothing about how much runs differ.
-    fn within_run_interval(&self, level: &Level, reference: &Level) -> Option<(f64, f64)> {
-        let level = Bounded { value: level.value, interval: level.interval }.ln()?;
-        let reference = Bounded { value: reference.value, interval: reference.interval }.ln()?;
-        level.less(reference).interval.filter(|_| self.is_paired)
+    fn contrast(&self, level: &Level, reference: &Level, scale: contrast::Scale) -> Option<Contrast> {
+        let [runs, references]: [Vec<Bounded>; 2] = [level, reference].map(|side| {
+            side.observations.iter().map(|run| Bounded { value: run.value, interval: run.interval }).collect()
+        });
+        if self.is_paired {
+            Contrast::new(&runs, Against::Paired(&Vec::from_iter(references.into_iter().map(|run| vec![run]))), scale)
+        } else {
+            Contrast::new(&runs, Against::Shared(&[references]), scale)
+        }
     }
 
     /// Returns the size of the smallest effect that any run shows; negative if the runs disagree in direction.
@@ -260,6 +272,8 @@ impl Sides {
             Answer::Worse(Certainty::Observed)
         } else if level.is_lower_bound() {
             Answer::cannot_tell(Doubt::LowerBound)
+        } else if !self.is_complete {
+            Answer::cannot_tell(Doubt::NotMeasured)
         } else if usual - highest > margin {
             Answer::Better(Certainty::Observed)
         } else if highest - usual <= margin && usual - lowest <= margin {
@@ -293,8 +307,7 @@ impl Sides {
         let is_worse = level.value > reference.value;
         let (higher, lower) = if is_worse { (level, reference) } else { (reference, level) };
         let runs = level.runs().min(reference.runs());
-        let contrast =
-            Contrast::independent(&level.values().collect::<Vec<_>>(), &reference.values().collect::<Vec<_>>());
+        let contrast = self.contrast(level, reference, contrast::Scale::Linear);
         let test = contrast.as_ref().and_then(Contrast::test).filter(|_| runs >= RUNS_MIN);
         let is_shown = |test: Tested| test.p < alpha && test.mean.abs() > margin && higher.value > MARGIN * lower.value;
         let is_within_margin = |test: Tested| test.low >= -margin && test.high <= margin;

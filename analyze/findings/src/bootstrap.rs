@@ -97,13 +97,6 @@ impl Bootstrap {
 #[derive(Debug, Clone)]
 pub struct Tally(Vec<Slices>);
 
-impl Tally {
-    /// Adds the operations of another kind in the same run.
-    pub fn merge(&mut self, other: &Self) {
-        self.0.iter_mut().zip(&other.0).for_each(|(own, other)| own.merge(other));
-    }
-}
-
 #[derive(Debug, Clone)]
 struct Slices {
     ok_due: Vec<f64>,
@@ -122,16 +115,6 @@ impl Slices {
             response_ns: Values::new(cells),
             service_ns: Values::new(cells),
         }
-    }
-
-    fn merge(&mut self, other: &Self) {
-        for (own, other) in
-            [(&mut self.ok_due, &other.ok_due), (&mut self.due, &other.due), (&mut self.not_ok, &other.not_ok)]
-        {
-            own.iter_mut().zip(other).for_each(|(own, other)| *own += other);
-        }
-        self.response_ns.add(&other.response_ns);
-        self.service_ns.add(&other.service_ns);
     }
 
     fn intervals(&self, draws: &Draws, length_s: Option<f64>) -> PhaseIntervals {

@@ -1,50 +1,119 @@
-//! The effect of an experiment over its repeats.
+//! The estimator that pools repeats, for every table, gate and finding.
 
-use stats::intervals::{Spread, Tested, half_width, mean};
+use stats::intervals::{Bounded, Spread, Tested, half_width, mean};
 
 /// The largest number of repeats that is estimated.
 pub const REPEATS_MAX: u32 = 1_000;
 
-/// The difference between two means over runs, with the variation between the runs. The run is the replicate: it
-/// contributes one number, however many operations it has. For ratios, the numbers are logarithms.
+/// The scale on which values are averaged and compared.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Scale {
+    /// For ratios of rates and times.
+    Logarithm,
+    /// For differences, and for values that may be 0.
+    Linear,
+}
+
+impl Scale {
+    fn apply(self, values: &[Bounded]) -> Option<Vec<Bounded>> {
+        match self {
+            Self::Logarithm => values.iter().map(|run| run.ln().or_else(|| Bounded::from(run.value).ln())).collect(),
+            Self::Linear => Some(values.to_vec()),
+        }
+    }
+
+    /// Converts a number on this scale back to the unit of the values.
+    pub fn invert(self, number: f64) -> f64 {
+        match self {
+            Self::Logarithm => number.exp(),
+            Self::Linear => number,
+        }
+    }
+}
+
+/// What repeats are compared with.
+#[derive(Debug, Clone, Copy)]
+pub enum Against<'a> {
+    /// The values themselves are pooled.
+    Nothing,
+    /// Separate references for each run: its time before the fault, or the baselines of its repeat (Student's t).
+    Paired(&'a [Vec<Bounded>]),
+    /// Baselines that repeats share, so that more repeats do not reduce their variation (Welch's t). There is one list
+    /// for all runs, or one for each run if they come from several sweeps.
+    Shared(&'a [Vec<Bounded>]),
+}
+
+/// The mean difference between repeats and their references, on a [`Scale`]. The run is the replicate: it contributes
+/// one number, however many operations it has.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Contrast {
-    /// Mean of the changed runs minus the mean of the reference.
+    /// Mean of the runs minus the mean of their references.
     pub difference: f64,
-    spreads: Vec<Spread>,
+    /// The variation of the runs, and then of shared baselines; `None` with only one of either.
+    pub spreads: Option<Vec<Spread>>,
+    /// The 95 % interval that follows from the intervals within the runs. It says nothing about the next run.
+    pub within: Option<(f64, f64)>,
 }
 
 impl Contrast {
-    /// Compares each run with a reference of its own (Student's t); `None` with fewer than two runs.
-    pub fn paired(changed: &[f64], reference: &[f64]) -> Option<Self> {
+    /// Pools repeats; `None` without runs or references, or if a value has no logarithm.
+    pub fn new(runs: &[Bounded], against: Against<'_>, scale: Scale) -> Option<Self> {
+        let runs = scale.apply(runs)?;
+        let references: Vec<Vec<Bounded>> = match against {
+            Against::Nothing => vec![vec![Bounded { value: 0.0, interval: Some((0.0, 0.0)) }]],
+            Against::Paired(lists) | Against::Shared(lists) => {
+                lists.iter().map(|list| scale.apply(list)).collect::<Option<_>>()?
+            }
+        };
+        let means: Vec<Bounded> = references.iter().map(|list| Bounded::mean(list)).collect::<Option<_>>()?;
         let differences: Vec<f64> =
-            changed.iter().zip(reference).map(|(changed, reference)| changed - reference).collect();
-        Some(Self { difference: mean(&differences), spreads: vec![Spread::of(&differences)?] })
+            runs.iter().zip(means.iter().cycle()).map(|(run, reference)| run.value - reference.value).collect();
+        let mut spreads = vec![Spread::of(&differences)];
+        let mut reference = Bounded::mean(&means)?;
+        if let Against::Shared(_) = against {
+            spreads.push(Spread::of(&references[0].iter().map(|baseline| baseline.value).collect::<Vec<_>>()));
+            reference = means[0];
+        }
+        let difference = mean(&differences);
+        let within = Bounded::mean(&runs)?.less(reference).moved_to(difference).interval;
+        Some(Self { difference, spreads: spreads.into_iter().collect(), within })
     }
 
-    /// Compares two independent sets of runs (Welch's t); `None` with fewer than two runs in either.
-    pub fn independent(changed: &[f64], reference: &[f64]) -> Option<Self> {
-        let spreads = vec![Spread::of(changed)?, Spread::of(reference)?];
-        Some(Self { difference: mean(changed) - mean(reference), spreads })
-    }
-
-    /// Returns the difference with its 95 % interval and p value.
+    /// Returns the t test over the repeats, with its 95 % interval.
     pub fn test(&self) -> Option<Tested> {
-        Tested::from_spreads(self.difference, &self.spreads)
+        Tested::from_spreads(self.difference, self.spreads.as_ref()?)
     }
 
-    /// Returns the distance from the difference to the ends of its 95 % interval.
+    /// Returns the 95 % interval between runs or, with too few of them, the interval within the runs.
+    pub fn interval(&self) -> Option<(f64, f64)> {
+        self.test().map(|test| (test.low, test.high)).or(self.within)
+    }
+
+    /// Returns half the width of the 95 % interval between runs; infinite with too few runs.
     pub fn half_width(&self) -> f64 {
-        half_width(&self.spreads)
+        self.spreads.as_deref().map_or(f64::INFINITY, half_width)
+    }
+
+    /// Subtracts the contrast of other, independent runs.
+    pub fn minus(&self, other: &Self) -> Self {
+        let [own, others] = [self, other].map(|side| Bounded { value: side.difference, interval: side.interval() });
+        let spreads = self.spreads.as_deref().zip(other.spreads.as_deref()).map(|(own, other)| [own, other].concat());
+        Self { difference: own.value - others.value, spreads, within: own.less(others).interval }
+    }
+
+    /// Swaps the runs and their references.
+    pub fn negate(self) -> Self {
+        Self { difference: -self.difference, within: self.within.map(|(low, high)| (-high, -low)), ..self }
     }
 
     /// Returns the fewest repeats, at least `least`, whose expected contrast `is_enough`, given that this one comes from
     /// `recorded` repeats. `None` above [`REPEATS_MAX`].
     pub fn repeats_needed(&self, recorded: u32, least: u32, is_enough: impl Fn(&Self) -> bool) -> Option<u32> {
+        let Some(spreads) = &self.spreads else { return Some(least) };
         (least..=REPEATS_MAX).find(|&repeats| {
             let times = f64::from(repeats) / f64::from(recorded);
-            let spreads = self.spreads.iter().map(|spread| spread.with_runs(times)).collect();
-            is_enough(&Self { difference: self.difference, spreads })
+            let spreads = Some(spreads.iter().map(|spread| spread.with_runs(times)).collect());
+            is_enough(&Self { difference: self.difference, spreads, within: None })
         })
     }
 }

@@ -65,6 +65,8 @@ pub enum Certainty {
 pub enum Doubt {
     /// Some or all runs did not measure it.
     NotMeasured,
+    /// Planned runs, or the end of a recording, are missing.
+    Incomplete,
     /// There is neither a time before the fault nor a baseline.
     NoReference,
     /// Too few operations support it.
@@ -96,6 +98,7 @@ impl Doubt {
     pub fn as_str(self) -> &'static str {
         match self {
             Self::NotMeasured => "not measured",
+            Self::Incomplete => "the recording is incomplete",
             Self::NoReference => "nothing to compare with",
             Self::TooFewOperations => "too few operations",
             Self::LowerBound => "only a lower bound is known",

@@ -22,8 +22,8 @@ pub mod recording;
 pub mod summary;
 pub mod text;
 
-pub use assessment::{MARGIN, Reference, assess, compare};
-pub use contrast::{Contrast, REPEATS_MAX};
+pub use assessment::{MARGIN, Reference, assess, compare, mark_incomplete};
+pub use contrast::{Against, Contrast, REPEATS_MAX, Scale};
 pub use finding::{Answer, Certainty, Doubt, Finding, Level};
 pub use observations::{Observation, Observations, Onset, PhaseLevels};
 pub use quantity::{Quantity, Unit};

@@ -9,9 +9,6 @@ use super::concurrency::{self, Stretch};
 use super::history::{Entry, History};
 use super::{Check, Counted, Finding, Violations};
 
-/// Columns of the samples that [`points`] reads.
-pub(crate) const COLUMNS_NEEDED: [&str; 4] = ["time_ns", "member", "metric", "value"];
-
 /// A counter that members report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Counter {

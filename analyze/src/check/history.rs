@@ -1,4 +1,4 @@
-//! The operations of a run in the compact form that the checks sort: 64 bytes per row, and 8 for two orders.
+//! The operations of a run in the compact form that the checks sort: 64 bytes per row, and 12 for three orders.
 
 use super::watches_and_lock::WatchesAndLock;
 use run_folder::Operation;
@@ -117,9 +117,16 @@ pub(crate) struct History {
     pub(super) by_start: Vec<u32>,
     /// Indices ordered by end.
     pub(super) by_end: Vec<u32>,
+    /// Indices of the entries that have a revision, ordered by it.
+    pub(super) by_revision: Vec<u32>,
 }
 
 impl History {
+    /// Reserves room for the rows that a manifest announces, within reason.
+    pub(crate) fn with_capacity(rows: u64) -> Self {
+        Self { entries: Vec::with_capacity(rows.min(1 << 20) as usize), ..Self::default() }
+    }
+
     pub(crate) fn push(&mut self, row: &Operation) {
         match row.kind {
             // Renewals are not logged, but the end of a lost lease and the grant of the next one are.
@@ -137,15 +144,29 @@ impl History {
         }
     }
 
-    /// Builds the two orders once all operations are added.
+    /// Builds the orders once all operations are added.
     #[must_use]
     pub(crate) fn sorted(mut self) -> Self {
-        let all = || (0..self.entries.len() as u32).collect::<Vec<_>>();
-        let (mut by_start, mut by_end) = (all(), all());
-        by_start.sort_unstable_by_key(|&at| self.at(at).start_ns);
-        by_end.sort_unstable_by_key(|&at| self.at(at).end_ns);
-        (self.by_start, self.by_end) = (by_start, by_end);
+        self.by_start = self.ordered(|_| true, |entry| entry.start_ns);
+        self.by_end = self.ordered(|_| true, |entry| entry.end_ns);
+        self.by_revision = self.ordered(Entry::has_revision, |entry| entry.revision);
         self
+    }
+
+    fn ordered(&self, is_wanted: impl Fn(&Entry) -> bool, key: impl Fn(&Entry) -> i64) -> Vec<u32> {
+        self.sort((0..self.entries.len() as u32).filter(|&at| is_wanted(self.at(at))), key)
+    }
+
+    /// Sorts indices by a key of their entries, and keeps the order of equal ones.
+    pub(super) fn sort(&self, indices: impl Iterator<Item = u32>, key: impl Fn(&Entry) -> i64) -> Vec<u32> {
+        let mut keyed: Vec<(i64, u32)> = indices.map(|at| (key(self.at(at)), at)).collect();
+        stats::sorted::bucket_sort(&mut keyed, |&(key, _)| key);
+        keyed.iter().map(|&(_, at)| at).collect()
+    }
+
+    /// Returns the indices of the entries that certainly wrote their key, ordered by revision.
+    pub(super) fn puts(&self) -> Vec<u32> {
+        self.by_revision.iter().copied().filter(|&at| self.at(at).has_put()).collect()
     }
 
     /// The entry at an index.

@@ -42,12 +42,10 @@ pub(super) struct Deletes {
 /// Checks all keys. Returns the findings of [`Check::Reads`], [`Check::CompareAndSwap`], [`Check::Origins`] and, where the
 /// final state is known, [`Check::FinalState`].
 pub(super) fn judge(history: &History, references: References<'_>) -> (Vec<Finding>, Deletes) {
-    let mut acknowledged = history.indices(Entry::has_revision);
-    acknowledged.sort_unstable_by_key(|&at| (history.at(at).key, history.at(at).revision));
+    let acknowledged = history.sort(history.by_revision.iter().copied(), |entry| entry.key.into());
     let mut unknown = history.indices(|entry| !entry.is_ok && entry.is_logged());
-    unknown.sort_unstable_by_key(|&at| history.at(at).key);
-    let mut puts = history.indices(Entry::has_put);
-    puts.sort_unstable_by_key(|&at| history.at(at).revision);
+    unknown.sort_by_key(|&at| history.at(at).key);
+    let puts = history.puts();
     let mut judge = Judge {
         history,
         references,
@@ -245,7 +243,8 @@ impl Judge<'_> {
             known.iter().enumerate().map(|(at, known)| (known.revision, Event::Put(at))).collect();
         events.extend(deletes.map(|&at| (history.at(at).revision, Event::Delete(at))));
         events.extend(looks.iter().enumerate().map(|(at, look)| (look.at_revision, Event::Look(at))));
-        events.sort_unstable();
+        // The stable sort merges the three sorted sequences.
+        events.sort();
         let (mut put, mut deleted): (Option<Known>, Option<&Entry>) = (None, None);
         // Writes after which the key was absent without an acknowledged deletion, each with the first look that shows it.
         let mut vanished: Vec<(Known, Look)> = Vec::new();

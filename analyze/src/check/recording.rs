@@ -42,7 +42,7 @@ const SECONDS_MAX: i64 = 366 * 24 * 3600;
 impl Intake {
     /// For a run with this number of rows according to its manifest.
     pub(crate) fn new(rows: u64, known: Known) -> Self {
-        Self { rows, known, ..Self::default() }
+        Self { rows, known, history: History::with_capacity(rows), ..Self::default() }
     }
 
     pub(crate) fn take(&mut self, row: &Operation) {

@@ -31,22 +31,27 @@ pub(crate) struct Subject {
 /// order of [`Check`].
 pub(crate) fn judge(history: &History, subject: &Subject, recording: Vec<Finding>) -> Vec<Finding> {
     let mut findings = recording;
+    findings.extend(judge_responses(history, subject));
     findings.push(concurrency::at_most(history, subject.concurrency));
     let others = subject.other_writers.as_deref();
-    if history.entries.iter().any(|entry| entry.is_ok) && !history.entries.iter().any(Entry::has_revision) {
-        let why = "the recording has no revisions";
-        findings.extend(OF_REVISIONS.map(|check| Finding::not_checkable(check, why)));
-    } else {
-        findings.extend(of_revisions(history, subject));
-    }
-    findings.push(members_agree(subject));
     findings.push(counters::growth(history, &subject.points, others.or(subject.more_writes.as_deref())));
     findings.push(match &subject.more_writes {
         Some(more_writes) => Finding::not_applicable(Check::LittlesLaw, more_writes.as_str()),
         None => counters::littles_law(history, &subject.points, &subject.phases, others),
     });
-    findings.extend(watches_and_lock::judge(history));
     findings.sort_by_key(|finding| finding.check);
+    findings
+}
+
+/// Runs the checks that can find a wrong answer.
+pub(super) fn judge_responses(history: &History, subject: &Subject) -> Vec<Finding> {
+    let mut findings = if history.by_revision.is_empty() && history.entries.iter().any(|entry| entry.is_ok) {
+        OF_REVISIONS.map(|check| Finding::not_checkable(check, "the recording has no revisions")).into()
+    } else {
+        of_revisions(history, subject)
+    };
+    findings.push(members_agree(subject));
+    findings.extend(watches_and_lock::judge(history));
     findings
 }
 
@@ -112,9 +117,9 @@ fn last_state(subject: &Subject) -> Result<i64, String> {
 /// Checks that each write has its own revision. Writes are puts, transactions whose comparison held, and deletions that
 /// certainly deleted something: the others write nothing, and return the revision of an earlier write.
 fn unique_revisions(history: &History, deletes: &Deletes) -> Finding {
-    let mut writes = history.indices(Entry::has_put);
+    let mut writes = history.puts();
     writes.extend(&deletes.certain);
-    writes.sort_unstable_by_key(|&at| history.at(at).revision);
+    writes.sort_by_key(|&at| history.at(at).revision);
     let (mut on, mut violations) = (Counted::default(), deletes.beside_a_put.clone());
     writes.iter().for_each(|&at| on.add(history.at(at).kind));
     for pair in writes.windows(2) {

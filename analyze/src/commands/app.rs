@@ -2,11 +2,14 @@
 
 use clap::{Args, ValueEnum};
 
-use super::open_runs::{map, select};
 use super::{Answer, Query};
+use crate::columns::DocumentedTable;
+use crate::effects::app;
 use crate::load::{CapacityRuns, Run, Selection};
+use crate::model::select::select;
+use crate::model::{Analysis, Need, Needs, Pooling};
 use crate::numbers::counted;
-use crate::tables::app::{self, AppRun};
+use crate::tables::table_row::Cells;
 use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -36,15 +39,29 @@ pub enum AppBy {
 }
 
 impl Query for App {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new(
+            "app",
+            "analyze app",
+            "one row a label (with --by run a run), name and phase; the table app_summary of SQL, whose app is app.parquet",
+            &[&app::AppSummaryRow::describe()],
+        )]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let runs = map(&select_with_app(selection, messages)?, messages, read_app_run)?;
+        let analysis = Analysis::from_runs(
+            &select_with_app(selection, messages)?,
+            selection,
+            &Needs::new(&[Need::App]),
+            messages,
+        )?;
         let is_by_run = self.by == AppBy::Run;
-        let rows = if is_by_run { app::by_run(&runs) } else { app::by_label(&runs)? };
+        let rows = app::by_repeats(&analysis, if is_by_run { Pooling::Run } else { Pooling::Label })?;
         Ok(Answer::new(app::frame(&rows, is_by_run)?, text::app::table(&rows)))
     }
 }
 
-/// Opens the selected runs that have an application, in reading order. It is an error if there is none.
+/// Opens the selected runs that have an application. It is an error if there is none.
 pub(super) fn select_with_app(selection: &Selection, messages: &mut Messages) -> Result<Vec<Run>> {
     let mut runs = select(selection, CapacityRuns::LeaveOut, messages)?;
     let selected = runs.len();
@@ -55,14 +72,6 @@ pub(super) fn select_with_app(selection: &Selection, messages: &mut Messages) ->
     if runs.len() < selected {
         messages.note(format!("left out {} without an application", counted(selected - runs.len(), "run")));
     }
-    runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
-    Ok(runs)
-}
 
-/// Reads a run of [`select_with_app`].
-pub(super) fn read_app_run(run: &Run) -> Result<AppRun> {
-    let info = run.facts_beforehand()?;
-    let summary = run.app_summary(info.phases)?.expect("the run was selected for its application");
-    let leader_changes = run.leader_changes(&info)?.len();
-    Ok(AppRun { run: info.run, factors: run.factors.clone(), leader_changes, summary })
+    Ok(runs)
 }

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use clap::Args;
 use run_folder::{RunFolder, Status};
 
-use super::open_runs;
 use crate::bundle::{self, Parts, Reason};
 use crate::load::{self, CapacityRuns, Run, Selection, Terms};
+use crate::model::select;
 use crate::output::{self, Destination};
 use crate::{Error, Messages, Result};
 
@@ -95,7 +95,7 @@ impl Bundle {
         }
         let found = match &self.names[..] {
             [] => load::find(&self.runs)?,
-            names => names.iter().map(|name| open_runs::named(name, dir)).collect::<Result<_>>()?,
+            names => names.iter().map(|name| select::named(name, dir)).collect::<Result<_>>()?,
         };
         let results = results_of(&found)?;
         let selection = &Selection { dir: results.clone(), ..self.runs.clone() };
@@ -153,7 +153,7 @@ fn results_of(runs: &[RunFolder]) -> Result<PathBuf> {
 fn original(run: &RunFolder) -> Option<RunFolder> {
     let name = run.manifest().ok()?.reproduces?;
     let original = RunFolder::open(&run.dir().parent()?.join(name)).ok()?;
-    open_runs::one(original, false).ok().map(|run| run.folder)
+    select::one(original, false).ok().map(|run| run.folder)
 }
 
 /// Returns why a run is not in the bundle.

@@ -5,13 +5,13 @@ use std::collections::BTreeSet;
 use clap::Args;
 use run_folder::known_faults;
 
-use super::open_runs::{map, open};
 use super::{Answer, CANNOT_TELL, FAILED, Query};
-use crate::check::recording::{Intake, Known};
-use crate::check::{self, Finding, Verdict};
+use crate::check::Verdict;
+use crate::columns::DocumentedTable;
 use crate::conclusions::check::CheckRow;
-use crate::load::{self, CapacityRuns, OlderFiles, Run, Selection, Terms};
-use crate::tables::table_row::TableRow;
+use crate::load::{self, CapacityRuns, Selection, Terms};
+use crate::model::select::{map, open};
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, conclusions, text};
 
 pub(super) const HELP: &str = "\
@@ -36,13 +36,17 @@ pub struct Check {
 }
 
 impl Query for Check {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new("check", "analyze check", "one row a run and check", &[&CheckRow::describe()])]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         // Missing and surplus rows are findings here, and no reason to skip a run.
         let include_failed = selection.include_failed;
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind: None };
         let runs = open(load::find(selection)?, terms, messages)?;
         let found = map(&runs, messages, |run| {
-            Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &findings(run)?))
+            Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &run.check(&run.samples(&[])?)?))
         })?;
         let rows = found.concat();
         let has = |verdict| rows.iter().any(|row| row.result == verdict);
@@ -59,38 +63,4 @@ impl Query for Check {
         known.iter().for_each(|known| text.note(&format!("known of {known}")));
         Ok(Answer::new(CheckRow::frame(&rows)?, text))
     }
-}
-
-/// Returns the findings of one run.
-pub(super) fn findings(run: &Run) -> Result<Vec<Finding>> {
-    judge(run, &run.older_files()?)
-}
-
-/// Returns the results of the checks of etcd's responses, which do not need the older scripts' files.
-pub(super) fn check_responses(run: &Run) -> Result<Vec<Finding>> {
-    let mut results = judge(run, &OlderFiles { latency: None, throughput: None, anomalies: None })?;
-    results.retain(|result| result.check.is_about_responses());
-    Ok(results)
-}
-
-fn judge(run: &Run, older_files: &OlderFiles) -> Result<Vec<Finding>> {
-    let manifest = &run.listed.manifest;
-    let names_members = manifest.knows("operations.endpoint") && manifest.knows("cluster.members");
-    let known = Known {
-        members: names_members.then_some(manifest.cluster.members.len()),
-        has_outside_members: !manifest.cluster.outside_leaders.is_empty(),
-        // The older scripts recorded only when an operation failed.
-        starts: manifest.imported.is_none(),
-    };
-    let mut intake = Intake::new(manifest.rows.operations, known);
-    let mut last_due_ns = 0;
-    run.each_operation(|row| {
-        last_due_ns = row.intended_ns.max(last_due_ns);
-        intake.take(row);
-    })?;
-    let (mut history, recording) = intake.finish(run.is_recovered(), older_files);
-    // The first grant of each lease, and its end.
-    history.logged_without_effect += 2 * manifest.spec.workload.leases.map_or(0, |leases| u64::from(leases.count));
-    let subject = run.check_subject(last_due_ns)?;
-    Ok(check::judge(&history, &subject, recording))
 }

@@ -4,8 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 
-use super::Answer;
-use crate::columns::{self, DocumentedTable, TABLES};
+use super::{Answer, SQL_TABLES, TABLES};
+use crate::columns::{self, DocumentedTable};
 use crate::load::sort_by_likeness;
 use crate::output::{self, Destination, Format};
 use crate::{Error, Result};
@@ -63,16 +63,69 @@ pub fn describe_columns(table: Option<&str>) -> Result<Answer> {
 
 fn find_tables(name: Option<&str>) -> Result<Vec<&'static DocumentedTable>> {
     let Some(name) = name else { return Ok(TABLES.iter().collect()) };
-    let documented_as = match name {
-        "runs" => "list",
-        "samples_by_second" => "samples",
-        "app_summary" => "app",
-        name => name,
-    };
+    // SQL has other names for some tables.
+    let described = SQL_TABLES.iter().find(|table| table.name == name).map(|table| (table.describe)());
+    let documented_as = described.map_or(name, |tables| tables[0].name);
     if let Some(table) = TABLES.iter().find(|table| table.name == documented_as) {
         return Ok(vec![table]);
     }
     let mut near: Vec<&str> = TABLES.iter().map(|table| table.name).collect();
     sort_by_likeness(&mut near, name);
     Err(Error::usage(format!("{name}: no such table; the tables are {}", near.join(", "))))
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use run_folder::{fault, final_state, operation, sample};
+
+    use super::*;
+
+    #[test]
+    fn no_table_documents_a_column_twice_or_leaves_out_what_it_is() {
+        let mut tables = BTreeSet::new();
+        for table in TABLES.iter() {
+            assert!(tables.insert(table.name), "{} is there twice", table.name);
+            let mut names = BTreeSet::new();
+            for (name, column) in table.names() {
+                assert!(!name.contains(['{', '}']), "{}: {name} has a placeholder that stands for nothing", table.name);
+                assert!(names.insert(name.clone()), "{}: {name} is there twice", table.name);
+                assert!(!column.unit.is_empty() && !column.meaning.is_empty(), "{}: {name}", table.name);
+            }
+        }
+    }
+
+    #[test]
+    fn units_are_those_that_names_end_in() {
+        for table in TABLES.iter() {
+            for (name, column) in table.names() {
+                let ends = [("_ms", "ms"), ("_s", "s"), ("_ns", "ns"), ("_us", "us"), ("_percent", "percent")];
+                let end = ends.into_iter().find(|(end, _)| name.ends_with(end));
+                match end {
+                    _ if column.unit.starts_with("as its name") => {}
+                    _ if name.ends_with("_per_s") => assert!(column.unit.contains("/s"), "{}: {name}", table.name),
+                    Some((_, unit)) => assert_eq!(column.unit, unit, "{}: {name}", table.name),
+                    None => {}
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn recorded_files_have_the_columns_that_are_documented() {
+        for (table, schema) in [
+            ("operations", operation::schema()),
+            ("faults", fault::schema()),
+            ("samples.parquet", sample::schema()),
+            ("app.parquet", run_folder::app::schema()),
+            ("final_state", final_state::schema()),
+        ] {
+            let documented = TABLES.iter().find(|known| known.name == table).expect(table).names();
+            let recorded = documented.into_iter().filter(|(_, column)| !column.meaning.starts_with("in SQL only"));
+            let documented: Vec<String> = recorded.map(|(name, _)| name).collect();
+            let found: Vec<&str> = schema.fields().iter().map(|field| field.name().as_str()).collect();
+            assert_eq!(documented, found, "{table}");
+        }
+    }
 }

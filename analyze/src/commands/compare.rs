@@ -8,16 +8,18 @@ use clap::Args;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
 
-use super::evidence::Evidence;
-use super::open_runs::{map, map_compared, measure, measured, one};
-use super::per_run::cdf_of_run;
 use super::{Answer, TableOutput, find_metrics};
 use crate::conclusions::compare::Conclusion;
-use crate::load::{self, Listed, Run, Selection};
+use crate::effects::compare::sets::{self, Set};
+use crate::effects::compare::{self, CompareRow, differences};
+use crate::effects::delta::METRICS;
+use crate::effects::noise::Noise;
+use crate::load::{Listed, Run, Selection, results_folder};
+use crate::model::select::one;
+use crate::model::{Analysis, Need, Needs, RunAnalysis};
 use crate::output::{self, Destination};
-use crate::tables::compare::sets::{self, Set};
-use crate::tables::compare::{self, CompareRow, differences};
-use crate::tables::delta::{self, METRICS};
+use crate::tables::KindDetail;
+use crate::tables::metric::Metric;
 use crate::tables::recovery::Rule;
 use crate::tables::table_row::TableRow;
 use crate::{Error, Message, Messages, OptionName, Result, plots, text};
@@ -143,24 +145,44 @@ impl Compare {
             let operations = run.operations(&compare::COLUMNS_NEEDED)?;
             Ok::<_, Error>(compare::Side::new(&operations, &run.facts(&operations)?)?)
         };
-        let floors = floors(&a, &b, messages)?;
-        let evidence = [run_evidence(&a)?, run_evidence(&b)?];
+        let sides = [self.load_run(&a, messages)?, self.load_run(&b, messages)?];
+        let noise = Noise::new(&sides[0]);
         let rows = compare::compare_runs(&side(&a)?, &side(&b)?, self.margin, |kind, compared, metric| {
-            floors.iter().find(|floor| floor.is_of(kind, compared, metric)).map(|floor| floor.factor)
+            // Ratios have a slash in their names, and levels do not.
+            noise.floor_without(&[&a, &b], kind, !compared.contains('/'), Metric::from_column(metric)?)
         });
         let text = text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed));
         if let Some(path) = &self.plot {
-            let curves = (&[cdf_of_run(&a)?][..], &[cdf_of_run(&b)?][..]);
-            write_plot(&rows, (&a.listed.run, &b.listed.run), curves, path)?;
+            write_plot(
+                &rows,
+                (&a.listed.run, &b.listed.run),
+                &sides.each_ref().map(|side| side.selected().collect()),
+                path,
+            )?;
         }
         // Rows have a verdict each; the overall verdict is printed beside the table.
         let answer =
             Answer { frame: compare::frame_of_runs(&rows)?, text, beside: vec![text::compare::overall(&rows)] };
-        self.with_conclusion(answer, &self.conclude(&evidence, &rows)?)
+        self.with_conclusion(answer, &Conclusion::new(sides.each_ref(), &rows, self.margin)?)
     }
 
-    fn conclude(&self, sides: &[Evidence; 2], rows: &[CompareRow]) -> Result<Conclusion> {
-        Ok(Conclusion::new(sides.each_ref().map(|side| (&side.contexts[..], side.tables())), rows, self.margin)?)
+    fn needs(&self) -> Needs {
+        let mut needs = Needs { kinds: KindDetail::Each, ..Needs::for_findings(Rule::default()) };
+        needs.parts.extend(self.plot.is_some().then_some(Need::Cdf));
+        needs
+    }
+
+    fn load_run(&self, run: &Run, messages: &mut Messages) -> Result<Analysis> {
+        let loaded =
+            Analysis::from_runs(std::slice::from_ref(run), &Selection::of(run.folder.dir()), &self.needs(), messages);
+        loaded.map_err(|error| messages.errors.pop().unwrap_or(error))
+    }
+
+    fn load_set(&self, side: &str, (name, selection): (String, Selection), messages: &mut Messages) -> Result<Set> {
+        match Analysis::load(&selection, &self.needs(), messages) {
+            Err(Error::Nothing(problem)) => Err(Error::nothing(Message::from(format!("{side}, {name}: ")) + problem)),
+            loaded => Ok(Set { name, analysis: loaded? }),
+        }
     }
 
     /// Puts the conclusion in front of the table of effects, or returns its findings instead.
@@ -182,28 +204,20 @@ impl Compare {
         metrics: &[&'static str],
         messages: &mut Messages,
     ) -> Result<Answer> {
-        let mut measured = |side: &str, (name, selection): (String, Selection)| -> Result<(Set, Evidence)> {
-            let (measured, runs) = measured(&selection, messages).map_err(|error| match error {
-                Error::Nothing(problem) => Error::nothing(Message::from(format!("{side}, {name}: ")) + problem),
-                other => other,
-            })?;
-            let mut repeated = Messages::default();
-            let evidence = Evidence::complete(&selection, measured.clone(), runs, &Rule::default(), &mut repeated)?;
-            repeated.errors.into_iter().for_each(|error| messages.add(error));
-            Ok((Set { name, measured }, evidence))
-        };
-        let (a, evidence_a) = measured("A", a)?;
-        let (b, evidence_b) = measured("B", b)?;
-        let evidence = [evidence_a, evidence_b];
-        let [runs_a, runs_b] = evidence.each_ref().map(|side| side.runs.clone());
+        let folders = [&a.1, &b.1].map(|selection| results_folder(selection).ok()?.canonicalize().ok());
+        let a = self.load_set("A", a, messages)?;
+        let b = self.load_set("B", b, messages)?;
+        let sides = [&a.analysis, &b.analysis];
+        let mut runs: [Vec<&RunAnalysis>; 2] = sides.map(|side| side.selected().collect());
+        runs.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.name()));
         let compared = sets::compare_sets(&a, &b, metrics, self.margin)?;
-        let conclusion = self.conclude(&evidence, &compared.rows)?;
+        let conclusion = Conclusion::new(sides, &compared.rows, self.margin)?;
         // Effects are not compared where the leader changed on one side only, but that is itself a difference.
-        let differ_in_elections =
-            evidence[0].has_elections() != evidence[1].has_elections() && conclusion.has_difference();
+        let elections = sides.map(|side| side.selected().any(RunAnalysis::has_leader_change));
+        let differ_in_elections = elections[0] != elections[1] && conclusion.has_difference();
         let has_effects = !compared.rows.is_empty();
         if !has_effects && !differ_in_elections {
-            return Err(Error::nothing(nothing_in_common((&a, &runs_a), (&b, &runs_b))));
+            return Err(Error::nothing(nothing_in_common(&a, &b)));
         }
         if !has_effects && self.plot.is_some() {
             return Err(Error::nothing(
@@ -211,24 +225,21 @@ impl Compare {
                  --plot out to see what differs",
             ));
         }
-        let compared_of = |mut runs: Vec<Run>, label: fn(&CompareRow) -> &Option<String>| -> Vec<Run> {
-            if has_effects {
-                runs.retain(|run| compared.rows.iter().any(|row| label(row).as_ref() == Some(&run.listed.label)));
-            }
-            runs
-        };
-        let (runs_a, runs_b) = (compared_of(runs_a, |row| &row.label_a), compared_of(runs_b, |row| &row.label_b));
-        let place = |run: &Run| run.folder.dir().canonicalize().ok();
-        let places_b: Vec<_> = runs_b.iter().map(place).collect();
-        let mut shared = runs_a.iter().filter(|run| places_b.contains(&place(run)));
+        if has_effects {
+            runs[0].retain(|run| compared.rows.iter().any(|row| row.label_a.as_ref() == Some(&run.listed.label)));
+            runs[1].retain(|run| compared.rows.iter().any(|row| row.label_b.as_ref() == Some(&run.listed.label)));
+        }
+        let mut shared = runs[0]
+            .iter()
+            .filter(|run| folders[0] == folders[1] && runs[1].iter().any(|other| other.name() == run.name()));
         if let Some(first) = shared.next() {
             let more = shared.count();
             let more = if more > 0 { format!(" and {more} more") } else { String::new() };
             let first = &first.listed.run;
             messages.note(format!("both sides have {first}{more}: that a run agrees with itself says nothing"));
         }
-        let listed = |runs: &[Run]| -> Vec<Listed> { runs.iter().map(|run| run.listed.clone()).collect() };
-        let (listed_a, listed_b) = (listed(&runs_a), listed(&runs_b));
+        let [listed_a, listed_b]: [Vec<Listed>; 2] =
+            runs.each_ref().map(|runs| runs.iter().map(|run| run.listed.clone()).collect());
         let text = text::compare_sets::table(
             &compared,
             (listed_a.len(), listed_b.len()),
@@ -238,43 +249,26 @@ impl Compare {
         let mut beside = vec![text::compare_sets::overall(&compared)];
         beside.extend(text::compare_sets::notes(&compared));
         if let Some(path) = &self.plot {
-            let has_one = |runs: &[Run]| runs.iter().all(|run| run.listed.label == runs[0].listed.label);
-            let (mut curves_a, mut curves_b) = (Vec::new(), Vec::new());
-            if has_one(&runs_a) && has_one(&runs_b) {
-                curves_a = map(&runs_a, messages, cdf_of_run)?;
-                curves_b = map(&runs_b, messages, cdf_of_run)?;
-            }
-            write_plot(&compared.rows, (&a.name, &b.name), (&curves_a, &curves_b), path)?;
+            write_plot(&compared.rows, (&a.name, &b.name), &runs, path)?;
         }
         self.with_conclusion(Answer { frame: CompareRow::frame(&compared.rows)?, text, beside }, &conclusion)
     }
 }
 
-/// Loads the tables of a single run; fails if any cannot be read.
-fn run_evidence(run: &Run) -> Result<Evidence> {
-    let mut messages = Messages::default();
-    let selection = Selection { include_failed: true, ..Selection::of(run.folder.dir()) };
-    let evidence =
-        Evidence::complete(&selection, vec![measure(run, true)?], vec![run.clone()], &Rule::default(), &mut messages);
-    evidence.map_err(|error| messages.errors.pop().unwrap_or(error))
-}
-
 /// Draws the comparison from its tables.
-fn write_plot(
-    rows: &[CompareRow],
-    names: (&str, &str),
-    (a, b): (&[DataFrame], &[DataFrame]),
-    path: &Path,
-) -> Result<()> {
+fn write_plot(rows: &[CompareRow], names: (&str, &str), runs: &[Vec<&RunAnalysis>; 2], path: &Path) -> Result<()> {
+    let has_one_label = runs.iter().all(|runs| runs.iter().all(|run| run.listed.label == runs[0].listed.label));
+    let [a, b]: &[Vec<DataFrame>; 2] =
+        &runs.each_ref().map(|runs| runs.iter().filter(|_| has_one_label).map(|run| run.results.cdf.clone()).collect());
     let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b))?;
     output::write_bytes(svg.as_bytes(), &Destination::File(path.to_path_buf()))
 }
 
 /// Returns why two sets cannot be compared, with the labels of each.
-fn nothing_in_common((a, runs_a): (&Set, &[Run]), (b, runs_b): (&Set, &[Run])) -> String {
+fn nothing_in_common(a: &Set, b: &Set) -> String {
     const NAMED: usize = 6;
-    let labels = |runs: &[Run]| {
-        let mut labels: Vec<&str> = runs.iter().map(|run| run.listed.label.as_str()).collect();
+    let labels = |set: &Set| {
+        let mut labels: Vec<&str> = set.analysis.selected().map(|run| run.listed.label.as_str()).collect();
         labels.sort_unstable();
         labels.dedup();
         let more = labels.len().saturating_sub(NAMED);
@@ -287,19 +281,10 @@ fn nothing_in_common((a, runs_a): (&Set, &[Run]), (b, runs_b): (&Set, &[Run])) -
          by the value of their fault where each side is one family; mid runs are compared with mid ones only, and runs in \
          which the leader changed with such runs only",
         a.name,
-        labels(runs_a),
+        labels(a),
         b.name,
-        labels(runs_b)
+        labels(b)
     )
-}
-
-/// Returns the noise floors of the first run's cohort; none if there are no runs to estimate them from.
-fn floors(a: &Run, b: &Run, messages: &mut Messages) -> Result<Vec<delta::Floor>> {
-    let dir = a.folder.dir().parent().unwrap_or(Path::new("."));
-    let pair = [a.clone(), b.clone()];
-    let companions = load::companions(&Selection::of(dir), &pair, messages)?;
-    let measured = map_compared(&pair, &companions, messages, measure)?;
-    Ok(delta::floors(&measured, &a.factors.cohort)?)
 }
 
 /// Returns the run that another one reproduces.

@@ -3,9 +3,11 @@
 use clap::Args;
 
 use super::{Answer, Query, grouped};
+use crate::columns::DocumentedTable;
+use crate::effects::delta;
 use crate::grouped::Grouping;
 use crate::load::Selection;
-use crate::tables::delta;
+use crate::tables::table_row::Cells;
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -35,18 +37,30 @@ pub struct Delta {
 }
 
 impl Query for Delta {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![
+            DocumentedTable::new(
+                "delta",
+                "analyze delta",
+                "one row a label (with --by run a run), kind and comparison",
+                &[&delta::DeltaRow::describe()],
+            )
+            .with(&[("{metric}", &delta::METRICS)]),
+        ]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (measured, runs) = grouped::measured(selection, &self.grouping, messages)?;
+        let (analysis, runs) = grouped::load_effects(selection, &self.grouping, messages)?;
         let by_run = self.grouping.has("run");
         let (frame, mut text) = if by_run {
-            let rows = delta::by_run(&measured)?;
+            let rows = delta::by_run(&analysis)?;
             (delta::frame_by_run(&rows)?, text::delta::by_run(&rows, self.wide)?)
         } else {
-            let rows = delta::by_label(&measured)?;
+            let rows = delta::by_label(&analysis)?;
             (delta::frame_by_label(&rows)?, text::delta::by_label(&rows, self.wide)?)
         };
-        delta::notes(&measured)?.iter().for_each(|note| text.note(note));
-        let notes = grouped::notes(&self.grouping, &runs, measured.iter().all(|run| !run.is_shown), !by_run);
-        Ok(Answer::new(frame, text).with_notes(notes).with_saturation(&runs))
+        delta::notes(&analysis).iter().for_each(|note| text.note(note));
+        let notes = grouped::notes(&self.grouping, &runs, frame.height() == 0, !by_run);
+        Ok(Answer::new(frame, text).with_notes(notes).with_saturation(analysis.listed()))
     }
 }

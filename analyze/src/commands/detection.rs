@@ -1,13 +1,13 @@
 //! `analyze detection`: shows when clients felt a fault and when members noticed it.
 
 use clap::Args;
-use polars::prelude::DataFrame;
 
-use super::open_runs::{as_if_faulted, map, select};
 use super::{Answer, Query};
-use crate::load::{CapacityRuns, Run, RunInfo, Selection};
-use crate::tables::detection::{self, Context, DetectionRow};
-use crate::tables::table_row::TableRow;
+use crate::columns::DocumentedTable;
+use crate::load::Selection;
+use crate::model::{Analysis, Need, Needs};
+use crate::tables::detection::DetectionRow;
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -29,23 +29,22 @@ pub struct Detection {
 }
 
 impl Query for Detection {
-    fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
-        let mut detected = map(&runs, messages, |run| {
-            let operations = run.operations(&detection::COLUMNS_NEEDED)?;
-            let facts = as_if_faulted(run, run.facts(&operations)?);
-            of_run(run, &operations, &facts)
-        })?;
-        // The sort is stable, so repeats stay ordered by time.
-        detected.sort_by(|a, b| a.factors.reading_order(&b.factors));
-        let text = text::detection::table(&detected, self.wide)?;
-        Ok(Answer::new(DetectionRow::frame(&detected)?, text).with_saturation(&runs))
+    fn describe() -> Vec<DocumentedTable> {
+        vec![
+            DocumentedTable::new(
+                "detection",
+                "analyze detection",
+                "one row a run; times count from the fault's injection, with several faults from that of the first",
+                &[&DetectionRow::describe()],
+            )
+            .with(&[("{sign}", &crate::tables::detection::SIGNS)]),
+        ]
     }
-}
 
-/// Returns when the fault of one run was felt and noticed. `facts` must have a fault window, also for a baseline.
-pub(super) fn of_run(run: &Run, operations: &DataFrame, facts: &RunInfo) -> Result<DetectionRow> {
-    let samples = run.samples(&detection::READS_OF_SAMPLES)?;
-    let context = Context { factors: &run.factors, leader_changes: &run.leader_changes(facts)? };
-    Ok(detection::row(operations, &samples, facts, &context)?)
+    fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
+        let analysis = Analysis::load(selection, &Needs::new(&[Need::Detection]), messages)?;
+        let detected: Vec<_> = analysis.selected().filter_map(|run| run.results.detection.clone()).collect();
+        let text = text::detection::table(&detected, self.wide)?;
+        Ok(Answer::new(DetectionRow::frame(&detected)?, text).with_saturation(analysis.listed()))
+    }
 }

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use clap::builder::{EnumValueParser, TypedValueParser as _};
 use clap::{Args, ValueEnum};
 
-use super::open_runs;
 use crate::diagrams::recorded::{self, Recorded};
 use crate::diagrams::{Drawing, Form, Subject, ascii, graphviz, mermaid, textbook};
 use crate::load::Run;
+use crate::model::select;
 use crate::output::{self, Destination};
 use crate::plots;
 use crate::tables::{replication, runs, writes};
@@ -104,7 +104,7 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     let drawing = match &asked.run {
         None => textbook::drawing(asked.subject),
         Some(run) => {
-            let run = open_runs::one(open_runs::named(run, &asked.dir)?, asked.include_failed)?;
+            let run = select::one(select::named(run, &asked.dir)?, asked.include_failed)?;
             recorded::drawing(asked.subject, &recorded_of(&run)?)
         }
     };
@@ -133,7 +133,7 @@ fn written(drawing: &Drawing, language: Language) -> Result<String> {
 fn recorded_of(run: &Run) -> Result<Recorded> {
     let operations = run.operations(&writes::COLUMNS_NEEDED)?;
     let facts = run.facts(&operations)?;
-    let leadership = run.leadership(&facts)?;
+    let leadership = run.leadership(&run.samples(&[])?, &facts)?;
     let manifest = &run.listed.manifest;
     Ok(Recorded {
         fault: runs::fault_in_words(&run.listed),

@@ -2,13 +2,14 @@
 
 use clap::Args;
 
-use super::evidence::Evidence;
 use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
+use crate::columns::DocumentedTable;
 use crate::conclusions::etcd::{self, EtcdRow};
 use crate::conclusions::finding_rows;
 use crate::load::Selection;
-use crate::tables::table_row::TableRow;
+use crate::model::{Analysis, Needs};
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -29,9 +30,16 @@ pub struct Etcd {
 }
 
 impl Query for Etcd {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![
+            DocumentedTable::new("etcd", "analyze etcd", "one row a fault and etcd", &[&EtcdRow::describe()])
+                .with(&[("{time}", &["recovery", "member_caught_up"])]),
+        ]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let evidence = Evidence::load(selection, &self.rule.rule()?, messages)?;
-        let experiments = etcd::experiments(&evidence.tables(), &evidence.contexts)?;
+        let analysis = Analysis::load(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
+        let experiments = etcd::experiments(&analysis)?;
         if experiments.is_empty() {
             return Err(Error::nothing(
                 "no runs with a fault differ in nothing but etcd; record a sweep whose plan has an [[etcd]] block with several \
@@ -48,6 +56,6 @@ impl Query for Etcd {
             return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
         let rows: Vec<EtcdRow> = experiments.iter().flat_map(|experiment| experiment.rows.clone()).collect();
-        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)).with_saturation(&evidence.runs))
+        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)).with_saturation(analysis.listed()))
     }
 }

@@ -1,25 +1,20 @@
 //! `analyze gate`: checks runs against rules, for CI.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use run_folder::sample::etcd::{BACKEND_COMMIT, WAL_FSYNC};
+use run_folder::RunFolder;
 
-use super::causes::seen_by;
-use super::open_runs::{map_compared, measured, unmeasured};
-use super::recovery::recoveries;
 use super::{Answer, CANNOT_TELL, FAILED, Query};
-use crate::gate::evaluate::{self, GateRow, Health, Verdict};
+use crate::columns::DocumentedTable;
+use crate::gate::evaluate::{self, GateRow, Verdict};
 use crate::gate::file;
-use crate::gate::rule::{Limit, RULES_MAX, Reference, Rule, Source};
-use crate::load::{self, Run, Selection};
+use crate::gate::rule::{RULES_MAX, Rule};
+use crate::load::{self, Selection};
+use crate::model::Analysis;
 use crate::output::{self, Destination, Format};
-use crate::tables::delta::Measured;
-use crate::tables::disk_latency::DiskHistogram;
-use crate::tables::recovery::{self, RecoveryRow};
-use crate::tables::samples;
-use crate::tables::table_row::TableRow;
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Message, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -63,9 +58,9 @@ A rules file is TOML, with at most 1 MiB and 1000 rules. Keys above the first ru
   sure = true             # the whole 95 % interval over repeats has to keep the limit
 
 pass: the limit is kept. fail: it is not. cannot tell: there is no value (no such part or operation, nothing \
-acknowledged, no baseline, no application, no run, a run that failed or is unfinished, a member or leader that was not sampled), \
+acknowledged, no baseline, no application, no run, a run that is absent, failed or cut off, a member or leader that was not sampled), \
 only a lower bound that does not decide, a limit inside the bucket of etcd's histogram that holds the p99, a latency \
-whose response_due is a lower bound, a label of which some run cannot be judged or was not seen to end, or, with `sure`, an \
+that depends on unacknowledged requests (they rank above all others), a label of which some run cannot be judged or was not seen to end, or, with `sure`, an \
 interval around the limit. The exit code says which: 0, 4 or 5.";
 
 /// The rules of `analyze gate`.
@@ -118,21 +113,18 @@ enum GateFormat {
 impl GateArgs {
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
-        let rows = self.gate.judge(&self.runs, messages)?;
-        let markdown = || Ok(text::gate::markdown(&rows));
-        let junit = || text::gate::junit(&rows).map_err(Error::output("JUnit XML"));
-        let write = |text: Result<String>, to: &Destination| output::write_bytes(text?.as_bytes(), to);
-        // The files are written first, so that they do not depend on a reader of standard output.
-        if let Some(file) = &self.markdown {
-            write(markdown(), &Destination::File(file.clone()))?;
+        let judged = self.gate.judge(&self.runs, messages);
+        // The files are written first, so that they do not depend on a reader of standard output. They are written after an
+        // error too, or a pass from an earlier job would remain in them.
+        for (file, format) in [(&self.markdown, GateFormat::Markdown), (&self.junit, GateFormat::Junit)] {
+            if let Some(file) = file {
+                write_report(format, judged.as_deref(), &Destination::File(file.clone()))?;
+            }
         }
-        if let Some(file) = &self.junit {
-            write(junit(), &Destination::File(file.clone()))?;
-        }
+        let rows = judged?;
         let to = Destination::new(self.output.clone());
         let format = match self.format {
-            GateFormat::Markdown => return write(markdown(), &to),
-            GateFormat::Junit => return write(junit(), &to),
+            GateFormat::Markdown | GateFormat::Junit => return write_report(self.format, Ok(&rows), &to),
             GateFormat::Table => Format::Table,
             GateFormat::Json => Format::Json,
             GateFormat::Csv => Format::Csv,
@@ -142,7 +134,28 @@ impl GateArgs {
     }
 }
 
+fn write_report(format: GateFormat, judged: Result<&[GateRow], &Error>, to: &Destination) -> Result<()> {
+    let report = match (format, judged) {
+        (GateFormat::Junit, Ok(rows)) => text::gate::junit(rows),
+        (GateFormat::Junit, Err(error)) => text::gate::junit_error(&error.to_string()),
+        (_, Ok(rows)) => Ok(text::gate::markdown(rows)),
+        (_, Err(error)) => {
+            Ok(format!("### Gate: error\n\n{}", output::markdown::table(&["why"], &[vec![error.to_string()]])))
+        }
+    };
+    output::write_bytes(report.map_err(Error::output("JUnit XML"))?.as_bytes(), to)
+}
+
 impl Query for Gate {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new(
+            "gate",
+            "analyze gate",
+            "one row a rule and run, or a rule and label",
+            &[&GateRow::describe()],
+        )]
+    }
+
     fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer> {
         let rows = self.judge(runs, messages)?;
         Ok(Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows)))
@@ -165,14 +178,13 @@ impl Gate {
             let problem = format!("{} rules exceed the limit of {RULES_MAX}; give fewer with ", rules.len());
             return Err(Error::usage(Message::from(problem) + OptionName::Rule));
         }
-        let (measured, runs) = measured(selection, messages)?;
-        let absent = unmeasured(selection, &measured)?;
-        let health = health_by_run(&rules, selection, &runs, messages)?;
-        let recoveries = match rules.iter().any(|rule| rule.condition.quantity.source == Source::Recovery) {
-            true => recoveries_by_run(runs, &measured, messages)?,
-            false => HashMap::new(),
-        };
-        let rows = evaluate::judge(&rules, &measured, &recoveries, &health, &absent)?;
+        let analysis = Analysis::load(selection, &evaluate::needs(&rules), messages)?;
+        check_labels(&rules, selection, &analysis)?;
+        let mut rows = evaluate::judge(&rules, &analysis)?;
+        // An error sets the exit code, so the reports must not say that all is well.
+        if rows.iter().all(|row| row.verdict == Verdict::Pass) {
+            rows.extend(messages.errors.iter().map(|error| evaluate::nothing(&rules[0], error.to_string())));
+        }
         messages.verdict = match Verdict::overall(rows.iter().map(|row| row.verdict)) {
             Verdict::Pass => None,
             Verdict::Fail => Some(FAILED),
@@ -182,53 +194,26 @@ impl Gate {
     }
 }
 
-/// Reads the health of the runs, and of their baselines, as far as the rules need it.
-fn health_by_run(
-    rules: &[Rule],
-    selection: &Selection,
-    runs: &[Run],
-    messages: &mut Messages,
-) -> Result<HashMap<String, Health>> {
-    let conditions = rules.iter().map(|rule| &rule.condition);
-    let limits: Vec<Limit> = conditions
-        .filter(|condition| matches!(condition.quantity.source, Source::Health(_)))
-        .map(|condition| condition.limit)
-        .collect();
-    if limits.is_empty() {
-        return Ok(HashMap::new());
+/// Refuses a name in a rule that matches no run, because a typo would exempt runs in silence. A narrower selection may
+/// leave out runs that the rules name.
+fn check_labels(rules: &[Rule], selection: &Selection, analysis: &Analysis) -> Result<()> {
+    let mut labels: BTreeSet<String> = analysis.selected().map(|run| run.factors.label.clone()).collect();
+    labels.extend(analysis.missing().iter().filter_map(|run| run.label.clone()));
+    if selection.sweep.is_none() || !selection.patterns.is_empty() {
+        labels.extend(RunFolder::list(&load::results_folder(selection)?)?.iter().map(|run| run.label().to_string()));
     }
-    let needs_baselines = limits.iter().any(|limit| matches!(limit, Limit::Relative { to: Reference::Baseline, .. }));
-    // Problems with the baselines were reported when they were measured.
-    let baselines =
-        if needs_baselines { load::companions(selection, runs, &mut Messages::default())? } else { Vec::new() };
-    let health = map_compared(runs, &baselines, messages, |run, _| read_health(run))?;
-    Ok(health.into_iter().map(|health| (health.run.run.clone(), health)).collect())
-}
-
-fn read_health(run: &Run) -> Result<Health> {
-    let info = run.facts_beforehand()?;
-    let samples = run.samples(&samples::COLUMNS_NEEDED)?;
-    Ok(Health {
-        causes: seen_by(run, info.clone(), true)?.rows,
-        leader_changes: run.leader_changes(&info)?,
-        fsyncs: DiskHistogram::by_member(&samples, WAL_FSYNC, info.members.len())?,
-        commits: DiskHistogram::by_member(&samples, BACKEND_COMMIT, info.members.len())?,
-        other_clients: run.other_clients()?,
-        run: info,
-    })
-}
-
-/// Returns the recovery of each run that could be measured; there is an error about each of the others already.
-fn recoveries_by_run(
-    mut runs: Vec<Run>,
-    measured: &[Measured],
-    messages: &mut Messages,
-) -> Result<HashMap<String, Vec<RecoveryRow>>> {
-    let measured: HashSet<&str> = measured.iter().map(|run| run.run.as_str()).collect();
-    runs.retain(|run| measured.contains(run.listed.run.as_str()));
-    let mut by_run: HashMap<String, Vec<RecoveryRow>> = HashMap::new();
-    for row in recoveries(&runs, &recovery::Rule::default(), messages)? {
-        by_run.entry(row.run.clone()).or_default().push(row);
+    // Rules share the default list of their file, which may be long.
+    let mut checked = HashSet::new();
+    for rule in rules.iter().filter(|rule| checked.insert(rule.runs.as_ptr())) {
+        if let Some(pattern) = rule.runs.iter().find(|pattern| !labels.iter().any(|label| pattern.matches(label))) {
+            let origin = format!("rule {:?}: runs =", rule.name);
+            return Err(load::no_match(
+                origin.into(),
+                pattern,
+                labels.iter().map(String::as_str).collect(),
+                &selection.dir,
+            ));
+        }
     }
-    Ok(by_run)
+    Ok(())
 }

@@ -5,10 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use polars::prelude::DataFrame;
 
 use super::Answer;
-use super::open_runs::{all, as_if_faulted, map, map_compared, with_companions};
 use crate::grouped::{self, Grouping, PooledRun};
+use crate::load::CapacityRuns;
 use crate::load::{Run, Selection};
-use crate::tables::delta::Measured;
+use crate::model::select::select;
+use crate::model::select::{all, map};
+use crate::model::{Analysis, Need, Needs};
+use crate::sql::Condition;
 use crate::{Messages, Result};
 
 /// Computes a table for each pool of runs, and concatenates them.
@@ -22,32 +25,48 @@ pub(super) fn table(
     all(map(&grouping.pools(runs)?, messages, |pool| pool.table(|runs| compute(runs, grouping)))?)
 }
 
-/// As [`super::open_runs::measured`], with an entry for each group of each run.
-pub(super) fn measured(
+/// Opens the runs that the selection and the condition choose. Also returns the grouping for their operations.
+pub(super) fn select_runs(
+    selection: &Selection,
+    capacity: CapacityRuns,
+    grouping: &Grouping,
+    messages: &mut Messages,
+) -> Result<(Vec<Run>, Grouping)> {
+    let mut runs = select(selection, capacity, messages)?;
+    let grouping = grouping.select_runs(&mut runs)?;
+    Ok((runs, grouping))
+}
+
+/// Loads what the effects on each group are computed from. Also returns the selected runs.
+pub(super) fn load_effects(
     selection: &Selection,
     grouping: &Grouping,
     messages: &mut Messages,
-) -> Result<(Vec<Measured>, Vec<Run>)> {
-    if grouped::delta::is_default(grouping) {
-        return super::open_runs::measured(selection, messages);
+) -> Result<(Analysis, Vec<Run>)> {
+    let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
+    if grouping.condition.as_ref().and_then(Condition::for_operations).is_some_and(|terms| terms.has_factors()) {
+        messages
+            .note("a term of the condition mixes factors and operations; in baselines it uses the baselines' factors");
     }
-    let (selected, companions) = with_companions(selection, messages)?;
-    let measured = map_compared(&selected, &companions, messages, |run, is_shown| {
-        let info = run.facts_beforehand()?;
-        let leader_changes = run.leader_changes(&info)?.len();
-        grouped::delta::measure(&PooledRun { run, info: as_if_faulted(run, info) }, grouping, leader_changes, is_shown)
-    })?;
-    Ok((measured.concat(), selected))
+    let needs = if grouped::delta::is_default(&grouping) {
+        Needs::new(Need::EFFECTS)
+    } else {
+        Needs { grouping: Some(grouping), ..Needs::new(&[Need::References]) }
+    };
+    Ok((Analysis::from_runs(&runs, selection, &needs, messages)?, runs))
 }
 
 /// Returns what a reader must know about a grouped table. `pools_repeats` is whether its rows cover several runs.
 pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_repeats: bool) -> Vec<String> {
     let mut notes = Vec::new();
     if let Some(condition) = &grouping.condition {
+        let is_about_runs = condition.for_operations().is_none();
         let condition = condition.as_str();
         notes.push(if is_empty {
             // Most tables leave out some operations, such as the warm-up or leases, and these may well meet it.
             format!("no operation meets the condition {condition} among the kinds and phases that the table covers")
+        } else if is_about_runs {
+            format!("only runs where {condition}")
         } else {
             format!("only operations where {condition}; rates are theirs over the whole phase or second")
         });

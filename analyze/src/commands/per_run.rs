@@ -3,14 +3,16 @@
 use clap::Args;
 use polars::prelude::DataFrame;
 
-use super::open_runs::{all, map, rows_not_of_mix, select};
+use super::grouped::select_runs;
 use super::{Answer, Query};
+use crate::columns::DocumentedTable;
 use crate::grouped::{self, Grouping};
 use crate::load::{self, CapacityRuns, Run, Selection, imported};
+use crate::model::select::{all, map};
 use crate::output::text::TextTable;
 use crate::tables::runs::{self, RunRow};
 use crate::tables::summary::{self, SummaryRow};
-use crate::tables::table_row::TableRow;
+use crate::tables::table_row::{Cells, TableRow};
 use crate::tables::{cdf, throughput};
 use crate::{Messages, Result, bundle, text};
 
@@ -23,13 +25,22 @@ pub struct List {
 }
 
 impl Query for List {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new(
+            "list",
+            "analyze list",
+            "one row a run, also an unfinished or failed one; the table runs of SQL",
+            &[&RunRow::describe()],
+        )]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let listed = load::list(&load::find(selection)?, messages);
         messages.note_all(imported::note(&listed));
         messages.note_all(load::other_etcds(&listed));
         let rows = runs::rows(&listed);
         let mut text = text::runs::table(&rows, self.wide)?;
-        let saturation = runs::saturation_note(listed.iter().map(|run| (run.run.as_str(), &run.manifest)));
+        let saturation = runs::saturation_note(listed.iter());
         saturation.iter().for_each(|note| text.note(note));
         if selection.patterns.is_empty() {
             messages.note_all(load::missing(&bundle::results(&selection.dir)?, &listed));
@@ -50,21 +61,39 @@ pub struct Summary {
 }
 
 impl Query for Summary {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![
+            DocumentedTable::new(
+                "summary",
+                "analyze summary",
+                "one row a run, kind of operation and phase",
+                &[&SummaryRow::describe()],
+            )
+            .with(&[("{time}", &["service", "response"])]),
+        ]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let runs = select(selection, CapacityRuns::Keep, messages)?;
-        let frame = if self.grouping.is_default() {
+        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
+        let frame = if grouping.is_default() {
             let rows = map(&runs, messages, |run| {
                 let facts = run.facts_beforehand()?;
                 let mut parts = summary::Parts::new(&facts);
                 run.operations_in_parts(&summary::COLUMNS_NEEDED, runs.len(), |operations| parts.add(operations))?;
-                Ok([parts.rows(), rows_not_of_mix(run, &facts)?].concat())
+                let mut rows = parts.rows();
+                if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
+                    rows.extend(summary::rows_without_total(&others, &facts)?);
+                }
+                Ok(rows)
             })?;
             SummaryRow::frame(&rows.concat())?
         } else {
-            super::grouped::table(&runs, &self.grouping, messages, grouped::summary::table)?
+            super::grouped::table(&runs, &grouping, messages, grouped::summary::table)?
         };
         let text = text::summary::table(&frame, self.wide)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs).with_saturation(&runs))
+        Ok(Answer::new(frame, text)
+            .with_grouping(&self.grouping, &runs)
+            .with_saturation(runs.iter().map(|run| &run.listed)))
     }
 }
 
@@ -77,9 +106,18 @@ pub struct Throughput {
 }
 
 impl Query for Throughput {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new(
+            "throughput",
+            "analyze throughput",
+            "one row a run and second; with --by member also a member",
+            &[&throughput::ThroughputRow::describe(), &grouped::COLUMNS[..1]],
+        )]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let runs = select(selection, CapacityRuns::Keep, messages)?;
-        let frame = if self.grouping.is_default() {
+        let (runs, grouping) = select_runs(selection, CapacityRuns::Keep, &self.grouping, messages)?;
+        let frame = if grouping.is_default() {
             let rows = map(&runs, messages, |run| {
                 let facts = run.facts_beforehand()?;
                 let mut parts = throughput::Parts::new(&facts);
@@ -88,7 +126,7 @@ impl Query for Throughput {
             })?;
             throughput::ThroughputRow::frame(&rows.concat())?
         } else {
-            super::grouped::table(&runs, &self.grouping, messages, grouped::throughput::table)?
+            super::grouped::table(&runs, &grouping, messages, grouped::throughput::table)?
         };
         let text = TextTable::by_run(&frame)?;
         Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs))
@@ -104,12 +142,21 @@ pub struct Cdf {
 }
 
 impl Query for Cdf {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new(
+            "cdf",
+            "analyze cdf",
+            "one row a run, kind, phase, time and fraction of a dense grid",
+            &[&cdf::CdfRow::describe()],
+        )]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
-        let frame = if self.grouping.is_default() {
+        let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, &self.grouping, messages)?;
+        let frame = if grouping.is_default() {
             all(map(&runs, messages, cdf_of_run)?)?
         } else {
-            super::grouped::table(&runs, &self.grouping, messages, grouped::cdf::table)?
+            super::grouped::table(&runs, &grouping, messages, grouped::cdf::table)?
         };
         let text = text::cdf::table(&frame)?;
         Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs))
@@ -117,7 +164,7 @@ impl Query for Cdf {
 }
 
 /// Returns the distributions of one run.
-pub(super) fn cdf_of_run(run: &Run) -> Result<DataFrame> {
+fn cdf_of_run(run: &Run) -> Result<DataFrame> {
     let operations = run.operations(&cdf::COLUMNS_NEEDED)?;
     Ok(cdf::table(&operations, &run.facts(&operations)?)?)
 }

@@ -2,12 +2,13 @@
 
 use clap::Args;
 
-use super::open_runs::measured;
 use super::{Answer, Query};
-use crate::load::{Run, Selection};
-use crate::tables::delta;
-use crate::tables::placement::{self, Placement, PlacementRow};
-use crate::tables::table_row::TableRow;
+use crate::columns::DocumentedTable;
+use crate::effects::delta;
+use crate::effects::placement::{self, PlacementRow};
+use crate::load::Selection;
+use crate::model::{Analysis, Need, Needs};
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -33,26 +34,27 @@ pub(super) const NOTHING: &str = "nothing to place: it takes runs with a fault t
                                   it and the clients were; see `analyze list`";
 
 impl Query for Placements {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![
+            DocumentedTable::new(
+                "placement",
+                "analyze placement",
+                "one row a fault, target, traffic, place of the clients, kind and comparison",
+                &[&PlacementRow::describe()],
+            )
+            .with(&[("{metric}", &placement::METRICS)]),
+        ]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let (measured, runs) = measured(selection, messages)?;
-        let rows = placement::rows(&measured, &placements(&runs, messages))?;
+        let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
+        messages.note_all(placement::notes(&analysis));
+        let rows = placement::rows(&analysis)?;
         if rows.is_empty() {
             return Err(Error::nothing(NOTHING));
         }
         let mut text = text::placement::table(&rows, self.wide)?;
-        delta::notes(&measured)?.iter().for_each(|note| text.note(note));
-        Ok(Answer::new(PlacementRow::frame(&rows)?, text).with_saturation(&runs))
+        delta::notes(&analysis).iter().for_each(|note| text.note(note));
+        Ok(Answer::new(PlacementRow::frame(&rows)?, text).with_saturation(analysis.listed()))
     }
-}
-
-/// Returns the locations of faults and clients; there is a note about each run that cannot be placed.
-pub(super) fn placements(runs: &[Run], messages: &mut Messages) -> Vec<Placement> {
-    let mut found = Vec::new();
-    for run in runs {
-        match Placement::of(&run.listed) {
-            Ok(placement) => found.extend(placement),
-            Err(why) => messages.note(format!("left out {}: {why}", run.listed.run)),
-        }
-    }
-    found
 }

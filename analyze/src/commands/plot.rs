@@ -16,9 +16,9 @@ use clap::Args;
 use polars::prelude::*;
 use run_folder::RunFolder;
 
-use super::open_runs::all;
 use crate::grouped::Grouping;
-use crate::load::{self, Run, Selection, SweepChoice};
+use crate::load::{self, Listed, Selection, SweepChoice};
+use crate::model::select::all;
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::plots::cdf::Scale;
@@ -27,8 +27,8 @@ use crate::{Error, Message, Messages, OptionName, Result};
 
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
+pub(super) use kinds::latency_bin_ns;
 pub use kinds::{PlotKind, draw};
-pub(super) use kinds::{plotted, sampled};
 
 #[derive(Debug, Args)]
 pub(crate) struct Plot {
@@ -201,9 +201,9 @@ fn data_path(picture: &Path, name: Option<&str>) -> PathBuf {
 }
 
 /// Returns notes for every picture: runs in which the clients were the bottleneck, and whether it mixes sweeps.
-fn notes(runs: &[Run]) -> Vec<Message> {
-    let saturation = runs::saturation_note(runs.iter().map(|run| (run.listed.run.as_str(), &run.listed.manifest)));
-    let sweeps: BTreeSet<&str> = runs.iter().filter_map(|run| run.factors.sweep.as_deref()).collect();
+fn notes<'a>(runs: impl Iterator<Item = &'a Listed> + Clone) -> Vec<Message> {
+    let saturation = runs::saturation_note(runs.clone());
+    let sweeps: BTreeSet<&str> = runs.filter_map(|run| Some(run.manifest.sweep.as_ref()?.sweep.as_str())).collect();
     let several = (sweeps.len() > 1).then(|| {
         let sweeps = sweeps.into_iter().collect::<Vec<_>>().join(", ");
         Message::from("the picture shows several sweeps together; choose one with ")

@@ -3,12 +3,10 @@
 use clap::Args;
 use polars::prelude::DataFrame;
 
-use super::open_runs::select;
-use super::{
-    Answer, App, Causes, Cdf, Delta, Detection, Etcd, List, Placements, Query, Recovery, Samples, Severity, Summary,
-    Throughput, Verdict,
-};
+use super::{Answer, Query, SQL_TABLES, Verdict};
+use crate::columns::DocumentedTable;
 use crate::load::{CapacityRuns, Run, Selection};
+use crate::model::select::select;
 use crate::output::text::{Column, TextTable};
 use crate::sql::{self, factors};
 use crate::{Messages, Result};
@@ -27,31 +25,6 @@ Example:
   analyze query \"SELECT run, member_name, QUANTILE_DISC(response_ms, 0.99) AS p99_ms FROM operations
                  WHERE phase = 'during' AND outcome = 'ok' GROUP BY run, member_name ORDER BY run, member_name\"";
 
-type Compute = fn(&Selection, &mut Messages) -> Result<Answer>;
-
-/// The tables that commands compute.
-const COMPUTED: [(&str, Compute); 15] = [
-    ("runs", with_defaults::<List>),
-    ("summary", with_defaults::<Summary>),
-    ("throughput", with_defaults::<Throughput>),
-    ("cdf", with_defaults::<Cdf>),
-    ("delta", with_defaults::<Delta>),
-    ("severity", with_defaults::<Severity>),
-    ("placement", with_defaults::<Placements>),
-    ("recovery", with_defaults::<Recovery>),
-    ("detection", with_defaults::<Detection>),
-    ("etcd", with_defaults::<Etcd>),
-    ("causes", with_defaults::<Causes>),
-    ("verdict", with_defaults::<Verdict>),
-    ("findings", |selection, messages| Verdict { findings: true, ..Verdict::default() }.answer(selection, messages)),
-    ("samples_by_second", with_defaults::<Samples>),
-    ("app_summary", with_defaults::<App>),
-];
-
-fn with_defaults<Options: Query + Default>(selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-    Options::default().answer(selection, messages)
-}
-
 /// More rows than this are not for a terminal, and would take gigabytes as text.
 const TEXT_ROWS_MAX: usize = 10_000;
 
@@ -64,21 +37,38 @@ pub struct Sql {
 }
 
 impl Query for Sql {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new(
+            "factors",
+            "analyze query",
+            "one row a run, with what a plan can vary; null where it does not apply or is not known",
+            &[factors::COLUMNS],
+        )]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let query: sql::Query = self.sql.parse().map_err(crate::Error::Sql)?;
-        query.check_tables(&[&["factors"][..], &COMPUTED.map(|(name, _)| name)].concat())?;
+        query.check_tables(
+            &SQL_TABLES.iter().map(|table| table.name).chain(["factors", "findings"]).collect::<Vec<_>>(),
+        )?;
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         let mut tables = Vec::new();
         if query.uses_table("factors") {
             tables.push(("factors", factors::table(factors::FACTORS, &runs)?));
         }
-        for (name, compute) in COMPUTED.into_iter().filter(|(name, _)| query.uses_table(name)) {
-            tables.push((name, compute(selection, messages)?.frame));
+        if query.uses_table("findings") {
+            tables.push((
+                "findings",
+                Verdict { findings: true, ..Verdict::default() }.answer(selection, messages)?.frame,
+            ));
+        }
+        for table in SQL_TABLES.iter().filter(|table| query.uses_table(table.name)) {
+            tables.push((table.name, (table.compute)(selection, messages)?.frame));
         }
         // Each table has opened the runs, and has repeated the notes about them.
         let mut seen = std::collections::HashSet::new();
         messages.notes.retain(|note| seen.insert(note.clone()));
-        let frame = query.run(&runs, tables, messages)?;
+        let frame = query.run(&runs, tables, selection, messages)?;
         let notes = notes(&query, &frame, selection, &runs);
         let text = text(&frame)?;
         Ok(Answer::new(frame, text).with_notes(notes))

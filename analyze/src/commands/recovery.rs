@@ -1,14 +1,14 @@
 //! `analyze recovery`: shows how runs recovered after their faults.
 
 use clap::{Args, ValueEnum};
-use polars::prelude::DataFrame;
-use run_folder::spec::Pacing;
 
-use super::open_runs::{as_if_faulted, map, select};
 use super::{Answer, Query, options};
-use crate::load::{CapacityRuns, Run, RunInfo, Selection};
-use crate::tables::recovery::{self, Context, LabelRecoveryRow, RecoveryRow, Rule};
-use crate::tables::table_row::TableRow;
+use crate::columns::DocumentedTable;
+use crate::effects::recovery_by_label;
+use crate::load::Selection;
+use crate::model::{Analysis, Need, Needs};
+use crate::tables::recovery::{self, LabelRecoveryRow, RecoveryRow, Rule};
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -75,42 +75,22 @@ impl RecoveryOptions {
 }
 
 impl Query for Recovery {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new("recovery", "analyze recovery", "one row a label (with --by run a run) and kind of operation; numbers of a label are medians over its runs, of an \
+         even number the mean of the two middle ones; those not seen rank last", &[&RecoveryRow::describe(), &LabelRecoveryRow::describe()]).with(&[("{time}", &recovery::TIMES)])]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let rule = self.rule.rule()?;
-        let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
-        let rows = recoveries(&runs, &rule, messages)?;
+        let analysis = Analysis::load(selection, &Needs { recovery: rule, ..Needs::new(&[Need::Recovery]) }, messages)?;
+        let rows: Vec<_> = analysis.selected().flat_map(|run| run.results.recovery.clone()).collect();
         let (frame, text) = match self.by {
             RecoveryBy::Run => (RecoveryRow::frame(&rows)?, text::recovery::by_run(&rows, self.wide, &rule)?),
             RecoveryBy::Label => {
-                let rows = recovery::by_label(&rows)?;
+                let rows = recovery_by_label(&analysis)?;
                 (LabelRecoveryRow::frame(&rows)?, text::recovery::by_label(&rows, self.wide, &rule)?)
             }
         };
-        Ok(Answer::new(frame, text).with_saturation(&runs))
+        Ok(Answer::new(frame, text).with_saturation(analysis.listed()))
     }
-}
-
-/// Returns the recovery of the runs in reading order.
-pub(super) fn recoveries(runs: &[Run], rule: &Rule, messages: &mut Messages) -> Result<Vec<RecoveryRow>> {
-    let recovered = map(runs, messages, |run| {
-        let operations = run.operations(&recovery::COLUMNS_NEEDED)?;
-        let facts = as_if_faulted(run, run.facts(&operations)?);
-        of_run(run, &operations, &facts, rule)
-    })?;
-    let mut rows = recovered.concat();
-    // The sort is stable, so repeats stay ordered by time.
-    rows.sort_by(|a, b| a.factors.reading_order(&b.factors));
-    Ok(rows)
-}
-
-/// Returns the recovery of one run. `facts` must have a fault window, also for a baseline.
-pub(super) fn of_run(run: &Run, operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> Result<Vec<RecoveryRow>> {
-    let manifest = &run.listed.manifest;
-    let context = Context {
-        factors: &run.factors,
-        leader_changes: run.leader_changes(facts)?.len(),
-        is_open_loop: manifest.spec.workload.pacing != Pacing::Closed && manifest.knows("spec.workload.pacing"),
-        leadership: &run.leadership(facts)?,
-    };
-    Ok(recovery::rows(operations, facts, &context, rule)?)
 }

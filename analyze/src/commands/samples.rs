@@ -2,9 +2,10 @@
 
 use clap::Args;
 
-use super::open_runs::{map, select};
 use super::{Answer, Query, find_metrics};
+use crate::columns::DocumentedTable;
 use crate::load::{CapacityRuns, Selection};
+use crate::model::select::{map, select};
 use crate::tables::samples::{self as members, METRICS, Metric};
 use crate::{Messages, Result, text};
 
@@ -34,12 +35,22 @@ pub struct Samples {
 }
 
 impl Query for Samples {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![DocumentedTable::new(
+            "samples",
+            "analyze samples",
+            "one row a run, second, member and metric; the table samples_by_second of SQL, whose samples is samples.parquet",
+            &[members::COLUMNS],
+        )]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         find_metrics(&self.metrics, &METRICS.iter().map(|metric| metric.name).collect::<Vec<_>>())?;
         let runs = select(selection, CapacityRuns::Keep, messages)?;
         let rows = map(&runs, messages, |run| {
-            let facts = run.facts(&run.operations(&["intended_ns"])?)?;
-            Ok(members::rows(&run.samples(&members::COLUMNS_NEEDED)?, &run.leadership(&facts)?, &facts)?)
+            let info = run.facts_beforehand()?;
+            let samples = run.samples(&members::COLUMNS_NEEDED)?;
+            Ok(members::rows(&samples, &run.leadership(&samples, &info)?, &info)?)
         })?
         .concat();
         Ok(Answer::new(members::frame(&rows, &self.metrics)?, text::samples::table(&rows, &self.metrics)))

@@ -2,13 +2,14 @@
 
 use clap::Args;
 
-use super::open_runs::measured;
 use super::{Answer, Query, find_metrics, options};
-use crate::load::{Run, Selection};
-use crate::tables::delta;
-use crate::tables::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
-use crate::tables::severity::{self, Aim, USUAL};
-use crate::tables::table_row::TableRow;
+use crate::columns::DocumentedTable;
+use crate::effects::delta;
+use crate::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
+use crate::effects::severity::{self, USUAL};
+use crate::load::Selection;
+use crate::model::{Analysis, Need, Needs};
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -54,6 +55,23 @@ impl Default for Severity {
 }
 
 impl Query for Severity {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![
+            DocumentedTable::new(
+                "severity",
+                "analyze severity",
+                "one row a family, target, kind, comparison, metric and value of the fault",
+                &[&severity::SeverityRow::describe()],
+            ),
+            DocumentedTable::new(
+                "crossings",
+                "analyze severity --crossings",
+                "one row a family, target, kind, comparison, metric and threshold",
+                &[&CrossingRow::describe()],
+            ),
+        ]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let Self { metrics, crossings, begins, certain, wide } = self;
         let metrics = &find_metrics(metrics, &severity::metrics().collect::<Vec<_>>())?;
@@ -67,28 +85,22 @@ impl Query for Severity {
                 OptionName::Begins + format!(" {begins} is not below ") + OptionName::Certain + format!(" {certain}"),
             ));
         }
-        let (measured, runs) = measured(selection, messages)?;
-        let aims = aims(&runs);
+        let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
         let (frame, mut text) = if *crossings {
-            let rows = crossings::rows(&measured, &aims, metrics, (*begins, *certain))?;
+            let rows = crossings::rows(&analysis, metrics, (*begins, *certain))?;
             (CrossingRow::frame(&rows)?, text::severity::crossings(&rows, *wide)?)
         } else {
-            let rows = severity::rows(&measured, &aims, metrics)?;
+            let rows = severity::rows(&analysis, metrics)?;
             (severity::frame(&rows)?, text::severity::table(&rows, *wide)?)
         };
         if frame.height() == 0 {
             return Err(Error::nothing(NOTHING));
         }
-        delta::notes(&measured)?.iter().for_each(|note| text.note(note));
-        Ok(Answer::new(frame, text).with_saturation(&runs))
+        delta::notes(&analysis).iter().for_each(|note| text.note(note));
+        Ok(Answer::new(frame, text).with_saturation(analysis.listed()))
     }
 }
 
 /// Error message when no run has a fault with a value.
 pub(super) const NOTHING: &str = "nothing to tell the severity of: it takes runs with a fault that has a value, as in delay \
                                   20ms; see `analyze list`";
-
-/// Returns the targets of the faults.
-pub(super) fn aims(runs: &[Run]) -> Vec<Aim> {
-    runs.iter().filter_map(|run| Aim::of(&run.listed)).collect()
-}

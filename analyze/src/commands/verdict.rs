@@ -2,14 +2,14 @@
 
 use clap::{Args, ValueEnum};
 
-use super::evidence::Evidence;
 use super::recovery::RecoveryOptions;
 use super::{Answer, Query};
+use crate::columns::DocumentedTable;
 use crate::conclusions::finding_rows;
 use crate::conclusions::verdict::{self, SweepVerdictRow};
-use crate::load::{Factors, Selection};
-use crate::tables::delta;
-use crate::tables::table_row::TableRow;
+use crate::load::Selection;
+use crate::model::{Analysis, Needs, Pooling};
+use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
@@ -49,14 +49,31 @@ pub enum VerdictBy {
 }
 
 impl Query for Verdict {
+    fn describe() -> Vec<DocumentedTable> {
+        vec![
+            DocumentedTable::new(
+                "verdict",
+                "analyze verdict",
+                "one row a label, a run or a sweep, as --by says",
+                &[&verdict::VerdictRow::describe(), &SweepVerdictRow::describe()],
+            )
+            .with(&[
+                ("{effect}", &["throughput", "response_p50", "response_p99"]),
+                ("{latency}", &["response_p50", "response_p99"]),
+            ]),
+            DocumentedTable::new(
+                "findings",
+                "analyze verdict, etcd or compare with --findings",
+                "one row a finding of a run, a label or a pair of variants",
+                &[&finding_rows::FindingRow::describe()],
+            ),
+        ]
+    }
+
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let evidence = Evidence::load(selection, &self.rule.rule()?, messages)?;
-        let Evidence { measured, contexts, .. } = &evidence;
-        let verdicts = if self.by == VerdictBy::Run {
-            verdict::by_run(&evidence.tables(), &delta::by_run(measured)?, contexts)?
-        } else {
-            verdict::by_label(&evidence.tables(), &delta::by_label(measured)?, contexts)?
-        };
+        let analysis = Analysis::load(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
+        let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Label };
+        let verdicts = verdict::by_repeats(&analysis, pooling)?;
         if self.findings {
             let rows = verdicts.iter().flat_map(|verdict| {
                 let row = &verdict.row;
@@ -74,8 +91,8 @@ impl Query for Verdict {
                 text::verdict::table(&verdicts),
             ));
         }
-        let companions: Vec<&Factors> = measured.iter().filter(|run| !run.is_shown).map(|run| &run.factors).collect();
-        let rows = verdict::by_sweep(&verdicts, &companions)?;
+
+        let rows = verdict::by_sweep(&verdicts, &analysis)?;
         Ok(Answer::new(SweepVerdictRow::frame(&rows)?, text::verdict::by_sweep(&rows)))
     }
 }

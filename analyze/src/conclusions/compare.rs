@@ -5,10 +5,9 @@ use findings::text::{Variants, variants_headline};
 use polars::prelude::PolarsResult;
 
 use super::finding_rows::{self, FindingRow};
-use super::observed::{RunContext, Tables};
 use super::variants::{self, Variant};
-use crate::tables::compare::CompareRow;
-use crate::tables::group_by::{group_items, keys};
+use crate::effects::compare::CompareRow;
+use crate::model::{Analysis, Pooling, RunAnalysis};
 
 /// The most labels whose differences are spelled out.
 const LABELS_MAX: usize = 4;
@@ -20,10 +19,10 @@ pub struct Conclusion(Vec<(String, Vec<Variants>)>);
 impl Conclusion {
     /// Compares labels of the same name, those that `rows` match, or the only label of each side. Unlike `rows`, it pools
     /// runs with and without a leader change, because that may be the difference.
-    pub fn new([a, b]: [(&[RunContext], Tables<'_>); 2], rows: &[CompareRow], margin: f64) -> PolarsResult<Self> {
-        let groups_a = repeats(a.0)?;
-        let groups_b = repeats(b.0)?;
-        let is_matched = |a: &RunContext, b: &RunContext| {
+    pub fn new([a, b]: [&Analysis; 2], rows: &[CompareRow], margin: f64) -> PolarsResult<Self> {
+        let groups_a = a.repeats(Pooling::Variant)?;
+        let groups_b = b.repeats(Pooling::Variant)?;
+        let is_matched = |a: &RunAnalysis, b: &RunAnalysis| {
             let labels = (Some(&a.factors.label), Some(&b.factors.label));
             labels.0 == labels.1
                 || (groups_a.len() == 1 && groups_b.len() == 1)
@@ -40,7 +39,7 @@ impl Conclusion {
         }
         let mut labels = Vec::new();
         for (runs_a, runs_b) in &matches {
-            let sides = [Variant::new("B".to_owned(), runs_b, &b.1)?, Variant::new("A".to_owned(), runs_a, &a.1)?];
+            let sides = [Variant::new("B".to_owned(), runs_b, b), Variant::new("A".to_owned(), runs_a, a)];
             labels.push((runs_a[0].factors.label.clone(), variants::compare(&sides, matches.len(), margin)));
         }
         Ok(Self(labels))
@@ -97,8 +96,4 @@ impl Conclusion {
         });
         rows.collect()
     }
-}
-
-fn repeats(runs: &[RunContext]) -> PolarsResult<Vec<Vec<&RunContext>>> {
-    group_items(&Vec::from_iter(runs), &keys!(runs, |run| { "condition" => run.factors.condition_anywhere() })?)
 }

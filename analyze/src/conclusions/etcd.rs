@@ -3,12 +3,13 @@
 use findings::text::{Variants, variants_headline};
 use findings::{MARGIN, Quantity};
 use polars::prelude::PolarsResult;
+use run_folder::known_faults;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
 
-use super::observed::{RunContext, Tables, join_by_run};
 use super::variants::{self, Variant};
-use crate::tables::delta::main_kind_of;
+use crate::load::Factors;
+use crate::model::{Analysis, RunAnalysis};
 use crate::tables::group_by::{group_items, keys};
 use crate::tables::recovery::{Pooled, RecoveryRow, median, pooled};
 use crate::tables::table_row::table_row;
@@ -50,51 +51,43 @@ pub struct Experiment {
     pub known_faults: Vec<String>,
 }
 
-/// The runs of a variant, and their recovery.
-#[derive(Clone, Copy)]
-struct Group<'a> {
-    runs: &'a [&'a RunContext],
-    recovery: &'a [&'a RecoveryRow],
-}
-
 /// Returns each experiment that was recorded with several variants.
-pub fn experiments(tables: &Tables<'_>, contexts: &[RunContext]) -> PolarsResult<Vec<Experiment>> {
-    let mut runs: Vec<&RunContext> =
-        contexts.iter().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some()).collect();
-    runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
+pub fn experiments(analysis: &Analysis) -> PolarsResult<Vec<Experiment>> {
+    let runs: Vec<&RunAnalysis> =
+        analysis.selected().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some()).collect();
     let keys = keys!(&runs, |run| {
-        "experiment" => run.experiment.as_str(),
+        "experiment" => Factors::without_etcd(&run.listed.manifest),
         "etcd" => run.factors.etcd.as_deref(),
         // In a sweep, two programs of one version differ only in their labels.
         "label" => run.factors.sweep.is_some().then_some(run.factors.label.as_str()),
     })?;
     let groups = group_items(&runs, &keys)?;
-    let recovery = join_by_run(&groups, tables.recovery, |row| &row.run)?;
-    let groups: Vec<Group<'_>> =
-        groups.iter().zip(&recovery).map(|(runs, recovery)| Group { runs, recovery }).collect();
-    let keys = keys!(&groups, |group| { "experiment" => group.runs[0].experiment.as_str() })?;
+
+    let keys = keys!(&groups, |group| { "experiment" => Factors::without_etcd(&group[0].listed.manifest) })?;
     let experiments = group_items(&groups, &keys)?.into_iter();
-    experiments.filter(|groups| groups.len() > 1).map(|groups| Experiment::new(&groups, tables)).collect()
+    Ok(experiments.filter(|groups| groups.len() > 1).map(|groups| Experiment::new(&groups, analysis)).collect())
 }
 
 impl Experiment {
-    fn new(groups: &[Group<'_>], tables: &Tables<'_>) -> PolarsResult<Self> {
+    fn new(groups: &[Vec<&RunAnalysis>], analysis: &Analysis) -> Self {
         let mut variants = Vec::new();
-        for Group { runs, .. } in groups {
+        for runs in groups {
             let factors = &runs[0].factors;
-            let is_ambiguous = groups.iter().filter(|other| other.runs[0].factors.etcd == factors.etcd).count() > 1;
+            let is_ambiguous = groups.iter().filter(|other| other[0].factors.etcd == factors.etcd).count() > 1;
             let name = if is_ambiguous {
                 factors.label.clone()
             } else {
                 format!("etcd {}", factors.etcd.as_deref().unwrap_or("-"))
             };
-            variants.push(Variant::new(name, runs, tables)?);
+            variants.push(Variant::new(name, runs, analysis));
         }
         let pairs = variants::compare(&variants, 1, MARGIN);
         let headline = variants_headline(&pairs);
-        let rows = groups.iter().zip(&variants).map(|(&group, variant)| row(group, variant, &headline));
-        let known_faults = groups.iter().flat_map(|group| group.runs).flat_map(|run| run.known_faults.clone());
-        Ok(Self { rows: rows.collect(), pairs, known_faults: known_faults.collect() })
+        let rows = groups.iter().zip(&variants).map(|(group, variant)| row(group, variant, &headline));
+        let manifests = groups.iter().flatten().map(|run| &run.listed.manifest);
+        let known_faults =
+            manifests.flat_map(|run| known_faults::describe_for_run(&run.cluster.etcd_version, &run.spec));
+        Self { rows: rows.collect(), pairs, known_faults: known_faults.collect() }
     }
 
     /// Returns which variant is worse.
@@ -117,19 +110,19 @@ impl Experiment {
     }
 }
 
-fn row(Group { runs, recovery }: Group<'_>, variant: &Variant, headline: &str) -> EtcdRow {
-    let kind = main_kind_of(recovery.iter().map(|row| row.kind.as_str()));
-    let recoveries: Vec<&RecoveryRow> = recovery.iter().copied().filter(|row| row.kind == kind).collect();
+fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
+    let recoveries: Vec<&RecoveryRow> = runs.iter().filter_map(|run| run.results.recovery.last()).collect();
+    let faults = runs[0].listed.manifest.spec.faults().map(|fault| format!("{} on {}", fault.in_words(), fault.target));
     let pooled = if recoveries.is_empty() { Default::default() } else { pooled(&recoveries) };
-    let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.other_clients);
+    let others = runs.iter().fold(OtherClients::default(), |sum, run| sum + run.results.other_clients);
     let factors = &runs[0].factors;
     EtcdRow {
         label: factors.label.clone(),
         sweep: factors.sweep.clone(),
-        fault: runs[0].fault.clone(),
+        fault: faults.collect::<Vec<_>>().join(" and "),
         etcd: factors.etcd.clone().unwrap_or_default(),
         runs: runs.len() as u64,
-        runs_with_election: runs.iter().filter(|run| run.leader_changes > 0).count() as u64,
+        runs_with_election: runs.iter().filter(|run| run.has_leader_change()).count() as u64,
         response_p99_ms: median_of(variant, Quantity::P99),
         longest_gap_s: pooled.levels.longest_gap_s,
         observed_s: pooled.levels.observed_s,

@@ -2,10 +2,11 @@
 
 use findings::Observations;
 use findings::text::{self, Variants};
-use polars::prelude::PolarsResult;
+
 use run_folder::phases::Phase;
 
-use super::observed::{RunContext, Tables};
+use super::observed::observe;
+use crate::model::{Analysis, Pooling, RunAnalysis};
 
 /// The repeats of one variant.
 #[derive(Debug, Clone)]
@@ -14,15 +15,15 @@ pub struct Variant {
     pub name: String,
     /// One for each run.
     pub runs: Vec<Observations>,
+    is_incomplete: bool,
 }
 
 impl Variant {
     /// Observes runs under their fault, or as a whole if they have none.
-    pub fn new(name: String, runs: &[&RunContext], tables: &Tables<'_>) -> PolarsResult<Self> {
-        let runs = runs
-            .iter()
-            .map(|run| tables.observe(run, if run.factors.fault.is_some() { Phase::During } else { Phase::All }));
-        Ok(Self { name, runs: runs.collect::<PolarsResult<_>>()? })
+    pub fn new(name: String, runs: &[&RunAnalysis], analysis: &Analysis) -> Self {
+        let observed =
+            runs.iter().map(|run| observe(run, if run.factors.fault.is_some() { Phase::During } else { Phase::All }));
+        Self { name, runs: observed.collect(), is_incomplete: analysis.describe_gaps(runs, Pooling::Variant).is_some() }
     }
 }
 
@@ -33,7 +34,10 @@ pub fn compare(variants: &[Variant], experiments: usize, margin: f64) -> Vec<Var
     let mut pairs = Vec::new();
     for (at, variant) in variants.iter().enumerate() {
         for other in variants[..at].iter().chain(&variants[at + 1..]) {
-            let findings = findings::compare(&variant.runs, &other.runs, tests, margin);
+            let mut findings = findings::compare(&variant.runs, &other.runs, tests, margin);
+            if variant.is_incomplete || other.is_incomplete {
+                findings = findings::mark_incomplete(findings);
+            }
             pairs.push(Variants { name: variant.name.clone(), other: other.name.clone(), findings });
         }
     }

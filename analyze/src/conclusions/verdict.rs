@@ -9,8 +9,7 @@ mod sweep;
 use run_folder::Manifest;
 use run_folder::spec::Attachment;
 
-pub(crate) use columns::{EFFECT_COLUMNS, TIME_COLUMNS};
-pub use rows::{Verdict, VerdictRow, by_label, by_run, frame, is_repeat};
+pub use rows::{Verdict, VerdictRow, by_repeats, frame};
 pub use sweep::{SweepVerdictRow, by_sweep};
 
 /// Returns the location of a run's clients relative to the members with the fault; empty where that is not known.

@@ -224,7 +224,10 @@ impl Recorded {
         if changes.iter().any(|change| change.outcome == Outcome::Elected) {
             return None;
         }
-        if self.leadership.recorded_ns.is_some() && !self.leadership.is_measured(0, i64::MAX) {
+        if self.leadership.recorded_ns.is_some()
+            && (!self.leadership.is_measured(0, i64::MAX)
+                || self.leadership.unsampled.overlaps(0, self.facts.phases.end_ns()))
+        {
             return Some("Whether there was an election is not known.".to_owned());
         }
         Some(match self.leadership.leader_periods.first() {

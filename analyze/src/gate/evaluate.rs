@@ -5,33 +5,28 @@
 //! the range keep the limit, fails where none does, and otherwise cannot be decided. Neither can a rule without a
 //! value. So one rule serves exact values, bounds and intervals.
 //!
-//! Repeats pass together only where each of them could be judged and was observed to its end. A latency of acknowledged
-//! operations passes only where the unacknowledged ones could not have been this quantile.
+//! A rule passes only if the data cover it: every run that it applies to or compares with is there, and was recorded for
+//! long enough.
 
 mod app;
 mod health;
-mod pooled;
-mod readings;
-mod references;
+mod recovery;
+mod requests;
 
-use std::collections::HashMap;
-
-use run_folder::Label;
 use run_folder::manifest::Role;
+use run_folder::phases::Phase;
 
-use super::rule::{Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
-use crate::load::Factors;
+use super::rule::{HealthMetric, Limit, Of, Op, Reference, Rule, Source, Unit};
+use crate::effects::delta::IntervalKind;
+use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use crate::numbers::number;
-use crate::tables::delta::{IntervalKind, Measured};
-use crate::tables::group_by::{group_items, keys};
-use crate::tables::recovery::RecoveryRow;
 use crate::tables::table_row::{enum_cells, table_row};
-use crate::{Error, Result};
 
-pub(crate) use health::Health;
-use pooled::{pooled, recovered};
-use readings::Level;
-use references::References;
+const NO_BASELINE: &str = "no baseline: record a run without a fault in the same sweep (or beside it, if it is in none), with \
+                           the same workload and cluster; runs in which the leader changed are not used";
+
+/// A value, or the reason why there is none.
+type Reading<T> = Result<T, String>;
 
 /// The result of a rule for a run, or for several repeats.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,16 +49,6 @@ impl Verdict {
     pub(crate) fn overall(verdicts: impl IntoIterator<Item = Self>) -> Self {
         verdicts.into_iter().max().unwrap_or(Self::CannotTell)
     }
-}
-
-/// A run that is in the scope of rules but cannot be judged, such as one that failed. It gets the verdict "cannot
-/// tell", because a gate must not pass only because the run that would have failed it is missing.
-#[derive(Debug, Clone)]
-pub(crate) struct Absent {
-    pub(crate) run: String,
-    pub(crate) factors: Factors,
-    /// The reason, as in `the run failed: fault not confirmed`.
-    pub(crate) why: String,
 }
 
 enum_cells!(Verdict);
@@ -96,76 +81,77 @@ table_row! {
         sure: bool, "yes/no", "whether the whole interval has to keep the limit";
         verdict: Verdict, "text", "pass, fail or cannot tell";
         why: Option<String>, "text", "what a reader should know about the verdict";
-        observed_at_most: Option<f64>, "number", "upper edge of the histogram bucket that holds the value, in unit; else null";
+        observed_at_most: Option<f64>, "number", "the most that the value can be, in unit, if it is known only as a range, such as a bucket of a histogram";
     }
 }
 
 impl Rule {
-    /// Whether the rule applies to runs with these factors. Without labels, a rule about the effect of a fault applies
-    /// to runs with a fault except controls, and any other rule to every run.
-    pub(crate) fn takes(&self, factors: &Factors) -> bool {
-        if !self.runs.is_empty() {
-            let label = Label::new(&factors.label);
-            return label.is_ok_and(|label| self.runs.iter().any(|pattern| pattern.matches(&label)));
+    /// Whether the rule applies to a run. Without labels, a rule about the effect of a fault applies to experiments, and
+    /// any other rule to every run.
+    fn takes(&self, label: &str, role: Role) -> bool {
+        if self.runs.is_empty() {
+            role == Role::Experiment || (role != Role::Capacity && !self.condition.needs_fault())
+        } else {
+            self.runs.iter().any(|pattern| pattern.matches(label))
         }
-        let is_experiment = factors.fault.is_some() && factors.role == Role::Experiment;
-        factors.role != Role::Capacity && (is_experiment || !self.condition.needs_fault())
     }
 }
 
-/// Applies every rule to the runs.
-///
-/// `runs` are those to judge and those that they are compared with, see [`Measured::is_shown`]; `recoveries` has the
-/// [`crate::tables::recovery::rows`] of each run to judge, by run, and is needed for rules about recovery; `absent` are runs that
-/// cannot be judged, for which no rule passes. `health`, by run, is needed for rules about the cluster.
-pub(crate) fn judge(
-    rules: &[Rule],
-    runs: &[Measured],
-    recoveries: &HashMap<String, Vec<RecoveryRow>>,
-    health: &HashMap<String, Health>,
-    absent: &[Absent],
-) -> Result<Vec<GateRow>> {
-    let mut references = References::of(runs, recoveries, health)?;
-    let mut shown: Vec<&Measured> = runs.iter().filter(|run| run.is_shown).collect();
-    shown.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.run.cmp(&b.run)));
-    let mut judged = Vec::new();
+/// Returns what the rules need of the model.
+pub(crate) fn needs(rules: &[Rule]) -> Needs {
+    let mut needs = Needs::new(&[Need::MissingRuns, Need::Summary]);
     for rule in rules {
-        let before = judged.len();
-        references.turn_to(rule)?;
-        for group in groups(rule, &shown)? {
-            judged.push(judge_group(rule, &group, &references)?);
+        let by_source = match rule.condition.quantity.source {
+            Source::Summary(_) if matches!(rule.condition.limit, Limit::Relative { .. }) => Need::Intervals,
+            Source::Summary(_) => Need::Summary,
+            Source::Recovery(_) => Need::Recovery,
+            Source::Health(HealthMetric::App(_)) => Need::App,
+            Source::Health(HealthMetric::FsyncP99 | HealthMetric::CommitP99) => Need::Disks,
+            Source::Health(HealthMetric::LeaderChanges | HealthMetric::Leaderless) => Need::Causes,
+            Source::Health(_) => Need::OtherClients,
+        };
+        needs.parts.push(by_source);
+        if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
+            needs.parts.push(Need::References);
         }
-        for run in absent.iter().filter(|run| rule.takes(&run.factors)) {
-            judged.push(GateRow {
-                run: Some(run.run.clone()),
-                label: Some(run.factors.label.clone()),
+    }
+    needs.parts.sort_unstable();
+    needs.parts.dedup();
+    needs
+}
+
+/// Applies every rule to the selected runs. A missing run gets "cannot tell", because it may be the one that fails.
+pub(crate) fn judge(rules: &[Rule], analysis: &Analysis) -> crate::Result<Vec<GateRow>> {
+    let by_run = analysis.repeats(Pooling::Run)?;
+    let by_label = analysis.repeats(Pooling::Label)?;
+    let mut rows = Vec::new();
+    for rule in rules {
+        let earlier = rows.len();
+        for group in if rule.of == Of::Run { &by_run } else { &by_label } {
+            let factors = &group[0].factors;
+            let is_healthy = factors.role == Role::Experiment && factors.fault.is_none();
+            if rule.takes(&factors.label, if is_healthy { Role::Baseline } else { factors.role }) {
+                rows.push(judge_group(rule, group, analysis));
+            }
+        }
+        let missing = analysis.missing().iter().filter(|run| run.is_selected);
+        for run in missing.filter(|run| run.label.as_ref().is_none_or(|label| rule.takes(label, run.role))) {
+            rows.push(GateRow {
+                run: run.name.clone(),
+                label: run.label.clone(),
                 runs: 1,
-                ..nothing(rule, run.why.clone())
+                ..nothing(rule, run.reason.clone())
             });
         }
-        if judged.len() == before {
-            judged.push(nothing(rule, no_run(rule, &shown)));
+        if rows.len() == earlier {
+            rows.push(nothing(rule, no_run(rule, analysis)));
         }
     }
-    Ok(judged)
-}
-
-/// Groups the runs that a rule applies to: single runs, or the repeats of a label. Runs with and without a leader
-/// change are never pooled.
-fn groups<'a>(rule: &Rule, shown: &[&'a Measured]) -> Result<Vec<Vec<&'a Measured>>> {
-    let runs: Vec<&Measured> = shown.iter().copied().filter(|run| rule.takes(&run.factors)).collect();
-    if rule.of == Of::Run {
-        return Ok(runs.into_iter().map(|run| vec![run]).collect());
-    }
-    let keys = keys!(&runs, |run| {
-        "condition" => run.factors.condition.as_str(),
-        "leader_changed" => run.leader_changes > 0,
-    })?;
-    Ok(group_items(&runs, &keys)?)
+    Ok(rows)
 }
 
 /// Returns the row of a rule that could not be applied.
-fn nothing(rule: &Rule, why: String) -> GateRow {
+pub(crate) fn nothing(rule: &Rule, why: String) -> GateRow {
     let quantity = &rule.condition.quantity;
     let (limit_factor, limit_of) = match rule.condition.limit {
         Limit::Number(_) => (None, None),
@@ -199,9 +185,9 @@ fn nothing(rule: &Rule, why: String) -> GateRow {
 }
 
 /// Explains why there is no run to apply a rule to.
-fn no_run(rule: &Rule, shown: &[&Measured]) -> String {
+fn no_run(rule: &Rule, analysis: &Analysis) -> String {
     const LABELS: usize = 5;
-    let mut labels: Vec<&str> = shown.iter().map(|run| run.factors.label.as_str()).collect();
+    let mut labels: Vec<&str> = analysis.selected().map(|run| run.factors.label.as_str()).collect();
     labels.dedup();
     let more = if labels.len() > LABELS { ", ..." } else { "" };
     labels.truncate(LABELS);
@@ -218,84 +204,131 @@ fn no_run(rule: &Rule, shown: &[&Measured]) -> String {
     }
 }
 
-fn judge_group(rule: &Rule, group: &[&Measured], references: &References<'_>) -> Result<GateRow> {
-    let first = group[0];
-    let is_by_run = rule.of == Of::Run;
-    let named = |why: String| GateRow {
-        run: is_by_run.then(|| first.run.clone()),
-        label: Some(first.factors.label.clone()),
+fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> GateRow {
+    let blank = GateRow {
+        run: (rule.of == Of::Run).then(|| group[0].name().to_owned()),
+        label: Some(group[0].factors.label.clone()),
         runs: group.len() as u64,
-        leader_changes: group.iter().map(|run| run.leader_changes as u64).sum(),
-        ..nothing(rule, why)
+        leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
+        ..nothing(rule, String::new())
     };
-    let pooled = match rule.condition.quantity.source {
-        Source::Health(metric) => {
-            return match health::judge(rule, metric, group, references, named(String::new())) {
-                Err(Error::Nothing(why)) => Ok(named(why.to_string())),
-                judged => judged,
-            };
+    let judged = match rule.condition.quantity.source {
+        Source::Health(metric) => health::judge(rule, metric, group, analysis, blank.clone()),
+        Source::Recovery(metric) => recovery::pool(rule, metric, group).map(|pooled| pooled.judge(rule, blank.clone())),
+        Source::Summary(metric) => {
+            requests::pool(rule, metric, group, analysis).map(|pooled| pooled.judge(rule, blank.clone()))
         }
-        Source::Recovery => recovered(rule, group, references),
-        Source::Summary | Source::NotOkShare => pooled(rule, group, references),
     };
-    let pooled = match pooled {
-        Ok(pooled) => pooled,
-        Err(Error::Nothing(why)) => return Ok(named(why.to_string())),
-        Err(error) => return Err(error),
-    };
-    let factor = match rule.condition.limit {
-        Limit::Number(_) => 1.0,
-        Limit::Relative { factor, .. } => factor,
-    };
-    let (limit, is_limit_bound) = match (rule.condition.limit, pooled.reference) {
-        (Limit::Number(limit), _) => (limit, false),
-        (Limit::Relative { .. }, Some(reference)) => (factor * reference.value, reference.is_bound),
-        (Limit::Relative { .. }, None) => return Ok(named("nothing to compare with".to_owned())),
-    };
-    let interval = match pooled.interval {
-        Some((low, high)) => Some((low, high, IntervalKind::BetweenRun)),
-        None if group.len() == 1 => references.interval(rule, first, pooled.reference),
-        None => None,
-    };
-    let level = pooled.level;
-    let value = match interval.filter(|_| rule.is_sure) {
-        Some((low, high, _)) => (low, if level.is_bound { f64::INFINITY } else { high }),
-        None => (level.value, if level.is_bound { f64::INFINITY } else { level.value }),
-    };
-    let limits = (limit, if is_limit_bound { f64::INFINITY } else { limit });
-    let is_unsure = rule.is_sure && !matches!(interval, Some((.., IntervalKind::BetweenRun)));
-    let verdict = match decide(rule.condition.op, value, limits) {
-        _ if is_unsure => Verdict::CannotTell,
-        Verdict::Pass if pooled.doubt.is_some() => Verdict::CannotTell,
-        verdict => verdict,
-    };
-    let why = match verdict {
-        _ if is_unsure && group.len() == 1 => Some("sure takes repeats, and this is one run".to_owned()),
-        _ if is_unsure => Some("the repeats have no interval".to_owned()),
-        Verdict::CannotTell if pooled.doubt.is_some() => pooled.doubt,
-        Verdict::CannotTell if level.is_bound || is_limit_bound => {
-            let why = match rule.condition.quantity.source {
-                Source::Recovery => "it was not seen to end",
-                _ => "some operations had no answer",
-            };
-            Some(format!("{why}, so that there is a lower bound only, which does not decide"))
+    let row = judged.unwrap_or_else(|why| GateRow { why: Some(why), ..blank });
+    match find_gap(rule, group, analysis) {
+        Some(gap) if row.verdict == Verdict::Pass => GateRow { verdict: Verdict::CannotTell, why: Some(gap), ..row },
+        _ => row,
+    }
+}
+
+/// Returns missing data that could change the result of a rule for these runs.
+fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<String> {
+    let mut used: Vec<_> = group.iter().map(|&run| (run, rule.condition.quantity.phase)).collect();
+    match rule.condition.limit {
+        Limit::Number(_) => {}
+        Limit::Relative { to: Reference::Phase(phase), .. } => used.extend(group.iter().map(|&run| (run, phase))),
+        Limit::Relative { to: Reference::Baseline, .. } => {
+            let sweep = &group[0].factors.sweep;
+            let mut planned = analysis.missing().iter().filter(|run| sweep.is_some() && run.sweep == *sweep);
+            if let Some(baseline) = planned.find(|run| run.role == Role::Baseline) {
+                return Some(format!("a baseline is missing ({})", baseline.reason));
+            }
+            used.extend(analysis.all_baselines(group).into_iter().map(|run| (run, Phase::All)));
         }
-        Verdict::CannotTell => Some("the limit lies within the 95 % interval".to_owned()),
-        Verdict::Fail if limit > 0.0 && level.value > 0.0 => Some(how_far(rule.condition.op, level, limit)),
-        Verdict::Fail => None,
-        Verdict::Pass => left_out_by(&rule.condition.quantity, level),
-    };
-    Ok(GateRow {
-        observed: Some(level.value),
-        observed_is_bound: Some(level.is_bound),
-        observed_low: interval.map(|(low, ..)| low),
-        observed_high: interval.map(|(_, high, _)| high),
-        interval: interval.map(|(.., kind)| kind),
-        limit: Some(limit),
-        verdict,
-        why,
-        ..named(String::new())
-    })
+    }
+    if let Some((run, _)) = used.into_iter().find(|(run, phase)| !run.covers(*phase)) {
+        return analysis.describe_gaps(&[run], Pooling::Run);
+    }
+    let unsampled = group.iter().find(|run| run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()));
+    if let Some(run) = unsampled.filter(|run| group.len() > 1 && !run.has_leader_change()) {
+        return Some(format!("{} lacks samples, so an election in it may be averaged away", run.name()));
+    }
+    analysis.describe_missing_repeats(group).filter(|_| rule.of == Of::Label)
+}
+
+/// Reads each run. Returns the values that exist, and why the others do not; fails if there is none.
+fn read_each<'a, T>(
+    group: &[&'a RunAnalysis],
+    read: impl Fn(&'a RunAnalysis) -> Reading<T>,
+) -> Reading<(Vec<T>, Option<String>)> {
+    let mut values = Vec::new();
+    let mut reasons = Vec::new();
+    for run in group {
+        match read(run) {
+            Ok(value) => values.push(value),
+            Err(why) => reasons.push(if group.len() > 1 { format!("{}: {why}", run.name()) } else { why }),
+        }
+    }
+    if values.is_empty() {
+        return Err(reasons.swap_remove(0));
+    }
+    Ok((values, reasons.first().map(|first| format!("{} of {} cannot be judged: {first}", reasons.len(), group.len()))))
+}
+
+/// The value of a run, or of repeats together, and its limit. Each is a range that contains the true number.
+struct Pooled {
+    value: (f64, f64),
+    limit: (f64, f64),
+    /// The 95 % interval of the value.
+    interval: Option<((f64, f64), IntervalKind)>,
+    /// Why the rule must not pass, even if the value keeps the limit.
+    doubt: Option<String>,
+    /// Why the value or the limit may be a range.
+    why_inexact: String,
+}
+
+impl Pooled {
+    /// Completes `row`.
+    fn judge(self, rule: &Rule, row: GateRow) -> GateRow {
+        let Self { value: (low, high), limit, doubt, .. } = self;
+        let op = rule.condition.op;
+        let (interval, kind) = self.interval.unzip();
+        let value = interval.filter(|_| rule.is_sure).map_or((low, high), |(from, to)| (from, to + (high - low)));
+        let is_unsure = rule.is_sure && kind != Some(IntervalKind::BetweenRun);
+        let (verdict, why) = match decide(op, value, limit) {
+            _ if is_unsure && row.runs == 1 => {
+                (Verdict::CannotTell, Some("sure takes repeats, and this is one run".to_owned()))
+            }
+            _ if is_unsure => (Verdict::CannotTell, Some("the repeats have no interval".to_owned())),
+            Verdict::Fail => {
+                (Verdict::Fail, (limit.0 > 0.0 && low > 0.0).then(|| how_far(op, low / limit.0, low < high)))
+            }
+            _ if doubt.is_some() => (Verdict::CannotTell, doubt),
+            Verdict::Pass => (Verdict::Pass, None),
+            Verdict::CannotTell if low < high || limit.0 < limit.1 => {
+                (Verdict::CannotTell, Some(format!("{}, so only a lower bound is known", self.why_inexact)))
+            }
+            Verdict::CannotTell => (Verdict::CannotTell, Some("the limit lies within the 95 % interval".to_owned())),
+        };
+        let (observed_low, observed_high) = interval.unzip();
+        GateRow {
+            observed: Some(low),
+            observed_is_bound: Some(low < high),
+            observed_at_most: (low < high && high.is_finite()).then_some(high),
+            observed_low,
+            observed_high,
+            interval: kind,
+            limit: Some(limit.0),
+            verdict,
+            why,
+            ..row
+        }
+    }
+}
+
+fn how_far(op: Op, ratio: f64, is_bound: bool) -> String {
+    let times = number(ratio);
+    let at_least = if is_bound { "at least " } else { "" };
+    match op {
+        Op::AtMost | Op::Below => format!("{at_least}x{times} the limit"),
+        Op::AtLeast | Op::Above => format!("x{times} of what it should be at least"),
+        Op::Equal => format!("{at_least}x{times} the expected value"),
+    }
 }
 
 /// Decides a rule; `value` and `limit` are ranges that contain the true values.
@@ -314,21 +347,4 @@ fn decide(op: Op, value: (f64, f64), limit: (f64, f64)) -> Verdict {
     } else {
         Verdict::Fail
     }
-}
-
-fn how_far(op: Op, level: Level, limit: f64) -> String {
-    let times = number(level.value / limit);
-    let at_least = if level.is_bound { "at least " } else { "" };
-    match op {
-        Op::AtMost | Op::Below => format!("{at_least}x{times} the limit"),
-        Op::AtLeast | Op::Above => format!("x{times} of what it should be at least"),
-        Op::Equal => format!("{at_least}x{times} the expected value"),
-    }
-}
-
-/// Explains how many operations a latency that keeps its limit does not cover.
-fn left_out_by(quantity: &Quantity, level: Level) -> Option<String> {
-    let is_over_ok = quantity.unit == Unit::Ms && !quantity.column.starts_with("response_due");
-    (is_over_ok && level.not_ok > 0)
-        .then(|| format!("over acknowledged operations; {} of {} were not, see response_due", level.not_ok, level.due))
 }

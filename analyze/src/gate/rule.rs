@@ -7,6 +7,7 @@ use std::sync::Arc;
 use serde::Deserialize;
 
 use crate::load::Pattern;
+use crate::tables::metric::Metric;
 use crate::tables::table_row::enum_cells;
 use run_folder::phases::Phase;
 use run_folder::units;
@@ -72,14 +73,26 @@ impl Unit {
 /// Where the number of a quantity comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Source {
-    /// A column of [`crate::tables::summary`], of one kind of operation and one phase.
-    Summary,
-    /// Share of due operations that were not acknowledged, of one kind and phase.
-    NotOkShare,
-    /// A column of [`crate::tables::recovery`], of one kind of operation.
-    Recovery,
+    /// The summary of one kind of operation and one phase.
+    Summary(Metric),
+    /// The recovery of one kind of operation.
+    Recovery(RecoveryMetric),
     /// A metric of the cluster, not of the operations of the mix.
     Health(HealthMetric),
+}
+
+/// A number of [`crate::tables::recovery`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RecoveryMetric {
+    Throughput,
+    FirstWrite,
+    P50,
+    P99,
+    Backlog,
+    CatchUp,
+    LongestGap,
+    Unavailable,
+    OpsLost,
 }
 
 /// A metric of the cluster's leader or disks, of its clients' leases, lock or watches, or of the application.
@@ -219,7 +232,7 @@ impl Condition {
     pub(crate) fn needs_fault(&self) -> bool {
         let quantity = &self.quantity;
         quantity.phase != Phase::All
-            || quantity.source == Source::Recovery
+            || matches!(quantity.source, Source::Recovery(_))
             || matches!(self.limit, Limit::Relative { .. })
     }
 }

@@ -1,16 +1,16 @@
-//! Measures the groups of a run for [`crate::tables::delta`], which compares each with the same group before the fault,
+//! Summarises the groups of a run for [`crate::effects::delta`], which compares each with the same group before the fault,
 //! or in the baselines.
 
 use polars::prelude::*;
 
 use super::expressions::columns;
 use super::pool::first_row_text;
-use super::times;
-use super::{Grouping, OperationKey, PooledRun, summary};
+use super::summary::{is_of_mix, kind_order};
+use super::{Grouping, OperationKey, PooledRun};
 use crate::Result;
-use crate::load::Kinds;
-use crate::tables::delta::{self, Group, IntervalsWithin, Measured};
-use crate::tables::{ALL_KINDS, group_by};
+use crate::load::{Kinds, reading_order};
+use crate::tables::summary::{self, Group, Summary, SummaryRow};
+use crate::tables::{ALL_KINDS, KindDetail, group_by};
 
 /// The column of `--by role`, since the table has a column `role`.
 const MEMBER_ROLE: &str = "member_role";
@@ -23,65 +23,48 @@ pub fn is_default(grouping: &Grouping) -> bool {
     grouping.condition.is_none() && grouping.by.iter().all(|key| OWN_FACTORS.contains(&key.column()))
 }
 
-/// Measures each group of a run in which operations were due.
-pub fn measure(
-    run: &PooledRun<'_>,
-    grouping: &Grouping,
-    leader_changes: usize,
-    is_shown: bool,
-) -> Result<Vec<Measured>> {
-    let runs = std::slice::from_ref(run);
+/// Summarises each group of a run in which operations were due.
+pub fn summarise(run: &PooledRun<'_>, grouping: &Grouping) -> Result<Vec<Summary>> {
     let keys = grouping.key_columns(&["phase"]);
-    let by_kind = keys.contains(&"kind");
-    let mut summaries = summary::with_empty_rows(runs, grouping)?;
-    if by_kind {
-        summaries = summaries.filter(col("kind").neq(lit(ALL_KINDS)));
-    }
-    let needed = [&times::COLUMNS_NEEDED[..], &["kind"]].concat();
-    let selected: Vec<&str> = keys.iter().filter(|key| !needed.contains(key)).chain(&needed).copied().collect();
-    let operations =
-        grouping.read(runs, Kinds::Mix, &needed, |operations, _| operations.select(columns(&selected)).collect())?;
-    let operations = split(&operations, &keys)?;
-    let mut measured = Vec::new();
-    for (group_keys, mut summary) in split(&summaries.collect()?, &keys)? {
-        let within = match operations.iter().find(|(other, _)| other.equals_missing(&group_keys)) {
-            Some((_, operations)) => with_total(delta::within(operations, &run.info, run.run.factors.fault.is_none())?),
-            None => IntervalsWithin::new(),
-        };
-        if by_kind {
-            // Only the total of the kinds is tested and printed, and this kind is the total of its group.
-            summary.with_column(Column::new_scalar(
-                "kind".into(),
-                Scalar::from(PlSmallStr::from(ALL_KINDS)),
-                summary.height(),
-            ))?;
+    let needed = &summary::COLUMNS_NEEDED;
+    let selected: Vec<&str> = keys.iter().filter(|key| !needed.contains(key)).chain(needed).copied().collect();
+    let operations = grouping
+        .read(std::slice::from_ref(run), Kinds::All, needed, |rows, _| rows.select(columns(&selected)).collect())?;
+    let kinds = operations.column("kind")?.unique()?;
+    let has_total = kinds.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).count() > 1;
+
+    let mut summaries = Vec::new();
+    for operations in group_by::split(&operations, &keys)? {
+        let is_in_mix: BooleanChunked =
+            operations.column("kind")?.str()?.iter().map(|kind| kind.is_none_or(is_of_mix)).collect();
+        let mix = operations.filter(&is_in_mix)?;
+        let mut summary = if mix.height() > 0 { Summary::new(&mix, &run.info)? } else { Summary::default() };
+        summary.add_intervals(&mix, &run.info, run.run.factors.fault.is_none(), KindDetail::Each)?;
+        let others = summary::rows_without_total(&operations.filter(&!is_in_mix)?, &run.info)?;
+        // Only totals are tested and printed, so the only kind of a group is also its total.
+        if keys.contains(&"kind") {
+            summary.rows = as_total(&[summary.rows, others].concat());
+        } else {
+            if has_total && summary.main_kind() != ALL_KINDS {
+                summary.rows.extend(as_total(&summary.rows));
+            }
+            summary.rows.extend(others);
         }
-        measured.push(Measured {
-            app: None,
-            run: run.info.run.clone(),
-            factors: run.run.factors.clone(),
-            group: group(run, grouping, group_keys)?,
-            leader_changes,
-            is_shown,
-            summary,
-            within,
-        });
+        // Taking the row copies it. A slice would keep the run's operations in memory.
+        let first = operations.select(keys.iter().copied())?.take(&IdxCa::from_vec(PlSmallStr::EMPTY, vec![0]))?;
+        summary.group = group(run, grouping, first)?;
+        summaries.push(summary);
     }
-    Ok(measured)
+    summaries.sort_by(|a, b| reading_order(&a.group.name, &b.group.name));
+    summaries.sort_by_key(|summary| {
+        let kind = summary.group.keys.column("kind").ok()?.str().ok()?.get(0)?;
+        Some(kind_order().take_while(|known| *known != kind).count())
+    });
+    Ok(summaries)
 }
 
-/// Copies the intervals of a group's only kind to the total of the kinds, where they are missing.
-fn with_total(mut within: IntervalsWithin) -> IntervalsWithin {
-    for ((_, phase), intervals) in within.clone() {
-        within.entry((ALL_KINDS.to_owned(), phase)).or_insert(intervals);
-    }
-    within
-}
-
-/// Splits rows into groups, each with one row of its keys.
-fn split(rows: &DataFrame, keys: &[&str]) -> PolarsResult<Vec<(DataFrame, DataFrame)>> {
-    let parts = group_by::split(rows, keys)?;
-    parts.into_iter().map(|part| Ok((part.select(keys.iter().copied())?.head(Some(1)), part))).collect()
+fn as_total(rows: &[SummaryRow]) -> Vec<SummaryRow> {
+    rows.iter().map(|row| SummaryRow { kind: ALL_KINDS.to_owned(), ..row.clone() }).collect()
 }
 
 fn group(run: &PooledRun<'_>, grouping: &Grouping, mut keys: DataFrame) -> PolarsResult<Group> {

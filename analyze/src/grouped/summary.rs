@@ -26,7 +26,7 @@ pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
 }
 
 /// As [`table`], with every phase for each group.
-pub(super) fn with_empty_rows(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<LazyFrame> {
+fn with_empty_rows(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<LazyFrame> {
     let (groups, times) = groups(runs, grouping, Kinds::All)?;
     let is_edge = is_phase(Phase::Edge);
     let mut selected = columns(&grouping.key_columns(&KEYS));
@@ -159,12 +159,12 @@ fn length_s(runs: &[PooledRun<'_>]) -> Expr {
     look_up("phase", lengths).alias("length_s")
 }
 
-fn is_of_mix(kind: &str) -> bool {
+pub(super) fn is_of_mix(kind: &str) -> bool {
     Kind::named(kind).is_none_or(Kind::is_of_mix)
 }
 
 /// The kinds of the mix, their total, and then the others.
-fn kind_order() -> impl Iterator<Item = &'static str> {
+pub(super) fn kind_order() -> impl Iterator<Item = &'static str> {
     let (mix, others): (Vec<&str>, Vec<&str>) =
         Kind::ALL.iter().map(|kind| kind.as_str()).partition(|kind| is_of_mix(kind));
     mix.into_iter().chain([ALL_KINDS]).chain(others)

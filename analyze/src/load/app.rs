@@ -1,7 +1,6 @@
 //! Reads the rows of a run's application.
 
 use std::iter;
-use std::sync::Arc;
 
 use arrow_array::RecordBatch;
 use findings::app::AppSummary;
@@ -25,9 +24,9 @@ impl Run {
     }
 
     /// Summarises the application; `None` without one.
-    pub(crate) fn app_summary(&self, phases: Phases) -> Result<Option<Arc<AppSummary>>> {
+    pub(crate) fn app_summary(&self, phases: Phases) -> Result<Option<AppSummary>> {
         let path = self.folder.app_parquet();
-        undamaged(&path, || Ok(AppSummary::read(&self.folder, &self.listed.manifest, phases)?.map(Arc::new)))
+        undamaged(&path, || Ok(AppSummary::read(&self.folder, &self.listed.manifest, phases)?))
     }
 
     /// Reads the rows of the application, which the run must have.

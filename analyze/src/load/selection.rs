@@ -7,7 +7,8 @@ use std::str::FromStr;
 use clap::Args;
 use run_folder::manifest::Role;
 use run_folder::operation::Kind;
-use run_folder::{Label, RunFolder, Status};
+use run_folder::shell::quoted;
+use run_folder::{RunFolder, Status};
 use wildmatch::WildMatch;
 
 use super::{CapacityRuns, Run, Terms, open};
@@ -23,8 +24,8 @@ pub struct Pattern {
 
 impl Pattern {
     /// Whether the whole label matches.
-    pub fn matches(&self, label: &Label) -> bool {
-        self.glob.matches(label.as_str())
+    pub fn matches(&self, label: &str) -> bool {
+        self.glob.matches(label)
     }
 
     /// The pattern as typed.
@@ -92,6 +93,24 @@ impl Selection {
         }
     }
 
+    /// Returns the selection as options for a shell, without the names of runs, which have no option.
+    pub(crate) fn options(&self, dir: &str) -> String {
+        let mut options = Vec::from_iter(self.sweep.as_ref().map(|sweep| match sweep {
+            SweepChoice::Latest => "--sweep latest".to_owned(),
+            SweepChoice::Id(id) => format!("--sweep {}", quoted(id)),
+        }));
+        options.extend(self.patterns.iter().map(|pattern| format!("--pattern '{}'", pattern.as_str())));
+        options.extend(self.include_failed.then(|| "--include-failed".to_owned()));
+        options.extend(self.of_kind.map(|kind| format!("--of {kind}")));
+        options.push(format!("--dir {}", quoted(dir)));
+        options.join(" ")
+    }
+
+    /// Whether the patterns select this label.
+    pub(crate) fn has_label(&self, label: &str) -> bool {
+        self.patterns.is_empty() || self.patterns.iter().any(|pattern| pattern.matches(label))
+    }
+
     /// Describes the selected labels; `None` when all are selected.
     pub fn labels(&self) -> Option<String> {
         const NAMED_MAX: usize = 6;
@@ -152,13 +171,18 @@ pub fn find(selection: &Selection) -> Result<Vec<RunFolder>> {
         ));
     }
     for pattern in &selection.patterns {
-        if !all.iter().any(|run| pattern.matches(run.label())) {
-            return Err(no_match(pattern, &all, dir));
+        if !all.iter().any(|run| pattern.matches(run.label().as_str())) {
+            return Err(no_match(
+                OptionName::Pattern.into(),
+                pattern,
+                all.iter().map(|run| run.label().as_str()).collect(),
+                dir,
+            ));
         }
     }
     let is_wanted = |run: &RunFolder| {
         (selection.names.is_empty() || selection.names.contains(&run.name()))
-            && (selection.patterns.is_empty() || selection.patterns.iter().any(|pattern| pattern.matches(run.label())))
+            && selection.has_label(run.label().as_str())
     };
     let wanted = all.into_iter().filter(is_wanted).collect();
     match &selection.sweep {
@@ -197,11 +221,7 @@ fn of_sweep(folders: Vec<RunFolder>, choice: &SweepChoice, dir: &Path) -> Result
 /// Returns the runs that the selected ones are compared with: finished ones without a fault, or with a null fault, of a
 /// cohort in `runs`. They are in the same results folder, whether or not a pattern matches them.
 pub fn companions(selection: &Selection, runs: &[Run], messages: &mut Messages) -> Result<Vec<Run>> {
-    let dir = bundle::results(&selection.dir)?;
-    let dir = match RunFolder::open(&dir) {
-        Ok(run) if run.manifest_json().exists() => run.dir().parent().map(Path::to_path_buf).unwrap_or_default(),
-        _ => dir,
-    };
+    let dir = results_folder(selection)?;
     let cohorts: BTreeSet<&str> = runs.iter().map(|run| run.factors.cohort.as_str()).collect();
     let selected: HashSet<&str> = runs.iter().map(|run| run.listed.run.as_str()).collect();
     let is_companion = |folder: &RunFolder| {
@@ -223,6 +243,15 @@ pub fn companions(selection: &Selection, runs: &[Run], messages: &mut Messages) 
     Ok(open(&folders, terms, messages))
 }
 
+/// Returns the folder that contains the selected runs, also if the selection names a single run or a bundle.
+pub fn results_folder(selection: &Selection) -> Result<PathBuf> {
+    let dir = bundle::results(&selection.dir)?;
+    Ok(match RunFolder::open(&dir) {
+        Ok(run) if run.manifest_json().exists() => run.dir().parent().map(Path::to_path_buf).unwrap_or_default(),
+        _ => dir,
+    })
+}
+
 /// Sorts names by their similarity to a text, the most similar one first.
 pub fn sort_by_likeness(names: &mut [impl AsRef<str>], text: &str) {
     let likeness = |name: &str| strsim::jaro_winkler(text, name);
@@ -231,8 +260,8 @@ pub fn sort_by_likeness(names: &mut [impl AsRef<str>], text: &str) {
 
 const NEAR_MISSES: usize = 5;
 
-fn no_match(pattern: &Pattern, all: &[RunFolder], dir: &Path) -> Error {
-    let mut labels: Vec<&str> = all.iter().map(|run| run.label().as_str()).collect();
+/// Returns the error for a pattern that matches none of `labels`. `origin` says where it was written.
+pub fn no_match(origin: Message, pattern: &Pattern, mut labels: Vec<&str>, dir: &Path) -> Error {
     labels.sort_unstable();
     labels.dedup();
     let count = labels.len();
@@ -240,7 +269,7 @@ fn no_match(pattern: &Pattern, all: &[RunFolder], dir: &Path) -> Error {
     labels.truncate(NEAR_MISSES);
     let more = if count > labels.len() { format!(" (of {count}; see `analyze list`)") } else { String::new() };
     Error::nothing(
-        OptionName::Pattern
+        origin
             + format!(
                 " {:?} matches no label in {}; the nearest are {}{more}",
                 pattern.as_str(),

@@ -15,7 +15,7 @@ use super::sections::{Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_label, changed_runs, compact_count, counted_runs, distinct, grouped};
 use crate::Result;
 use crate::load::Factors;
-use crate::tables::delta::main_kind;
+use crate::tables::summary::main_kind_of;
 
 /// Phases and their line styles, the same in every picture; `all` is a run without a fault.
 const PHASES: [(&str, LineStyle); 4] = [
@@ -228,7 +228,7 @@ pub(super) fn rows<'a>(table: &'a DataFrame, time: &str) -> Result<Vec<Row<'a>>>
     let (fractions, values_ms) = (table.column("fraction")?.f64()?, table.column("value_ms")?.f64()?);
     // The mean over baselines is one of whole runs, and does not count operations.
     let (phases, operations) = (text("phase").ok(), table.column("operations").and_then(|column| column.u64()).ok());
-    let main = main_kind(kinds);
+    let main = main_kind_of(kinds.iter().flatten()).to_owned();
     let of_row = |row: usize| {
         let is_wanted = kinds.get(row) == Some(main.as_str()) && times.get(row) == Some(time);
         Some(Row {

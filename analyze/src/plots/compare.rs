@@ -10,8 +10,8 @@ use super::cdf::{self, Points, Scale};
 use super::panels::{Heading, Labelled, MARGIN, Panel, SUBTITLE, TICK, WIDTH, place_rows, ratio_axis};
 use super::{distinct, metric_in_words};
 use crate::Result;
-use crate::tables::compare::{CompareRow, Verdict, main_rows, sets};
-use crate::tables::delta::{IntervalKind, NOT_OK_SHARE};
+use crate::effects::compare::{CompareRow, Verdict, main_rows, sets};
+use crate::effects::delta::{IntervalKind, NOT_OK_SHARE};
 
 /// So wide every panel is at least; many make the picture wider.
 const PANEL_MIN: f64 = 130.0;

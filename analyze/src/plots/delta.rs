@@ -10,7 +10,8 @@ use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLI
 use super::panels::{Heading, MARGIN, SUBTITLE, TICK, WIDTH, join_notes, place_rows, ratio_axis};
 use super::{counted, metric_in_words};
 use crate::Result;
-use crate::tables::delta::{Compared, DeltaRow, IntervalKind, main_kind_of};
+use crate::effects::delta::{Compared, DeltaRow, IntervalKind};
+use crate::tables::summary::main_kind_of;
 
 const ROW: f64 = 24.0;
 const FAMILY_GAP: f64 = 8.0;
@@ -29,8 +30,8 @@ const SIGNIFICANT: Font = Font::new(15.0, INK).bold();
 const FLOOR: RGBColor = RGBColor(0xDE, 0xDE, 0xDE);
 const WITHIN_NOISE: RGBColor = RGBColor(0x9C, 0x9C, 0x9C);
 
-/// Draws [`crate::tables::delta::by_label`] as SVG, a row for each label; the ratios of single runs, from
-/// [`crate::tables::delta::by_run`], stand behind as small dots. Of several kinds of operation only their total is
+/// Draws [`crate::effects::delta::by_label`] as SVG, a row for each label; the ratios of single runs, from
+/// [`crate::effects::delta::by_run`], stand behind as small dots. Of several kinds of operation only their total is
 /// drawn.
 pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) -> Result<String> {
     let rows = rows(labels, runs);

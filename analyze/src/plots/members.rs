@@ -9,9 +9,9 @@ use super::latency::Bands;
 use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, height_with, join_notes};
 use super::{PlottedRun, grouped};
 use crate::Result;
+use crate::model::MemberSeries;
 use crate::numbers::number;
-use crate::tables::latency::LatencyRow;
-use crate::tables::samples::{METRICS, MemberPhaseRow, MemberSecond, Metric, RoleRow, position};
+use crate::tables::samples::{METRICS, MemberPhaseRow, Metric, position};
 use crate::tables::throughput::ThroughputRow;
 
 const X_TITLE: &str = "time after the start of the measurement (s)";
@@ -37,23 +37,10 @@ const SHOWN: [(&str, Option<&str>); 8] = [
     ("cpu_cores", None),
 ];
 
-/// The plotted data of a run's members.
-#[derive(Debug, Clone)]
-pub(crate) struct Sampled {
-    /// Names of the members, in the manifest's order.
-    pub(crate) members: Vec<String>,
-    /// Members that the fault hit.
-    pub(crate) targets: Vec<String>,
-    pub(crate) latency: Vec<LatencyRow>,
-    pub(crate) seconds: Vec<MemberSecond>,
-    pub(crate) phases: Vec<MemberPhaseRow>,
-    pub(crate) roles: Vec<RoleRow>,
-}
-
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
 /// Draws a run as SVG. Metrics that were never sampled have no panel; the footnote names them.
-pub(crate) fn draw_svg(run: &Run, sampled: &Sampled) -> Result<String> {
+pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
     let description = format!("{} {}", run.described(), described(&sampled.phases));
     let heading = Heading::new(&format!("Members of {}", run.run), description, WIDTH);
     let heading = heading.line(&run.fault).line(&run.workload);
@@ -237,7 +224,7 @@ struct Lines {
 
 impl Lines {
     /// `None` for an unknown metric.
-    fn new(sampled: &Sampled, name: &str, failures: Option<&str>) -> Option<Self> {
+    fn new(sampled: &MemberSeries, name: &str, failures: Option<&str>) -> Option<Self> {
         let (at, failures) = (position(name)?, failures.and_then(position));
         let mut lines = Self { metric: &METRICS[at], pieces: Vec::new(), failed: Vec::new() };
         for member in &sampled.members {
@@ -313,7 +300,7 @@ fn key(canvas: &Canvas<'_>, y: f64, names: &[String]) -> Result<()> {
 }
 
 /// The role of each member over time.
-fn ribbon(canvas: &Canvas<'_>, panel: &Panel, sampled: &Sampled) -> Result<()> {
+fn ribbon(canvas: &Canvas<'_>, panel: &Panel, sampled: &MemberSeries) -> Result<()> {
     let top_of = |member: usize| panel.top() + member as f64 * LANE + 2.0;
     for (member, name) in sampled.members.iter().enumerate() {
         let y = top_of(member) + LANE / 2.0 - 2.0;

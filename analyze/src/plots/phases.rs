@@ -9,9 +9,9 @@ use super::panels::{Heading, NOTE, Panel, WIDTH, join_notes};
 use super::sections::{Sections, Shape, left_of};
 use super::{counted, counts};
 use crate::Result;
+use crate::effects::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
 use crate::load::Factors;
-use crate::tables::delta::main_kind_of;
-use crate::tables::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
+use crate::tables::summary::main_kind_of;
 
 const TITLES: (&str, &str) =
     ("quantile of response time", "response time of acknowledged operations (ms, logarithmic)");

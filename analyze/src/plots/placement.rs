@@ -11,9 +11,9 @@ use super::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, PAPER, text_width, wr
 use super::counted;
 use super::panels::{Heading, MARGIN, NOTE, NOTE_LINE, SUBTITLE, TICK, WIDTH, join_notes};
 use crate::Result;
+use crate::effects::delta::IntervalKind;
+use crate::effects::placement::{Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
-use crate::tables::delta::IntervalKind;
-use crate::tables::placement::{Placed, PlacementRow};
 use crate::text::placement::sentences;
 
 const ROW: f64 = 44.0;
@@ -33,7 +33,7 @@ const TRAFFIC: Font = Font::new(11.5, GREY);
 const RATIO: f64 = 13.5;
 const INTERVAL: f64 = 11.0;
 
-/// Draws [`crate::tables::placement::rows`] as SVG, of experiments and all operations.
+/// Draws [`crate::effects::placement::rows`] as SVG, of experiments and all operations.
 pub(crate) fn draw_svg(placements: &[PlacementRow], subject: &str) -> Result<String> {
     let grids = grids(placements);
     let title = "How many times as long requests take when one member is slow";

@@ -9,9 +9,9 @@ use super::sections::{Sections, Shape, left_of};
 use super::{DAGGER, PlottedRun, by_label, changed_runs, counted, grouped};
 use crate::Result;
 use crate::load::Factors;
-use crate::tables::delta::main_kind_of;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::recovery::{RecoveryRow, RecoveryTime, Rule};
+use crate::tables::summary::main_kind_of;
 
 /// Shares above this one are drawn at it: what is caught up at once would make everything else flat.
 const SHARE_MAX: f64 = 2.0;

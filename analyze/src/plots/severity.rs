@@ -10,9 +10,9 @@ use super::canvas::text_width;
 use super::panels::{Heading, MARGIN};
 use super::{counted, distinct};
 use crate::Result;
-use crate::tables::delta::DeltaRow;
-use crate::tables::severity::SeverityRow;
-use crate::tables::severity::crossings::CrossingRow;
+use crate::effects::delta::DeltaRow;
+use crate::effects::severity::SeverityRow;
+use crate::effects::severity::crossings::CrossingRow;
 
 use curves::{Line, Plotted, panels};
 use panel::{NAME, NAME_AT, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
@@ -28,8 +28,8 @@ const NOTES: &str = "Dashed across: the shares at which the danger zone begins a
                      operations. Danger zone: from where the smaller share is lost (thin edge) to where the larger one is (thick \
                      edge), with the 95 % intervals of both edges; an open end lies outside of the measured values.";
 
-/// Draws [`crate::tables::severity::rows`] and [`crate::tables::severity::crossings::rows`] as SVG; the ratios of
-/// single runs, from [`crate::tables::delta::by_run`], stand behind as faint dots. Of several kinds of operation only
+/// Draws [`crate::effects::severity::rows`] and [`crate::effects::severity::crossings::rows`] as SVG; the ratios of
+/// single runs, from [`crate::effects::delta::by_run`], stand behind as faint dots. Of several kinds of operation only
 /// their total is drawn.
 ///
 /// # Errors

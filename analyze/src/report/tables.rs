@@ -1,16 +1,12 @@
 //! Computes the tables over all runs of a part once, because several sections show the same numbers.
 
-use super::ReportedRun;
 use crate::Result;
 use crate::conclusions::etcd::{self, Experiment};
-use crate::conclusions::observed::{self, RunContext};
 use crate::conclusions::verdict::{self, SweepVerdictRow, Verdict};
-use crate::load::Factors;
-use crate::tables::causes::{self, CausesRow, Seen};
-use crate::tables::delta::{self, DeltaRow, Measured};
-use crate::tables::recovery::{self, LabelRecoveryRow, RecoveryRow};
-use crate::tables::severity::crossings::{self, CrossingRow};
-use crate::tables::severity::{self, Aim, SeverityRow};
+use crate::effects::delta::{self, DeltaRow};
+use crate::effects::severity::crossings::{self, CrossingRow};
+use crate::effects::severity::{self, SeverityRow};
+use crate::model::{Analysis, Pooling};
 
 /// The tables over all runs of a part.
 pub(crate) struct Tables {
@@ -24,15 +20,10 @@ pub(crate) struct Tables {
     pub(super) severity: Vec<SeverityRow>,
     /// [`crossings::rows`].
     pub(super) crossings: Vec<CrossingRow>,
-    /// The recovery of the runs.
-    pub(super) recovery: Vec<RecoveryRow>,
-    /// The recovery of the labels.
-    pub(super) recovery_by_label: Vec<LabelRecoveryRow>,
-    /// What members' samples show in the runs.
-    pub(super) causes: Vec<CausesRow>,
-    /// [`verdict::by_run`].
+
+    /// The verdict on each run.
     pub(super) verdicts_by_run: Vec<Verdict>,
-    /// [`verdict::by_label`].
+    /// The verdict on each label.
     pub(super) verdicts: Vec<Verdict>,
     /// [`etcd::experiments`], those with the most harmful difference first.
     pub(super) variants: Vec<Experiment>,
@@ -41,17 +32,9 @@ pub(crate) struct Tables {
 }
 
 impl Tables {
-    /// Makes the tables of runs in reading order; `measured` and `seen` also contain the runs that these are compared
-    /// with.
-    pub(crate) fn of(runs: &[ReportedRun], measured: &[Measured], seen: &[Seen]) -> Result<Self> {
-        let (effects, effects_by_run) = (delta::by_label(measured)?, delta::by_run(measured)?);
-        let recovery: Vec<RecoveryRow> = runs.iter().flat_map(|run| run.recovery.clone()).collect();
-        let recovery_by_label = recovery::by_label(&recovery)?;
-        let causes = causes::judged(seen);
-        let contexts: Vec<RunContext> = runs.iter().map(|run| run.context.clone()).collect();
-        let tables = observed::Tables { measured, recovery: &recovery, causes: &causes };
-        let verdicts = verdict::by_label(&tables, &effects, &contexts)?;
-        let mut variants = etcd::experiments(&tables, &contexts)?;
+    pub(crate) fn new(analysis: &Analysis) -> Result<Self> {
+        let verdicts = verdict::by_repeats(analysis, Pooling::Label)?;
+        let mut variants = etcd::experiments(analysis)?;
         variants.sort_by_key(|experiment| {
             experiment
                 .pairs
@@ -62,21 +45,16 @@ impl Tables {
                 .min()
                 .ok_or(())
         });
-        let companions: Vec<&Factors> = measured.iter().filter(|run| !run.is_shown).map(|run| &run.factors).collect();
-        let aims: Vec<Aim> = runs.iter().filter_map(|run| Aim::of(&run.listed)).collect();
         Ok(Self {
-            notes: delta::notes(measured)?,
-            severity: severity::rows(measured, &aims, &severity::USUAL)?,
-            crossings: crossings::rows(measured, &aims, &severity::USUAL, crossings::USUAL_PERCENT)?,
-            verdicts_by_run: verdict::by_run(&tables, &effects_by_run, &contexts)?,
+            notes: delta::notes(analysis),
+            severity: severity::rows(analysis, &severity::USUAL)?,
+            crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT)?,
+            verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run)?,
             variants,
-            verdict: verdict::by_sweep(&verdicts, &companions)?,
+            verdict: verdict::by_sweep(&verdicts, analysis)?,
             verdicts,
-            effects,
-            effects_by_run,
-            recovery,
-            recovery_by_label,
-            causes,
+            effects: delta::by_label(analysis)?,
+            effects_by_run: delta::by_run(analysis)?,
         })
     }
 }

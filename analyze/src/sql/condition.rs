@@ -8,8 +8,11 @@ use sqlparser::ast::{self, visit_expressions_mut};
 
 use super::plan::is_row_wise;
 use super::recorded::Recorded;
+use super::rewrite::rewrite_expression;
+use super::widen::correct;
 use super::{factors, syntax};
 use crate::Error;
+use crate::load::Run;
 
 /// A valid condition on the columns of the tables `operations` and `factors`.
 #[derive(Debug, Clone, PartialEq)]
@@ -36,6 +39,58 @@ impl Condition {
     pub(crate) fn columns(&self) -> Vec<PlSmallStr> {
         self.predicate().meta().root_names()
     }
+
+    /// Returns the runs whose factors allow some operation to meet the condition.
+    pub(crate) fn matching_runs(&self, runs: &[Run]) -> crate::Result<Vec<Run>> {
+        let factors: Vec<_> =
+            PlIndexSet::from_iter(self.columns()).iter().filter_map(|name| Recorded::Operations.factor(name)).collect();
+        if factors.is_empty() {
+            return Ok(runs.to_vec());
+        }
+        let table = factors::table(factors, runs)?.lazy().with_row_index("__run", None);
+        let matching =
+            table.filter(best_case(&self.predicate, true)).collect().map_err(|error| self.failure(&error))?;
+        Ok(matching["__run"].idx()?.into_no_null_iter().map(|index| runs[index as usize].clone()).collect())
+    }
+
+    /// Returns the condition without its terms that only select runs; `None` if it has no others.
+    pub(crate) fn for_operations(&self) -> Option<Self> {
+        Some(Self { sql: self.sql.clone(), predicate: without_factors(&self.predicate)? })
+    }
+
+    /// Whether it uses a factor.
+    pub(crate) fn has_factors(&self) -> bool {
+        self.columns().iter().any(|name| Recorded::Operations.factor(name).is_some())
+    }
+}
+
+fn is_about_factors(term: &Expr) -> bool {
+    let columns = term.clone().meta().root_names();
+    !columns.is_empty() && columns.iter().all(|name| Recorded::Operations.factor(name).is_some())
+}
+
+/// Replaces each term about operations by the constant that helps the whole to become `wanted`.
+fn best_case(term: &Expr, wanted: bool) -> Expr {
+    match term {
+        _ if is_about_factors(term) => term.clone(),
+        Expr::BinaryExpr { left, op: op @ (Operator::And | Operator::Or), right } => {
+            binary_expr(best_case(left, wanted), *op, best_case(right, wanted))
+        }
+        Expr::Function { input, function: FunctionExpr::Boolean(BooleanFunction::Not) } => {
+            best_case(&input[0], !wanted).not()
+        }
+        _ => lit(wanted),
+    }
+}
+
+fn without_factors(term: &Expr) -> Option<Expr> {
+    match term {
+        _ if is_about_factors(term) => None,
+        Expr::BinaryExpr { left, op: Operator::And, right } => {
+            without_factors(left).into_iter().chain(without_factors(right)).reduce(Expr::and)
+        }
+        _ => Some(term.clone()),
+    }
 }
 
 impl FromStr for Condition {
@@ -52,12 +107,14 @@ impl FromStr for Condition {
         if let Some(problem) = names.unknown_column(sql, &known, "operations and factors") {
             return Err(problem);
         }
-        let _ = visit_expressions_mut(&mut tree, |expr| {
+        let rewritten = visit_expressions_mut(&mut tree, |expr| {
             compare_member_by_name(expr);
-            ControlFlow::<()>::Continue(())
+            rewrite_expression(expr).map_or_else(ControlFlow::Break, ControlFlow::Continue)
         });
-        let predicate = syntax::with_decimal_points(&tree.to_string())
-            .and_then(polars::sql::sql_expr)
+        let predicate = rewritten
+            .break_value()
+            .map_or_else(|| polars::sql::sql_expr(tree.to_string()), Err)
+            .map(|predicate| correct(predicate, &schema))
             .map_err(|error| syntax::first_paragraph(&error))?;
         if !is_row_wise(&predicate, &schema) {
             return Err("must depend on one operation at a time; for aggregates use `analyze query`".to_owned());

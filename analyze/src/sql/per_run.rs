@@ -6,6 +6,7 @@ use std::any::Any;
 use polars::prelude::*;
 use polars_plan::dsl::{DslPlan, FileScanDsl};
 
+use super::join_size;
 use super::plan::{inputs, is_row_wise, schema};
 use super::scan::{TableScan, lazy_frame, projected_schema};
 use super::text_keys::group_by_text;
@@ -137,7 +138,14 @@ impl AnonymousScan for PerRunScan {
         self.scan.set.concat(self.scan.runs.clone(), &args, |run| {
             let mut plan = self.plan.clone();
             replace_scan(&mut plan, TableScan { runs: run..run + 1, ..self.scan.clone() }.lazy()?.logical_plan);
-            Ok(LazyFrame::from(plan).select(&columns).collect()?)
+            let rows = LazyFrame::from(plan);
+            if columns.is_empty() {
+                // Selecting no column would lose the number of rows, which is what COUNT(*) needs.
+                return Ok(DataFrame::empty_with_height(
+                    join_size::collect(rows.select([len()]))?[0].get(0)?.try_extract()?,
+                ));
+            }
+            Ok(join_size::collect(rows.select(&columns))?)
         })
     }
 }

@@ -4,20 +4,22 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::str::FromStr;
 
 use polars::prelude::*;
-use polars::sql::SQLContext;
+use run_folder::shell::quoted;
+
 use polars_plan::dsl::DslPlan;
 
 use super::recorded::Recorded;
 use super::scan::{RunSet, TableScan};
 use super::syntax::{self, Names};
-use super::{per_run, plan, widen};
-use crate::load::Run;
+use super::{join_size, per_run, plan, rewrite, widen};
+use crate::load::{Run, Selection};
 use crate::{Error, Messages, Result, interruption};
 
 /// A query with valid syntax.
 #[derive(Debug, Clone)]
 pub struct Query {
     sql: String,
+    tree: Box<sqlparser::ast::Query>,
     names: Names,
 }
 
@@ -25,8 +27,8 @@ impl FromStr for Query {
     type Err = String;
 
     fn from_str(sql: &str) -> Result<Self, String> {
-        let (_, names) = syntax::parse(sql, |parser| parser.parse_query())?;
-        Ok(Self { sql: sql.to_owned(), names })
+        let (tree, names) = syntax::parse(sql, |parser| parser.parse_query())?;
+        Ok(Self { sql: sql.to_owned(), tree, names })
     }
 }
 
@@ -57,6 +59,7 @@ impl Query {
         &self,
         runs: &[Run],
         computed: Vec<(&str, DataFrame)>,
+        selection: &Selection,
         messages: &mut Messages,
     ) -> Result<DataFrame> {
         let set = RunSet::new(runs);
@@ -68,20 +71,15 @@ impl Query {
             tables.push((name, with_signed_integers(&frame)?.lazy()));
         }
         // polars panics on some SQL that it does not implement.
-        let result = catch_unwind(AssertUnwindSafe(|| self.collect(&tables))).unwrap_or_else(|_| {
-            Err(polars_err!(SQLInterface: "polars cannot run this query; write it in another way"))
-        });
+        let result = catch_unwind(AssertUnwindSafe(|| self.collect(&tables)))
+            .unwrap_or_else(|_| Err(polars_err!(SQLInterface: "polars cannot run this query")));
         interruption::check()?;
         set.take_errors().into_iter().for_each(|error| messages.add(error));
-        with_plain_types(&result.map_err(|error| self.explain(&error, &mut tables))?)
+        with_plain_types(&result.map_err(|error| self.explain(&error, &mut tables, selection))?)
     }
 
     fn plan(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DslPlan> {
-        let mut context = SQLContext::new();
-        for (name, table) in tables {
-            context.register(name, table.clone());
-        }
-        let mut steps = context.execute(&syntax::with_decimal_points(&self.sql)?)?.logical_plan;
+        let mut steps = rewrite::plan(*self.tree.clone(), tables)?.logical_plan;
         plan::uncache(&mut steps);
         widen::widen(&mut steps)?;
         per_run::filter_while_reading(&mut steps)?;
@@ -90,13 +88,18 @@ impl Query {
     }
 
     fn collect(&self, tables: &[(&str, LazyFrame)]) -> PolarsResult<DataFrame> {
-        let mut frame = LazyFrame::from(self.plan(tables)?).collect()?;
+        let mut frame = join_size::collect(self.plan(tables)?.into())?;
+        for name in frame.get_column_names_owned() {
+            if let Some(spelling) = self.names.spelling(&name) {
+                frame.rename(&name, spelling.into())?;
+            }
+        }
         frame.rechunk_mut();
         Ok(frame)
     }
 
     /// Names an unknown column if there is one, and otherwise repeats what polars says.
-    fn explain(&self, error: &PolarsError, tables: &mut [(&str, LazyFrame)]) -> Error {
+    fn explain(&self, error: &PolarsError, tables: &mut [(&str, LazyFrame)], selection: &Selection) -> Error {
         let schemas: Vec<SchemaRef> = tables.iter_mut().filter_map(|(_, table)| table.collect_schema().ok()).collect();
         let known: Vec<&str> = schemas.iter().flat_map(|schema| schema.iter_names()).map(PlSmallStr::as_str).collect();
         let names: Vec<&str> = tables.iter().map(|(name, _)| *name).collect();
@@ -113,7 +116,21 @@ impl Query {
             }
             _ => "`analyze columns` describes the columns",
         };
-        Error::Sql(format!("{}; {advice}", syntax::first_paragraph(error)))
+        Error::Sql(format!(
+            "{}; {advice}. To run it in DuckDB:\n{}",
+            syntax::first_paragraph(error),
+            self.duckdb_commands(&names, selection)
+        ))
+    }
+
+    /// Returns the commands that export `tables`, and run the query on them.
+    fn duckdb_commands(&self, tables: &[&str], selection: &Selection) -> String {
+        let options = selection.options(&selection.dir.to_string_lossy());
+        let exports = tables.iter().map(|table| {
+            format!("  analyze query 'SELECT * FROM {table}' {options} --format parquet --output {table}.parquet\n")
+        });
+        let views = tables.iter().map(|table| format!("CREATE VIEW {table} AS FROM \"{table}.parquet\"; "));
+        format!("{}  duckdb -c {}", exports.collect::<String>(), quoted(&(views.collect::<String>() + &self.sql)))
     }
 }
 

@@ -153,7 +153,7 @@ impl Recorded {
         columns: &'a [&'a str],
     ) -> Result<impl Iterator<Item = Result<DataFrame>>> {
         let needs_roles = self == Self::Operations && columns.contains(&"role");
-        let leadership = if needs_roles { run.leadership(info)? } else { Leadership::default() };
+        let leadership = if needs_roles { run.leadership(&run.samples(&[])?, info)? } else { Leadership::default() };
         let deriver = Deriver { table: self, info, run, leadership };
         let own = self.own_columns(columns);
         let file_columns = self.file_columns(&own);
@@ -184,7 +184,7 @@ impl Recorded {
     }
 
     /// Returns the factor with this name, unless the file has such a column.
-    fn factor(self, name: &str) -> Option<&'static Factor> {
+    pub(super) fn factor(self, name: &str) -> Option<&'static Factor> {
         Factor::find(name).filter(|_| self.file_schema().index_of(name).is_err())
     }
 }

@@ -1,17 +1,19 @@
 //! Parses SQL before polars does, to find the names in it and to say where it is wrong.
 
+use std::collections::HashMap;
 use std::ops::ControlFlow;
 
-use polars::error::{PolarsError, PolarsResult, polars_err};
+use polars::error::PolarsError;
 use sqlparser::ast::{self, Ident, SelectItem, Visit, Visitor};
 use sqlparser::dialect::GenericDialect;
 use sqlparser::parser::{Parser, ParserError, ParserOptions};
 use sqlparser::tokenizer::{Location, Token, Tokenizer};
 
+use super::tree::protect_quotes;
 use crate::load::sort_by_likeness;
 
 /// Limits that keep the recursion over a syntax tree within the stack.
-const SQL_BYTES_MAX: usize = 20_000;
+pub(super) const SQL_BYTES_MAX: usize = 20_000;
 const DEPTH_MAX: usize = 64;
 
 /// Parses all of `sql` by one rule of the grammar, and collects the names in it.
@@ -23,30 +25,38 @@ pub(super) fn parse<T: Visit>(
         return Err(format!("is {} bytes long; shorten it to {SQL_BYTES_MAX} or fewer", sql.len()));
     }
     let options = ParserOptions::new().with_trailing_commas(true);
-    let parsed = Parser::new(&GenericDialect).with_options(options).try_with_sql(sql).and_then(|mut parser| {
-        let tree = rule(&mut parser)?;
-        while parser.consume_token(&Token::SemiColon) {}
-        match parser.peek_token() {
-            next if next.token == Token::EOF => Ok(tree),
-            next => parser.expected("the end", next),
-        }
-    });
-    let tree = parsed.map_err(|error| syntax_error(sql, error))?;
     let mut names = Names::default();
+    let parsed = Tokenizer::new(&GenericDialect, sql).tokenize_with_location().map_err(ParserError::from).and_then(
+        |mut tokens| {
+            for token in &mut tokens {
+                if let Token::Word(word) = &token.token {
+                    names.spellings.insert(token.span.start, word.value.clone());
+                }
+                normalise(&mut token.token);
+            }
+            let mut parser = Parser::new(&GenericDialect).with_options(options).with_tokens_with_locations(tokens);
+            let tree = rule(&mut parser)?;
+            while parser.consume_token(&Token::SemiColon) {}
+            match parser.peek_token() {
+                next if next.token == Token::EOF => Ok(tree),
+                next => parser.expected("the end", next),
+            }
+        },
+    );
+    let tree = parsed.map_err(|error| syntax_error(sql, error))?;
     if tree.visit(&mut names).is_break() {
         return Err(too_deep());
     }
     Ok((tree, names))
 }
 
-/// Writes numbers such as `1e6` as `1.0e6`, because polars reads an exponent only after a decimal point.
-pub(super) fn with_decimal_points(sql: &str) -> PolarsResult<String> {
-    let tokens = Tokenizer::new(&GenericDialect, sql).with_unescape(false).tokenize();
-    let texts = tokens.map_err(|error| polars_err!(SQLSyntax: "{error}"))?.into_iter().map(|token| match token {
-        Token::Number(digits, _) if !digits.contains('.') => digits.to_lowercase().replace('e', ".0e"),
-        other => other.to_string(),
-    });
-    Ok(texts.collect())
+/// Makes names case-insensitive, and writes `1e6` as `1.0e6`, because polars reads an exponent only after a decimal point.
+fn normalise(token: &mut Token) {
+    match token {
+        Token::Word(word) => word.value.make_ascii_lowercase(),
+        Token::Number(digits, _) if !digits.contains('.') => *digits = digits.to_lowercase().replace('e', ".0e"),
+        _ => protect_quotes(token),
+    }
 }
 
 fn too_deep() -> String {
@@ -97,12 +107,19 @@ pub(super) struct Names {
     pub(super) columns: Vec<Ident>,
     /// Tables that `WITH` defines.
     pub(super) defined_tables: Vec<String>,
-    /// Columns that `AS` defines.
+    /// Columns that `AS` defines, as they were written.
     pub(super) defined_columns: Vec<String>,
+    /// The words as they were written, by their position.
+    spellings: HashMap<Location, String>,
     depth: usize,
 }
 
 impl Names {
+    /// Returns how the query wrote a name that it defines.
+    pub(super) fn spelling(&self, name: &str) -> Option<&String> {
+        self.defined_columns.iter().find(|defined| defined.eq_ignore_ascii_case(name))
+    }
+
     pub(super) fn uses_column(&self, name: &str) -> bool {
         self.columns.iter().any(|column| column.value == name)
     }
@@ -112,7 +129,7 @@ impl Names {
         let unknown = self
             .columns
             .iter()
-            .find(|column| !known.contains(&column.value.as_str()) && !self.defined_columns.contains(&column.value))?;
+            .find(|column| !known.contains(&column.value.as_str()) && self.spelling(&column.value).is_none())?;
         let advice = format!("text needs single quotes; `analyze columns` describes {tables}");
         Some(unknown_name(sql, "column", unknown, known, &advice))
     }
@@ -138,7 +155,13 @@ impl Visitor for Names {
     fn pre_visit_query(&mut self, query: &ast::Query) -> ControlFlow<()> {
         for table in query.with.iter().flat_map(|with| &with.cte_tables) {
             self.defined_tables.push(table.alias.name.value.clone());
-            self.defined_columns.extend(table.alias.columns.iter().map(|column| column.name.value.clone()));
+            self.defined_columns.extend(
+                table
+                    .alias
+                    .columns
+                    .iter()
+                    .map(|column| self.spellings.get(&column.name.span.start).unwrap_or(&column.name.value).clone()),
+            );
         }
         self.descend(chain_length(&query.body))
     }
@@ -151,7 +174,7 @@ impl Visitor for Names {
     fn pre_visit_select(&mut self, select: &ast::Select) -> ControlFlow<()> {
         for item in &select.projection {
             if let SelectItem::ExprWithAlias { alias, .. } = item {
-                self.defined_columns.push(alias.value.clone());
+                self.defined_columns.push(self.spellings.get(&alias.span.start).unwrap_or(&alias.value).clone());
             }
         }
         ControlFlow::Continue(())

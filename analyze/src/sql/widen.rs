@@ -23,21 +23,33 @@ pub(super) fn widen(plan: &mut DslPlan) -> PolarsResult<()> {
     };
     let schema = schema(input)?;
     for expression in expressions {
-        *expression = expression.clone().map_expr(|node| match node {
-            Expr::BinaryExpr { left, op: op @ (Operator::Plus | Operator::Minus | Operator::Multiply), right } => {
-                Expr::BinaryExpr { left: widened(left, &schema), op, right: widened(right, &schema) }
-            }
-            Expr::Agg(AggExpr::Sum(operand)) => Expr::Agg(AggExpr::Sum(widened(operand, &schema))),
-            other => other,
-        });
+        *expression = correct(expression.clone(), &schema);
     }
     Ok(())
+}
+
+/// Widens operands, and rounds halves away from zero as SQL does.
+pub(super) fn correct(expression: Expr, schema: &Schema) -> Expr {
+    expression.map_expr(|node| match node {
+        Expr::BinaryExpr { left, op: op @ (Operator::Plus | Operator::Minus | Operator::Multiply), right } => {
+            Expr::BinaryExpr { left: widened(left, schema), op, right: widened(right, schema) }
+        }
+        Expr::Agg(AggExpr::Sum(operand)) => Expr::Agg(AggExpr::Sum(widened(operand, schema))),
+        Expr::Function { input, function: FunctionExpr::Round { decimals, .. } } => {
+            Expr::Function { input, function: FunctionExpr::Round { decimals, mode: RoundMode::HalfAwayFromZero } }
+        }
+        other => other,
+    })
+}
+
+pub(super) fn is_narrow_integer(dtype: &DataType) -> bool {
+    dtype.is_integer() && !matches!(dtype, DataType::Int64 | DataType::UInt64)
 }
 
 fn widened(operand: Arc<Expr>, schema: &Schema) -> Arc<Expr> {
     // An operand without a type is an error that polars reports later.
     let dtype = operand.to_field(schema).map(|field| field.dtype);
-    if dtype.is_ok_and(|dtype| dtype.is_integer() && !matches!(dtype, DataType::Int64 | DataType::UInt64)) {
+    if dtype.is_ok_and(|dtype| is_narrow_integer(&dtype)) {
         Arc::new(Arc::unwrap_or_clone(operand).cast(DataType::Int64))
     } else {
         operand

@@ -11,10 +11,6 @@
 //! The rule finds what changed with the fault. It does not prove cause and effect: with a slow follower, all members
 //! make fewer fsyncs, and so their quantiles may change too.
 
-mod judge;
-#[cfg(test)]
-pub(crate) mod tests;
-
 use polars::prelude::*;
 use run_folder::sample::etcd::*;
 use run_folder::sample::metric::*;
@@ -29,8 +25,6 @@ use super::seconds;
 use super::table_row::{named_enum, table_row};
 use crate::load::{Factors, RunInfo};
 use run_folder::phases::Phase;
-
-pub use judge::judged;
 
 /// Columns of `samples` that are read.
 pub const COLUMNS_NEEDED: [&str; 5] = super::samples::COLUMNS_NEEDED;
@@ -157,23 +151,10 @@ pub struct Scene<'a> {
     pub leadership: &'a Leadership,
 }
 
-/// What the samples of a run show, before it is compared with other runs.
-#[derive(Debug, Clone)]
-pub struct Seen {
-    /// The run's factors.
-    pub factors: Factors,
-    /// Changes of leader from time 0 to the end of the workload.
-    pub leader_changes: usize,
-    /// Whether the run gets its own rows, besides being a reference for others.
-    pub is_shown: bool,
-    /// Its rows, which are not judged yet.
-    pub rows: Vec<CausesRow>,
-}
-
 /// A value before, during and after the fault, and over the whole run without the warm-up.
 type ByPart = [Option<f64>; 4];
 
-/// Returns what the samples of one run show, one row for each member and metric that was sampled; [`judged`] judges
+/// Returns what the samples of one run show, one row for each member and metric that was sampled; the model judges
 /// them. `samples` has the columns [`COLUMNS_NEEDED`], rows in any order.
 pub fn rows(samples: &DataFrame, scene: &Scene<'_>) -> PolarsResult<Vec<CausesRow>> {
     let series = SampleSeries::of(samples, scene.facts.phases.end_ns())?;
@@ -193,7 +174,9 @@ pub fn rows(samples: &DataFrame, scene: &Scene<'_>) -> PolarsResult<Vec<CausesRo
             Of::Lag(of) => members.map(|member| (Some(member), lag_values(&lags, member, of))).collect(),
             Of::Cluster(of) => {
                 let value = |Part { from_ns, to_ns, .. }| {
-                    scene.leadership.is_measured(from_ns, to_ns).then(|| of(scene.leadership, from_ns, to_ns))
+                    (scene.leadership.is_measured(from_ns, to_ns)
+                        && !scene.leadership.unsampled.overlaps(from_ns, to_ns))
+                    .then(|| of(scene.leadership, from_ns, to_ns))
                 };
                 vec![(None, values(scene, value))]
             }

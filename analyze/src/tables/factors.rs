@@ -6,7 +6,7 @@ use super::table_row::{Cells, Documented, documented};
 use crate::load::Factors;
 
 /// The columns of tables that begin with a run's name, label and factors.
-pub(crate) const COLUMNS: &[Documented] = documented! {
+const COLUMNS: &[Documented] = documented! {
     "run", "text", "name of the run folder; where a row is a run";
     "label", "text", "the runs' label";
     "family", "text", "the label with the fault's value replaced by #";
@@ -22,6 +22,10 @@ pub(crate) const COLUMNS: &[Documented] = documented! {
 
 /// The columns `family`, `sweep`, `repeat`, `role`, `fault`, `fault_value` and `etcd`.
 impl Cells for Factors {
+    fn describe() -> Vec<Documented> {
+        COLUMNS.to_vec()
+    }
+
     fn columns<'a>(_: &str, factors: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
         let text = |name: &str, of: fn(&'a Self) -> Option<&'a str>| {
             Column::new(name.into(), factors.clone().map(of).collect::<Vec<_>>())

@@ -21,29 +21,16 @@ pub(crate) fn group_items<T: Clone>(items: &[T], keys: &DataFrame) -> PolarsResu
 
 /// Returns for each row of `left` the `items` whose rows of `keys` equal it, in their order. Nulls are equal.
 pub(crate) fn join_items<T: Clone>(left: &DataFrame, items: &[T], keys: &DataFrame) -> PolarsResult<Vec<Vec<T>>> {
-    join_groups(&vec![[()]; left.height()], left, items, keys)
-}
-
-/// Returns for each group the `items` whose rows of `keys` equal the key of any of its members, in their order.
-/// `member_keys` has a row for each member, group after group. Nulls are equal.
-pub(crate) fn join_groups<M, T: Clone>(
-    groups: &[impl AsRef<[M]>],
-    member_keys: &DataFrame,
-    items: &[T],
-    keys: &DataFrame,
-) -> PolarsResult<Vec<Vec<T>>> {
-    let group_indices = groups.iter().zip(0..).flat_map(|(group, index)| group.as_ref().iter().map(move |_| index));
-    let members = member_keys.hstack(&[IdxCa::from_vec("__group".into(), group_indices.collect()).into_column()])?;
     let on = keys.get_column_names_owned();
     let args = JoinArgs { nulls_equal: true, ..JoinArgs::new(JoinType::Inner) };
-    let pairs = members
-        .unique_stable(None, UniqueKeepStrategy::First, None)?
+    let pairs = left
+        .with_row_index("__row".into(), None)?
         .join(&keys.with_row_index("__item".into(), None)?, &on, &on, args, None)?
-        .select(["__group", "__item"])?
+        .select(["__row", "__item"])?
         .sort(["__item"], SortMultipleOptions::default())?;
-    let mut matches = vec![Vec::new(); groups.len()];
-    for (group, item) in pairs["__group"].idx()?.into_no_null_iter().zip(pairs["__item"].idx()?.into_no_null_iter()) {
-        matches[group as usize].push(items[item as usize].clone());
+    let mut matches = vec![Vec::new(); left.height()];
+    for (row, item) in pairs["__row"].idx()?.into_no_null_iter().zip(pairs["__item"].idx()?.into_no_null_iter()) {
+        matches[row as usize].push(items[item as usize].clone());
     }
     Ok(matches)
 }
@@ -79,10 +66,9 @@ mod tests {
 
     #[test]
     fn joins_each_item_once_and_in_order() {
-        let groups = [vec![Some("b"), Some("a"), Some("b")], vec![Some("c")], vec![None]];
         let keys = frame(&[Some("a"), Some("b"), None, Some("a")]);
-        let matches = join_groups(&groups, &frame(&groups.concat()), &[0, 1, 2, 3], &keys).expect("a join");
-        assert_eq!(matches, [vec![0, 1, 3], vec![], vec![2]]);
+        let matches = join_items(&frame(&[Some("a"), Some("c"), None]), &[0, 1, 2, 3], &keys).expect("a join");
+        assert_eq!(matches, [vec![0, 3], vec![], vec![2]]);
     }
 
     #[test]

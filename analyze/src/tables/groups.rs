@@ -22,18 +22,18 @@ pub(super) const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns",
 pub(crate) const ALL_KINDS: &str = "all";
 
 /// Returns the position of a kind in the order of every table: unknown ones come after the known ones, [`ALL_KINDS`] last.
-pub(super) fn place_of_kind(kind: &str) -> usize {
+pub(crate) fn place_of_kind(kind: &str) -> usize {
     let unknown = if kind == ALL_KINDS { usize::MAX } else { Kind::ALL.len() };
     Kind::ALL.iter().position(|known| known.as_str() == kind).unwrap_or(unknown)
 }
 
 /// Returns the parts of a run without its warm-up.
-pub(super) fn measured_parts(phases: &Phases) -> impl Iterator<Item = Phase> {
+pub(crate) fn measured_parts(phases: &Phases) -> impl Iterator<Item = Phase> {
     phases.parts().into_iter().filter(|&phase| phase != Phase::WarmUp)
 }
 
 /// A kind's position in the order of the table, and its name.
-pub(super) type KindKey = (usize, String);
+pub(crate) type KindKey = (usize, String);
 
 /// Groups the operations of one run, with phase `all` for each kind, and kind `all` where there are several kinds or
 /// none.

@@ -4,7 +4,7 @@
 //! nor votes, and the term that a member reports is that of the last entry that it applied.
 
 use super::reported_leaders::{ReportedLeader, RolePeriod, role_periods};
-use super::status_replies::StatusReply;
+use super::status_replies::{StatusReply, Unsampled};
 
 /// A period in which a majority of the members reported the same leader in the same term.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -92,6 +92,10 @@ pub struct Leadership {
     pub recorded_ns: Option<(i64, i64)>,
     /// Times in which the samples do not show whether the cluster had a leader.
     pub unknown_ns: Vec<(i64, i64)>,
+    /// Times in which samples are missing.
+    pub unsampled: Unsampled,
+    /// How much of the cluster was sampled.
+    pub coverage: Coverage,
 }
 
 /// How much of a cluster was sampled; by default all of it.
@@ -121,10 +125,19 @@ impl Leadership {
         let History { leader_periods, gaps, unknown_ns } = history(&replies, members, coverage);
         let changes = changes(&leader_periods, &gaps, &role_periods);
         let recorded_ns = replies.first().zip(replies.last()).map(|(first, last)| (first.time_ns, last.time_ns));
-        Self { replies, role_periods, leader_periods, changes, recorded_ns, unknown_ns }
+        Self {
+            unsampled: Unsampled::new(&replies, members),
+            coverage,
+            replies,
+            role_periods,
+            leader_periods,
+            changes,
+            recorded_ns,
+            unknown_ns,
+        }
     }
 
-    /// Whether the samples show the leadership throughout this time.
+    /// Whether the existing samples are conclusive throughout this time. See also [`Self::unsampled`].
     pub fn is_measured(&self, from_ns: i64, to_ns: i64) -> bool {
         self.recorded_ns.is_some()
             && self.unknown_ns.iter().all(|&(since_ns, until_ns)| until_ns <= from_ns || to_ns <= since_ns)

@@ -41,9 +41,9 @@ use super::leader_periods::Leadership;
 use crate::load::Factors;
 
 pub(crate) use pooled::median;
-pub use pooled::{by_label, pooled};
+pub use pooled::{by_kind, pooled};
+pub(crate) use row::TIMES;
 pub use row::{LabelRecoveryRow, Levels, Pooled, RecoveryRow};
-pub(crate) use row::{TIME_COLUMNS, TIMES};
 pub use run::rows;
 pub(super) use run::{SinceInjection, since_injection};
 
@@ -101,6 +101,8 @@ pub struct Context<'a> {
     pub is_open_loop: bool,
     /// The leaders over time; empty where members were not sampled.
     pub leadership: &'a Leadership,
+    /// The kinds that get a row.
+    pub kinds: super::KindDetail,
 }
 
 /// A time measured from the fault's end, or a lower bound for it.

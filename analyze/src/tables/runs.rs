@@ -232,9 +232,9 @@ pub fn client_saturated(manifest: &Manifest) -> Option<&str> {
 }
 
 /// Returns a note about the runs in which the clients were the limit; `None` without any.
-pub fn saturation_note<'a>(runs: impl Iterator<Item = (&'a str, &'a Manifest)>) -> Option<String> {
+pub fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<String> {
     let saturated: Vec<(&str, &str)> =
-        runs.filter_map(|(run, manifest)| Some((run, client_saturated(manifest)?))).collect();
+        runs.filter_map(|run| Some((run.run.as_str(), client_saturated(&run.manifest)?))).collect();
     let (run, reason) = saturated.first()?;
     let more = match saturated.len() - 1 {
         0 => String::new(),

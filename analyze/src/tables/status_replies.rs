@@ -78,6 +78,45 @@ pub fn replies(samples: &DataFrame, members: usize, end_ns: i64) -> PolarsResult
     Ok(answers.into_iter().map(|((time_ns, member), answer)| StatusReply { time_ns, member, answer }).collect())
 }
 
+/// The times in which a sampled run has no status of some member, not even a failed request.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Unsampled(Vec<(i64, i64)>);
+
+impl Unsampled {
+    /// A request times out after a second, and the next one follows within 100 ms.
+    const SILENCE_MAX_NS: i64 = 1_500_000_000;
+
+    /// Finds the gaps in `replies`, which are ordered by time.
+    pub fn new(replies: &[StatusReply], members: usize) -> Self {
+        if replies.is_empty() {
+            return Self::default();
+        }
+        let mut gaps = Vec::new();
+        let mut expected_ns = 0;
+        for member in 0..members {
+            let mut last_ns = 0;
+            let mut interval_ns = 0;
+            for reply in replies.iter().filter(|reply| reply.member == member && reply.time_ns > 0) {
+                interval_ns = reply.time_ns - last_ns;
+                if interval_ns > Self::SILENCE_MAX_NS {
+                    gaps.push((last_ns, reply.time_ns));
+                }
+                last_ns = reply.time_ns;
+            }
+            gaps.push((last_ns + Self::SILENCE_MAX_NS, i64::MAX));
+            expected_ns = expected_ns.max(last_ns + (3 * interval_ns).max(Self::SILENCE_MAX_NS / 3));
+        }
+        // One member's last request may hang, but if all fall silent, the samples have ended.
+        gaps.push((expected_ns, i64::MAX));
+        Self(gaps)
+    }
+
+    /// Whether samples are missing between these times.
+    pub fn overlaps(&self, from_ns: i64, to_ns: i64) -> bool {
+        self.0.iter().any(|&(start_ns, end_ns)| start_ns < to_ns && from_ns < end_ns)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -1,11 +1,13 @@
 //! Summarises runs: one row for each run, kind of operation and phase.
 
+use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::summary::PhaseSummary;
 use polars::prelude::*;
+use run_folder::operation::Kind;
 
 use super::groups::{self, KindKey};
-use super::ms;
-use super::table_row::{enum_cells, table_row};
+use super::table_row::{Cells, enum_cells, table_row};
+use super::{ALL_KINDS, KindDetail, fold_by_kind, ms};
 use crate::load::RunInfo;
 use run_folder::phases::Phase;
 use stats::Censored;
@@ -14,6 +16,8 @@ use stats::sorted::Sorted;
 pub use super::groups::Parts;
 
 enum_cells!(Phase);
+
+impl Cells for PhaseIntervals {}
 
 /// Columns of `operations` that the summary reads.
 pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
@@ -37,6 +41,7 @@ table_row! {
             "operations due in the time of the phase and still under way at its end; those of before count in edge; null for edge";
         ops_per_s: Option<f64>, "ops/s",
             "acknowledged operations due in the time of the phase, per second of it; null for edge";
+        intervals: PhaseIntervals;
         ..times: [Times; "{time}" in ["service", "response"]];
         ..due: DueTimes;
     }
@@ -105,12 +110,97 @@ fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> S
         unsent: group.counts.unsent,
         in_flight: group.in_flight(phase),
         ops_per_s: group.ops_per_s(&facts.phases, phase),
+        intervals: PhaseIntervals::default(),
         times: [Times::of(&group.service_ns), Times::of(&group.response_ns)],
         due: DueTimes::of(group, facts.deadline_ms),
     }
 }
 
+/// Summarises leases, locks, watches and attempts, which have no total.
+pub fn rows_without_total(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Vec<SummaryRow>> {
+    Ok(rows(operations, info)?.into_iter().filter(|row| row.kind != ALL_KINDS).collect())
+}
+
+/// Returns the kind that represents all operations of a run: `all`, or the only one.
+pub fn main_kind_of<'a>(kinds: impl Iterator<Item = &'a str>) -> &'a str {
+    kinds.reduce(|first, kind| if kind == ALL_KINDS { kind } else { first }).unwrap_or_default()
+}
+
+/// A group of a run's operations.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Group {
+    /// The values of its keys as text; equal for the groups of repeats that are pooled.
+    pub name: String,
+    /// One row with its keys.
+    pub keys: DataFrame,
+    /// Groups of baselines with the same text here are its references.
+    pub baseline: String,
+    /// Whether these groups may consist of another number of members, so that throughput cannot be compared.
+    pub has_other_size: bool,
+}
+
+impl Cells for Group {}
+
+/// The summary of a run, or of one group of its operations.
+#[derive(Debug, Clone, Default)]
+pub struct Summary {
+    /// The operations that it covers; by default all.
+    pub group: Group,
+    /// One for each kind and phase.
+    pub rows: Vec<SummaryRow>,
+}
+
+impl Summary {
+    /// Summarises operations, without intervals.
+    pub fn new(operations: &DataFrame, info: &RunInfo) -> PolarsResult<Self> {
+        Ok(Self { group: Group::default(), rows: rows(operations, info)? })
+    }
+
+    /// Adds the intervals of [`Bootstrap`], for [`Phase::All`] only in a baseline. The draws are not kept, because they
+    /// would take 56 kB for each row.
+    pub fn add_intervals(
+        &mut self,
+        operations: &DataFrame,
+        info: &RunInfo,
+        is_baseline: bool,
+        detail: KindDetail,
+    ) -> PolarsResult<()> {
+        let bootstrap = Bootstrap::new(info.phases, is_baseline);
+        let tallies = fold_by_kind(operations, detail, &bootstrap.tally(), |tally, operation| {
+            bootstrap.add(tally, operation.timing())
+        })?;
+        for (kind, tally) in tallies {
+            for (phase, intervals) in bootstrap.intervals(&tally) {
+                if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
+                    row.intervals = intervals;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the kind that represents all operations.
+    pub fn main_kind(&self) -> &str {
+        main_kind_of(self.rows.iter().map(|row| row.kind.as_str()))
+    }
+
+    /// Returns the row of a kind and phase.
+    pub fn get(&self, kind: &str, phase: Phase) -> Option<&SummaryRow> {
+        self.rows.iter().find(|row| row.phase == phase && row.kind == kind)
+    }
+
+    /// Returns a phase of the main kind.
+    pub fn total(&self, phase: Phase) -> Option<&SummaryRow> {
+        self.get(self.main_kind(), phase)
+    }
+}
+
 impl SummaryRow {
+    /// Whether the row is about requests of the mix, not leases, locks, watches or attempts.
+    pub fn is_of_mix(&self) -> bool {
+        Kind::named(&self.kind).is_none_or(Kind::is_of_mix)
+    }
+
     /// Returns end - start.
     pub fn service(&self) -> &Times {
         &self.times[0]

@@ -5,7 +5,7 @@ use polars::prelude::*;
 /// A column, or several columns with names of one pattern.
 #[derive(Debug, Clone, Copy)]
 pub struct Documented {
-    /// Its name. `{metric}` stands for each of the names listed for it in [`crate::columns::TABLES`].
+    /// Its name. `{metric}` stands for each of the names listed for it in its table's description.
     pub name: &'static str,
     /// Unit or type of its values: a unit (`ms`, `s`, `ns`, `ops/s`, `percent`, ...), `count`, `share` (0 to 1),
     /// `factor`, `number`, `text`, `yes/no` or `UTC`.
@@ -24,9 +24,6 @@ pub(crate) use documented;
 
 /// The row of a table. [`table_row!`] implements it.
 pub trait TableRow: Cells {
-    /// The columns in order; one without unit and meaning is documented elsewhere.
-    const COLUMNS: &'static [Documented];
-
     /// Returns rows as a frame.
     fn frame(rows: &[Self]) -> PolarsResult<DataFrame> {
         DataFrame::new(rows.len(), Self::columns("", rows.iter()))
@@ -35,10 +32,18 @@ pub trait TableRow: Cells {
 
 /// The values of one or several neighbouring columns in a row.
 pub trait Cells: Sized {
-    /// Returns the columns; `name` is that of the row's field.
-    fn columns<'a>(name: &str, cells: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column>
+    /// Returns the columns; `name` is the name of the row's field. By default the field is not printed.
+    fn columns<'a>(_name: &str, _cells: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column>
     where
-        Self: 'a;
+        Self: 'a,
+    {
+        Vec::new()
+    }
+
+    /// Describes the columns, if there are several.
+    fn describe() -> Vec<Documented> {
+        Vec::new()
+    }
 }
 
 /// Implements [`Cells`] for types with one column, the cells of which are made by `$value`.
@@ -97,7 +102,7 @@ pub(crate) use named_enum;
 
 /// Declares the row of a table: a struct with a field for each column, as in `ok: u64, "count", "acknowledged
 /// operations";`. A missing value is `None`. A field without unit and meaning, as in `factors: Factors;`, may have
-/// several columns ([`Cells`]; another row is one, too), which are documented elsewhere.
+/// several columns ([`Cells`]; another row is one, too), which describe themselves.
 ///
 /// Columns that a table has for each of several names are a struct of their own, and its columns have a placeholder in
 /// theirs, as in `ratio as "{metric}_ratio": Option<f64>, ...;`. The row ends with `..effects: [Effect; "{metric}" in
@@ -121,17 +126,26 @@ macro_rules! table_row {
             )?
         }
 
-        impl $crate::tables::table_row::TableRow for $row {
-            const COLUMNS: &'static [$crate::tables::table_row::Documented] = &[$(
-                $crate::tables::table_row::Documented {
-                    name: $crate::tables::table_row::table_row!(@name $column $($name)?),
-                    unit: concat!($($unit)?),
-                    meaning: concat!($($meaning)?),
-                },
-            )*];
-        }
+        impl $crate::tables::table_row::TableRow for $row {}
 
         impl $crate::tables::table_row::Cells for $row {
+            fn describe() -> Vec<$crate::tables::table_row::Documented> {
+                use $crate::tables::table_row::{Cells, Documented, table_row};
+                let mut columns = Vec::new();
+                $(
+                    let name = table_row!(@name $column $($name)?);
+                    match concat!($($meaning)?) {
+                        "" => columns.extend(<$cell as Cells>::describe()),
+                        meaning => columns.push(Documented { name, unit: concat!($($unit)?), meaning }),
+                    }
+                )*
+                $(
+                    columns.extend(<$part as Cells>::describe());
+                    $(columns.extend(<$last_row as Cells>::describe());)?
+                )?
+                columns
+            }
+
             fn columns<'a>(_: &str, rows: impl Iterator<Item = &'a Self> + Clone) -> Vec<polars::prelude::Column> {
                 let mut columns = Vec::new();
                 $(columns.extend(<$cell as $crate::tables::table_row::Cells>::columns(

@@ -14,7 +14,7 @@ pub const COLUMNS_NEEDED: [&str; 5] = ["kind", "intended_ns", "start_ns", "end_n
 
 /// Whether operations of this kind go through the Raft log.
 pub(crate) fn is_write(kind: &str) -> bool {
-    Kind::ALL.iter().any(|known| known.as_str() == kind && known.is_write())
+    Kind::ALL.iter().any(|known| known.is_write() && known.as_str() == kind)
 }
 
 /// The writes of all kinds in one phase.

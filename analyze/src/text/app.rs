@@ -1,8 +1,8 @@
 //! Prints the table of applications.
 
+use crate::effects::app::AppSummaryRow;
 use crate::numbers::counted;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::app::AppSummaryRow;
 
 /// Returns the printed table, with a group of rows for each run or label.
 pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {

@@ -55,8 +55,7 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::tables::causes::judged;
-    use crate::tables::causes::tests::{samples, seen};
+    use crate::model::causes::tests::{judged, samples, seen};
 
     #[test]
     fn raised_metrics_fit_the_terminal() {

@@ -1,10 +1,10 @@
 //! Describes comparisons: the overall verdict, and the table of two runs.
 
 use super::differences;
+use crate::effects::compare::differences::Difference;
+use crate::effects::compare::{CompareRow, Verdict, main_rows};
 use crate::numbers::ratio_in_words as words;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::compare::differences::Difference;
-use crate::tables::compare::{CompareRow, Verdict, main_rows};
 
 /// Returns a difference of shares in percentage points, with its sign.
 pub(super) fn points(difference: f64) -> String {

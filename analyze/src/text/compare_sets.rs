@@ -3,12 +3,12 @@
 use super::compare::{self, Related, points};
 use super::delta::percent;
 use super::differences;
+use crate::effects::compare::differences::Difference;
+use crate::effects::compare::sets::{Compared, Matched, name};
+use crate::effects::compare::{CompareRow, main_rows};
+use crate::effects::delta::IntervalKind;
 use crate::numbers::ratio_in_words as words;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::compare::differences::Difference;
-use crate::tables::compare::sets::{Compared, Matched, name};
-use crate::tables::compare::{CompareRow, main_rows};
-use crate::tables::delta::IntervalKind;
 
 /// The short reason for a verdict on runs that acknowledged nothing.
 const NOTHING: &str = "acknowledged nothing";

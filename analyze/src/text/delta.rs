@@ -3,9 +3,10 @@
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
+use crate::effects::delta::{DeltaRow, Effect, IntervalKind, NOT_OK_SHARE, frame_by_label, frame_by_run};
 use crate::numbers::ratio_in_words as ratio;
 use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable};
-use crate::tables::delta::{DeltaRow, Effect, IntervalKind, NOT_OK_SHARE, frame_by_label, frame_by_run, main_kind_of};
+use crate::tables::summary::main_kind_of;
 
 /// The metrics that fit into 120 characters.
 const SHOWN: [(&str, &str); 3] =
@@ -16,7 +17,7 @@ pub(super) const NOTE_BETWEEN_RUN: &str =
 pub(super) const NOTE_WITHIN_RUN: &str =
     "in parentheses: within one run, by a block bootstrap in time; the next run may lie outside of it";
 
-/// Returns the printed table of [`crate::tables::delta::by_label`]: ratios with their intervals, grouped by family; all columns with
+/// Returns the printed table of [`crate::effects::delta::by_label`]: ratios with their intervals, grouped by family; all columns with
 /// `wide`.
 pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
@@ -77,7 +78,7 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     Ok(text)
 }
 
-/// Returns the printed table of [`crate::tables::delta::by_run`]: both sides and their ratio, grouped by run; all columns with `wide`.
+/// Returns the printed table of [`crate::effects::delta::by_run`]: both sides and their ratio, grouped by run; all columns with `wide`.
 pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
         let frame = frame_by_run(delta)?;

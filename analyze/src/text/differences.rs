@@ -1,7 +1,7 @@
 //! Prints the differences between manifests.
 
+use crate::effects::compare::differences::Difference;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::compare::differences::Difference;
 
 /// Returns the differences as printed lines: short values in columns, long ones below each other.
 pub(super) fn lines(differences: &[Difference]) -> Vec<String> {

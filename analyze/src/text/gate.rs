@@ -2,12 +2,12 @@
 
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
+use crate::effects::delta::IntervalKind;
 use crate::gate::evaluate::{GateRow, Verdict};
 use crate::gate::rule::{Of, Reference, Unit};
 use crate::numbers::number;
 use crate::output::markdown;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::delta::IntervalKind;
 
 /// Returns the overall verdict in a sentence, as in `fail: 1 of 5 verdicts, 1 cannot tell`.
 pub(crate) fn overall(rows: &[GateRow]) -> String {
@@ -174,6 +174,13 @@ pub(crate) fn junit(rows: &[GateRow]) -> Result<String, String> {
     }
     report.add_test_suites(suites.into_iter().map(|(_, suite)| suite));
     report.to_string().map_err(|error| error.to_string())
+}
+
+/// Returns JUnit XML for a gate that could not be evaluated.
+pub(crate) fn junit_error(message: &str) -> Result<String, String> {
+    let mut suite = TestSuite::new("analyze gate");
+    suite.add_test_case(TestCase::new("rules and runs", non_success(NonSuccessKind::Error, "error", message)));
+    Report::new("analyze gate").add_test_suite(suite).to_string().map_err(|error| error.to_string())
 }
 
 fn non_success(kind: NonSuccessKind, of: &str, message: &str) -> TestCaseStatus {

@@ -4,7 +4,7 @@ use polars::prelude::*;
 
 use crate::output::text::{Column as Shown, TextTable};
 
-/// Returns the printed table of a frame of [`crate::tables::levels::LevelRow`]s.
+/// Returns the printed table of a frame of [`crate::effects::levels::LevelRow`]s.
 pub(crate) fn table(levels: &DataFrame) -> PolarsResult<TextTable> {
     let mut table = TextTable::new(levels, &Shown::all(levels, "label"), Some("label"))?;
     table.note("value: geometric mean over the runs; low, high: 95 % t interval between them");

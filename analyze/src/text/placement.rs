@@ -5,16 +5,17 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Scope, Target};
 
 use super::delta::{self, MarkedRatio};
+use crate::effects::delta::{Compared, IntervalKind};
+use crate::effects::placement::{METRICS, Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::delta::{Compared, IntervalKind, main_kind_of};
-use crate::tables::placement::{METRICS, Placed, PlacementRow};
+use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
 /// The times in the sentences and the printed table, with their names.
 const TIMES: [(&str, &str); 2] = [("response_p50_ms", "p50"), ("response_p99_ms", "p99")];
 
-/// Returns the printed table of [`crate::tables::placement::rows`]: ratios with their intervals, grouped by fault; all columns with
+/// Returns the printed table of [`crate::effects::placement::rows`]: ratios with their intervals, grouped by fault; all columns with
 /// `wide`.
 pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable> {
     let first = placements.first().map(|first| &first.placed);

@@ -3,8 +3,8 @@
 use polars::prelude::PolarsResult;
 
 use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable, or_missing};
-use crate::tables::delta::main_kind_of;
 use crate::tables::recovery::{LabelRecoveryRow, Levels, RecoveryRow, RecoveryTime, Rule};
+use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
 /// Returns the printed table of runs; all columns with `wide`.
@@ -191,7 +191,7 @@ mod tests {
     fn labels_show_how_many_runs_recovered() {
         let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
         let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
-        let labels = recovery::by_label(&runs).expect("rows");
+        let labels = recovery::by_kind(&runs).expect("rows");
         let text = by_label(&labels, false, &Rule::default()).expect("a table").to_string();
         assert!(text.contains("2 of 3"), "{text}");
         assert!(text.lines().all(|line| line.chars().count() <= 120), "{text}");
@@ -203,7 +203,7 @@ mod tests {
             for wide in [false, true] {
                 by_run(std::slice::from_ref(&row), wide, &Rule::default()).expect("a table");
             }
-            let label = recovery::by_label(&[row]).expect("rows");
+            let label = recovery::by_kind(&[row]).expect("rows");
             by_label(&label, false, &Rule::default()).expect("a table");
         }
     }

@@ -2,17 +2,18 @@
 
 use polars::prelude::*;
 
+use crate::effects::delta::IntervalKind;
+use crate::effects::severity::crossings::{CrossingRow, Side};
+use crate::effects::severity::{CurveName, SeverityRow, frame, is_falling};
 use crate::numbers::ratio_in_words;
 use crate::output::text::{MISSING, TextTable};
-use crate::tables::delta::{IntervalKind, main_kind_of};
-use crate::tables::severity::crossings::{CrossingRow, Side};
-use crate::tables::severity::{CurveName, SeverityRow, frame, is_falling};
+use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
 /// Number of metrics that fit into 120 characters side by side.
 const SHOWN_MAX: usize = 3;
 
-/// Returns the printed table of [`crate::tables::severity::rows`]: metrics side by side, grouped by curve; all columns with `wide`.
+/// Returns the printed table of [`crate::effects::severity::rows`]: metrics side by side, grouped by curve; all columns with `wide`.
 pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     let has_sweeps = has_several_sweeps(severity.iter().map(|row| &row.curve));
     let group = |row: &SeverityRow| row.curve.in_words(has_sweeps);
@@ -94,7 +95,7 @@ fn within_run_mark(interval: Option<IntervalKind>) -> &'static str {
     if interval == Some(IntervalKind::WithinRun) { "w" } else { " " }
 }
 
-/// Returns the printed table of [`crate::tables::severity::crossings::rows`].
+/// Returns the printed table of [`crate::effects::severity::crossings::rows`].
 pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTable> {
     let has_sweeps = has_several_sweeps(crossings.iter().map(|row| &row.curve));
     let group = |row: &CrossingRow| row.curve.in_words(has_sweeps);

@@ -129,7 +129,18 @@ pub struct Bounded {
     pub interval: Option<(f64, f64)>,
 }
 
+impl From<f64> for Bounded {
+    fn from(value: f64) -> Self {
+        Self { value, interval: None }
+    }
+}
+
 impl Bounded {
+    /// Returns another number with an interval of the same shape.
+    pub fn moved_to(self, value: f64) -> Self {
+        Self::reaching(value, self.reach())
+    }
+
     /// Returns the median of independent values, which are sorted here, with the narrowest interval between two of them
     /// that holds the true median with 95 % probability, whatever their distribution (W. R. Thompson, "On confidence
     /// ranges for the median and other expectation distributions", The Annals of Mathematical Statistics 7(3), 1936). Fewer

@@ -8,6 +8,32 @@ use std::sync::Arc;
 
 use super::{Censored, nearest_rank};
 
+/// A stable sort for keys that are spread about evenly, such as the times or revisions of a run. It distributes the items
+/// over small buckets and sorts those, which is several times faster than comparing throughout.
+pub fn bucket_sort<T: Copy>(items: &mut [T], key: impl Fn(&T) -> i64) {
+    if items.is_sorted_by_key(&key) {
+        return;
+    }
+    let (min, max) = items.iter().map(&key).fold((i64::MAX, i64::MIN), |(min, max), key| (min.min(key), max.max(key)));
+    let shift = ((max.abs_diff(min) / items.len() as u64).checked_ilog2().map_or(0, |bits| bits + 2)).min(63);
+    let buckets: Vec<u32> = items.iter().map(|item| (key(item).abs_diff(min) >> shift) as u32).collect();
+    let mut starts = vec![0; (max.abs_diff(min) >> shift) as usize + 2];
+    for &bucket in &buckets {
+        starts[bucket as usize] += 1;
+    }
+    for bucket in 1..starts.len() {
+        starts[bucket] += starts[bucket - 1];
+    }
+    let unsorted = items.to_vec();
+    for (item, bucket) in unsorted.into_iter().zip(buckets).rev() {
+        starts[bucket as usize] -= 1;
+        items[starts[bucket as usize]] = item;
+    }
+    if shift > 0 {
+        starts.windows(2).for_each(|bounds| items[bounds[0]..bounds[1]].sort_by_key(&key));
+    }
+}
+
 /// Collects values.
 ///
 /// Values that fit into 32 bits (nanoseconds up to 4.29 s) are stored separately: they take half the memory and less
@@ -184,6 +210,20 @@ mod tests {
 
     fn mean(values: &[i64]) -> Option<f64> {
         (!values.is_empty()).then(|| values.iter().sum::<i64>() as f64 / values.len() as f64)
+    }
+
+    #[test]
+    fn bucket_sort_equals_a_stable_sort() {
+        let mut random = crate::bootstrap::Random::new(55);
+        for range in [1, 7, 300, 1 << 40, u64::MAX] {
+            for length in [0, 1, 2, 3, 200] {
+                let mut items: Vec<(i64, u32)> = (0..length).map(|index| (random.below(range) as i64, index)).collect();
+                let mut expected = items.clone();
+                expected.sort_unstable();
+                bucket_sort(&mut items, |item| item.0);
+                assert_eq!(items, expected);
+            }
+        }
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::fs;
 
 use insta::assert_snapshot;
 
-use crate::planted::{MS, S, analyze, analyze_in, plant, plant_leaders, put, slow_middle};
+use crate::planted::{MS, S, analyze, analyze_in, plant, plant_leaders, plant_steady_leader, put, slow_middle};
 
 const TYPES: [&str; 4] = ["state-machine", "log-replication", "leader-election", "timeline"];
 
@@ -80,6 +80,7 @@ fn no_election_and_no_samples_are_said_plainly() {
     let operations: Vec<_> = (0..300).map(|at| put(at * 100 * MS, 2 * MS)).collect();
     let calm = plant(results.path(), "calm", &operations, false, |_| {});
     let never = plant(results.path(), "never", &operations, false, |_| {});
+    plant_steady_leader(&calm);
     plant_leaders(&never, &[]);
     for folder in [&calm, &never] {
         let run = folder.dir().to_str().expect("a path").to_owned();
@@ -100,7 +101,7 @@ fn a_leader_that_is_lost_for_good_is_no_election() {
     let results = tempfile::tempdir().expect("a folder");
     let operations: Vec<_> = (0..300).map(|at| put(at * 100 * MS, 2 * MS)).collect();
     let folder = plant(results.path(), "lost", &operations, false, |_| {});
-    plant_leaders(&folder, &[(-S, 1), (10 * S, 1), (11 * S, -1), (29 * S, -1)]);
+    plant_leaders(&folder, &Vec::from_iter((-1..30).map(|second| (second * S, if second <= 10 { 1 } else { -1 }))));
     let run = folder.dir().to_str().expect("a path");
     for name in ["leader-election", "timeline"] {
         let (code, out, _) = diagram(&["--type", name, "--format", "ascii", "--run", run]);

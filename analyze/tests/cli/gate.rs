@@ -6,9 +6,13 @@ use std::process::Command;
 
 use insta::assert_snapshot;
 use run_folder::operation::Outcome;
+use run_folder::synthetic::SweepShape;
 use run_folder::{RunFolder, Status};
 
-use crate::planted::{MS, S, analyze, analyze_in, lost, plant, plant_leaders, put, refusal, slow_middle};
+use crate::planted::{
+    MS, S, analyze, analyze_in, delays, lost, plant, plant_leaders, plant_steady_leader, plant_sweep, put, refusal,
+    slow_middle, without_plan_note,
+};
 use crate::{results, same};
 
 /// The rows of the rules' verdicts, and the exit code.
@@ -33,7 +37,7 @@ fn verdicts_on_planted_runs() {
     let results = results();
     let dir = results.path();
     // Under the fault puts take 22 ms, before and after it 2 ms; the baseline takes 2 ms.
-    check(dir, "during.put.response.p99 <= 11 * before", 0, "pass", "over acknowledged operations; 3 of 1002");
+    check(dir, "during.put.response.p99 <= 11 * before", 0, "pass", "");
     check(dir, "during.put.response.p99 <= 10.9 * before", 4, "fail", "x1.009 the limit");
     check(dir, "during.p50 <= 22ms", 0, "pass", "");
     check(dir, "during.p50 < 22ms", 4, "fail", "");
@@ -75,23 +79,23 @@ fn a_bound_may_fail_a_rule_and_never_passes_it() {
         .collect();
     plant(results.path(), "lossy", &operations, true, same);
     let dir = results.path();
-    // So that of the acknowledged ones passes nothing either, though what it is of decides where that is enough.
+
     check(dir, "response.p99 <= 6s", 5, "cannot tell", "60 of 3000 were not acknowledged");
     check(dir, "service.max <= 6s", 5, "cannot tell", "60 of 3000 were not acknowledged");
-    check(dir, "response.p99 <= 1ms", 4, "fail", "x2.000 the limit");
+    check(dir, "response.p99 <= 1ms", 4, "fail", "at least x2.000 the limit");
     check(dir, "response.p99 >= 1ms", 0, "pass", "");
-    check(dir, "response.p95 <= 6s", 0, "pass", "60 of 3000 were not, see response_due");
-    check(dir, "mean <= 6s", 0, "pass", "60 of 3000 were not, see response_due");
-    check(dir, "response_due.p99 <= 6s", 5, "cannot tell", "lower bound only");
+    check(dir, "response.p95 <= 6s", 0, "pass", "");
+    check(dir, "mean <= 6s", 5, "cannot tell", "60 of 3000 were not acknowledged");
+    check(dir, "response_due.p99 <= 6s", 5, "cannot tell", "only a lower bound");
     check(dir, "response_due.p99 <= 4s", 4, "fail", "at least x1.250 the limit");
-    check(dir, "response_due.p99 == 5s", 5, "cannot tell", "lower bound only");
+    check(dir, "response_due.p99 == 5s", 5, "cannot tell", "only a lower bound");
     check(dir, "response_due.p99 == 4s", 4, "fail", "");
     check(dir, "response_due.p50 <= 3ms", 0, "pass", "");
     check(dir, "response_due.p99 >= 4s", 0, "pass", "");
     let (_, rows, _) = gate(dir, &["--rule", "response_due.p99 <= 6s"]);
     assert_eq!((rows[0]["observed"].as_f64(), rows[0]["observed_is_bound"].as_bool()), (Some(5000.0), Some(true)));
     // Both sides are bounds: neither can be told from the other.
-    check(dir, "during.response_due.p99 <= 2 * before", 5, "cannot tell", "lower bound only");
+    check(dir, "during.response_due.p99 <= 2 * before", 5, "cannot tell", "only a lower bound");
 
     let all_lost: Vec<_> = (0..100).map(|at| lost(at * 100 * MS, Outcome::Failed)).collect();
     let dir = tempfile::tempdir().expect("a folder");
@@ -130,7 +134,7 @@ fn recovery_is_judged_and_never_passes_unseen() {
     plant(results.path(), "never", &never, true, same);
     let dir = results.path();
     check(dir, "recovery <= 5s", 4, "fail", "at least");
-    check(dir, "recovery <= 60s", 5, "cannot tell", "it was not seen to end, so that there is a lower bound only");
+    check(dir, "recovery <= 60s", 5, "cannot tell", "it was not seen to end, so only a lower bound is known");
     let (code, rows, _) = gate(dir, &["--rule", "recovery <= 60s", "--pattern", "never"]);
     assert_eq!((code, rows[0]["observed_is_bound"].as_bool()), (5, Some(true)), "{rows:?}");
     plant(dir, "full", &back, true, |manifest| manifest.clock.workload_end_ns = 20 * S);
@@ -163,7 +167,9 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
     let (open, dead) = (tempfile::tempdir().expect("a folder"), tempfile::tempdir().expect("a folder"));
     for (results, third) in [(&open, &steady(10)), (&dead, &never)] {
         for operations in [&steady(3), &steady(3), third] {
-            plant(results.path(), "delay20_mid", operations, true, same);
+            // With a last request, the recording does not look cut off.
+            let operations = [&operations[..], &[lost(25 * S, Outcome::Unknown)]].concat();
+            plant_steady_leader(&plant(results.path(), "delay20_mid", &operations, true, same));
         }
     }
     let judged = |results: &Path, rule: &str, verdict: &str, observed: f64, why: &str| {
@@ -187,11 +193,11 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
     judged(open.path(), "ops_lost <= 900", "fail", 1000.0, "at least");
     judged(dead.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 cannot be judged: 2027");
     judged(dead.path(), "recovery <= 1s", "fail", 3.0, "the limit");
-    judged(dead.path(), "p99 <= 1s", "cannot tell", 2.0, "none of 300 operations was acknowledged");
+    judged(dead.path(), "p99 <= 1s", "cannot tell", 2.0, "none of 301 operations was acknowledged");
     judged(dead.path(), "p99 <= 1ms", "fail", 2.0, "x2.000 the limit");
     // By itself such a run has a lower bound.
-    check(open.path(), "ops_lost <= 5000", 5, "cannot tell", "lower bound only");
-    check(open.path(), "unavailable <= 60s", 5, "cannot tell", "lower bound only");
+    check(open.path(), "ops_lost <= 5000", 5, "cannot tell", "only a lower bound");
+    check(open.path(), "unavailable <= 60s", 5, "cannot tell", "only a lower bound");
 }
 
 #[test]
@@ -201,7 +207,7 @@ fn pooled_repeats_have_the_ratios_and_intervals_of_delta() {
         let operations: Vec<_> = (0..3000)
             .map(|at: i64| put(at * 10 * MS, if (1000..2000).contains(&at) { took_ms * MS } else { 2 * MS }))
             .collect();
-        plant(results.path(), "delay20_mid", &operations, true, same);
+        plant_steady_leader(&plant(results.path(), "delay20_mid", &operations, true, same));
     }
     let rules = results.path().join("rules.toml");
     let write = |text: &str| fs::write(&rules, text).expect("rules");
@@ -353,7 +359,7 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
 #[test]
 fn rules_up_to_the_limits_are_accepted_and_more_are_refused() {
     let dir = tempfile::tempdir().expect("a folder");
-    plant(dir.path(), "baseline", &[put(0, MS)], false, same);
+    plant(dir.path(), "baseline", &[put(0, MS), put(29 * S, MS)], false, same);
     let file = dir.path().join("rules.toml");
     let path = file.to_str().expect("a path");
     let rule = "[[rule]]\nrule = \"p99 <= 5ms\"\n";
@@ -385,10 +391,11 @@ fn rules_are_read_from_a_pipe_unless_it_is_endless() {
 #[test]
 fn the_example_of_the_repository_is_one() {
     let results = tempfile::tempdir().expect("a folder");
-    crate::planted::sweep(results.path(), crate::sweeps::SWEEP, 2, 0);
+    let shape = SweepShape { only: String::new(), ..delays(crate::sweeps::SWEEP, 2) };
+    plant_sweep(results.path(), &shape, 0, None);
     let example = concat!(env!("CARGO_MANIFEST_DIR"), "/examples/rules.toml");
     let (code, rows, err) = gate(results.path(), &[example, "--sweep", "latest"]);
-    assert_eq!((code, err.as_str()), (4, ""), "{rows:?}");
+    assert_eq!((code, without_plan_note(&err).as_str()), (4, ""), "{rows:?}");
     let of = |name: &str, label: &str| {
         let row = rows.iter().find(|row| row["rule"] == name && row["label"] == label);
         row.unwrap_or_else(|| panic!("no {name} {label} in {rows:?}"))["verdict"]

@@ -134,6 +134,16 @@ pub(crate) fn plant_leaders(folder: &RunFolder, leaders: &[(i64, i8)]) {
     plant_samples(folder, &rows);
 }
 
+/// Gives a run samples without a gap, in which the leader stays.
+pub(crate) fn plant_steady_leader(folder: &RunFolder) {
+    plant_leaders(folder, &Vec::from_iter((0..=30).map(|second| (second * S, 1))));
+}
+
+/// Returns the messages other than the note that planted sweeps have no plan.
+pub(crate) fn without_plan_note(err: &str) -> String {
+    err.split_inclusive('\n').filter(|line| !line.contains("_slow.json is absent")).collect()
+}
+
 /// Replaces the samples of a run.
 pub(crate) fn plant_samples(folder: &RunFolder, rows: &[Sample]) {
     fs::remove_file(folder.samples_parquet()).expect("samples");

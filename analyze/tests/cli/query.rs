@@ -139,7 +139,7 @@ fn bad_queries_get_one_message_with_a_next_step() {
         ("DROP TABLE runs", "expected SELECT"),
         ("SELECT * FROM read_csv('manifest.json')", "unknown table read_csv"),
         ("SELECT run FROM operations WHERE member = 'etcd1'", "member_name is text"),
-        ("SELECT MIN(key), MAX(key) FROM operations", "name them with AS"),
+        ("SELECT MIN(key) AS k, MAX(key) AS k FROM operations", "name them with AS"),
         ("SELECT ARRAY_AGG(run) FROM runs", "STRING_AGG"),
         (&deep, "levels deep"),
         (&long, "shorten it"),

@@ -8,7 +8,7 @@ use roxmltree::{Document, Node, ParsingOptions};
 use run_folder::{FaultEvent, Manifest, RunFolder, Status, reader};
 
 use crate::planted::{
-    S, analyze, analyze_in, plant, plant_faults, plant_leaders, put, slow_middle, small_sweep, sweep,
+    S, analyze, analyze_in, plant, plant_faults, plant_leaders, put, slow_middle, small_sweep, sweep, without_plan_note,
 };
 
 /// Runs `analyze report` and gives its exit code, the page, and what was said beside it.
@@ -36,7 +36,7 @@ fn the_page_needs_nothing_else_and_everything_in_it_can_be_reached() {
     let results = tempfile::tempdir().expect("a folder");
     small_sweep(results.path(), "20270115_080000_slow", 2, 0);
     let (code, page, err) = report(results.path(), &[]);
-    assert_eq!((code, err.as_str()), (0, ""));
+    assert_eq!((code, without_plan_note(&err).as_str()), (0, ""));
     let tree = parsed(&page);
     assert_eq!(tree.root_element().attribute("lang"), Some("en"));
 
@@ -211,7 +211,7 @@ fn sweeps_have_parts_of_their_own() {
     small_sweep(results.path(), "20270115_080000_slow", 2, 0);
     small_sweep(results.path(), "20270117_080000_slow", 2, 2);
     let (code, page, err) = report(results.path(), &["--pattern", "delay20*"]);
-    assert_eq!((code, err.as_str()), (0, ""), "baselines are found though no pattern names them");
+    assert_eq!((code, without_plan_note(&err).as_str()), (0, ""), "baselines are found though no pattern names them");
     let tree = parsed(&page);
     let parts: Vec<String> =
         named(&tree, "h2").filter(|node| node.attribute("class") == Some("part")).map(text).collect();

@@ -9,7 +9,7 @@ use run_folder::synthetic::SweepShape;
 use run_folder::{Label, Manifest, RunFolder, Status, SweepManifest};
 
 use crate::Picture;
-use crate::planted::{S, analyze_in, delays, plant_leaders, plant_sweep, without_dir};
+use crate::planted::{S, analyze_in, delays, plant_leaders, plant_steady_leader, plant_sweep, without_dir};
 
 const FIRST: &str = "20270115_080000_slow";
 const SECOND: &str = "20270116_080000_slow";
@@ -168,8 +168,11 @@ fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
     sweep(results.path(), FIRST, 0, 1, Some(&["delay5_mid", "delay20_mid"]));
     for run in RunFolder::list(results.path()).expect("runs") {
         match run.label().as_str() {
-            "delay20_mid" => plant_leaders(&run, &[(0, 1), (4 * S, -1), (5 * S, 2), (9 * S, 2)]),
-            "delay5_mid" => plant_leaders(&run, &[(0, 1), (4 * S, 1), (5 * S, 1), (9 * S, 1)]),
+            "delay20_mid" => plant_leaders(
+                &run,
+                &Vec::from_iter((0..).map(|second| second * S).zip([1, 1, 1, 1, -1, 2, 2, 2, 2, 2])),
+            ),
+            "delay5_mid" => plant_steady_leader(&run),
             _ => {}
         }
     }

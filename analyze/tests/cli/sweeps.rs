@@ -10,7 +10,9 @@ use run_folder::synthetic::{self, SweepShape};
 use run_folder::{FaultEvent, Manifest, Part, RunFolder};
 
 use crate::Picture;
-use crate::planted::{MS, analyze, analyze_in, delays, plant, plant_faults, plant_sweep, put, small_sweep, sweep};
+use crate::planted::{
+    MS, analyze, analyze_in, delays, plant, plant_faults, plant_steady_leader, plant_sweep, put, small_sweep, sweep,
+};
 
 pub(crate) const SWEEP: &str = "20270115_080000_slow";
 
@@ -134,6 +136,7 @@ fn runs_are_compared_with_baselines_of_their_own_machine() {
                 let (number, part) = (10 * repeat as usize + times as usize, Some(Part { number: repeat, of: 2 }));
                 manifest.sweep = Some(SweepPlace { sweep: SWEEP.to_owned(), number, repeat, role, part });
             });
+            plant_steady_leader(&run);
             if has_fault {
                 plant_faults(&run, &[FaultEvent { applied_ns: Some(0), ..FaultEvent::default() }]);
             }
@@ -304,7 +307,7 @@ fn a_run_and_the_one_that_it_repeats() {
         manifest.warnings = vec!["a sentence that is too long to stand in a column of a table".to_owned()];
     });
     let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name()]);
-    assert_eq!((code, err.as_str()), (0, ""));
+    assert!(code == 0 && err.starts_with("note: recorded on different machines"), "{err}");
     assert!(out.starts_with("No difference was found between A and B"), "{out}");
     let mut lines = out.lines().skip_while(|line| !line.starts_with("A: "));
     assert_eq!(lines.next(), Some(format!("A: {}", repeats[0].name()).as_str()));

@@ -1,7 +1,7 @@
 //! Comparison of two runs with known rows.
 
+use analyze::effects::compare::{CompareRow, METRICS, Side, compare_runs};
 use analyze::load::RunInfo;
-use analyze::tables::compare::{CompareRow, METRICS, Side, compare_runs};
 use analyze::text::compare::overall;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;

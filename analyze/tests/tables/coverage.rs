@@ -1,14 +1,17 @@
 //! Simulated experiments with known effects: how often intervals contain the effect, and how often no effect is called
 //! significant.
 
+use std::sync::LazyLock;
+
 use analyze::load::{Factors, RunInfo};
-use analyze::tables::delta::{self, IntervalsWithin, METRICS, Measured};
+use analyze::model::RunAnalysis;
+use analyze::tables::summary::Summary;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;
 use run_folder::phases::Phases;
 
-use super::{MS, S, by_label, by_run, facts, summary};
+use super::{MS, S, analysed, by_label, by_run, facts, summarise};
 
 const EXPERIMENTS: usize = 400;
 /// The metrics that are looked at, with what the fault does to each.
@@ -33,55 +36,42 @@ impl Random {
 }
 
 /// A run of an experiment; runs of one experiment are compared with each other alone.
-pub(super) fn measured(
-    experiment: usize,
-    run: usize,
-    label: &str,
-    summary: DataFrame,
-    within: IntervalsWithin,
-) -> Measured {
+pub(super) fn measured(experiment: usize, run: usize, label: &str, summary: Summary) -> RunAnalysis {
     let cohort = format!("{experiment:04}");
     let is_baseline = label == "baseline";
-    Measured {
-        app: None,
-        group: Default::default(),
-        run: format!("{cohort}_{run:02}_{label}"),
-        factors: Factors {
-            is_failed: false,
-            has_real_fault: !is_baseline,
-            label: label.to_owned(),
-            family: label.to_owned(),
-            fault: (!is_baseline).then(|| "delay 20ms".to_owned()),
-            value: None,
-            etcd: None,
-            role: if is_baseline { Role::Baseline } else { Role::Experiment },
-            sweep: Some(cohort.clone()),
-            repeat: None,
-            block: None,
-            condition: format!("{cohort} {label}"),
-            cohort,
-        },
-        leader_changes: 0,
-        is_shown: !is_baseline,
-        summary,
-        within,
-    }
+    let name = format!("{cohort}_{run:02}_{label}");
+    let factors = Factors {
+        is_failed: false,
+        has_real_fault: !is_baseline,
+        label: label.to_owned(),
+        family: label.to_owned(),
+        fault: (!is_baseline).then(|| "delay 20ms".to_owned()),
+        value: None,
+        etcd: None,
+        role: if is_baseline { Role::Baseline } else { Role::Experiment },
+        sweep: Some(cohort.clone()),
+        repeat: None,
+        block: None,
+        condition: format!("{cohort} {label}"),
+        cohort,
+    };
+    RunAnalysis { is_selected: !is_baseline, ..analysed(&name, factors, 0, summary) }
 }
 
-/// A summary with these numbers of [`TRUTH`]'s metrics in each phase, and something in all others.
-pub(super) fn planted(phases: &[(&str, [f64; TRUTH.len()])]) -> DataFrame {
-    let mut columns = vec![
-        Column::new("kind".into(), vec!["put"; phases.len()]),
-        Column::new("phase".into(), phases.iter().map(|phase| phase.0).collect::<Vec<_>>()),
-        Column::new("count".into(), vec![1000_u64; phases.len()]),
-        Column::new("ok".into(), vec![1000_u64; phases.len()]),
-    ];
-    for metric in METRICS.into_iter().filter(|metric| *metric != "not_ok_share") {
-        let at = TRUTH.iter().position(|(known, _)| *known == metric);
-        let values = phases.iter().map(|phase| at.map_or(1.0, |at| phase.1[at]));
-        columns.push(Column::new(metric.into(), values.collect::<Vec<f64>>()));
-    }
-    DataFrame::new(phases.len(), columns).expect("a summary")
+/// A summary with these numbers of [`TRUTH`]'s metrics in each phase.
+pub(super) fn planted(phases: &[(&str, [f64; TRUTH.len()])]) -> Summary {
+    static TEMPLATE: LazyLock<Summary> =
+        LazyLock::new(|| summarise(&super::operations(&[("put", 0, Some(0), 1, "ok", 0)]), &super::facts(true), false));
+    let rows = phases.iter().map(|&(phase, [ops_per_s, p50_ms, p99_ms])| {
+        let mut row = TEMPLATE.rows.iter().find(|row| row.phase.as_str() == phase).expect("a phase").clone();
+        row.count = 1000;
+        row.ok = 1000;
+        row.ops_per_s = Some(ops_per_s);
+        row.times[1].p50_ms = Some(p50_ms);
+        row.times[1].p99_ms = Some(p99_ms);
+        row
+    });
+    Summary { rows: rows.collect(), ..Summary::default() }
 }
 
 fn numbers(table: &DataFrame, name: &str) -> Vec<f64> {
@@ -119,7 +109,7 @@ fn intervals_of_repeats_contain_the_truth_as_often_as_they_say_and_nothing_is_ra
                     let level = random.normal(0.3).exp();
                     let phases =
                         [("before", phase(level, &mut random, |_| 1.0)), ("during", phase(level, &mut random, effect))];
-                    runs.push(measured(experiment, run, "delay_mid", planted(&phases), IntervalsWithin::new()));
+                    runs.push(measured(experiment, run, "delay_mid", planted(&phases)));
                 }
             }
             by_label(&runs)
@@ -156,7 +146,7 @@ fn intervals_against_baselines_contain_the_truth_as_often_as_they_say() {
                     let level = random.normal(if is_baseline { 0.15 } else { 0.3 }).exp();
                     let (label, name) = if is_baseline { ("baseline", "all") } else { ("delay_full", "during") };
                     let numbers = phase(level, &mut random, |metric| if is_baseline { 1.0 } else { effect(metric) });
-                    runs.push(measured(experiment, run, label, planted(&[(name, numbers)]), IntervalsWithin::new()));
+                    runs.push(measured(experiment, run, label, planted(&[(name, numbers)])));
                 }
             }
             by_label(&runs)
@@ -188,8 +178,7 @@ fn intervals_over_machines_contain_the_truth_although_machines_differ() {
                     let effect = |metric: usize| if run > 0 { 1.0 } else { TRUTH[metric].1 };
                     let numbers = phase(speed * random.normal(0.15).exp(), &mut random, effect);
                     let number = 3 * machine + run;
-                    let mut run =
-                        measured(experiment, number, label, planted(&[(name, numbers)]), IntervalsWithin::new());
+                    let mut run = measured(experiment, number, label, planted(&[(name, numbers)]));
                     run.factors.block = Some((machine as u32 + 1, format!("host{machine}")));
                     runs.push(run);
                 }
@@ -239,8 +228,8 @@ fn the_truth_is_found_from_the_operations_too() {
         let mut runs = Vec::new();
         for experiment in 0..experiments {
             for run in 0..repeats {
-                let summary = summary::table(&closed_loop(&mut random), &facts).expect("a summary");
-                runs.push(measured(experiment, run, "delay_mid", summary, IntervalsWithin::new()));
+                let summary = summarise(&closed_loop(&mut random), &facts, false);
+                runs.push(measured(experiment, run, "delay_mid", summary));
             }
         }
         let table = by_label(&runs);
@@ -265,7 +254,7 @@ fn one_run_tells_of_itself_only() {
     let facts = RunInfo { phases: Phases::derive(&[fault], 0, 45 * S), ..facts(true) };
     const RUNS: usize = 40;
     // Seconds share their fate; a put is due every 20 ms.
-    let runs: Vec<Measured> = (0..RUNS)
+    let runs: Vec<RunAnalysis> = (0..RUNS)
         .map(|run| {
             let fates: Vec<f64> = (0..46).map(|_| random.normal(0.2)).collect();
             let ends: Vec<i64> = (0..2250_i64)
@@ -283,8 +272,8 @@ fn one_run_tells_of_itself_only() {
                 "outcome" => vec!["ok"; 2250],
             )
             .expect("a frame");
-            let summary = summary::table(&rows, &facts).expect("a summary");
-            measured(run, 0, "delay_mid", summary, delta::within(&rows, &facts, false).expect("intervals"))
+            let summary = summarise(&rows, &facts, false);
+            measured(run, 0, "delay_mid", summary)
         })
         .collect();
     for table in [by_run(&runs), by_label(&runs)] {

@@ -1,13 +1,14 @@
 //! Effects of faults in runs with known rows, for which every ratio is known.
 
+use analyze::effects::delta::{self};
 use analyze::load::{Factors, RunInfo};
-use analyze::tables::delta::{self, Measured};
+use analyze::model::RunAnalysis;
 use analyze::text;
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::phases::Phases;
 
-use super::{Row, S, by_label, by_run, facts, operations, summary};
+use super::{Row, S, analysed, by_label, by_run, facts, model, operations, summarise};
 
 /// What a planted run is.
 #[derive(Clone, Copy)]
@@ -20,7 +21,7 @@ struct Planted {
     ms: [i64; 3],
     is_full: bool,
     leader_changes: usize,
-    is_shown: bool,
+    is_selected: bool,
 }
 
 const MID: Planted = Planted {
@@ -31,19 +32,19 @@ const MID: Planted = Planted {
     ms: [2, 22, 2],
     is_full: false,
     leader_changes: 0,
-    is_shown: true,
+    is_selected: true,
 };
 const BASELINE: Planted = Planted { run: "2_baseline", label: "baseline", fault: None, ms: [2, 2, 2], ..MID };
 const FULL: Planted = Planted { run: "3_delay20_full", label: "delay20_full", ms: [8, 8, 8], is_full: true, ..MID };
 
-fn measured(planted: Planted) -> Measured {
+fn measured(planted: Planted) -> RunAnalysis {
     let rows: Vec<Row> =
         (0..150).map(|at| ("put", at * 20, Some(at * 20), at * 20 + planted.ms[at as usize / 50], "ok", 0)).collect();
     measured_of(planted, &rows)
 }
 
 /// The same of which nothing under the fault was acknowledged.
-fn lost(planted: Planted) -> Measured {
+fn lost(planted: Planted) -> RunAnalysis {
     let row = |at: i64| match at / 50 {
         1 => ("put", at * 20, Some(at * 20), at * 20 + 5000, "unknown", 0),
         part => ("put", at * 20, Some(at * 20), at * 20 + planted.ms[part as usize], "ok", 0),
@@ -52,7 +53,7 @@ fn lost(planted: Planted) -> Measured {
 }
 
 /// The same of these kinds in turn.
-fn of_kinds(planted: Planted, kinds: &[&'static str]) -> Measured {
+fn of_kinds(planted: Planted, kinds: &[&'static str]) -> RunAnalysis {
     let row = |at: i64| {
         let kind = kinds[at as usize % kinds.len()];
         (kind, at * 20, Some(at * 20), at * 20 + planted.ms[at as usize / 50], "ok", 0)
@@ -60,7 +61,7 @@ fn of_kinds(planted: Planted, kinds: &[&'static str]) -> Measured {
     measured_of(planted, &(0..150).map(row).collect::<Vec<Row>>())
 }
 
-fn measured_of(planted: Planted, rows: &[Row]) -> Measured {
+fn measured_of(planted: Planted, rows: &[Row]) -> RunAnalysis {
     let phases = match planted {
         Planted { fault: None, .. } => Phases::middle_third(500, 3 * S),
         Planted { is_full: true, .. } => {
@@ -76,33 +77,26 @@ fn measured_of(planted: Planted, rows: &[Row]) -> Measured {
         Some(_) => Role::Experiment,
     };
     let digits: String = planted.label.chars().filter(char::is_ascii_digit).collect();
-    Measured {
-        app: None,
-        group: Default::default(),
-        run: planted.run.to_owned(),
-        factors: Factors {
-            is_failed: false,
-            has_real_fault: planted.fault.is_some_and(|fault| fault != "null fault"),
-            label: planted.label.to_owned(),
-            family: planted.label.replace(&digits, "#"),
-            fault: planted.fault.map(str::to_owned),
-            value: digits.parse().ok(),
-            etcd: None,
-            role,
-            sweep: None,
-            repeat: None,
-            block: None,
-            cohort: planted.cohort.to_owned(),
-            condition: format!("{} {}", planted.cohort, planted.label),
-        },
-        leader_changes: planted.leader_changes,
-        is_shown: planted.is_shown,
-        summary: summary::table(&operations(rows), &facts).expect("a summary"),
-        within: delta::within(&operations(rows), &facts, planted.fault.is_none()).expect("intervals"),
-    }
+    let factors = Factors {
+        is_failed: false,
+        has_real_fault: planted.fault.is_some_and(|fault| fault != "null fault"),
+        label: planted.label.to_owned(),
+        family: planted.label.replace(&digits, "#"),
+        fault: planted.fault.map(str::to_owned),
+        value: digits.parse().ok(),
+        etcd: None,
+        role,
+        sweep: None,
+        repeat: None,
+        block: None,
+        cohort: planted.cohort.to_owned(),
+        condition: format!("{} {}", planted.cohort, planted.label),
+    };
+    let summary = summarise(&operations(rows), &facts, planted.fault.is_none());
+    RunAnalysis { is_selected: planted.is_selected, ..analysed(planted.run, factors, planted.leader_changes, summary) }
 }
 
-fn all(planted: &[Planted]) -> Vec<Measured> {
+fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
     planted.iter().copied().map(measured).collect()
 }
 
@@ -114,8 +108,8 @@ fn column(table: &DataFrame, name: &str, compared: &str) -> Vec<Option<f64>> {
     (0..table.height()).filter(|&row| found.get(row) == Some(compared)).map(|row| numbers.get(row)).collect()
 }
 
-fn text(runs: &[Measured]) -> String {
-    text::delta::by_label(&delta::by_label(runs).expect("rows"), false).expect("text").to_string()
+fn text(runs: &[RunAnalysis]) -> String {
+    text::delta::by_label(&delta::by_label(&model(runs)).expect("rows"), false).expect("text").to_string()
 }
 
 fn texts(table: &DataFrame, name: &str) -> Vec<String> {
@@ -151,13 +145,13 @@ fn a_full_run_is_compared_with_the_geometric_mean_of_its_own_baselines() {
         Planted { run: "5_baseline", ms: [90, 90, 90], cohort: "b", ..BASELINE },
         Planted { run: "6_baseline", ms: [90, 90, 90], leader_changes: 1, ..BASELINE },
     ];
-    let hidden = planted.map(|planted| Planted { is_shown: planted.is_full, ..planted });
+    let hidden = planted.map(|planted| Planted { is_selected: planted.is_full, ..planted });
     let table = by_run(&all(&hidden));
     assert_eq!(texts(&table, "compared"), ["during/baseline"]);
     let cell = |name: &str| column(&table, name, "during/baseline")[0].map(|value| (value * 1e9).round() / 1e9);
     assert_eq!((cell("response_p99_ms_reference"), cell("response_p99_ms_ratio")), (Some(4.0), Some(2.0)));
     assert_eq!((cell("baselines"), cell("ok_reference")), (Some(2.0), Some(300.0)));
-    let notes = delta::notes(&all(&hidden)).expect("notes");
+    let notes = delta::notes(&model(&all(&hidden)));
     assert_eq!(notes.len(), 1, "{notes:?}");
     assert!(notes[0].starts_with("1 baseline is not used, because the leader changed"), "{notes:?}");
 }
@@ -168,8 +162,8 @@ fn runs_that_lack_a_rare_kind_keep_their_baselines_and_repeats() {
     let runs = [
         of_kinds(FULL, &all),
         of_kinds(Planted { run: "4_delay20_full", ..FULL }, &rare),
-        of_kinds(Planted { is_shown: false, ..BASELINE }, &rare),
-        of_kinds(Planted { run: "5_baseline", is_shown: false, ..BASELINE }, &rare),
+        of_kinds(Planted { is_selected: false, ..BASELINE }, &rare),
+        of_kinds(Planted { run: "5_baseline", is_selected: false, ..BASELINE }, &rare),
     ];
     let table = by_label(&runs);
     assert_eq!(texts(&table, "kind"), ["put", "get", "txn", "all"]);
@@ -214,7 +208,7 @@ fn without_a_baseline_there_are_nulls_and_a_note() {
     for name in ["response_p50_ms_reference", "response_p50_ms_ratio", "response_p50_ms_ratio_low", "ok_reference"] {
         assert_eq!(column(&table, name, "during/baseline"), [None], "{name}");
     }
-    let notes = delta::notes(&runs).expect("notes");
+    let notes = delta::notes(&model(&runs));
     assert!(notes[0].starts_with("no baseline for 3_delay20_full: record a run without a fault"), "{notes:?}");
     let text = text(&runs);
     assert!(text.contains("no noise floor"), "{text}");
@@ -247,8 +241,8 @@ fn the_noise_floor_is_the_largest_ratio_of_runs_that_should_show_none() {
     let runs = all(&[
         MID,
         Planted { run: "m2", label: "delay1_mid", ms: [20, 21, 20], ..MID },
-        Planted { is_shown: false, ms: [20, 22, 19], ..BASELINE },
-        Planted { run: "b2", is_shown: false, ms: [20, 19, 20], ..BASELINE },
+        Planted { is_selected: false, ms: [20, 22, 19], ..BASELINE },
+        Planted { run: "b2", is_selected: false, ms: [20, 19, 20], ..BASELINE },
         Planted { run: "n", label: "null_mid", fault: Some("null fault"), ms: [20, 23, 20], ..MID },
     ]);
     let table = by_label(&runs);
@@ -298,7 +292,7 @@ fn labels_stand_by_role_family_and_value() {
 }
 
 /// A run of 200 operations in each third, of which the last `lost` under the fault are not acknowledged.
-fn lossy(run: &'static str, label: &'static str, lost: [i64; 2]) -> Measured {
+fn lossy(run: &'static str, label: &'static str, lost: [i64; 2]) -> RunAnalysis {
     let rows: Vec<Row> = (0..600)
         .map(|at| {
             let is_lost =
@@ -307,7 +301,7 @@ fn lossy(run: &'static str, label: &'static str, lost: [i64; 2]) -> Measured {
         })
         .collect();
     let planted = measured(Planted { run, label, ..MID });
-    Measured { summary: summary::table(&operations(&rows), &facts(true)).expect("a summary"), ..planted }
+    analysed(planted.name(), planted.factors.clone(), 0, summarise(&operations(&rows), &facts(true), false))
 }
 
 #[test]
@@ -347,7 +341,7 @@ fn what_is_significant_is_corrected_over_the_experiments_of_a_sweep_and_outside_
         repeats("null_mid", "null fault", [2100, 2110, 2090], ["10", "11", "12"]),
     ];
     // Guard bands are counted from the edges alone: nothing of these runs is under way for seconds.
-    let runs: Vec<Measured> = planted.concat().into_iter().map(slow).collect();
+    let runs: Vec<RunAnalysis> = planted.concat().into_iter().map(slow).collect();
     let table = by_label(&runs);
     let during = |name: &str| column(&table, name, "during/before");
     let (p, corrected) = (during("response_p50_ms_p"), during("response_p50_ms_p_holm"));
@@ -368,7 +362,7 @@ fn what_is_significant_is_corrected_over_the_experiments_of_a_sweep_and_outside_
 }
 
 /// The run with its milliseconds taken for microseconds.
-fn slow(planted: Planted) -> Measured {
+fn slow(planted: Planted) -> RunAnalysis {
     let mut run = measured(planted);
     let rows = (0..150).map(|at| (at * 20, planted.ms[at as usize / 50]));
     let rows: Vec<(i64, i64)> = rows.map(|(at, us)| (at * 1_000_000, at * 1_000_000 + us * 1000)).collect();
@@ -380,6 +374,6 @@ fn slow(planted: Planted) -> Measured {
         "outcome" => vec!["ok"; rows.len()],
     )
     .expect("a frame");
-    run.summary = summary::table(&frame, &facts(true)).expect("a summary");
+    run.results.summary = summarise(&frame, &facts(true), false);
     run
 }

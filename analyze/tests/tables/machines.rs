@@ -1,36 +1,35 @@
 //! A sweep in parts, by two machines of which one is twice as slow: no table compares runs of different machines.
 
-use analyze::tables::compare::sets::{self, Set};
-use analyze::tables::delta::{self, IntervalKind, IntervalsWithin, Measured};
-use analyze::tables::placement::{self, Clients, Placement};
-use analyze::tables::severity::{self, Aim};
-use run_folder::spec::{Attachment, ClientPlace, Effect, FaultSpec, Target};
+use analyze::effects::compare::sets::{self, Set};
+use analyze::effects::delta::{self, IntervalKind};
+use analyze::effects::placement;
+use analyze::effects::severity;
+use analyze::model::RunAnalysis;
+use run_folder::leaders::LeaderChange;
 
 use super::coverage::{measured, planted};
+use super::model;
 
 const P50: &str = "response_p50_ms";
 const LABEL: &str = "delay20_full";
 
 /// Five repeats in which latency is exactly three times that of the machine's baseline; that of the last one is useless.
-fn runs() -> Vec<Measured> {
+fn runs() -> Vec<RunAnalysis> {
     let mut runs = Vec::new();
     for (repeat, machine, slower) in [(1, "a", 1.0), (2, "b", 2.0), (3, "a", 1.0), (4, "b", 2.0), (5, "b", 2.0)] {
         for (label, phase, times) in [("baseline", "all", 1.0), (LABEL, "during", 3.0)] {
             let numbers = [100.0 / slower / times, 10.0 * slower * times, 20.0 * slower * times];
             let number = runs.len();
-            let mut run = measured(0, number, label, planted(&[(phase, numbers)]), IntervalsWithin::new());
+            let mut run = measured(0, number, label, planted(&[(phase, numbers)]));
             run.factors.block = Some((repeat, machine.to_owned()));
             run.factors.value = (label == LABEL).then_some(20.0);
-            run.leader_changes = usize::from(repeat == 5 && label == "baseline");
+            if repeat == 5 && label == "baseline" {
+                run.leader_changes.push(LeaderChange { time_ns: 0, from: 0, to: 1 });
+            }
             runs.push(run);
         }
     }
     runs
-}
-
-/// Names of the runs with a fault.
-fn faulted(runs: &[Measured]) -> impl Iterator<Item = String> {
-    runs.iter().filter(|run| run.is_shown).map(|run| run.run.clone())
 }
 
 /// The interval has no width, because nothing but the machine differs.
@@ -41,7 +40,7 @@ fn check(interval: Option<(f64, f64)>, effect: f64) {
 
 #[test]
 fn sets_are_compared_by_effects_within_machines() {
-    let [a, b] = ["a", "b"].map(|name| Set { name: name.to_owned(), measured: runs() });
+    let [a, b] = ["a", "b"].map(|name| Set { name: name.to_owned(), analysis: model(&runs()) });
     let compared = sets::compare_sets(&a, &b, &[P50], 1.25).expect("rows");
     let [row] = &compared.rows[..] else { panic!("{:?}", compared.rows) };
     assert_eq!((row.compared, row.interval), ("during/baseline", Some(IntervalKind::BetweenRun)));
@@ -52,8 +51,7 @@ fn sets_are_compared_by_effects_within_machines() {
 #[test]
 fn severity_is_that_within_machines() {
     let runs = runs();
-    let aim = |run| Aim { run, target: "leader".to_owned(), fault_kind: "delay", faults: String::new() };
-    let rows = severity::rows(&runs, &faulted(&runs).map(aim).collect::<Vec<_>>(), &[P50]).expect("rows");
+    let rows = severity::rows(&model(&runs), &[P50]).expect("rows");
     let [row] = &rows[..] else { panic!("{rows:?}") };
     assert_eq!((row.runs, row.interval), (4, Some(IntervalKind::BetweenRun)));
     check(row.ratio_interval(), 3.0);
@@ -62,14 +60,7 @@ fn severity_is_that_within_machines() {
 #[test]
 fn placements_are_compared_within_machines() {
     let runs = runs();
-    let placement = |run| Placement {
-        run,
-        fault: FaultSpec::new(Effect::delay(20_000), Target::Leader),
-        attachment: Attachment::RoundRobin,
-        clients: Clients::All,
-        client_at: ClientPlace::Own,
-    };
-    let rows = placement::rows(&runs, &faulted(&runs).map(placement).collect::<Vec<_>>()).expect("rows");
+    let rows = placement::rows(&model(&runs)).expect("rows");
     let [row] = &rows[..] else { panic!("{rows:?}") };
     assert_eq!((row.placed.runs, row.placed.baselines), (4, Some(4)));
     assert_eq!(row.placed.interval, Some(IntervalKind::BetweenRun));
@@ -78,8 +69,7 @@ fn placements_are_compared_within_machines() {
 
 #[test]
 fn notes_say_how_much_machines_differ() {
-    let differ =
-        |runs: &[Measured]| delta::notes(runs).expect("notes").into_iter().find(|note| note.contains("machines"));
+    let differ = |runs: &[RunAnalysis]| delta::notes(&model(runs)).into_iter().find(|note| note.contains("machines"));
     assert_eq!(
         differ(&runs()).as_deref(),
         Some(

@@ -1,27 +1,25 @@
 //! Runs with known rows and clients at different locations, for which every factor is known.
 
+use analyze::effects::placement::{self, PlacementRow};
 use analyze::load::{Factors, RunInfo};
-use analyze::tables::delta::{self, Measured};
-use analyze::tables::placement::{self, Clients, Placement, PlacementRow};
+use analyze::model::RunAnalysis;
 use analyze::tables::table_row::TableRow;
 use analyze::text;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;
 use run_folder::phases::{Phase, Phases};
-use run_folder::spec::{
-    Attachment, ClientPlace, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target, WorkloadSpec,
-};
+use run_folder::spec::{Attachment, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target, WorkloadSpec};
 use stats::intervals::{student, welch};
 
-use super::{Row, S, facts, operations, summary};
+use super::{Row, S, analysed, facts, model, operations, summarise};
 
 /// What a planted run is.
 #[derive(Clone)]
 struct Planted {
     fault: Option<FaultSpec>,
     attachment: Attachment,
-    clients: Clients,
+
     /// Response time in milliseconds before and after, and under the fault; one operation every 20 ms.
     ms: (i64, i64),
     is_full: bool,
@@ -47,7 +45,7 @@ fn at_slow(from_ms: i64, to_ms: i64) -> Planted {
     Planted {
         fault: Some(fault(Scope::All)),
         attachment: Attachment::Target,
-        clients: Clients::Slow,
+
         ms: (from_ms, to_ms),
         is_full: false,
         leader_changes: 0,
@@ -55,12 +53,12 @@ fn at_slow(from_ms: i64, to_ms: i64) -> Planted {
 }
 
 fn at_healthy(from_ms: i64, to_ms: i64) -> Planted {
-    Planted { attachment: Attachment::HealthyFollower, clients: Clients::Healthy, ..at_slow(from_ms, to_ms) }
+    Planted { attachment: Attachment::HealthyFollower, ..at_slow(from_ms, to_ms) }
 }
 
 /// Runs and their placements; with a number, that of the repeat.
-fn all(planted: &[Planted]) -> (Vec<Measured>, Vec<Placement>) {
-    let (mut runs, mut placements) = (Vec::new(), Vec::new());
+fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
+    let mut runs = Vec::new();
     for (number, planted) in planted.iter().enumerate() {
         let ms = [planted.ms.0, planted.ms.1, planted.ms.0];
         let row = |at: i64| {
@@ -93,30 +91,19 @@ fn all(planted: &[Planted]) -> (Vec<Measured>, Vec<Placement>) {
             label,
         };
         let is_baseline = planted.fault.is_none();
-        runs.push(Measured {
-            app: None,
-            run: run.clone(),
-            factors,
-            group: Default::default(),
-            leader_changes: planted.leader_changes,
-            is_shown: !is_baseline,
-            summary: summary::table(&operations(&rows), &facts).expect("a summary"),
-            within: delta::within(&operations(&rows), &facts, is_baseline).expect("intervals"),
-        });
-        placements.extend(planted.fault.clone().map(|fault| Placement {
-            run,
-            fault,
-            attachment: planted.attachment.clone(),
-            clients: planted.clients,
-            client_at: ClientPlace::Own,
-        }));
+        let mut run =
+            analysed(&run, factors, planted.leader_changes, summarise(&operations(&rows), &facts, is_baseline));
+        run.is_selected = !is_baseline;
+        run.listed.manifest.spec.fault = planted.fault.clone();
+        run.listed.manifest.spec.workload.attachment = planted.attachment.clone();
+        runs.push(run);
     }
-    (runs, placements)
+    runs
 }
 
 fn table(planted: &[Planted]) -> Vec<PlacementRow> {
-    let (runs, placements) = all(planted);
-    placement::rows(&runs, &placements).expect("rows")
+    let runs = all(planted);
+    placement::rows(&model(&runs)).expect("rows")
 }
 
 /// The cells of a column, as users see them.
@@ -175,20 +162,20 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
     assert!(text.contains("6.00") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
 }
 
-/// Intervals within a run of response times before and under the fault; of all else, none.
-fn within(before: (f64, f64), during: (f64, f64)) -> delta::IntervalsWithin {
-    let of = |ends| delta::METRICS.map(|metric| metric.starts_with("response").then_some(ends));
-    let put = |phase| ("put".to_owned(), phase);
-    [(put(Phase::Before), of(before)), (put(Phase::During), of(during))].into()
+/// Sets the intervals of response times before and under the fault.
+fn set_intervals(run: &mut RunAnalysis, before: (f64, f64), during: (f64, f64)) {
+    for row in &mut run.results.summary.rows {
+        row.intervals.response.quantiles.fill(Some(if row.phase == Phase::Before { before } else { during }));
+    }
 }
 
 #[test]
 fn intervals_of_single_runs_are_those_within_them_and_say_so() {
-    let (mut runs, placements) = all(&[at_slow(10, 40), at_healthy(10, 20), at_healthy(10, 20)]);
-    runs[0].within = within((10.0, 10.0), (30.0, 60.0));
-    runs[1].within = within((10.0, 10.0), (20.0, 20.0));
-    runs[2].within = within((10.0, 10.0), (20.0, 20.0));
-    let table = placement::rows(&runs, &placements).expect("rows");
+    let mut runs = all(&[at_slow(10, 40), at_healthy(10, 20), at_healthy(10, 20)]);
+    set_intervals(&mut runs[0], (10.0, 10.0), (30.0, 60.0));
+    set_intervals(&mut runs[1], (10.0, 10.0), (20.0, 20.0));
+    set_intervals(&mut runs[2], (10.0, 10.0), (20.0, 20.0));
+    let table = placement::rows(&model(&runs)).expect("rows");
     assert_eq!(words(&table, "interval"), ["within-run", "between-run"]);
     assert_eq!(numbers(&table, "response_p50_ms_ratio_low"), [Some(3.0), Some(2.0)]);
     assert_eq!(numbers(&table, "response_p50_ms_ratio_high"), [Some(6.0), Some(2.0)]);
@@ -208,8 +195,8 @@ fn intervals_of_single_runs_are_those_within_them_and_say_so() {
 
     // Single runs on both sides: what both reach upwards and downwards adds up in quadrature, on the scale of logarithms.
     runs.pop();
-    runs[1].within = within((10.0, 10.0), (10.0, 40.0));
-    let table = placement::rows(&runs, &placements).expect("rows");
+    set_intervals(&mut runs[1], (10.0, 10.0), (10.0, 40.0));
+    let table = placement::rows(&model(&runs)).expect("rows");
     let (below, above) = ((4.0_f64 / 3.0).ln().hypot(2_f64.ln()), 1.5_f64.ln().hypot(2_f64.ln()));
     assert_eq!(numbers(&table, "response_p50_ms_times_healthy_low")[0], rounded(2.0 * (-below).exp()));
     assert_eq!(numbers(&table, "response_p50_ms_times_healthy_high")[0], rounded(2.0 * above.exp()));
@@ -258,7 +245,7 @@ fn only_what_differs_by_its_clients_alone_is_put_in_relation() {
         led(at_healthy(10, 70)),
         at_leader(at_healthy(10, 20)),
         scoped(at_healthy(10, 20), Scope::Peers),
-        Planted { attachment: Attachment::RoundRobin, clients: Clients::All, ..at_slow(10, 20) },
+        Planted { attachment: Attachment::RoundRobin, ..at_slow(10, 20) },
     ]);
     assert_eq!(words(&table, "scope"), ["all", "all", "all", "all", "all", "peers", "clients"]);
     let attachments = ["target", "target", "healthy-follower", "leader", "round-robin", "healthy-follower", "target"];
@@ -284,16 +271,16 @@ fn only_what_differs_by_its_clients_alone_is_put_in_relation() {
 
 #[test]
 fn where_nothing_is_acknowledged_no_factor_is_made_up() {
-    let (mut runs, placements) = all(&[at_slow(10, 40), at_slow(10, 40), at_healthy(10, 20)]);
+    let mut runs = all(&[at_slow(10, 40), at_slow(10, 40), at_healthy(10, 20)]);
     let rows: Vec<Row> = (0..150)
         .map(|at| match at / 50 {
             1 => ("put", at * 20, Some(at * 20), at * 20 + 5000, "unknown", 0),
             _ => ("put", at * 20, Some(at * 20), at * 20 + 10, "ok", 0),
         })
         .collect();
-    let facts = RunInfo { run: runs[0].run.clone(), label: runs[0].factors.label.clone(), ..facts(true) };
-    runs[0].summary = summary::table(&operations(&rows), &facts).expect("a summary");
-    let table = placement::rows(&runs, &placements).expect("rows");
+    let facts = RunInfo { run: runs[0].name().to_owned(), label: runs[0].factors.label.clone(), ..facts(true) };
+    runs[0].results.summary = summarise(&operations(&rows), &facts, false);
+    let table = placement::rows(&model(&runs)).expect("rows");
     assert_eq!(numbers(&table, "runs"), [Some(2.0), Some(1.0)]);
     assert_eq!(numbers(&table, "not_ok_share"), [Some(0.5), Some(0.0)]);
     for name in ["response_p50_ms_ratio", "ops_per_s_ratio", "response_p50_ms_times_healthy"] {

@@ -1,17 +1,18 @@
 //! Comparison of two sets of runs with known rows.
 
+use analyze::effects::compare::sets::{self, Compared, Matched, Set};
+use analyze::effects::compare::{CompareRow, METRICS, Verdict};
+use analyze::effects::delta::IntervalKind;
 use analyze::load::{Factors, RunInfo};
-use analyze::tables::compare::sets::{self, Compared, Matched, Set};
-use analyze::tables::compare::{CompareRow, METRICS, Verdict};
-use analyze::tables::delta::{IntervalKind, Measured};
+use analyze::model::RunAnalysis;
 use analyze::text;
 use analyze::text::compare::overall;
 use run_folder::manifest::Role;
 
-use super::{Row, facts, operations, summary};
+use super::{Row, analysed, facts, model, operations, summarise};
 
 /// A run whose response time goes from 100 ms to `during_ms` and back (of 0 nothing is acknowledged), as one of `repeats` that differ by a few percent.
-fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Measured {
+fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> RunAnalysis {
     let spread = [0, 3, -3, 1][repeat % 4];
     let ms = [100, during_ms + during_ms * spread / 100, 100];
     let row = |at: i64| match ms[at as usize / 50] {
@@ -37,22 +38,18 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Mea
         cohort: "a".to_owned(),
         condition: label.to_owned(),
     };
-    let summary = summary::table(&operations(&rows), &facts).expect("a summary");
-    Measured {
-        app: None,
-        run: name,
-        factors,
-        group: Default::default(),
-        leader_changes,
-        is_shown: true,
-        summary,
-        within: Default::default(),
-    }
+    let summary = summarise(&operations(&rows), &facts, false);
+    analysed(&name, factors, leader_changes, summary)
 }
 
 fn set(name: &str, labels: &[(&str, i64)], repeats: usize) -> Set {
-    let measured = labels.iter().flat_map(|&(label, ms)| (0..repeats).map(move |at| run(label, at, ms, 0))).collect();
-    Set { name: name.to_owned(), measured }
+    let measured: Vec<_> =
+        labels.iter().flat_map(|&(label, ms)| (0..repeats).map(move |at| run(label, at, ms, 0))).collect();
+    Set { name: name.to_owned(), analysis: model(&measured) }
+}
+
+fn extend(set: &mut Set, runs: &[RunAnalysis]) {
+    set.analysis = model(&[set.analysis.runs(), runs].concat());
 }
 
 fn compare(a: &Set, b: &Set) -> Compared {
@@ -118,10 +115,10 @@ fn shares_are_compared_by_differences() {
         };
         let rows: Vec<Row> = (0..150).map(row).collect();
         let whole = run("delay10_mid", repeat, 100, 0);
-        let facts = RunInfo { run: whole.run.clone(), label: "delay10_mid".to_owned(), ..facts(true) };
-        Measured { summary: summary::table(&operations(&rows), &facts).expect("a summary"), ..whole }
+        let facts = RunInfo { run: whole.name().to_owned(), label: "delay10_mid".to_owned(), ..facts(true) };
+        analysed(whole.name(), whole.factors.clone(), 0, summarise(&operations(&rows), &facts, false))
     };
-    let set_of = |name: &str, measured: Vec<Measured>| Set { name: name.to_owned(), measured };
+    let set_of = |name: &str, measured: Vec<RunAnalysis>| Set { name: name.to_owned(), analysis: model(&measured) };
     let (whole, lossy) = (set("a", &[("delay10_mid", 100)], 4), set_of("b", (0..4).map(lossy).collect()));
     let shares = |a: &Set, b: &Set| {
         let compared = sets::compare_sets(a, b, &["not_ok_share"], 1.25).expect("a table");
@@ -158,7 +155,7 @@ fn labels_are_matched_by_value_or_alone_where_no_name_is_common() {
 #[test]
 fn runs_in_which_the_leader_changed_are_compared_with_such_only() {
     let (mut a, b) = (set("a", &[("delay10_mid", 200)], 3), set("b", &[("delay10_mid", 200)], 3));
-    a.measured.push(run("delay10_mid", 7, 900, 1));
+    extend(&mut a, &[run("delay10_mid", 7, 900, 1)]);
     let unmatched = compare(&a, &b);
     assert_eq!(unmatched.only_a, ["delay10_mid (runs in which the leader changed)"]);
     assert!(
@@ -176,7 +173,7 @@ fn runs_that_acknowledged_nothing_are_told() {
     let label = [("delay10_mid", 200)];
     let (whole, lost) = (set("a", &label, 3), set("b", &[("delay10_mid", 0)], 3));
     let mut partly = set("b", &label, 2);
-    partly.measured.push(run("delay10_mid", 2, 0, 0));
+    extend(&mut partly, &[run("delay10_mid", 2, 0, 0)]);
     // Verdicts on throughput and the median under the fault; of all B's runs that acknowledged nothing.
     let told = |a: &Set, b: &Set| {
         let compared = compare(a, b);
@@ -205,16 +202,18 @@ fn runs_of_other_conditions_are_no_repeats() {
     // As two sweeps in one folder, the second at another target with another effect.
     let of_sweep = |sweep: &str, target: &str, ms: i64| {
         let mut set = set(sweep, &[("delay10_mid", ms)], 3);
-        for run in &mut set.measured {
+        let mut runs = set.analysis.runs().to_vec();
+        for run in &mut runs {
             run.factors.sweep = Some(sweep.to_owned());
-            run.run = format!("{sweep}_{}", run.run);
+            run.listed.run = format!("{sweep}_{}", run.name());
             run.factors.condition = format!(r#"[["{sweep}","load"],"delay10_mid","{target}"]"#);
         }
+        set.analysis = model(&runs);
         set
     };
     let both = |ms: i64| {
         let mut both = of_sweep("first", "leader", 200);
-        both.measured.extend(of_sweep("second", "follower", ms).measured);
+        extend(&mut both, of_sweep("second", "follower", ms).analysis.runs());
         both
     };
     let compared = compare(&both(400), &both(800));
@@ -242,7 +241,7 @@ fn a_noise_floor_makes_nothing_agree() {
             role: Role::Control,
             ..null.factors
         };
-        set.measured.push(Measured { is_shown: false, ..null });
+        set.analysis = model(&[set.analysis.runs(), &[RunAnalysis { is_selected: false, ..null }]].concat());
         set
     };
     let because = |compared: &Compared| compared.rows.iter().filter_map(|row| row.because.clone()).collect::<Vec<_>>();

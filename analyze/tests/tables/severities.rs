@@ -1,17 +1,19 @@
 //! Sweeps with a known danger zone, for which every loss is known.
 
+use analyze::effects::delta::{self, IntervalKind};
+use analyze::effects::severity::crossings::{self, CrossingRow, Side};
+use analyze::effects::severity::{self, SeverityRow};
 use analyze::load::{Factors, RunInfo};
-use analyze::tables::delta::{self, IntervalKind, Measured};
-use analyze::tables::severity::crossings::{self, CrossingRow, Side};
-use analyze::tables::severity::{self, Aim, SeverityRow};
+use analyze::model::RunAnalysis;
 use analyze::{plots, text};
 use run_folder::manifest::Role;
+use run_folder::spec::Target;
 
-use super::{Row, facts, operations, summary};
+use super::{Row, analysed, facts, model, operations, summarise};
 
 /// A run of 50 operations a second whose response time is `from_ms` before and after a fault and `to_ms` in it;
 /// of 0 nothing is acknowledged.
-fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: usize) -> (Measured, Aim) {
+fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: usize) -> RunAnalysis {
     let ms = [from_ms, to_ms, from_ms];
     let row = |at: i64| match ms[at as usize / 50] {
         0 => ("put", at * 20, Some(at * 20), at * 20 + 5000, "unknown", 0),
@@ -36,21 +38,8 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
         block: None,
         cohort: "a".to_owned(),
     };
-    let summary = summary::table(&operations(&rows), &facts).expect("a summary");
-    let aim = Aim { run: name.clone(), target: "leader".to_owned(), fault_kind: "delay", faults: String::new() };
-    (
-        Measured {
-            app: None,
-            run: name,
-            factors,
-            group: Default::default(),
-            leader_changes,
-            is_shown: true,
-            summary,
-            within: Default::default(),
-        },
-        aim,
-    )
+    let summary = summarise(&operations(&rows), &facts, false);
+    analysed(&name, factors, leader_changes, summary)
 }
 
 const P50: [&str; 1] = ["response_p50_ms"];
@@ -60,26 +49,26 @@ fn all<R, T>(rows: &[R], cell: impl Fn(&R) -> T) -> Vec<T> {
     rows.iter().map(cell).collect()
 }
 
-fn points(runs: &[Measured], aims: &[Aim], metrics: &[&str]) -> Vec<SeverityRow> {
-    severity::rows(runs, aims, metrics).expect("rows")
+fn points(runs: &[RunAnalysis], metrics: &[&str]) -> Vec<SeverityRow> {
+    severity::rows(&model(runs), metrics).expect("rows")
 }
 
-fn zone(runs: &[Measured], aims: &[Aim], metrics: &[&str], percent: (f64, f64)) -> Vec<CrossingRow> {
-    crossings::rows(runs, aims, metrics, percent).expect("rows")
+fn zone(runs: &[RunAnalysis], metrics: &[&str], percent: (f64, f64)) -> Vec<CrossingRow> {
+    crossings::rows(&model(runs), metrics, percent).expect("rows")
 }
 
 /// Two repeats of each value, with a latency of these times what it was before.
-fn sweep(times: &[(f64, [i64; 2])]) -> (Vec<Measured>, Vec<Aim>) {
+fn sweep(times: &[(f64, [i64; 2])]) -> Vec<RunAnalysis> {
     let runs = times
         .iter()
         .flat_map(|&(value, times)| [1, 2].map(|repeat| run(value, repeat, (10, 10 * times[repeat as usize - 1]), 0)));
-    runs.unzip()
+    runs.collect()
 }
 
 #[test]
 fn losses_at_each_value_and_where_the_danger_zone_lies() {
-    let (runs, aims) = sweep(&[(40.0, [4, 4]), (10.0, [1, 1]), (20.0, [1, 4])]);
-    let table = points(&runs, &aims, &P50);
+    let runs: Vec<_> = sweep(&[(40.0, [4, 4]), (10.0, [1, 1]), (20.0, [1, 4])]);
+    let table = points(&runs, &P50);
     assert_eq!(all(&table, |row| row.fault_value), [10.0, 20.0, 40.0]);
     assert_eq!(table[0].curve.fault_unit, "ms");
     let rounded = |of: fn(&SeverityRow) -> Option<f64>| all(&table, |row| of(row).map(|it| (it * 1e6).round() / 1e6));
@@ -92,13 +81,13 @@ fn losses_at_each_value_and_where_the_danger_zone_lies() {
     let high = rounded(|row| row.ratio_high)[1].expect("an end");
     assert!((high.ln() - 2_f64.ln() - half).abs() < 1e-6, "t with one degree of freedom: {high}");
 
-    let found = zone(&runs, &aims, &P50, (10.0, 75.0));
+    let found = zone(&runs, &P50, (10.0, 75.0));
     let at = all(&found, |row| row.crossing);
     // A tenth is lost at x1.111: 0.152 of the way to x2 in logarithms.
     assert!(at[0].is_some_and(|at| (at - 11.52).abs() < 0.01), "{at:?}");
     assert!(at[1].is_some_and(|at| (at - 40.0).abs() < 1e-9), "{at:?}");
     assert_eq!(all(&found, |row| row.threshold_ratio.round()), [1.0, 4.0]);
-    let found = zone(&runs, &aims, &P50, (10.0, 80.0));
+    let found = zone(&runs, &P50, (10.0, 80.0));
     assert_eq!((found[1].crossing_side, found[1].crossing), (Some(Side::Beyond), None));
     let text = text::severity::crossings(&found, false).expect("text").to_string();
     assert!(text.contains("> 40 ms") && text.contains("10 to 40 ms"), "{text}");
@@ -107,8 +96,8 @@ fn losses_at_each_value_and_where_the_danger_zone_lies() {
 
 #[test]
 fn already_lost_at_the_mildest_value() {
-    let (runs, aims) = sweep(&[(10.0, [3, 3]), (20.0, [4, 4])]);
-    let found = zone(&runs, &aims, &P50, crossings::USUAL_PERCENT);
+    let runs: Vec<_> = sweep(&[(10.0, [3, 3]), (20.0, [4, 4])]);
+    let found = zone(&runs, &P50, crossings::USUAL_PERCENT);
     assert_eq!(all(&found, |row| row.crossing_side), [Some(Side::Milder); 2]);
     let text = text::severity::crossings(&found, false).expect("text").to_string();
     assert!(text.contains("< 10 ms"), "{text}");
@@ -116,59 +105,61 @@ fn already_lost_at_the_mildest_value() {
 
 #[test]
 fn a_change_of_leader_explains_a_curve_that_turns_back() {
-    let (mut runs, mut aims) = sweep(&[(10.0, [2, 2]), (20.0, [8, 8])]);
+    let mut runs: Vec<_> = sweep(&[(10.0, [2, 2]), (20.0, [8, 8])]);
     for repeat in [1, 2] {
-        let (run, aim) = run(40.0, repeat, (10, 10), 1);
-        runs.push(run);
-        aims.push(aim);
+        runs.push(run(40.0, repeat, (10, 10), 1));
     }
-    let table = points(&runs, &aims, &P50);
+    let table = points(&runs, &P50);
     assert_eq!(all(&table, |row| row.reversal_from), [None, None, Some(20.0)]);
     assert_eq!(table[2].reversal_because, Some("leader changed"));
     assert_eq!(all(&table, |row| row.leader_changes), [0, 0, 2]);
     let text = text::severity::table(&table, false).expect("text").to_string();
     assert!(text.contains("1.00!") && text.contains("2*") && text.contains("1_delay40_mid, 2_delay40_mid"), "{text}");
-    let found = zone(&runs, &aims, &P50, crossings::USUAL_PERCENT);
+    let found = zone(&runs, &P50, crossings::USUAL_PERCENT);
     assert_eq!(found[0].reversals, ["40 (leader changed)"]);
     assert_eq!(found[0].leader_changed, ["40"]);
     assert_eq!(found[0].value_severest, Some(20.0), "the curve ends where the leader changed");
 
     // Without a change of leader the same points are flagged, and nothing explains them.
-    runs.iter_mut().for_each(|run| run.leader_changes = 0);
-    let table = points(&runs, &aims, &P50);
+    runs.iter_mut().for_each(|run| run.leader_changes.clear());
+    let table = points(&runs, &P50);
     assert_eq!((table[2].reversal_from, table[2].reversal_because), (Some(20.0), None));
 
     // Repeats that differ as much as the values do flag nothing.
-    let (runs, aims) = sweep(&[(10.0, [2, 9]), (20.0, [8, 1]), (40.0, [1, 3])]);
-    let table = points(&runs, &aims, &P50);
+    let runs: Vec<_> = sweep(&[(10.0, [2, 9]), (20.0, [8, 1]), (40.0, [1, 3])]);
+    let table = points(&runs, &P50);
     assert_eq!(all(&table, |row| row.reversal_from), [None; 3]);
 }
 
 #[test]
 fn leader_and_follower_are_different_curves() {
-    let (mut runs, mut aims) = sweep(&[(10.0, [2, 2])]);
-    let (mut run, mut aim) = run(10.0, 3, (10, 50), 0);
+    let mut runs: Vec<_> = sweep(&[(10.0, [2, 2])]);
+    let mut run = run(10.0, 3, (10, 50), 0);
     run.factors.condition = "other".to_owned();
-    aim.target = "follower".to_owned();
+    run.listed.manifest.spec.fault.as_mut().unwrap().target = Target::Follower;
     runs.push(run);
-    aims.push(aim);
-    let table = points(&runs, &aims, &P50);
+
+    let table = points(&runs, &P50);
     assert_eq!(all(&table, |row| row.runs), [2, 1]);
-    assert_eq!(points(&runs, &[], &P50), []);
+    runs.iter_mut().for_each(|run| run.listed.manifest.spec.fault = None);
+    assert_eq!(points(&runs, &P50), []);
 }
 
 #[test]
 fn a_curve_is_one_however_its_labels_are_written() {
-    let (mut runs, mut aims) = sweep(&[(1.0, [1, 1]), (0.5, [2, 2])]);
+    let mut runs: Vec<_> = sweep(&[(1.0, [1, 1]), (0.5, [2, 2])]);
     for (at, run) in runs.iter_mut().enumerate() {
         run.factors.family = ["delay#ms", "delay#us"][at / 2].to_owned();
     }
-    assert_eq!(points(&runs, &aims, &P50)[0].curve.family, "delay#ms");
-    let found = zone(&runs, &aims, &P50, crossings::USUAL_PERCENT);
+    assert_eq!(points(&runs, &P50)[0].curve.family, "delay#ms");
+    let found = zone(&runs, &P50, crossings::USUAL_PERCENT);
     assert_eq!(all(&found, |row| row.values), [2; 2], "one curve");
     // Labels and faults are others: two curves.
-    aims[2..].iter_mut().for_each(|aim| aim.faults = "another jitter".to_owned());
-    let found = zone(&runs, &aims, &P50, crossings::USUAL_PERCENT);
+    for run in &mut runs[2..] {
+        let spec = &mut run.listed.manifest.spec;
+        spec.also.extend(spec.fault.clone());
+    }
+    let found = zone(&runs, &P50, crossings::USUAL_PERCENT);
     assert_eq!(all(&found, |row| row.values), [1; 4]);
 }
 
@@ -176,19 +167,19 @@ fn a_curve_is_one_however_its_labels_are_written() {
 fn where_nothing_is_acknowledged_no_number_is_made_up() {
     // Of the most severe value one run acknowledged nothing, or both.
     for (last, lost) in [([2, 0], 1), ([0, 0], 2)] {
-        let (runs, aims) = sweep(&[(10.0, [1, 1]), (20.0, [1, 1]), (40.0, last)]);
-        let table = points(&runs, &aims, &["ops_per_s"]);
+        let runs: Vec<_> = sweep(&[(10.0, [1, 1]), (20.0, [1, 1]), (40.0, last)]);
+        let table = points(&runs, &["ops_per_s"]);
         assert_eq!(all(&table, |row| row.runs_lost), [0, 0, lost]);
         assert_eq!((table[2].ratio, table[2].degradation_percent), (None, None));
         let text = text::severity::table(&table, false).expect("text").to_string();
         assert!(text.contains(&format!("40 ms: {lost} of 2 runs acknowledged nothing")), "{text}");
-        let found = zone(&runs, &aims, &["ops_per_s"], crossings::USUAL_PERCENT);
+        let found = zone(&runs, &["ops_per_s"], crossings::USUAL_PERCENT);
         assert_eq!((found[0].crossing, found[0].value_severest), (None, Some(20.0)));
         assert_eq!(found[0].crossing_side, Some(Side::Beyond));
         assert_eq!(found[0].nothing_acknowledged, ["40"]);
         let text = text::severity::crossings(&found, false).expect("text").to_string();
         assert!(text.contains("> 20 ms") && text.contains("runs acknowledged nothing at 40 ms"), "{text}");
-        let by_run = delta::by_run(&runs).expect("rows");
+        let by_run = delta::by_run(&model(&runs)).expect("rows");
         let picture = plots::severity::draw_svg(&table, &found, &by_run, "made up").expect("a picture");
         assert!(picture.contains("40 ms acknowledged nothing in a run") && picture.contains(">\n†\n<"), "{picture}");
     }

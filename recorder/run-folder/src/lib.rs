@@ -39,6 +39,7 @@ pub mod reader;
 pub mod recover;
 pub mod reserve;
 pub mod sample;
+pub mod shell;
 pub mod spec;
 pub mod stream;
 pub mod sweep;

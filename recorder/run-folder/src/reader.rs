@@ -227,7 +227,7 @@ fn missing_column<'a>(found: &Schema, wanted: &'a Schema) -> Option<&'a str> {
 /// Returns the error for an incomplete table, with the next step.
 pub(crate) fn damaged(folder: &RunFolder, path: &Path, problem: String) -> Error {
     let next_step = if folder.operations_journal().exists() {
-        format!("run `recorder recover {}`", folder.dir().display())
+        format!("run `recorder recover {}`", crate::shell::quoted(&folder.dir().to_string_lossy()))
     } else {
         "its journal is gone, record the run again".to_owned()
     };

@@ -115,6 +115,7 @@ pub(super) fn close(
         let dir = folder.dir().display();
         terminal::line(format_args!("what was recorded is in {dir}"));
         if !tables_whole {
+            let dir = run_folder::shell::quoted(&dir.to_string());
             terminal::line(format_args!("its tables are not whole; `recorder recover {dir}` rebuilds them"));
         }
     }

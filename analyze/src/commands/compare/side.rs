@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 
 use run_folder::{RunFolder, SweepManifest, input};
 
-use crate::commands::open_runs::named;
 use crate::load::{self, Pattern, Selection, SweepChoice};
+use crate::model::select::named;
 use crate::{Error, Messages, Result, bundle};
 
 /// Far more than any plan that a sweep was recorded from.
@@ -57,7 +57,7 @@ pub(super) fn resolve(
 ) -> Result<Resolved> {
     let results = if dir.exists() { bundle::results(dir)? } else { dir.to_path_buf() };
     let pattern: Option<Pattern> = typed.parse().ok();
-    let is_labelled = |run: &RunFolder| pattern.as_ref().is_some_and(|pattern| pattern.matches(run.label()));
+    let is_labelled = |run: &RunFolder| pattern.as_ref().is_some_and(|pattern| pattern.matches(run.label().as_str()));
     let labelled = RunFolder::list(&results).unwrap_or_default().iter().filter(|run| is_labelled(run)).count();
     let all = |dir: &Path| Selection { include_failed, ..Selection::of(dir) };
     let Some(found) = without_labels(typed, &results, all)? else {

@@ -4,7 +4,6 @@ use polars::prelude::*;
 
 use super::{Data, Drawn, notes, subject};
 use crate::commands::grouped;
-use crate::commands::open_runs::select;
 use crate::grouped::{Grouping, cdf, latency, throughput};
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::plots::grouped::{Chart, Layout, draw_svg};
@@ -14,8 +13,13 @@ use crate::{Error, Message, Messages, Result};
 /// Fewer bins than for a whole run, since each group has only a share of the operations.
 const BINS: usize = 60;
 
-pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, messages: &mut Messages) -> Result<Drawn> {
-    let mut runs = select(selection, CapacityRuns::LeaveOut, messages)?;
+pub(super) fn draw(
+    selection: &Selection,
+    chart: Chart,
+    requested: &Grouping,
+    messages: &mut Messages,
+) -> Result<Drawn> {
+    let (mut runs, grouping) = grouped::select_runs(selection, CapacityRuns::LeaveOut, requested, messages)?;
     runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
     let grouping = &grouping.with_apps_apart(&runs);
     let (name, table) = match chart {
@@ -31,7 +35,7 @@ pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, mes
         Chart::Cdf(_) => ("runs", grouped::table(&runs, grouping, messages, cdf::table)?),
     };
     let drawn = if let Chart::Cdf(_) = chart { drawn_distributions(&table, grouping)? } else { table.clone() };
-    let explanations = grouped::notes(grouping, &runs, drawn.height() == 0, grouping.pools_runs());
+    let explanations = grouped::notes(requested, &runs, drawn.height() == 0, grouping.pools_runs());
     if drawn.height() == 0 {
         return Err(Error::nothing(format!("nothing to draw: {}", explanations.join("; "))));
     }
@@ -59,8 +63,11 @@ pub(super) fn draw(selection: &Selection, chart: Chart, grouping: &Grouping, mes
         _ if grouping.pools_runs() => format!("the pooled operations of {} runs: {}", runs.len(), subject(selection)),
         _ => format!("{} runs: {}", runs.len(), subject(selection)),
     };
-    let svg = draw_svg(&drawn, chart, &layout, &(subtitle + &condition_clause(grouping)))?;
-    let notes = notes(&runs).into_iter().chain(explanations.into_iter().map(Message::from)).collect();
+    let svg = draw_svg(&drawn, chart, &layout, &(subtitle + &condition_clause(requested)))?;
+    let notes = notes(runs.iter().map(|run| &run.listed))
+        .into_iter()
+        .chain(explanations.into_iter().map(Message::from))
+        .collect();
     Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)], notes })
 }
 

@@ -7,30 +7,27 @@ use polars::prelude::*;
 
 use super::{Data, Drawn, app, groups, notes, over_time, subject};
 use crate::commands::grouped;
-use crate::commands::open_runs::{all, as_if_faulted, map, map_compared, measured, select};
-use crate::commands::placement::{NOTHING as NO_PLACEMENT, placements};
-use crate::commands::recovery::of_run as recovery_of_run;
-use crate::commands::severity::{NOTHING as NO_SEVERITY, aims};
+use crate::commands::placement::NOTHING as NO_PLACEMENT;
+use crate::commands::severity::NOTHING as NO_SEVERITY;
+use crate::effects::levels::{self, LevelRow, RunLevelRow};
+use crate::effects::placement::{self, PlacementRow};
+use crate::effects::severity::crossings::{self, CrossingRow};
+use crate::effects::{delta, reference_cdf, severity};
 use crate::grouped::Grouping;
-use crate::load::{self, CapacityRuns, Factors, Run, RunInfo, Selection};
+use crate::load::{CapacityRuns, Run, Selection};
+use crate::model::select::{all, map, select};
+use crate::model::{Analysis, Need, Needs};
 use crate::plots::cdf::Scale;
 use crate::plots::grouped::Chart;
-use crate::plots::members::Sampled;
-use crate::plots::{self, LeaderChange, PlottedRun};
-use crate::tables::delta::{self, Measured};
+use crate::plots::{self, PlottedRun};
 use crate::tables::latency::{self, LatencyRow};
-use crate::tables::levels::{self, LevelRow, RunLevelRow, Summarised};
-use crate::tables::placement::{self, PlacementRow};
-use crate::tables::recovery::curve::{self, CurveRow};
-use crate::tables::recovery::{self, RecoveryRow};
+use crate::tables::recovery::curve::CurveRow;
+use crate::tables::recovery::{RecoveryRow, Rule};
 use crate::tables::samples::{self as members, MemberPhaseRow, RoleRow};
-use crate::tables::severity::crossings::{self, CrossingRow};
-use crate::tables::severity::{self};
-use crate::tables::summary::{self, SummaryRow};
+use crate::tables::summary::SummaryRow;
 use crate::tables::table_row::TableRow;
-use crate::tables::throughput::{self, ThroughputRow};
+use crate::tables::throughput::ThroughputRow;
 use crate::tables::timeouts::{self, TimeoutsOfRun, TimeoutsRow};
-use crate::tables::{cdf, runs};
 use crate::{Error, Message, Messages, OptionName, Result, text};
 
 /// The kinds of plots.
@@ -129,30 +126,62 @@ pub fn draw(
     Ok(vec![draw(selection, messages)?])
 }
 
-/// Returns the selected runs, ordered by label, with repeats ordered by time, and notes about them.
-pub(super) fn in_reading_order(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Run>, Vec<Message>)> {
-    let mut runs = selected(selection, messages)?;
-    let notes = notes(&runs);
-    runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
-    Ok((runs, notes))
+/// Returns one length of latency bins for all these runs, so that repeats can be drawn over each other.
+pub(in crate::commands) fn latency_bin_ns<'a>(runs: impl Iterator<Item = &'a Run> + Clone) -> i64 {
+    latency::bin_ns(longest_ns(runs.clone()), plots::latency::bins(runs.count()))
 }
 
-fn selected(selection: &Selection, messages: &mut Messages) -> Result<Vec<Run>> {
-    select(selection, CapacityRuns::LeaveOut, messages)
+pub(super) fn longest_ns<'a>(runs: impl Iterator<Item = &'a Run>) -> i64 {
+    runs.filter_map(|run| Some(run.facts_beforehand().ok()?.phases.end_ns())).max().unwrap_or(0)
+}
+
+/// Checks the number of runs for a kind that draws one picture for each.
+pub(super) fn check_picture_count(kind: PlotKind, runs: usize) -> Result<()> {
+    /// More pictures are probably a mistake.
+    const PICTURES_MAX: usize = 200;
+    if runs > PICTURES_MAX {
+        let problem = format!(" {kind} draws one picture a run, and {runs} runs match (at most {PICTURES_MAX}); ");
+        let advice = Message::from("choose with ")
+            + OptionName::Pattern
+            + " or "
+            + OptionName::Sweep
+            + ", or name one run folder with "
+            + OptionName::Dir;
+        return Err(Error::usage(OptionName::Kind + problem + advice));
+    }
+    Ok(())
+}
+
+fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
+    let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
+    let runs = map(&opened, messages, |run| {
+        let (operations, samples) =
+            (run.operations(&timeouts::COLUMNS_NEEDED)?, run.samples(&timeouts::SAMPLES_NEEDED)?);
+        Ok(TimeoutsOfRun::of(&run.listed, &operations, &samples)?)
+    })?;
+    let rows = timeouts::rows(runs.into_iter().flatten().collect())?;
+    if rows.is_empty() {
+        return Err(Error::nothing(
+            OptionName::Kind
+                + " timeouts: no sampled run has a fault that disturbs the cluster, as a pause of the leader; \
+                   `recorder tune` makes such runs",
+        ));
+    }
+    let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
+    let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
+    Ok(Drawn { svg, run: None, tables: vec![table], notes: notes(opened.iter().map(|run| &run.listed)) })
 }
 
 fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let (opened, notes) = in_reading_order(selection, messages)?;
-    // All bins have the same length, so that repeats can be drawn over each other.
-    let longest_ns = opened.iter().map(|run| run.listed.manifest.clock.workload_end_ns).max().unwrap_or(0);
-    let bin_ns = latency::bin_ns(longest_ns, plots::latency::bins(opened.len()));
-    let runs = map(&opened, messages, |run| {
-        let operations = run.operations(&summary::COLUMNS_NEEDED)?;
-        let facts = run.facts(&operations)?;
-        let rows = latency::rows(&operations, &facts, bin_ns)?;
-        Ok((plotted(run, &operations, &facts, rows)?, summary::rows(&operations, &facts)?))
-    })?;
-    let (runs, summaries): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
+    let needs = Needs {
+        bin_ns: |_, runs| latency_bin_ns(runs.iter()),
+        ..Needs::new(&[Need::Rates, Need::Latency, Need::Summary])
+    };
+    let analysis = Analysis::load(selection, &needs, messages)?;
+    let notes = notes(analysis.listed());
+    let runs = PlottedRun::all(&analysis, |results| results.latency.clone());
+    let summaries: Vec<Vec<_>> =
+        analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
     let across = plots::combine_repeats(&runs, latency::across);
     let svg = plots::latency::draw_svg(&runs, &summaries, &across, &subject(selection))?;
     let bins: Vec<LatencyRow> = runs.into_iter().flat_map(|run| run.table).collect();
@@ -170,13 +199,11 @@ fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn>
 }
 
 fn draw_cdf(selection: &Selection, scale: Scale, messages: &mut Messages) -> Result<Drawn> {
-    let (opened, notes) = in_reading_order(selection, messages)?;
-    let runs = map(&opened, messages, |run| {
-        let operations = run.operations(&summary::COLUMNS_NEEDED)?;
-        let facts = run.facts(&operations)?;
-        plotted(run, &operations, &facts, cdf::table(&operations, &facts)?)
-    })?;
-    let references = references(selection, &opened, &runs, messages)?;
+    let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Rates, Need::Cdf]), messages)?;
+    let notes = notes(analysis.listed());
+    let runs = PlottedRun::all(&analysis, |results| results.cdf.clone());
+    let references: Vec<_> =
+        analysis.selected().map(|run| reference_cdf(&analysis, run)).collect::<PolarsResult<_>>()?;
     let svg = plots::cdf::draw_svg(&runs, &references, scale, &subject(selection))?;
     let mut baselines = Vec::new();
     for (run, reference) in runs.iter().zip(references) {
@@ -193,53 +220,21 @@ fn draw_cdf(selection: &Selection, scale: Scale, messages: &mut Messages) -> Res
     Ok(Drawn { svg, run: None, tables, notes })
 }
 
-/// Returns the reference distribution of each run that has no phase `before`: that of the baselines.
-fn references(
-    selection: &Selection,
-    opened: &[Run],
-    plotted: &[PlottedRun<DataFrame>],
-    messages: &mut Messages,
-) -> Result<Vec<Option<DataFrame>>> {
-    let mut companions = load::companions(selection, opened, messages)?;
-    companions.retain(|run| run.factors.fault.is_none());
-    let table = |run: &Run| {
-        let operations = run.operations(&cdf::COLUMNS_NEEDED)?;
-        let facts = run.facts(&operations)?;
-        // A baseline in which the leader changed is no reference, as for ratios.
-        let is_reference = run.leader_changes(&facts)?.is_empty();
-        Ok((run.factors.clone(), is_reference.then(|| cdf::table(&operations, &facts)).transpose()?))
-    };
-    let mut tables = if companions.is_empty() { Vec::new() } else { map(&companions, messages, table)? };
-    for run in plotted.iter().filter(|run| run.factors.fault.is_none()) {
-        tables.push((run.factors.clone(), run.leader_changes.is_empty().then(|| run.table.clone())));
-    }
-    let of_run = |run: &PlottedRun<_>| -> Result<Option<DataFrame>> {
-        let has_no_before = run.window_s.is_some_and(|(from_s, _)| from_s <= 0.0);
-        let is_own = |factors: &Factors| has_no_before && factors.comparable() == run.factors.comparable();
-        let own = tables.iter().filter(|(factors, _)| is_own(factors));
-        Ok(cdf::geometric_mean(&own.filter_map(|(_, table)| table.as_ref()).collect::<Vec<_>>())?)
-    };
-    plotted.iter().map(of_run).collect()
-}
-
-/// Returns the runs with those that they are compared with, the selected runs, and notes about both.
-fn compared(selection: &Selection, messages: &mut Messages) -> Result<(Vec<Measured>, Vec<Run>, Vec<Message>)> {
-    let (measured, opened) = measured(selection, messages)?;
-    let notes = delta::notes(&measured)?.into_iter().map(Message::from).chain(notes(&opened)).collect();
-    Ok((measured, opened, notes))
+/// Returns the notes for a picture of effects.
+fn effect_notes(analysis: &Analysis) -> Vec<Message> {
+    delta::notes(analysis).into_iter().map(Message::from).chain(notes(analysis.listed())).collect()
 }
 
 fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Messages) -> Result<Drawn> {
-    let (measured, opened) = grouped::measured(selection, grouping, messages)?;
-    let labels = delta::by_label(&measured)?;
-    let runs = delta::by_run(&measured)?;
+    let (analysis, opened) = grouped::load_effects(selection, grouping, messages)?;
+    let labels = delta::by_label(&analysis)?;
+    let runs = delta::by_run(&analysis)?;
     let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
     if labels.is_empty() && grouping.condition.is_some() {
         return Err(Error::nothing(format!("nothing to draw: {}", grouping_notes.join("; "))));
     }
     plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
-    let delta_notes = delta::notes(&measured)?.into_iter().map(Message::from);
-    let notes = delta_notes.chain(notes(&opened)).chain(grouping_notes.into_iter().map(Message::from)).collect();
+    let notes = effect_notes(&analysis).into_iter().chain(grouping_notes.into_iter().map(Message::from)).collect();
     let svg = plots::delta::draw_svg(&labels, &runs, &(subject(selection) + &groups::condition_clause(grouping)))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
@@ -248,14 +243,14 @@ fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Message
 }
 
 fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let (measured, opened, notes) = compared(selection, messages)?;
-    let aims = aims(&opened);
-    let points = severity::rows(&measured, &aims, &severity::USUAL)?;
+    let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
+    let notes = effect_notes(&analysis);
+    let points = severity::rows(&analysis, &severity::USUAL)?;
     if points.is_empty() {
         return Err(Error::nothing(NO_SEVERITY));
     }
-    let found = crossings::rows(&measured, &aims, &severity::USUAL, crossings::USUAL_PERCENT)?;
-    let runs = delta::by_run(&measured)?;
+    let found = crossings::rows(&analysis, &severity::USUAL, crossings::USUAL_PERCENT)?;
+    let runs = delta::by_run(&analysis)?;
     let svg = plots::severity::draw_svg(&points, &found, &runs, &subject(selection))?;
     let points = Data::with_text("points", severity::frame(&points)?, text::severity::table(&points, false)?);
     let found = Data::with_text("crossings", CrossingRow::frame(&found)?, text::severity::crossings(&found, false)?);
@@ -264,67 +259,40 @@ fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn
 }
 
 fn draw_placement(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let (measured, opened, notes) = compared(selection, messages)?;
-    let rows = placement::rows(&measured, &placements(&opened, messages))?;
+    let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
+    let notes = effect_notes(&analysis);
+    messages.note_all(placement::notes(&analysis));
+    let rows = placement::rows(&analysis)?;
     if rows.is_empty() {
         return Err(Error::nothing(NO_PLACEMENT));
     }
     let svg = plots::placement::draw_svg(&rows, &subject(selection))?;
     let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
-    let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&measured)?)?);
+    let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&analysis)?)?);
     Ok(Drawn { svg, run: None, tables: vec![table, runs], notes })
 }
 
-fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let opened = selected(selection, messages)?;
-    let runs = map(&opened, messages, |run| {
-        let (operations, samples) =
-            (run.operations(&timeouts::COLUMNS_NEEDED)?, run.samples(&timeouts::SAMPLES_NEEDED)?);
-        Ok(TimeoutsOfRun::of(&run.listed, &operations, &samples)?)
-    })?;
-    let rows = timeouts::rows(runs.into_iter().flatten().collect())?;
-    if rows.is_empty() {
-        return Err(Error::nothing(
-            OptionName::Kind
-                + " timeouts: no sampled run has a fault that disturbs the cluster, as a pause of the leader; \
-                   `recorder tune` makes such runs",
-        ));
-    }
-    let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
-    let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
-    Ok(Drawn { svg, run: None, tables: vec![table], notes: notes(&opened) })
-}
-
 fn draw_phases(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let opened = selected(selection, messages)?;
-    let companions = load::companions(selection, &opened, messages)?;
-    let summarise = |run: &Run, is_shown| {
-        let operations = run.operations(&summary::COLUMNS_NEEDED)?;
-        let facts = run.facts(&operations)?;
-        let leader_changes = run.leader_changes(&facts)?.len();
-        let summary = summary::rows(&operations, &facts)?;
-        Ok(Summarised { run: facts.run, factors: run.factors.clone(), leader_changes, is_shown, summary })
-    };
-    let summarised = map_compared(&opened, &companions, messages, summarise)?;
-    let labels = levels::by_label(&summarised)?;
-    let runs = levels::by_run(&summarised);
+    let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
+    let labels = levels::by_label(&analysis)?;
+    let runs = levels::by_run(&analysis);
     let svg = plots::phases::draw_svg(&labels, &runs, &subject(selection))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
     let tables = vec![Data::with_text("labels", labels, text), Data::new("runs", RunLevelRow::frame(&runs)?)];
-    Ok(Drawn { svg, run: None, tables, notes: notes(&opened) })
+    Ok(Drawn { svg, run: None, tables, notes: notes(analysis.listed()) })
 }
 
 fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let rule = recovery::Rule::default();
-    let (opened, mut notes) = in_reading_order(selection, messages)?;
-    let mut runs = map(&opened, messages, |run| {
-        let operations = run.operations(&recovery::COLUMNS_NEEDED)?;
-        let facts = as_if_faulted(run, run.facts(&operations)?);
-        let curve = curve::rows(&operations, &facts, &rule)?;
-        plotted(run, &operations, &facts, (curve, recovery_of_run(run, &operations, &facts, &rule)?))
-    })?;
+    let rule = Rule::default();
+    let analysis =
+        Analysis::load(selection, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
+    let mut notes = notes(analysis.listed());
+    let mut runs = PlottedRun::all(&analysis, |results| (results.recovery_curve.clone(), results.recovery.clone()));
+    for (plotted, run) in runs.iter_mut().zip(analysis.selected()) {
+        plotted.window_s = run.compared_info().phases.window().map(|window| window.seconds());
+    }
     let count = runs.len();
     runs.retain(|run| !run.table.0.is_empty());
     match count - runs.len() {
@@ -350,35 +318,20 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     Ok(Drawn { svg, run: None, tables, notes })
 }
 
-/// Checks the number of runs for a kind that draws one picture for each.
-pub(super) fn check_picture_count(kind: PlotKind, runs: usize) -> Result<()> {
-    /// More pictures are probably a mistake.
-    const PICTURES_MAX: usize = 200;
-    if runs > PICTURES_MAX {
-        let problem = format!(" {kind} draws one picture a run, and {runs} runs match (at most {PICTURES_MAX}); ");
-        let advice = Message::from("choose with ")
-            + OptionName::Pattern
-            + " or "
-            + OptionName::Sweep
-            + ", or name one run folder with "
-            + OptionName::Dir;
-        return Err(Error::usage(OptionName::Kind + problem + advice));
-    }
-    Ok(())
-}
-
 /// Draws one picture a run: lines of three members of three repeats in one panel could not be read.
 fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Drawn>> {
-    /// Columns of the operations that throughput and latency need.
-    const COLUMNS_NEEDED: [&str; 6] = ["kind", "intended_ns", "start_ns", "end_ns", "outcome", "endpoint"];
-    let opened = selected(selection, messages)?;
-    check_picture_count(PlotKind::Members, opened.len())?;
-    map(&opened, messages, |run| {
-        let operations = run.operations(&COLUMNS_NEEDED)?;
-        let facts = run.facts(&operations)?;
-        let sampled = sampled(run, &operations, &facts)?;
-        let plotted = plotted(run, &operations, &facts, throughput::rows(&operations, &facts)?)?;
-        let svg = plots::members::draw_svg(&plotted, &sampled)?;
+    let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
+    check_picture_count(PlotKind::Members, runs.len())?;
+    let needs = Needs {
+        bin_ns: |_, runs| latency_bin_ns(runs.iter()),
+        ..Needs::new(&[Need::Rates, Need::Throughput, Need::Members])
+    };
+    let analysis = Analysis::from_runs(&runs, selection, &needs, messages)?;
+    let mut runs: Vec<_> = analysis.selected().filter_map(|run| Some((run, run.results.members.as_ref()?))).collect();
+    runs.sort_by_key(|(run, _)| run.name());
+    map(&runs, messages, |(run, sampled)| {
+        let plotted = PlottedRun::new(run, run.results.throughput.clone());
+        let svg = plots::members::draw_svg(&plotted, sampled)?;
         let text = text::samples::table(&sampled.seconds, &[]);
         let tables = vec![
             Data::with_text("members", members::frame(&sampled.seconds, &[])?, text),
@@ -387,52 +340,6 @@ fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Dr
             Data::new("throughput", ThroughputRow::frame(&plotted.table)?),
             Data::new("latency", LatencyRow::frame(&sampled.latency)?),
         ];
-        Ok(Drawn { svg, run: Some(facts.run), tables, notes: Vec::new() })
-    })
-}
-
-/// Returns the plotted data of a run's members; `operations` has the columns of [`latency::COLUMNS_NEEDED`].
-pub(in crate::commands) fn sampled(run: &Run, operations: &DataFrame, facts: &RunInfo) -> Result<Sampled> {
-    /// Latency in shorter bins could not be compared with samples taken once a second.
-    const BIN_NS_MIN: i64 = 100_000_000;
-    let leadership = run.leadership(facts)?;
-    let seconds = members::rows(&run.samples(&members::COLUMNS_NEEDED)?, &leadership, facts)?;
-    let bin_ns = latency::bin_ns(facts.phases.end_ns(), plots::latency::bins(1)).max(BIN_NS_MIN);
-    let manifest = &run.listed.manifest;
-    Ok(Sampled {
-        members: facts.members.clone(),
-        targets: manifest.fault_targets.iter().map(|&index| manifest.member_name(index).to_owned()).collect(),
-        latency: latency::rows(operations, facts, bin_ns)?,
-        phases: members::by_phase(&seconds, facts),
-        seconds,
-        roles: members::roles(&leadership.role_periods, facts),
-    })
-}
-
-/// Returns everything that a plot shows of one run.
-pub(in crate::commands) fn plotted<T>(
-    run: &Run,
-    operations: &DataFrame,
-    facts: &RunInfo,
-    table: T,
-) -> Result<PlottedRun<T>> {
-    let manifest = &run.listed.manifest;
-    let member = |index: i64| usize::try_from(index).map_or("?".to_owned(), |index| manifest.leader_name(index));
-    let leader_changes = run.leader_changes(facts)?.into_iter().map(|change| LeaderChange {
-        at_s: change.time_ns as f64 / 1e9,
-        from: member(change.from),
-        to: member(change.to),
-    });
-    Ok(PlottedRun {
-        run: facts.run.clone(),
-        factors: run.factors.clone(),
-        fault: runs::fault_in_words(&run.listed),
-        workload: runs::workload_in_words(&manifest.spec.workload),
-        window_s: facts.phases.window().map(|window| window.seconds()),
-        end_s: facts.phases.end_ns() as f64 / 1e9,
-        deadline_ms: facts.deadline_ms,
-        leader_changes: leader_changes.collect(),
-        rates: throughput::by_phase(operations, facts)?,
-        table,
+        Ok(Drawn { svg, run: Some(plotted.run), tables, notes: Vec::new() })
     })
 }

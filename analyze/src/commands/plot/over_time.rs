@@ -2,30 +2,32 @@
 
 use run_folder::spec::Pacing;
 
-use super::kinds::{in_reading_order, plotted};
+use super::kinds::longest_ns;
+use super::notes;
 use super::{Data, Drawn, subject};
-use crate::commands::open_runs::map;
+use crate::load::CapacityRuns;
 use crate::load::{Run, Selection};
+use crate::model::select::select;
+use crate::model::{Analysis, Need, Needs};
+use crate::plots::PlottedRun;
 use crate::plots::fixed_rate::{self, Series};
-use crate::tables::latency::{self, LatencyRow};
+use crate::tables::latency::LatencyRow;
 use crate::tables::table_row::TableRow;
 use crate::tables::throughput::{self, ThroughputRow};
 use crate::{Messages, Result, plots};
 
 /// Draws throughput. If `is_default` and any run has a fixed rate, it draws latency too.
 pub(super) fn draw(selection: &Selection, is_default: bool, messages: &mut Messages) -> Result<Drawn> {
-    let (opened, notes) = in_reading_order(selection, messages)?;
+    let opened = select(selection, CapacityRuns::LeaveOut, messages)?;
     let has_latency = is_default && opened.iter().any(has_fixed_rate);
-    let longest_ns = opened.iter().map(|run| run.listed.manifest.clock.workload_end_ns).max().unwrap_or(0);
-    let bin_ns = fixed_rate::bin_ns(longest_ns);
-    let columns: &[&str] = if has_latency { &latency::COLUMNS_NEEDED } else { &throughput::COLUMNS_NEEDED };
-    let loaded = map(&opened, messages, |run| {
-        let operations = run.operations(columns)?;
-        let info = run.facts(&operations)?;
-        let bins = if has_latency { latency::rows(&operations, &info, bin_ns)? } else { Vec::new() };
-        Ok((plotted(run, &operations, &info, throughput::rows(&operations, &info)?)?, bins))
-    })?;
-    let (runs, bins): (Vec<_>, Vec<_>) = loaded.into_iter().unzip();
+    let mut needs = Needs {
+        bin_ns: |_, runs| fixed_rate::bin_ns(longest_ns(runs.iter())),
+        ..Needs::new(&[Need::Rates, Need::Throughput])
+    };
+    needs.parts.extend(has_latency.then_some(Need::Latency));
+    let analysis = Analysis::from_runs(&opened, selection, &needs, messages)?;
+    let notes = notes(analysis.listed());
+    let runs = PlottedRun::all(&analysis, |results| results.throughput.clone());
 
     let across = plots::combine_repeats(&runs, throughput::across);
     let seconds: Vec<ThroughputRow> = runs.iter().flat_map(|run| run.table.clone()).collect();
@@ -34,12 +36,13 @@ pub(super) fn draw(selection: &Selection, is_default: bool, messages: &mut Messa
         Data::new("labels", throughput::RepeatsRow::frame(&across.concat())?),
     ];
     let svg = if has_latency {
-        tables.push(Data::new("latency", LatencyRow::frame(&bins.concat())?));
-        let series = runs.into_iter().zip(bins).map(|(run, latency)| {
-            let throughput = run.table.clone();
-            run.with(Series { latency, throughput })
+        let bins: Vec<LatencyRow> = analysis.selected().flat_map(|run| run.results.latency.clone()).collect();
+        tables.push(Data::new("latency", LatencyRow::frame(&bins)?));
+        let series = PlottedRun::all(&analysis, |results| Series {
+            latency: results.latency.clone(),
+            throughput: results.throughput.clone(),
         });
-        fixed_rate::draw_svg(&series.collect::<Vec<_>>(), &subject(selection))?
+        fixed_rate::draw_svg(&series, &subject(selection))?
     } else {
         plots::throughput::draw_svg(&runs, &across, &subject(selection))?
     };

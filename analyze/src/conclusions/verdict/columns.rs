@@ -2,7 +2,8 @@
 
 use polars::prelude::Column;
 
-use crate::tables::delta::{self, DeltaRow, FLOOR_MIN, IntervalKind};
+use crate::effects::delta::{self, DeltaRow, IntervalKind};
+use crate::effects::noise::FLOOR_MIN;
 use crate::tables::recovery::Pooled;
 use crate::tables::table_row::{self, Documented, documented};
 
@@ -47,6 +48,10 @@ impl Effect {
 }
 
 impl table_row::Cells for Effect {
+    fn describe() -> Vec<Documented> {
+        EFFECT_COLUMNS.to_vec()
+    }
+
     fn columns<'a>(name: &str, effects: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
         let number = |end: &str, of: fn(&Self) -> Option<f64>| {
             Column::new(format!("{name}_{end}").into(), effects.clone().map(of).collect::<Vec<_>>())
@@ -66,6 +71,10 @@ impl table_row::Cells for Effect {
 
 /// The four columns of a recovery in verdicts. A [`Pooled`] that is not optional has all of its own.
 impl table_row::Cells for Option<Pooled> {
+    fn describe() -> Vec<Documented> {
+        TIME_COLUMNS.to_vec()
+    }
+
     fn columns<'a>(name: &str, times: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
         let number = |name: String, of: fn(&Pooled) -> Option<f64>| {
             Column::new(name.into(), times.clone().map(|time| of(time.as_ref()?)).collect::<Vec<_>>())
@@ -82,7 +91,7 @@ impl table_row::Cells for Option<Pooled> {
     }
 }
 
-pub(crate) const EFFECT_COLUMNS: &[Documented] = documented! {
+const EFFECT_COLUMNS: &[Documented] = documented! {
     "{effect}_ratio", "factor",
         "under the fault, by before or by the baselines; of p99 null where too few operations support it";
     "{effect}_ratio_low", "factor", "lower end of its 95 % interval";
@@ -92,7 +101,7 @@ pub(crate) const EFFECT_COLUMNS: &[Documented] = documented! {
 };
 
 /// The columns of a recovery; those of latencies have their name before it.
-pub(crate) const TIME_COLUMNS: &[Documented] = documented! {
+const TIME_COLUMNS: &[Documented] = documented! {
     "recovery_s", "s", "of throughput, as in recovery; null where the fault did not end, or no recovery was seen";
     "recovery_lower_bound_s", "s", "how long recovery certainly took, where none was seen";
     "recovered", "count", "runs that recovered";

@@ -6,17 +6,20 @@ use std::collections::BTreeSet;
 use findings::text::{self, Subject};
 use findings::{Finding, Observations, Quantity, Reference};
 use polars::prelude::*;
+use run_folder::in_words::{Condition, imitation_caveat};
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phase;
 
+use super::clients_in_words;
 use super::columns::{Effect, lost_p};
-use crate::conclusions::observed::{RunContext, Tables, join_by_run};
+use crate::conclusions::observed::{observe, observe_requests};
+use crate::effects::delta::{self, Compared, DeltaRow, IntervalKind, NOT_OK_SHARE};
 use crate::load::Factors;
+use crate::model::{Analysis, Pooling, RunAnalysis};
 use crate::numbers::counted;
 use crate::tables::causes::{CausesRow, Judgement};
-use crate::tables::delta::{Compared, DeltaRow, IntervalKind, NOT_OK_SHARE, main_kind_of};
-use crate::tables::group_by::{group_items, join_items, keys};
 use crate::tables::recovery::{Pooled, RecoveryRow, pooled};
+use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::{TableRow, table_row};
 
 table_row! {
@@ -68,6 +71,8 @@ table_row! {
 pub struct Verdict {
     /// Its row of the table.
     pub row: VerdictRow,
+    /// The names of its runs.
+    pub runs: Vec<String>,
     /// Most harmful first.
     pub findings: Vec<Finding>,
     /// Title and description of each listed finding, and of the circumstances.
@@ -99,33 +104,10 @@ impl Verdict {
     }
 }
 
-/// Returns the verdict on each run, in reading order and then in order of time. `delta` is by run.
-pub fn by_run(tables: &Tables<'_>, delta: &[DeltaRow], contexts: &[RunContext]) -> PolarsResult<Vec<Verdict>> {
-    let mut contexts: Vec<&RunContext> = contexts.iter().collect();
-    contexts.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.run.cmp(&b.run)));
-    let groups: Vec<_> = contexts.into_iter().map(|context| vec![context]).collect();
-    let delta = join_by_run(&groups, delta, |row| row.run.as_deref().unwrap_or_default())?;
-    verdicts(&groups, tables, &delta, true)
-}
-
-/// Returns the verdict on each label, its repeats pooled; those with a leader change are separate. `delta` is by label.
-pub fn by_label(tables: &Tables<'_>, delta: &[DeltaRow], contexts: &[RunContext]) -> PolarsResult<Vec<Verdict>> {
-    let keys = keys!(contexts, |run| {
-        "condition" => run.factors.condition.as_str(),
-        "leader_changed" => run.leader_changes > 0,
-    })?;
-    let mut groups = group_items(&Vec::from_iter(contexts), &keys)?;
-    groups.sort_by(|a, b| {
-        a[0].factors
-            .reading_order(&b[0].factors)
-            .then_with(|| (a[0].leader_changes > 0).cmp(&(b[0].leader_changes > 0)))
-    });
-    verdicts(&groups, tables, &join_by_label(&groups, delta)?, false)
-}
-
-/// Whether a run is among those that a row of [`by_label`] pools.
-pub fn is_repeat(run: &RunContext, row: &VerdictRow) -> bool {
-    run.factors.condition == row.factors.condition && (run.leader_changes > 0) == (row.leader_changes > 0)
+/// Returns the verdict on each group of [`Analysis::repeats`].
+pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<Verdict>> {
+    let groups = analysis.repeats(pooling)?.into_iter().zip(delta::by_repeats(analysis, pooling)?);
+    Ok(groups.map(|(runs, delta)| verdict(analysis, &runs, &delta, pooling)).collect())
 }
 
 /// Returns verdicts as a frame; those of labels have no columns for a single run.
@@ -134,66 +116,37 @@ pub fn frame(verdicts: &[Verdict], is_by_run: bool) -> PolarsResult<DataFrame> {
     Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })
 }
 
-/// Returns the effects of each group of repeats.
-fn join_by_label<'a>(groups: &[Vec<&RunContext>], delta: &'a [DeltaRow]) -> PolarsResult<Vec<Vec<&'a DeltaRow>>> {
-    // Rows of different conditions are distinguished by the columns that describe these.
-    let group_keys = keys!(groups, |runs| {
-        "label" => runs[0].factors.label.as_str(),
-        "sweep" => runs[0].factors.sweep.as_deref(),
-        "fault" => runs[0].factors.fault.as_deref(),
-        "etcd" => runs[0].factors.etcd.as_deref(),
-        "leader_changed" => runs[0].leader_changes > 0,
-    })?;
-    let keys = keys!(delta, |row| {
-        "label" => row.label.as_str(),
-        "sweep" => row.sweep.as_deref(),
-        "fault" => row.fault.as_deref(),
-        "etcd" => row.etcd.as_deref(),
-        "leader_changed" => row.leader_changes > 0,
-    })?;
-    let mut matches = join_items(&group_keys, &Vec::from_iter(delta), &keys)?;
-    for (rows, runs) in matches.iter_mut().zip(groups) {
-        // A rare kind may occur in only some of the runs.
-        rows.retain(|row| row.runs <= runs.len() as u64);
-    }
-    Ok(matches)
-}
-
-/// Returns the effects under the fault: of several rows the one that covers most of the runs, and of these the first.
-fn effects_during<'a>(rows: &[&'a DeltaRow], kind: &str) -> Option<&'a DeltaRow> {
-    [Compared::DuringBefore, Compared::DuringBaseline].into_iter().find_map(|compared| {
-        let rows = rows.iter().copied().filter(|row| row.kind == kind && row.compared == compared);
-        rows.reduce(|best, row| if row.runs > best.runs { row } else { best })
+fn assess(analysis: &Analysis, group: &[&RunAnalysis], effects: Option<&DeltaRow>) -> Vec<Finding> {
+    let runs: Vec<_> = group.iter().map(|run| observe(run, Phase::During)).collect();
+    let before: Vec<_> = group.iter().map(|run| observe_requests(run, Phase::Before)).collect();
+    let reference = if before.iter().any(Option::is_some) {
+        Reference::Paired(&before.into_iter().map(Option::unwrap_or_default).collect::<Vec<_>>())
+    } else if group[0].shares_baselines() {
+        Reference::Independent(&observe_baselines(analysis, group[0]))
+    } else {
+        Reference::Paired(
+            &group.iter().map(|run| Observations::pool(&observe_baselines(analysis, run))).collect::<Vec<_>>(),
+        )
+    };
+    findings::assess(&runs, reference, |quantity| match quantity {
+        Quantity::Throughput => effects?.effect("ops_per_s").noise,
+        latency => effects?.effect(&format!("{}_ms", latency.as_str())).noise,
     })
 }
 
-fn assess(group: &[&RunContext], tables: &Tables<'_>, effects: Option<&DeltaRow>) -> PolarsResult<Vec<Finding>> {
-    let runs = group.iter().map(|run| tables.observe(run, Phase::During)).collect::<PolarsResult<Vec<_>>>()?;
-    let before = group.iter().map(|run| tables.operations(run, Phase::Before)).collect::<PolarsResult<Vec<_>>>()?;
-    let noise = |quantity| {
-        let metric = match quantity {
-            Quantity::Throughput => "ops_per_s".to_owned(),
-            latency => format!("{}_ms", Quantity::as_str(latency)),
-        };
-        effects?.effect(&metric).noise
-    };
-    if before.iter().any(Option::is_some) {
-        let before: Vec<Observations> = before.into_iter().map(Option::unwrap_or_default).collect();
-        return Ok(findings::assess(&runs, Reference::Paired(&before), noise));
-    }
-    if group[0].factors.block.is_none() {
-        return Ok(findings::assess(&runs, Reference::Independent(&tables.baselines(group[0])?), noise));
-    }
-    // The parts of this sweep ran on different machines, so each repeat has baselines of its own.
-    let baselines = group.iter().map(|run| Ok(Observations::pool(&tables.baselines(run)?)));
-    Ok(findings::assess(&runs, Reference::Paired(&baselines.collect::<PolarsResult<Vec<_>>>()?), noise))
+fn observe_baselines(analysis: &Analysis, run: &RunAnalysis) -> Vec<Observations> {
+    analysis.baselines(run).filter_map(|baseline| observe_requests(baseline, Phase::All)).collect()
+}
+
+fn count_saturated(group: &[&RunAnalysis]) -> usize {
+    group.iter().filter_map(|run| run.listed.manifest.generator.as_ref()?.client_saturated.as_ref()).count()
 }
 
 /// Returns the lines about the circumstances of runs, which follow their findings.
-fn circumstances(group: &[&RunContext], has_effects: bool) -> Vec<(&'static str, String)> {
+fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str, String)> {
     let first = group[0];
     let mut lines = Vec::new();
-    let saturated = group.iter().filter(|run| run.is_client_saturated).count();
+    let saturated = count_saturated(group);
     if saturated > 0 {
         let runs = counted(group.len(), "run");
         lines.push((
@@ -203,20 +156,21 @@ fn circumstances(group: &[&RunContext], has_effects: bool) -> Vec<(&'static str,
     }
     if first.factors.fault.is_none() && has_effects {
         lines.push(("no fault", "the middle third is compared with the first, which shows the noise".to_owned()));
-    } else if first.is_imported && !has_effects && first.factors.fault.is_some() {
+    } else if first.listed.manifest.imported.is_some() && !has_effects && first.factors.fault.is_some() {
         lines.push((
             "time of the fault",
             "unknown; if you know it, import the files again with `analyze import --inject-at`".to_owned(),
         ));
     }
     lines.extend(clients(group).map(|clients| ("setup", clients)));
-    lines.extend(first.imitation_caveat.map(|caveat| ("imitation", caveat.to_owned())));
+    lines.extend(imitation_caveat(&first.listed.manifest.spec.workload).map(|caveat| ("imitation", caveat.to_owned())));
     lines
 }
 
-fn clients(group: &[&RunContext]) -> Option<String> {
-    let clients = &group[0].clients;
-    (!clients.is_empty() && group.iter().all(|run| run.clients == *clients)).then(|| clients.clone())
+fn clients(group: &[&RunAnalysis]) -> Option<String> {
+    let clients = clients_in_words(&group[0].listed.manifest);
+    (!clients.is_empty() && group.iter().all(|run| clients_in_words(&run.listed.manifest) == clients))
+        .then_some(clients)
 }
 
 /// Counts the runs that have a row of fsync times for which `is_counted` holds.
@@ -225,45 +179,35 @@ fn runs_with_fsync(causes: &[&CausesRow], is_counted: fn(Judgement) -> bool) -> 
     rows.map(|row| &row.run).collect::<BTreeSet<_>>().len() as u64
 }
 
-/// Returns the verdict on each group of runs; `delta` has the effects of each group.
-fn verdicts(
-    groups: &[Vec<&RunContext>],
-    tables: &Tables<'_>,
-    delta: &[Vec<&DeltaRow>],
-    is_by_run: bool,
-) -> PolarsResult<Vec<Verdict>> {
-    let recovery = join_by_run(groups, tables.recovery, |row| &row.run)?;
-    let causes = join_by_run(groups, tables.causes, |row| &row.run)?;
-    (0..groups.len()).map(|i| verdict(&groups[i], tables, &delta[i], &recovery[i], &causes[i], is_by_run)).collect()
-}
-
-fn verdict(
-    group: &[&RunContext],
-    tables: &Tables<'_>,
-    delta: &[&DeltaRow],
-    recovery: &[&RecoveryRow],
-    causes: &[&CausesRow],
-    is_by_run: bool,
-) -> PolarsResult<Verdict> {
+fn verdict(analysis: &Analysis, group: &[&RunAnalysis], delta: &[DeltaRow], pooling: Pooling) -> Verdict {
     let first = group[0];
-    let kind =
-        main_kind_of(delta.iter().map(|row| row.kind.as_str()).chain(recovery.iter().map(|row| row.kind.as_str())))
-            .to_owned();
-    let recovery: Vec<&RecoveryRow> = recovery.iter().copied().filter(|row| row.kind == kind).collect();
+    let kind = main_kind_of(group.iter().map(|run| run.results.summary.main_kind())).to_owned();
+    let causes: Vec<&CausesRow> = group.iter().flat_map(|run| &run.results.causes).collect();
+    let recovery: Vec<&RecoveryRow> = group.iter().filter_map(|run| run.results.recovery.last()).collect();
     let recovery = (!recovery.is_empty()).then(|| pooled(&recovery));
     let recovered = recovery.as_ref().filter(|row| row.recovery.runs > 0 && first.factors.fault.is_some());
-    let effects = effects_during(delta, &kind);
-    let findings = assess(group, tables, effects)?;
+    let effects = delta.iter().find(|row| row.kind == kind && row.compared != Compared::AfterBefore);
+    let gaps = analysis.describe_gaps(group, pooling);
+    let mut findings = assess(analysis, group, effects);
+    if gaps.is_some() {
+        findings = findings::mark_incomplete(findings);
+    }
 
     // Repeats may have affected different members.
-    let is_same = group.iter().all(|run| run.condition == first.condition);
-    let condition = match if is_same { &first.condition.by_name } else { &first.condition.by_role } {
+    let condition = Condition::of(&first.listed.manifest);
+    let is_same = group.iter().all(|run| Condition::of(&run.listed.manifest) == condition);
+    let condition = match if is_same { &condition.by_name } else { &condition.by_role } {
         unknown if unknown.is_empty() && first.factors.fault.is_some() => "an unknown fault was in force",
         condition => condition,
     };
     let listed = findings.iter().filter(|finding| text::is_listed(finding));
     let mut lines: Vec<_> = listed.map(|finding| (finding.quantity.title(), text::describe(finding))).collect();
     lines.extend(circumstances(group, effects.is_some()));
+    let mut headline = text::fault_headline(&findings, Subject { kind: &kind, condition });
+    if let Some(gaps) = gaps {
+        headline += " The recording is incomplete.";
+        lines.push(("incomplete", gaps));
+    }
 
     let [throughput, p50, p90, p99] = ["ops_per_s", "response_p50_ms", "response_p90_ms", "response_p99_ms"]
         .map(|metric| Effect::new(effects, metric));
@@ -273,13 +217,13 @@ fn verdict(
     let response_p99 = if p99.is_of_few { Effect::default() } else { p99 };
     let with_interval = [throughput, p50, response_p99].into_iter().find(|effect| effect.low.is_some());
     let not_ok = effects.map(|row| row.effect(NOT_OK_SHARE)).unwrap_or_default();
-    let others = group.iter().fold(OtherClients::default(), |sum, run| sum + run.other_clients);
+    let others = group.iter().fold(OtherClients::default(), |sum, run| sum + run.results.other_clients);
     let row = VerdictRow {
-        run: is_by_run.then(|| first.run.clone()),
+        run: (pooling == Pooling::Run).then(|| first.name().to_owned()),
         label: first.factors.label.clone(),
         factors: first.factors.clone(),
         sentence: lines.iter().map(|(title, text)| format!("{title}: {text}")).collect::<Vec<_>>().join("; ") + ".",
-        headline: Some(text::fault_headline(&findings, Subject { kind: &kind, condition })),
+        headline: Some(headline),
         leases_lost: others.leases.map(|leases| leases.lost),
         lock_lost: others.lock.map(|lock| lock.lost),
         lock_free_s: others.lock.map(|lock| lock.free_ns as f64 / 1e9),
@@ -297,21 +241,21 @@ fn verdict(
         not_ok_p: effects.and_then(lost_p),
         has_effect: beyond_noise.chain(has_harm.then_some(true)).max(),
         baselines: effects.and_then(|row| row.baselines),
-        leader_changes: group.iter().map(|run| run.leader_changes as u64).sum(),
+        leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
         leaderless_s: causes
             .iter()
             .filter(|row| row.metric == "leaderless_s")
             .filter_map(|row| row.all)
             .reduce(f64::max),
-        fsync_raised: runs_with_fsync(causes, |judgement| judgement == Judgement::Raised),
-        fsync_judged: runs_with_fsync(causes, |_| true),
+        fsync_raised: runs_with_fsync(&causes, |judgement| judgement == Judgement::Raised),
+        fsync_judged: runs_with_fsync(&causes, |_| true),
         recovery: recovered.map(|row| row.recovery),
         response_p50_recovery: recovered.map(|row| row.response_p50_recovery),
         response_p99_recovery: recovered.map(|row| row.response_p99_recovery),
         longest_gap_s: recovery.as_ref().and_then(|row| row.longest_gap_most_s),
-        client_saturated: group.iter().filter(|run| run.is_client_saturated).count() as u64,
+        client_saturated: count_saturated(group) as u64,
         kind: Some(kind).filter(|kind| !kind.is_empty()),
         clients: clients(group),
     };
-    Ok(Verdict { row, findings, lines })
+    Verdict { row, findings, lines, runs: group.iter().map(|run| run.name().to_owned()).collect() }
 }

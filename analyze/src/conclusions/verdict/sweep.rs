@@ -6,7 +6,7 @@ use polars::prelude::{PlIndexSet, PolarsResult};
 use run_folder::manifest::Role;
 
 use super::{Verdict, VerdictRow};
-use crate::load::Factors;
+use crate::model::Analysis;
 use crate::numbers::counted;
 use crate::tables::group_by::{group_items, keys};
 use crate::tables::table_row::table_row;
@@ -38,22 +38,27 @@ table_row! {
     }
 }
 
-/// Returns the verdict on each sweep; runs outside of sweeps are treated as one sweep. `labels` is the result of
-/// [`super::by_label`]; `companions` are the references that were not selected themselves.
-pub fn by_sweep(labels: &[Verdict], companions: &[&Factors]) -> PolarsResult<Vec<SweepVerdictRow>> {
+/// Returns the verdict on each sweep; runs outside of sweeps are treated as one sweep. `labels` has the verdict on
+/// each label.
+pub fn by_sweep(labels: &[Verdict], analysis: &Analysis) -> PolarsResult<Vec<SweepVerdictRow>> {
     let keys = keys!(labels, |verdict| { "sweep" => verdict.row.factors.sweep.as_deref() })?;
-    Ok(group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, companions)).collect())
+    Ok(group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, analysis)).collect())
 }
 
-fn row(all: &[&Verdict], companions: &[&Factors]) -> SweepVerdictRow {
+fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
     let sweep = &all[0].row.factors.sweep;
     let [experiments, controls] = [Role::Experiment, Role::Control]
         .map(|role| Vec::from_iter(all.iter().copied().filter(|verdict| verdict.row.factors.role == role)));
-    let has_other_controls = companions.iter().any(|factors| factors.sweep == *sweep && factors.role == Role::Control);
+    let has_other_controls =
+        analysis.runs().iter().any(|run| run.factors.sweep == *sweep && run.factors.role == Role::Control);
     let first = experiments.iter().copied().min_by(|a, b| a.cmp_by_harm(b));
     let worst = first.filter(|verdict| verdict.harm().is_some()).map(|verdict| &verdict.row);
     let total = count(&experiments, |_| true);
-    let headline = headline(first, total);
+    let mut headline = headline(first, total);
+    let missing = analysis.missing().iter().filter(|run| run.is_selected && run.sweep == *sweep).count();
+    if missing > 0 {
+        headline += &format!(" The results lack {}.", counted(missing, "run"));
+    }
     let sentences = [headline.clone(), tally(&experiments), control_sentence(&controls, has_other_controls)];
     SweepVerdictRow {
         sweep: sweep.clone(),

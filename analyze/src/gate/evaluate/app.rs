@@ -2,43 +2,42 @@
 
 use run_folder::phases::Phase;
 
-use super::health::{Bounds, not_measured};
-use crate::Result;
+use super::Reading;
+use super::health::Bounds;
 use crate::gate::rule::AppMetric;
-use crate::tables::delta::Measured;
+use crate::model::RunAnalysis;
 use crate::tables::seconds;
 
-pub(super) fn measure(metric: AppMetric, phase: Phase, run: &Measured) -> Result<Bounds> {
-    let summary = run.app.as_ref().ok_or_else(|| not_measured("not measured: the run has no application"))?;
+pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Reading<Bounds> {
+    let summary = run.results.app.as_ref().ok_or("not measured: the run has no application")?;
     let totals = summary.totals(phase);
     let requests = &totals.requests;
-    let no_election = || not_measured("not measured: the application defines no election");
-    let no_requests = || not_measured("not measured: the application had no requests");
+    let no_election = "not measured: the application defines no election";
+    let no_requests = "not measured: the application had no requests";
     let (value, why_open) = match metric {
         AppMetric::Exits => (totals.exits as f64, None),
         AppMetric::Restarts => (totals.restarts as f64, None),
         AppMetric::Events => {
-            let events =
-                totals.events.ok_or_else(|| not_measured("not measured: the application defines no events"))?;
+            let events = totals.events.ok_or("not measured: the application defines no events")?;
             (events as f64, None)
         }
-        AppMetric::Failovers => (totals.failovers.ok_or_else(no_election)? as f64, None),
+        AppMetric::Failovers => (totals.failovers.ok_or(no_election)? as f64, None),
         AppMetric::Inactive => {
             let why_open = totals.ends_inactive.then(|| "no copy was active when the recording ended".to_owned());
-            (seconds(totals.inactive_ns.ok_or_else(no_election)?), why_open)
+            (seconds(totals.inactive_ns.ok_or(no_election)?), why_open)
         }
         AppMetric::Failed => {
             let unknown = requests.interrupted;
             let why_open = (unknown > 0).then(|| format!("{unknown} of {} requests were interrupted", requests.count));
-            (requests.failed_share().ok_or_else(no_requests)?, why_open)
+            (requests.failed_share().ok_or(no_requests)?, why_open)
         }
         AppMetric::P50 | AppMetric::P99 => {
             if requests.count == 0 {
-                return Err(no_requests());
+                return Err(no_requests.to_owned());
             }
             let quantile = if metric == AppMetric::P50 { 0.5 } else { 0.99 };
             let why = format!("{} of {} requests did not succeed", requests.count - requests.ok(), requests.count);
-            let ms = requests.quantile_ms(quantile).ok_or_else(|| not_measured(why.clone()))?;
+            let ms = requests.quantile_ms(quantile).ok_or_else(|| why.clone())?;
             (ms, requests.is_lower_bound(quantile).then_some(why))
         }
     };

@@ -3,41 +3,21 @@
 //!
 //! A label is as healthy as its worst repeat, and a disk metric is that of the slowest member.
 
-use std::collections::HashMap;
 use std::ops::Range;
 
-use run_folder::leaders::LeaderChange;
 use run_folder::operation::Kind;
-use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phase;
 
-use super::pooled::{values, without_all};
-use super::references::{NO_BASELINE, References};
-use super::{GateRow, Verdict, app, decide};
+use super::requests::geometric_mean;
+use super::{GateRow, NO_BASELINE, Reading, Verdict, app, decide, read_each};
 use crate::gate::rule::{HealthMetric, Limit, Reference, Rule};
-use crate::load::RunInfo;
+use crate::model::{Analysis, RunAnalysis};
 use crate::numbers::number;
-use crate::tables::causes::CausesRow;
-use crate::tables::delta::Measured;
 use crate::tables::disk_latency::DiskHistogram;
 use crate::tables::seconds;
-use crate::{Error, Result};
 
 /// A shorter fault may fall between the scrapes of the members' metrics, which are a second apart.
 const SCRAPED_FAULT_MIN_NS: i64 = 2_500_000_000;
-
-/// What a run recorded about the health of its cluster.
-#[derive(Debug)]
-pub(crate) struct Health {
-    pub(crate) run: RunInfo,
-    pub(crate) causes: Vec<CausesRow>,
-    pub(crate) leader_changes: Vec<LeaderChange>,
-    /// By member.
-    pub(crate) fsyncs: Vec<DiskHistogram>,
-    /// By member.
-    pub(crate) commits: Vec<DiskHistogram>,
-    pub(crate) other_clients: OtherClients,
-}
 
 /// The range that contains a true value.
 #[derive(Debug, Clone)]
@@ -66,115 +46,114 @@ impl Bounds {
     }
 }
 
-pub(super) fn not_measured(why: impl Into<String>) -> Error {
-    Error::nothing(why.into())
+fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bounds> {
+    let span_ns = span_ns(run, phase)?;
+    let leases = run.results.other_clients.leases.ok_or("the run has no leases");
+    let lock = run.results.other_clients.lock.ok_or("the run has no lock");
+    let watches = run.results.other_clients.watches.ok_or("the run has no watchers");
+    let value = match metric {
+        HealthMetric::App(metric) => return app::measure(metric, phase, run),
+        HealthMetric::FsyncP99 => return disk_p99(run, &run.results.fsyncs, "fsyncs", phase),
+        HealthMetric::CommitP99 => return disk_p99(run, &run.results.commits, "commits", phase),
+        HealthMetric::LeaderChanges => {
+            let count = run.leader_changes.iter().filter(|change| span_ns.contains(&change.time_ns)).count() as f64;
+            match leadership(run, "elections", phase) {
+                Ok(_) => count,
+                Err(why) if count > 0.0 => return Ok(Bounds::at_least(count, why)),
+                Err(why) => return Err(why),
+            }
+        }
+        HealthMetric::Leaderless => leadership(run, "leaderless_s", phase)?,
+        HealthMetric::LeasesLost => leases?.lost as f64,
+        HealthMetric::LockLost => lock?.lost as f64,
+        HealthMetric::LockFree => seconds(lock?.free_ns),
+        HealthMetric::WatchMissed => {
+            let missed = watches?.missed;
+            require_watch_events(run)?;
+            missed as f64
+        }
+        HealthMetric::WatchLate => {
+            let watches = watches?;
+            require_watch_events(run)?;
+            if watches.missed > 0 {
+                let why = format!("{} events never arrived", watches.missed);
+                return Ok(Bounds::at_least(seconds(watches.late_ns), why));
+            }
+            seconds(watches.late_ns)
+        }
+    };
+    Ok(Bounds::exact(value))
 }
 
-impl Health {
-    fn measure(&self, metric: HealthMetric, phase: Phase, measured: &Measured) -> Result<Bounds> {
-        let span_ns = self.span_ns(phase)?;
-        let leases = self.other_clients.leases.ok_or_else(|| not_measured("the run has no leases"));
-        let lock = self.other_clients.lock.ok_or_else(|| not_measured("the run has no lock"));
-        let watches = self.other_clients.watches.ok_or_else(|| not_measured("the run has no watchers"));
-        let value = match metric {
-            HealthMetric::App(metric) => return app::measure(metric, phase, measured),
-            HealthMetric::FsyncP99 => return self.disk_p99(&self.fsyncs, "fsyncs", phase),
-            HealthMetric::CommitP99 => return self.disk_p99(&self.commits, "commits", phase),
-            HealthMetric::LeaderChanges => {
-                self.leadership("elections", phase)?;
-                self.leader_changes.iter().filter(|change| span_ns.contains(&change.time_ns)).count() as f64
-            }
-            HealthMetric::Leaderless => self.leadership("leaderless_s", phase)?,
-            HealthMetric::LeasesLost => leases?.lost as f64,
-            HealthMetric::LockLost => lock?.lost as f64,
-            HealthMetric::LockFree => seconds(lock?.free_ns),
-            HealthMetric::WatchMissed => {
-                let missed = watches?.missed;
-                require_watch_events(measured)?;
-                missed as f64
-            }
-            HealthMetric::WatchLate => {
-                let watches = watches?;
-                require_watch_events(measured)?;
-                if watches.missed > 0 {
-                    let why = format!("{} events never arrived", watches.missed);
-                    return Ok(Bounds::at_least(seconds(watches.late_ns), why));
-                }
-                seconds(watches.late_ns)
-            }
-        };
-        Ok(Bounds::exact(value))
+fn span_ns(run: &RunAnalysis, phase: Phase) -> Reading<Range<i64>> {
+    let end_ns = run.info.phases.end_ns();
+    let span_ns = match (phase, run.info.phases.window()) {
+        (Phase::Before, Some(window)) => 0..window.from_ns,
+        (Phase::During, Some(window)) => window.from_ns..window.to_ns,
+        (Phase::After, Some(window)) => window.to_ns..end_ns,
+        (Phase::All, _) => 0..end_ns,
+        _ => 0..0,
+    };
+    if span_ns.is_empty() {
+        return Err(format!("the run has no phase {:?}", phase.as_str()));
     }
+    Ok(span_ns)
+}
 
-    fn span_ns(&self, phase: Phase) -> Result<Range<i64>> {
-        let end_ns = self.run.phases.end_ns();
-        let span_ns = match (phase, self.run.phases.window()) {
-            (Phase::Before, Some(window)) => 0..window.from_ns,
-            (Phase::During, Some(window)) => window.from_ns..window.to_ns,
-            (Phase::After, Some(window)) => window.to_ns..end_ns,
-            (Phase::All, _) => 0..end_ns,
-            _ => 0..0,
-        };
-        if span_ns.is_empty() {
-            return Err(not_measured(format!("the run has no phase {:?}", phase.as_str())));
+/// Returns a metric of the causes table, which has it only if leadership was measured.
+fn leadership(run: &RunAnalysis, metric: &str, phase: Phase) -> Reading<f64> {
+    let value = run.results.causes.iter().find(|row| row.metric == metric).and_then(|row| match phase {
+        Phase::Before => row.before,
+        Phase::During => row.during,
+        Phase::After => row.after,
+        _ => row.all,
+    });
+    Ok(value.ok_or("leadership was not measured")?)
+}
+
+fn disk_p99(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, phase: Phase) -> Reading<Bounds> {
+    let in_phase = slowest_member(run, histograms, calls, phase)?;
+    // A stalled disk completes so few calls that they vanish in the percentile of the whole run.
+    let Some(window) = run.info.phases.window().filter(|_| phase == Phase::All) else { return Ok(in_phase) };
+    let mut during =
+        slowest_member(run, histograms, calls, Phase::During).unwrap_or_else(|why| Bounds::at_least(0.0, why));
+    if window.to_ns - window.from_ns < SCRAPED_FAULT_MIN_NS && during.high.is_infinite() {
+        during = Bounds { high: during.low, why_open: None, ..during };
+    }
+    Ok(in_phase.max(during))
+}
+
+fn slowest_member(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, phase: Phase) -> Reading<Bounds> {
+    let span_ns = span_ns(run, phase)?;
+    let when = if phase == Phase::All { String::new() } else { format!(" {} the fault", phase.as_str()) };
+    let members = run.info.members.iter().zip(histograms).map(|(member, histogram)| {
+        let sampled = histogram.calls(&span_ns).and_then(|sampled| Some((sampled.p99_bounds_ms()?, sampled)));
+        match sampled {
+            None => Bounds::at_least(0.0, format!("no {calls} of {member} were measured{when}")),
+            Some(((low, _), sampled)) if sampled.are_few() => {
+                Bounds::at_least(low, format!("{member} completed few {calls}{when} ({})", sampled.count()))
+            }
+            Some(((low, _), _))
+                if !histogram.covers(&span_ns) || run.gaps.unsampled.overlaps(span_ns.start, span_ns.end) =>
+            {
+                Bounds::at_least(low, format!("{member} did not report all the time{when}"))
+            }
+            Some(((low, high), _)) => {
+                Bounds { low, high, origin: Some(format!("{member} was the slowest{when}")), why_open: None }
+            }
         }
-        Ok(span_ns)
-    }
-
-    /// Returns a metric of the causes table, which has it only if leadership was measured.
-    fn leadership(&self, metric: &str, phase: Phase) -> Result<f64> {
-        let value = self.causes.iter().find(|row| row.metric == metric).and_then(|row| match phase {
-            Phase::Before => row.before,
-            Phase::During => row.during,
-            Phase::After => row.after,
-            _ => row.all,
-        });
-        value.ok_or_else(|| not_measured("leadership was not measured"))
-    }
-
-    fn disk_p99(&self, histograms: &[DiskHistogram], calls: &str, phase: Phase) -> Result<Bounds> {
-        let in_phase = self.slowest_member(histograms, calls, phase)?;
-        // A stalled disk completes so few calls that they vanish in the percentile of the whole run.
-        let Some(window) = self.run.phases.window().filter(|_| phase == Phase::All) else { return Ok(in_phase) };
-        let mut during = self
-            .slowest_member(histograms, calls, Phase::During)
-            .unwrap_or_else(|why| Bounds::at_least(0.0, why.to_string()));
-        if window.to_ns - window.from_ns < SCRAPED_FAULT_MIN_NS && during.high.is_infinite() {
-            during = Bounds { high: during.low, why_open: None, ..during };
-        }
-        Ok(in_phase.max(during))
-    }
-
-    fn slowest_member(&self, histograms: &[DiskHistogram], calls: &str, phase: Phase) -> Result<Bounds> {
-        let span_ns = self.span_ns(phase)?;
-        let when = if phase == Phase::All { String::new() } else { format!(" {} the fault", phase.as_str()) };
-        let members = self.run.members.iter().zip(histograms).map(|(member, histogram)| {
-            let sampled = histogram.calls(&span_ns).and_then(|sampled| Some((sampled.p99_bounds_ms()?, sampled)));
-            match sampled {
-                None => Bounds::at_least(0.0, format!("no {calls} of {member} were measured{when}")),
-                Some(((low, _), sampled)) if sampled.are_few() => {
-                    Bounds::at_least(low, format!("{member} completed few {calls}{when} ({})", sampled.count()))
-                }
-                Some(((low, _), _)) if !histogram.covers(&span_ns) => {
-                    Bounds::at_least(low, format!("{member} did not report all the time{when}"))
-                }
-                Some(((low, high), _)) => {
-                    Bounds { low, high, origin: Some(format!("{member} was the slowest{when}")), why_open: None }
-                }
-            }
-        });
-        let slowest = members.reduce(Bounds::max).filter(|bounds| bounds.low > 0.0);
-        slowest.ok_or_else(|| not_measured(format!("no {calls} were measured{when}")))
-    }
+    });
+    let slowest = members.reduce(Bounds::max).filter(|bounds| bounds.low > 0.0);
+    slowest.ok_or_else(|| format!("no {calls} were measured{when}"))
 }
 
 /// Watchers of a run without writes show neither a delay nor a loss.
-fn require_watch_events(run: &Measured) -> Result<()> {
-    if run.summary.column("kind")?.str()?.iter().any(|kind| kind == Some(Kind::Watch.as_str())) {
-        Ok(())
-    } else {
-        Err(not_measured("no watch events were recorded"))
-    }
+fn require_watch_events(run: &RunAnalysis) -> Reading<()> {
+    run.results
+        .summary
+        .get(Kind::Watch.as_str(), Phase::All)
+        .map(drop)
+        .ok_or("no watch events were recorded".to_owned())
 }
 
 /// A run's value and the limit that applies to it.
@@ -184,20 +163,15 @@ struct Comparison {
     verdict: Verdict,
 }
 
-fn measure(health: &HashMap<String, Health>, metric: HealthMetric, phase: Phase, run: &Measured) -> Result<Bounds> {
-    let health = health.get(&run.run).ok_or_else(|| not_measured("its samples cannot be read, see the error"))?;
-    health.measure(metric, phase, run)
-}
-
-fn compare(rule: &Rule, metric: HealthMetric, run: &Measured, references: &References<'_>) -> Result<Comparison> {
+fn compare(rule: &Rule, metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Comparison> {
     let condition = &rule.condition;
-    let value = measure(references.health, metric, condition.quantity.phase, run)?;
+    let value = measure(run, metric, condition.quantity.phase)?;
     let limit = match condition.limit {
         Limit::Number(limit) => Bounds::exact(limit),
         Limit::Relative { factor, to } => {
             let reference = match to {
-                Reference::Phase(phase) => measure(references.health, metric, phase, run)?,
-                Reference::Baseline => baseline(metric, run, references)?,
+                Reference::Phase(phase) => measure(run, metric, phase)?,
+                Reference::Baseline => baseline(metric, run, analysis)?,
             };
             Bounds { low: factor * reference.low, high: factor * reference.high, ..reference }
         }
@@ -207,38 +181,37 @@ fn compare(rule: &Rule, metric: HealthMetric, run: &Measured, references: &Refer
 }
 
 /// Returns the bounds of the geometric mean over the baselines of a run.
-fn baseline(metric: HealthMetric, run: &Measured, references: &References<'_>) -> Result<Bounds> {
-    let (lows, highs): (Vec<f64>, Vec<f64>) = references
-        .baseline_runs(run)
-        .filter_map(|baseline| measure(references.health, metric, Phase::All, baseline).ok())
-        .map(|bounds| (bounds.low, bounds.high))
-        .unzip();
-    let low = stats::geometric_mean(&lows).ok_or_else(|| not_measured(NO_BASELINE))?;
-    Ok(Bounds { low, high: stats::geometric_mean(&highs).unwrap_or(f64::INFINITY), origin: None, why_open: None })
+fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Bounds> {
+    let baselines: Vec<_> = analysis.baselines(run).collect();
+    if baselines.is_empty() {
+        return Err(NO_BASELINE.to_owned());
+    }
+    let (values, doubt) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
+    let (low, high) = geometric_mean(values.iter().map(|bounds| (bounds.low, bounds.high)));
+    doubt.map_or(Ok(Bounds { low, high, origin: None, why_open: None }), |why| Err(format!("of the baselines, {why}")))
 }
 
 /// Completes `row` with the worst run of `group`.
 pub(super) fn judge(
     rule: &Rule,
     metric: HealthMetric,
-    group: &[&Measured],
-    references: &References<'_>,
+    group: &[&RunAnalysis],
+    analysis: &Analysis,
     row: GateRow,
-) -> Result<GateRow> {
+) -> Reading<GateRow> {
     let op = rule.condition.op;
-    let mut unjudged = Vec::new();
-    let comparisons = values(group, &mut unjudged, |run| compare(rule, metric, run, references))?;
+    let (comparisons, unjudged) = read_each(group, |run| Ok((run, compare(rule, metric, run, analysis)?)))?;
     let (run, Comparison { value, limit, verdict }) = comparisons
         .into_iter()
         .max_by(|(_, a), (_, b)| {
             let by_excess = op.excess(a.value.low, a.limit.low).total_cmp(&op.excess(b.value.low, b.limit.low));
             a.verdict.cmp(&b.verdict).then(by_excess)
         })
-        .expect("`values` fails without values");
+        .expect("`read_each` fails without values");
     let doubt = match verdict {
         Verdict::Fail => None,
         _ if rule.is_sure => Some("the worst repeat has no interval; set sure = false for this rule".to_owned()),
-        _ => without_all(&unjudged, group.len()),
+        _ => unjudged,
     };
     let verdict = if doubt.is_some() { Verdict::CannotTell } else { verdict };
     let mut notes = Vec::new();
@@ -247,7 +220,7 @@ pub(super) fn judge(
     }
     if verdict != Verdict::Pass {
         notes.extend(if verdict == Verdict::Fail { value.origin } else { value.why_open.or(value.origin) });
-        notes.extend((group.len() > 1).then(|| format!("worst run: {}", run.run)));
+        notes.extend((group.len() > 1).then(|| format!("worst run: {}", run.name())));
     }
     let is_bound = value.low < value.high;
     Ok(GateRow {

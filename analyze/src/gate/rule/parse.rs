@@ -16,8 +16,11 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
-use super::{AppMetric, Condition, HealthMetric, Limit, Of, Op, Quantity, Reference, Rule, Source, Unit};
-use run_folder::operation::Kind;
+use super::{
+    AppMetric, Condition, HealthMetric, Limit, Of, Op, Quantity, RecoveryMetric, Reference, Rule, Source, Unit,
+};
+use crate::tables::metric::Metric;
+use run_folder::operation::{Kind, Outcome};
 use run_folder::phases::Phase;
 use run_folder::units::{self, ParseError};
 
@@ -48,25 +51,25 @@ const LATENCIES: [&str; 7] = ["p50", "p90", "p95", "p99", "p99_9", "mean", "max"
 
 /// The other metrics, with their source, column and unit.
 const METRICS: [(&str, Source, &str, Unit); 19] = [
-    ("ops_per_s", Source::Summary, "ops_per_s", Unit::PerS),
-    ("throughput", Source::Summary, "ops_per_s", Unit::PerS),
-    ("count", Source::Summary, "count", Unit::Count),
-    ("ok", Source::Summary, "ok", Unit::Count),
-    ("failed", Source::Summary, "failed", Unit::Count),
-    ("lost", Source::Summary, "failed", Unit::Count),
-    ("unknown", Source::Summary, "unknown", Unit::Count),
-    ("unsent", Source::Summary, "unsent", Unit::Count),
-    ("not_ok_share", Source::NotOkShare, "not_ok_share", Unit::Share),
-    ("error_rate", Source::NotOkShare, "not_ok_share", Unit::Share),
-    ("recovery", Source::Recovery, "recovery_s", Unit::S),
-    ("first_write", Source::Recovery, "first_write_s", Unit::S),
-    ("response_p50_recovery", Source::Recovery, "response_p50_recovery_s", Unit::S),
-    ("response_p99_recovery", Source::Recovery, "response_p99_recovery_s", Unit::S),
-    ("backlog_drained", Source::Recovery, "backlog_drained_s", Unit::S),
-    ("member_caught_up", Source::Recovery, "member_caught_up_s", Unit::S),
-    ("longest_gap", Source::Recovery, "longest_gap_s", Unit::S),
-    ("unavailable", Source::Recovery, "unavailable_s", Unit::S),
-    ("ops_lost", Source::Recovery, "ops_lost", Unit::Count),
+    ("ops_per_s", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
+    ("throughput", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
+    ("count", Source::Summary(Metric::Count(None)), "count", Unit::Count),
+    ("ok", Source::Summary(Metric::Count(Some(Outcome::Ok))), "ok", Unit::Count),
+    ("failed", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed", Unit::Count),
+    ("lost", Source::Summary(Metric::Count(Some(Outcome::Failed))), "failed", Unit::Count),
+    ("unknown", Source::Summary(Metric::Count(Some(Outcome::Unknown))), "unknown", Unit::Count),
+    ("unsent", Source::Summary(Metric::Count(Some(Outcome::Unsent))), "unsent", Unit::Count),
+    ("not_ok_share", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
+    ("error_rate", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
+    ("recovery", Source::Recovery(RecoveryMetric::Throughput), "recovery_s", Unit::S),
+    ("first_write", Source::Recovery(RecoveryMetric::FirstWrite), "first_write_s", Unit::S),
+    ("response_p50_recovery", Source::Recovery(RecoveryMetric::P50), "response_p50_recovery_s", Unit::S),
+    ("response_p99_recovery", Source::Recovery(RecoveryMetric::P99), "response_p99_recovery_s", Unit::S),
+    ("backlog_drained", Source::Recovery(RecoveryMetric::Backlog), "backlog_drained_s", Unit::S),
+    ("member_caught_up", Source::Recovery(RecoveryMetric::CatchUp), "member_caught_up_s", Unit::S),
+    ("longest_gap", Source::Recovery(RecoveryMetric::LongestGap), "longest_gap_s", Unit::S),
+    ("unavailable", Source::Recovery(RecoveryMetric::Unavailable), "unavailable_s", Unit::S),
+    ("ops_lost", Source::Recovery(RecoveryMetric::OpsLost), "ops_lost", Unit::Count),
 ];
 
 /// The metrics of the cluster and the application, named as in `analyze verdict`, `causes` and `app`.
@@ -113,8 +116,8 @@ impl FromStr for Condition {
         let (quantity, names_phase) = parse_quantity(quantity)?;
         let limit = parse_limit(limit, &quantity)?;
         let has_reference = match quantity.source {
-            Source::Summary | Source::NotOkShare => true,
-            Source::Recovery => false,
+            Source::Summary(_) => true,
+            Source::Recovery(_) => false,
             Source::Health(metric) => metric.is_latency(),
         };
         if let (Limit::Relative { to, .. }, false) = (limit, has_reference) {
@@ -170,7 +173,8 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
             );
         }
         let column = format!("{time}_{name}_ms");
-        let quantity = Quantity { source: Source::Summary, column, unit: Unit::Ms, phase: phase_or_all, kind };
+        let source = Source::Summary(Metric::from_column(&column).expect("the summary has every latency"));
+        let quantity = Quantity { source, column, unit: Unit::Ms, phase: phase_or_all, kind };
         return Ok((quantity, phase.is_some()));
     }
     let known = METRICS.into_iter().find(|(name, _, _, unit)| names(metric, name, *unit));
@@ -178,7 +182,7 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
     if let Some(time) = time {
         return Err(format!("has {time:?} before {name}, which is no latency; expected PHASE.KIND.{name}"));
     }
-    if let (Some(phase), Source::Recovery) = (phase, source) {
+    if let (Some(phase), Source::Recovery(_)) = (phase, source) {
         return Err(format!("has {:?} before {name}, which is of no phase; expected KIND.{name}", phase.as_str()));
     }
     Ok((Quantity { source, column: column.to_owned(), unit, phase: phase_or_all, kind }, phase.is_some()))
@@ -300,7 +304,10 @@ mod tests {
 
     /// Returns every name of a metric, with its source, column and unit.
     fn all_metrics() -> Vec<(&'static str, Source, String, Unit)> {
-        let latencies = LATENCIES.map(|name| (name, Source::Summary, format!("response_{name}_ms"), Unit::Ms));
+        let latencies = LATENCIES.map(|name| {
+            let column = format!("response_{name}_ms");
+            (name, Source::Summary(Metric::from_column(&column).unwrap()), column, Unit::Ms)
+        });
         let others = METRICS.map(|(name, source, column, unit)| (name, source, column.to_owned(), unit));
         let health = HEALTH_METRICS
             .map(|(name, metric, unit)| (name, Source::Health(metric), format!("{name}{}", unit.suffix()), unit));
@@ -322,8 +329,8 @@ mod tests {
             let (phase, kind) = match source {
                 Source::Health(metric) if metric.has_phases() => (phase, None),
                 Source::Health(_) => (Phase::All, None),
-                Source::Recovery => (Phase::All, kind.filter(|kind| *kind != "all")),
-                Source::Summary | Source::NotOkShare => (phase, kind),
+                Source::Recovery(_) => (Phase::All, kind.filter(|kind| *kind != "all")),
+                Source::Summary(_) => (phase, kind),
             };
             let number = f64::from(quarters) / 4.0;
             let (limit_text, limit) = match (unit, phase, limit_form) {

@@ -5,12 +5,12 @@ use run_folder::spec::SeverityScale;
 
 use super::shortened;
 use crate::Result;
+use crate::effects::app::severity::AppSeverityRow;
 use crate::numbers::counted;
 use crate::plots::axis::{Tick, linear_ticks};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, PAPER, Stroke, VERMILLION, text_width, wrapped};
 use crate::plots::panels::{Heading, LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, height_with, join_notes};
 use crate::plots::{distinct, shared};
-use crate::tables::app::severity::AppSeverityRow;
 
 const COLUMNS_MAX: usize = 3;
 const PANEL_HEIGHT: f64 = 96.0;

@@ -50,6 +50,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         end_s: 60.0,
         deadline_ms: 5000.0,
         leader_changes: Vec::new(),
+        is_baseline: false,
         rates: throughput::by_phase(&operations, &facts).expect("rates"),
         table,
     };

@@ -4,10 +4,11 @@
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, Direction, Scope, Target};
 
+use crate::effects::delta::{Compared, IntervalKind};
+use crate::effects::placement::{Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
 use crate::plots::{DAGGER, distinct, group_by_key};
-use crate::tables::delta::{Compared, IntervalKind, main_kind_of};
-use crate::tables::placement::{Placed, PlacementRow};
+use crate::tables::summary::main_kind_of;
 
 /// Metrics that have a panel each, and their names.
 pub(super) const METRICS: [(&str, &str); 2] = [("response_p50_ms", "p50"), ("response_p99_ms", "p99")];

@@ -3,11 +3,12 @@
 use plotters::style::RGBColor;
 
 use super::panel::unit_in_words;
+use crate::effects::delta::{Compared, DeltaRow};
+use crate::effects::severity::crossings::CrossingRow;
+use crate::effects::severity::{CurveName, SeverityRow};
 use crate::plots::canvas::SERIES;
 use crate::plots::metric_in_words;
-use crate::tables::delta::{Compared, DeltaRow, main_kind_of};
-use crate::tables::severity::crossings::CrossingRow;
-use crate::tables::severity::{CurveName, SeverityRow};
+use crate::tables::summary::main_kind_of;
 
 /// All curves of one sort of fault and one metric.
 pub(super) struct Plotted<'a> {

@@ -4,12 +4,12 @@ use plotters::style::{RGBColor, WHITE};
 
 use super::curves::{Line, Mark, Plotted};
 use crate::Result;
+use crate::effects::severity::crossings::{CrossingRow, Side};
+use crate::effects::severity::{USUAL, is_falling};
 use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks, spread};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
 use crate::plots::metric_in_words;
 use crate::plots::panels::{Panel, TICK};
-use crate::tables::severity::crossings::{CrossingRow, Side};
-use crate::tables::severity::{USUAL, is_falling};
 
 pub(super) const PLOT_HEIGHT: f64 = 210.0;
 pub(super) const Y_LABELS: f64 = 56.0;

@@ -2,27 +2,27 @@
 
 use maud::{Markup, html};
 
+use crate::effects::app;
+use crate::model::Pooling;
+use crate::plots::PlottedRun;
 use crate::report::Part;
 use crate::report::figures::Numbers;
-use crate::tables::app::{self, AppRun};
-use crate::tables::severity::Aim;
 use crate::{Result, plots, text};
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let runs: Vec<AppRun> = part.runs.iter().filter_map(|run| run.app.clone()).collect();
-    if runs.is_empty() {
+    let rows = app::by_repeats(&part.analysis, Pooling::Label)?;
+    if rows.is_empty() {
         return Ok(None);
     }
-    let aims: Vec<Aim> = part.runs.iter().filter_map(|run| Aim::of(&run.listed)).collect();
-    let points = app::severity::rows(&runs, &aims)?;
+    let points = app::severity::rows(&part.analysis)?;
     let severity =
         (!points.is_empty()).then(|| plots::app::severity::draw_svg(&points, &part.subject())).transpose()?;
     let severity = severity.map(|svg| numbers.figure(&svg, "The application's outcome at each value of the fault."));
     let mut timelines = Vec::new();
-    for run in &part.runs {
-        let (Some(app), Some(rows)) = (&run.app, &run.app_rows) else { continue };
-        let svg = plots::app::draw_svg(&run.plotted, &app.summary, rows, run.context.members)?;
-        timelines.push((&app.run, numbers.figure(&svg, &format!("The application in {}.", app.run))));
+    for run in part.runs() {
+        let (Some(app), Some(rows)) = (&run.results.app, &run.results.app_rows) else { continue };
+        let svg = plots::app::draw_svg(&PlottedRun::new(run, ()), app, rows, run.info.members.len())?;
+        timelines.push((run.name(), numbers.figure(&svg, &format!("The application in {}.", run.name()))));
     }
     Ok(Some(html! {
         p {
@@ -34,6 +34,6 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         @for (run, figure) in &timelines {
             details open=[(timelines.len() == 1).then_some("open")] { summary { (run) } (figure) }
         }
-        (numbers.table(&text::app::table(&app::by_label(&runs)?), "The application by label: repeats pooled."))
+        (numbers.table(&text::app::table(&rows), "The application by label: repeats pooled."))
     }))
 }

@@ -8,9 +8,10 @@ use run_folder::spec::{Backend, Direction, FaultSpec, KeyDistribution, Peer, Sco
 use run_folder::{Manifest, SweepManifest};
 
 use crate::Result;
+use crate::model::RunAnalysis;
 use crate::numbers::{counted, grouped};
+use crate::report::Part;
 use crate::report::figures::Numbers;
-use crate::report::{Part, ReportedRun};
 use crate::tables::runs;
 
 pub(super) fn section(part: &Part, _: &Numbers) -> Result<Option<Markup>> {
@@ -43,8 +44,8 @@ fn fact(name: &str, values: &[String]) -> Markup {
 }
 
 /// What a fact was: one text when all runs agree, else each with the number of runs that have it.
-fn values(part: &Part, of: impl Fn(&ReportedRun) -> String) -> Vec<String> {
-    let found = distinct(part.runs.iter().map(of));
+fn values(part: &Part, of: impl Fn(&RunAnalysis) -> String) -> Vec<String> {
+    let found = distinct(part.runs().map(of));
     match found.len() {
         1 => found.into_iter().map(|(text, _)| text).collect(),
         _ => found.into_iter().map(|(text, count)| format!("{text} ({})", counted(count, "run"))).collect(),
@@ -52,11 +53,11 @@ fn values(part: &Part, of: impl Fn(&ReportedRun) -> String) -> Vec<String> {
 }
 
 /// A text from a field of the manifest, where that is known: of runs that were imported it may not be.
-fn known(run: &ReportedRun, field: &str, text: impl FnOnce() -> String) -> String {
+fn known(run: &RunAnalysis, field: &str, text: impl FnOnce() -> String) -> String {
     if run.listed.manifest.knows(field) { text() } else { "not known".to_owned() }
 }
 
-fn recorder(run: &ReportedRun) -> String {
+fn recorder(run: &RunAnalysis) -> String {
     match run.listed.manifest.imported {
         Some(_) => "older scripts, whose files were imported".to_owned(),
         None => format!("recorder {}", run.listed.manifest.tool_version),
@@ -66,7 +67,7 @@ fn recorder(run: &ReportedRun) -> String {
 fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
     let finished = match plan.parts {
         // The manifest of a sweep in parts does not know.
-        Some(_) => part.runs.len(),
+        Some(_) => part.runs().count(),
         None => plan.runs.iter().filter(|run| run.finished().is_some()).count(),
     };
     let mut asked = Vec::new();
@@ -82,8 +83,8 @@ fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
             counted(plan.repeat as usize, "time")
         ),
     ];
-    if finished != part.runs.len() {
-        words.push(format!("{} of them shown here", part.runs.len()));
+    if finished != part.runs().count() {
+        words.push(format!("{} of them shown here", part.runs().count()));
     }
     if !asked.is_empty() {
         words.push(format!("asked for in place of what the plan says: {}", asked.join(" ")));
@@ -92,14 +93,14 @@ fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
 }
 
 fn recorded(part: &Part) -> Markup {
-    let started = part.runs.iter().map(|run| run.listed.manifest.clock.origin_unix_ns).filter(|&ns| ns > 0).min();
-    let ended = part.runs.iter().map(|run| run.listed.manifest.clock.ended_unix_ns).max().unwrap_or(0);
+    let started = part.runs().map(|run| run.listed.manifest.clock.origin_unix_ns).filter(|&ns| ns > 0).min();
+    let ended = part.runs().map(|run| run.listed.manifest.clock.ended_unix_ns).max().unwrap_or(0);
     let times = started.map(|started| format!("{} to {}", time(started), time(ended)));
     fact("Recorded", &times.into_iter().collect::<Vec<_>>())
 }
 
 fn cluster(part: &Part) -> Markup {
-    let words = |run: &ReportedRun| {
+    let words = |run: &RunAnalysis| {
         let cluster = &run.listed.manifest.cluster;
         let members: Vec<&str> = cluster.members.iter().map(|member| member.name.as_str()).collect();
         let how = match run.listed.manifest.spec.cluster.backend {
@@ -135,7 +136,7 @@ fn cluster(part: &Part) -> Markup {
     }
 }
 
-fn machine(run: &ReportedRun) -> String {
+fn machine(run: &RunAnalysis) -> String {
     let host = &run.listed.manifest.host;
     let memory_gib = host.memory_bytes as f64 / f64::from(1 << 30);
     format!("{}, {}, {memory_gib:.1} GiB of memory, Linux {}", host.cpu, counted(host.cores, "CPU"), host.kernel)
@@ -143,9 +144,9 @@ fn machine(run: &ReportedRun) -> String {
 
 /// How quiet the machine was, and how well the recorder kept up.
 fn conditions(part: &Part) -> Markup {
-    let known = || part.runs.iter().map(|run| &run.listed.manifest).filter(|manifest| manifest.knows("host"));
+    let known = || part.runs().map(|run| &run.listed.manifest).filter(|manifest| manifest.knows("host"));
     let hosts = || known().map(|manifest| &manifest.host);
-    let generators = || part.runs.iter().filter_map(|run| run.listed.manifest.generator.as_ref());
+    let generators = || part.runs().filter_map(|run| run.listed.manifest.generator.as_ref());
     let mut words = Vec::new();
     words.extend(range(hosts().flat_map(|host| host.load_average), "load average (1 minute)"));
     words.extend(range(hosts().map(|host| host.steal_percent), "% of CPU time taken by other machines (steal)"));
@@ -192,13 +193,13 @@ fn length(workload: &WorkloadSpec) -> String {
 fn faults(part: &Part) -> Vec<String> {
     let mut groups: Vec<(String, Vec<String>)> = Vec::new();
     let mut unknown = 0;
-    for run in &part.runs {
+    for run in part.runs() {
         let manifest = &run.listed.manifest;
         if !manifest.knows("spec.fault") {
             unknown += 1;
         } else if manifest.imported.is_some() && manifest.spec.fault.is_some() {
             // What of the fault is known stands in the run's own line.
-            groups.push((run.plotted.fault.clone(), Vec::new()));
+            groups.push((runs::fault_in_words(&run.listed), Vec::new()));
         } else if let [fault] = manifest.spec.faults().collect::<Vec<_>>()[..] {
             let (rest, effect) = (placed(fault), fault.in_words());
             match groups.iter_mut().find(|(known, _)| *known == rest) {
@@ -264,7 +265,7 @@ fn placed(fault: &FaultSpec) -> String {
 
 fn mechanisms(part: &Part) -> Vec<String> {
     let used: BTreeSet<&str> =
-        part.runs.iter().flat_map(|run| &run.listed.faults).map(|fault| fault.mechanism.as_str()).collect();
+        part.runs().flat_map(|run| &run.listed.faults).map(|fault| fault.mechanism.as_str()).collect();
     let words = |mechanism: &str| match mechanism {
         "queue" => {
             "queue shaper: packets wait in user space (iptables NFQUEUE) for as long as the fault holds".to_owned()
@@ -278,8 +279,8 @@ fn mechanisms(part: &Part) -> Vec<String> {
 /// The first member's flags, those of all runs; of the others only their names.
 fn flags(part: &Part) -> String {
     let of_run = |manifest: &Manifest| manifest.cluster.flags.clone();
-    let Some(first) = part.runs.first().map(|run| of_run(&run.listed.manifest)) else { return String::new() };
-    let is_shared = |flag: &String| part.runs.iter().all(|run| run.listed.manifest.cluster.flags.contains(flag));
+    let Some(first) = part.runs().next().map(|run| of_run(&run.listed.manifest)) else { return String::new() };
+    let is_shared = |flag: &String| part.runs().all(|run| run.listed.manifest.cluster.flags.contains(flag));
     let (shared, differing): (Vec<String>, Vec<String>) = first.into_iter().partition(is_shared);
     let mut text = format!("etcd {}", shared.join(" \\\n     "));
     let names: Vec<&str> = differing.iter().map(|flag| flag.split('=').next().unwrap_or(flag)).collect();

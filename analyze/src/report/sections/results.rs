@@ -3,17 +3,19 @@
 use maud::{Markup, html};
 
 use crate::check::Verdict;
-use crate::conclusions::check::CheckRow;
+use crate::conclusions::check::{self, CheckRow};
 use crate::conclusions::verdict;
+use crate::effects::levels;
+use crate::effects::severity::crossings;
+use crate::effects::{recovery_by_label, reference_cdf};
 use crate::numbers::counted;
 use crate::output::text::TextTable;
+use crate::plots::PlottedRun;
 use crate::plots::cdf::Scale;
 use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::detection::DetectionRow;
-use crate::tables::levels::{self, Summarised};
 use crate::tables::recovery::Rule;
-use crate::tables::severity::crossings;
 use crate::tables::{latency, runs, throughput};
 use crate::{Result, plots, text};
 
@@ -43,8 +45,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     }
     let mut table = text::delta::by_label(labels, false)?;
     part.tables.notes.iter().for_each(|note| table.note(note));
-    let saturated = part.runs.iter().map(|run| (run.listed.run.as_str(), &run.listed.manifest));
-    runs::saturation_note(saturated).iter().for_each(|note| table.note(note));
+    runs::saturation_note(part.analysis.listed()).iter().for_each(|note| table.note(note));
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &part.subject())?;
     Ok(Some(html! {
         p {
@@ -82,7 +83,7 @@ pub(super) fn severity(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
 }
 
 pub(super) fn detection(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let detected: Vec<DetectionRow> = part.runs.iter().map(|run| run.detection.clone()).collect();
+    let detected: Vec<DetectionRow> = part.runs().filter_map(|run| run.results.detection.clone()).collect();
     let by_run = text::detection::table(&detected, false)?;
     Ok((!detected.is_empty()).then(|| html! {
         p {
@@ -95,15 +96,13 @@ pub(super) fn detection(part: &Part, numbers: &Numbers) -> Result<Option<Markup>
 
 pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let rule = Rule::default();
-    if part.tables.recovery_by_label.is_empty() {
-        return Ok(None);
-    }
-    let mut runs = part.plotted(|run| (run.recovery_curve.clone(), run.recovery.clone()));
+    let rows: Vec<_> = part.runs().flat_map(|run| run.results.recovery.clone()).collect();
+    let mut runs = PlottedRun::all(&part.analysis, |run| (run.recovery_curve.clone(), run.recovery.clone()));
     runs.retain(|run| !run.table.0.is_empty());
     let draw = || plots::recovery::draw_svg(&runs, &rule, &part.subject());
     let svg = (!runs.is_empty()).then(draw).transpose()?;
-    let by_label = text::recovery::by_label(&part.tables.recovery_by_label, false, &rule)?;
-    let by_run = text::recovery::by_run(&part.tables.recovery, false, &rule)?;
+    let by_label = text::recovery::by_label(&recovery_by_label(&part.analysis)?, false, &rule)?;
+    let by_run = text::recovery::by_run(&rows, false, &rule)?;
     Ok(Some(html! {
         p {
             "Back to normal is throughput: the first moment after the fault's end from which on " (rule.share_percent) " % of what \
@@ -124,8 +123,9 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
 }
 
 pub(super) fn causes(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let table = text::causes::table(&part.tables.causes, false)?;
-    Ok((!part.tables.causes.is_empty()).then(|| html! {
+    let rows: Vec<_> = part.runs().flat_map(|run| run.results.causes.clone()).collect();
+    let table = text::causes::table(&rows, false)?;
+    Ok((!rows.is_empty()).then(|| html! {
         p {
             "What else changed with the fault, as the members said of themselves: disks, links, how far they were behind, \
              elections, CPU. Something that is raised need not be a cause."
@@ -137,7 +137,8 @@ pub(super) fn causes(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
 }
 
 pub(super) fn checks(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let checks: Vec<CheckRow> = part.runs.iter().flat_map(|run| run.checks.clone()).collect();
+    let checks: Vec<CheckRow> =
+        part.runs().flat_map(|run| check::rows(run.name(), &run.listed.label, &run.results.checks)).collect();
     let bad: Vec<CheckRow> = checks.iter().filter(|row| row.result == Verdict::Violated).cloned().collect();
     let undecided = checks.iter().filter(|row| row.result == Verdict::NotCheckable).count();
     Ok((!checks.is_empty()).then(|| html! {
@@ -146,7 +147,7 @@ pub(super) fn checks(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
              time, that reads and comparisons saw the newest write, that every acknowledged write is there at the end, and that \
              members counted what clients counted. "
             @if bad.is_empty() { b { "Nothing is violated" } } @else { b { (counted(bad.len(), "check")) " violated" } }
-            " among " (counted(checks.len(), "check")) " of " (counted(part.runs.len(), "run"))
+            " among " (counted(checks.len(), "check")) " of " (counted(part.runs().count(), "run"))
             @if undecided > 0 { "; " (undecided) " could not be told" } "."
         }
         @if !bad.is_empty() { (numbers.table(&text::check::table(&bad, false), "What is violated.")) }
@@ -175,15 +176,9 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     if by_run.is_empty() {
         return Ok(None);
     }
-    let summarised = part.runs.iter().map(|run| Summarised {
-        run: run.listed.run.clone(),
-        factors: run.plotted.factors.clone(),
-        leader_changes: run.plotted.leader_changes.len(),
-        is_shown: true,
-        summary: run.summary.clone(),
-    });
-    let runs: Vec<Summarised> = summarised.collect();
-    let svg = plots::phases::draw_svg(&levels::by_label(&runs)?, &levels::by_run(&runs), &part.subject())?;
+
+    let svg =
+        plots::phases::draw_svg(&levels::by_label(&part.analysis)?, &levels::by_run(&part.analysis), &part.subject())?;
     let table = text::delta::by_run(by_run, false)?;
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))
@@ -198,32 +193,33 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
 }
 
 pub(super) fn throughput(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let runs = part.plotted(|run| run.throughput.clone());
+    let runs = PlottedRun::all(&part.analysis, |run| run.throughput.clone());
     let across = plots::combine_repeats(&runs, throughput::across);
     let svg = plots::throughput::draw_svg(&runs, &across, &part.subject())?;
     Ok(Some(numbers.figure(&svg, "Operations acknowledged in each second; late responses make a peak after a dip.")))
 }
 
 pub(super) fn latency(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let runs = part.plotted(|run| run.latency.clone());
+    let runs = PlottedRun::all(&part.analysis, |run| run.latency.clone());
     let across = plots::combine_repeats(&runs, latency::across);
-    let summaries: Vec<_> = part.runs.iter().map(|run| run.summary.clone()).collect();
+    let summaries: Vec<_> = part.runs().map(|run| run.summary_rows().cloned().collect()).collect();
     let svg = plots::latency::draw_svg(&runs, &summaries, &across, &part.subject())?;
     Ok(Some(numbers.figure(&svg, "Latency over time; the fault is shaded.")))
 }
 
 pub(super) fn distribution(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let runs = part.plotted(|run| run.cdf.clone());
-    let svg = plots::cdf::draw_svg(&runs, &part.references, Scale::default(), &part.subject())?;
+    let runs = PlottedRun::all(&part.analysis, |run| run.cdf.clone());
+    let references: Vec<_> = part.runs().map(|run| reference_cdf(&part.analysis, run)).collect::<Result<_, _>>()?;
+    let svg = plots::cdf::draw_svg(&runs, &references, Scale::default(), &part.subject())?;
     Ok(Some(numbers.figure(&svg, "Distribution of response time by phase.")))
 }
 
 /// One run of each label with a fault.
 pub(super) fn members(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let mut figures = Vec::new();
-    for run in &part.runs {
-        let Some(sampled) = &run.members else { continue };
-        let svg = plots::members::draw_svg(&run.plotted.clone().with(run.throughput.clone()), sampled)?;
+    for run in part.runs() {
+        let Some(sampled) = &run.results.members else { continue };
+        let svg = plots::members::draw_svg(&PlottedRun::new(run, run.results.throughput.clone()), sampled)?;
         let caption = format!("Members and clients of {}.", run.listed.run);
         figures.push((&run.listed.run, numbers.figure(&svg, &caption)));
     }

@@ -7,17 +7,20 @@ use run_folder::{FaultEvent, Manifest};
 
 use super::experiment::time;
 use crate::conclusions::verdict::Verdict;
+use crate::model::RunAnalysis;
 use crate::numbers::{counted, grouped};
+use crate::plots::PlottedRun;
+use crate::report::Part;
 use crate::report::figures::Numbers;
-use crate::report::{Part, ReportedRun};
 use crate::tables::runs;
+use crate::tables::seconds;
 use crate::tables::summary::SummaryRow;
 use crate::tables::table_row::TableRow;
 use crate::{Result, output, text};
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let table = text::runs::table(&runs::rows(part.runs.iter().map(|run| &run.listed)), false)?;
-    let details = part.runs.iter().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
+    let table = text::runs::table(&runs::rows(part.runs().map(|run| &run.listed)), false)?;
+    let details = part.runs().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
     Ok(Some(html! {
         p {
             "Times are seconds after a run's time 0, which is the end of its warm-up. Counts and percentiles by kind of \
@@ -30,15 +33,15 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
 }
 
 /// A run, folded.
-fn details(run: &ReportedRun, verdicts: &[Verdict]) -> Result<Markup> {
+fn details(run: &RunAnalysis, verdicts: &[Verdict]) -> Result<Markup> {
     let (name, manifest) = (&run.listed.run, &run.listed.manifest);
-    let table = text::summary::table(&SummaryRow::frame(&run.summary)?, false)?.bare();
-    let changes = run.plotted.leader_changes.len();
+    let table = text::summary::table(&SummaryRow::frame(&Vec::from_iter(run.summary_rows().cloned()))?, false)?.bare();
+    let changes = run.leader_changes.len();
     Ok(html! {
         details .run id={ "run-" (name) } {
             summary {
                 b { (name) }
-                " " (run.plotted.fault)
+                " " (runs::fault_in_words(&run.listed))
                 @if changes > 0 { " " span .flag { "leader changed" } }
                 @if runs::client_saturated(manifest).is_some() { " " span .flag { "client saturated" } }
                 @if !manifest.warnings.is_empty() {
@@ -53,7 +56,7 @@ fn details(run: &ReportedRun, verdicts: &[Verdict]) -> Result<Markup> {
 }
 
 /// The evidence of a run, without its numbers.
-fn evidence(run: &ReportedRun) -> Markup {
+fn evidence(run: &RunAnalysis) -> Markup {
     let manifest = &run.listed.manifest;
     html! {
         @if !manifest.warnings.is_empty() {
@@ -65,7 +68,7 @@ fn evidence(run: &ReportedRun) -> Markup {
             }
             (fact("Time 0", &time(manifest.clock.origin_unix_ns)))
             (fact("Measured", &measured(run)))
-            (fact("Workload", &run.plotted.workload))
+            (fact("Workload", &runs::workload_in_words(&manifest.spec.workload)))
             @if let Some(imported) = &manifest.imported {
                 (fact("Imported", &format!("from {}, files {}", imported.source, imported.files.join(", "))))
                 (fact("Not known", &imported.unknown.join(", ")))
@@ -98,12 +101,12 @@ fn evidence(run: &ReportedRun) -> Markup {
     }
 }
 
-fn measured(run: &ReportedRun) -> String {
+fn measured(run: &RunAnalysis) -> String {
     match run.listed.manifest.imported {
-        Some(_) => format!("{:.3} s", run.plotted.end_s),
+        Some(_) => format!("{:.3} s", seconds(run.info.phases.end_ns())),
         None => {
             let warm_up_s = run.listed.manifest.spec.workload.warm_up_ms as f64 / 1e3;
-            format!("{:.3} s after a warm-up of {warm_up_s:.1} s", run.plotted.end_s)
+            format!("{:.3} s after a warm-up of {warm_up_s:.1} s", seconds(run.info.phases.end_ns()))
         }
     }
 }
@@ -112,7 +115,7 @@ fn fact(name: &str, value: &str) -> Markup {
     html! { div { dt { (name) } dd { (value) } } }
 }
 
-fn leaders(run: &ReportedRun) -> String {
+fn leaders(run: &RunAnalysis) -> String {
     let manifest = &run.listed.manifest;
     let name = |index: Option<usize>| index.map_or("unknown".to_owned(), |index| manifest.leader_name(index));
     let leaders = &manifest.leaders;
@@ -121,7 +124,8 @@ fn leaders(run: &ReportedRun) -> String {
         words += &format!(", {} at injection", name(leaders.injection));
     }
     words += &format!(", {} at the end", name(leaders.end));
-    match run.plotted.leader_changes.as_slice() {
+    match PlottedRun::new(run, ()).leader_changes.as_slice() {
+        [] if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => words + "; samples are missing in between",
         [] if manifest.spec.workload.sample_interval().is_none() => words + "; not measured in between",
         [] => words + "; no change seen",
         changes => {

@@ -7,14 +7,17 @@ use run_folder::manifest::Role;
 
 use crate::Result;
 use crate::conclusions::variants;
-use crate::conclusions::verdict::{self, Verdict};
+use crate::conclusions::verdict::Verdict;
+use crate::model::RunAnalysis;
 use crate::numbers::{counted, grouped};
 use crate::output::text::{TextTable, or_missing};
+use crate::plots::PlottedRun;
 use crate::plots::overview;
+use crate::report::Part;
 use crate::report::figures::Numbers;
-use crate::report::{Part, ReportedRun};
-use crate::tables::delta::main_kind_of;
-use crate::tables::summary::{SummaryRow, Times};
+use crate::tables::metric::{Metric, Statistic, Time};
+use crate::tables::seconds;
+use crate::tables::summary::SummaryRow;
 use run_folder::phases::Phase;
 
 /// Widths of the plot on laptops and on phones.
@@ -75,7 +78,7 @@ fn plot(part: &Part, verdicts: &[&Verdict]) -> Result<Option<(Vec<String>, Strin
             experiments.filter_map(|verdict| Some((name(verdict, verdicts), measured(&verdict.findings, quantity)?))),
         );
     }
-    let has_before = runs(part, first).any(|run| run.summary.iter().any(|row| row.phase == Phase::Before));
+    let has_before = runs(part, first).any(|run| run.summary_rows().any(|row| row.phase == Phase::Before));
     if rows.len() > 1 || (rows.len() == 1 && !has_before) {
         let which = if rows.len() > ROWS_MAX {
             format!("the {ROWS_MAX} worst experiments")
@@ -88,9 +91,9 @@ fn plot(part: &Part, verdicts: &[&Verdict]) -> Result<Option<(Vec<String>, Strin
         return Ok(Some((svgs.collect::<Result<_>>()?, format!("Runs of {which}."))));
     }
     let Some(run) = runs(part, first).next() else { return Ok(None) };
-    let has_failures = run.latency.iter().any(|bin| bin.not_ok > 0);
+    let has_failures = run.results.latency.iter().any(|bin| bin.not_ok > 0);
     let crosses = if has_failures { "; × marks failed requests" } else { "" };
-    let plotted = run.plotted.clone().with(run.latency.clone());
+    let plotted = PlottedRun::new(run, run.results.latency.clone());
     let svgs = WIDTHS.iter().map(|&width| overview::draw_timeline(&plotted, width));
     Ok(Some((svgs.collect::<Result<_>>()?, format!("Run {}{crosses}.", run.listed.run))))
 }
@@ -106,58 +109,47 @@ fn name(verdict: &Verdict, all: &[&Verdict]) -> String {
     format!("{}{mark}", verdict.row.label)
 }
 
-fn runs<'a>(part: &'a Part, verdict: &'a Verdict) -> impl Iterator<Item = &'a ReportedRun> {
-    part.runs.iter().filter(|run| verdict::is_repeat(&run.context, &verdict.row))
+fn runs<'a>(part: &'a Part, verdict: &'a Verdict) -> impl Iterator<Item = &'a RunAnalysis> {
+    part.runs().filter(|run| verdict.runs.contains(&run.listed.run))
 }
 
 fn table(part: &Part, verdicts: &[&Verdict]) -> TextTable {
     let mut table = TextTable::of_rows(verdicts).text("experiment", |verdict| name(verdict, verdicts));
-    for (title, percentile) in [("p99", p99 as fn(&Times) -> Option<f64>), ("median", median)] {
+    for (title, percentile) in [("p99", Statistic::P99), ("median", Statistic::P50)] {
+        let metric = Metric::Latency(Time::Response, percentile);
         for phase in [Phase::Before, Phase::During, Phase::After] {
             table = table
-                .right(phase.as_str(), |verdict| mean_ms(summaries(part, verdict, phase), percentile))
+                .right(phase.as_str(), |verdict| {
+                    or_missing(pool(part, verdict, phase, metric).map(numbers::milliseconds).as_deref())
+                })
                 .under(title);
         }
     }
     let mut table = table
-        .right("failed", |verdict| failed(summaries(part, verdict, Phase::During)))
+        .right("failed", |verdict| {
+            or_missing(
+                pool(part, verdict, Phase::During, Metric::NotOkShare)
+                    .map(|share| numbers::value(Unit::Share, share))
+                    .as_deref(),
+            )
+        })
         .count("runs", |verdict| Some(verdict.row.runs))
         .table();
     table.note("acknowledged requests, geometric mean over the runs; failed: not acknowledged during the fault");
     table
 }
 
-fn p99(times: &Times) -> Option<f64> {
-    times.p99_ms
-}
-
-fn median(times: &Times) -> Option<f64> {
-    times.p50_ms
-}
-
-fn mean_ms<'a>(rows: impl Iterator<Item = &'a SummaryRow>, percentile: fn(&Times) -> Option<f64>) -> String {
-    let times: Vec<f64> = rows.filter_map(|row| percentile(row.response())).collect();
-    let mean = stats::geometric_mean(&times).map(numbers::milliseconds);
-    or_missing(mean.as_deref())
-}
-
-fn failed<'a>(rows: impl Iterator<Item = &'a SummaryRow>) -> String {
-    let (due, ok) = rows.fold((0, 0), |(due, ok), row| (due + row.count, ok + row.ok));
-    or_missing((due > 0).then(|| numbers::value(Unit::Share, (due - ok) as f64 / due as f64)).as_deref())
-}
-
-/// Returns each run's summary of a phase. A run without a fault counts as a whole, as `during`.
-fn summaries<'a>(part: &'a Part, verdict: &'a Verdict, phase: Phase) -> impl Iterator<Item = &'a SummaryRow> {
-    let phase = if verdict.row.factors.fault.is_none() && phase == Phase::During { Phase::All } else { phase };
-    runs(part, verdict).filter_map(move |run| {
-        let kind = main_kind_of(run.summary.iter().map(|row| row.kind.as_str()));
-        run.summary.iter().find(|row| row.kind == kind && row.phase == phase)
-    })
+/// Pools a metric over a verdict's runs. A run without a fault counts as a whole, as `during`.
+fn pool(part: &Part, verdict: &Verdict, phase: Phase, metric: Metric) -> Option<f64> {
+    let phase =
+        if verdict.row.factors.fault.is_some() { phase } else { (phase == Phase::During).then_some(Phase::All)? };
+    let rows: Vec<&SummaryRow> = runs(part, verdict).filter_map(|run| run.results.summary.total(phase)).collect();
+    metric.pool(&rows)
 }
 
 /// How much was recorded.
 fn size(part: &Part) -> Markup {
-    let count = |role: Role| part.runs.iter().filter(|run| run.plotted.factors.role == role).count();
+    let count = |role: Role| part.runs().filter(|run| run.factors.role == role).count();
     let roles = [
         (Role::Experiment, "with a fault"),
         (Role::Control, "control"),
@@ -172,13 +164,13 @@ fn size(part: &Part) -> Markup {
             (_, count) => format!("{count} {name}"),
         })
         .collect();
-    let operations: u64 = part.runs.iter().map(|run| run.listed.manifest.rows.operations).sum();
-    let seconds: f64 = part.runs.iter().map(|run| run.plotted.end_s).sum();
-    let warned = part.runs.iter().filter(|run| !run.listed.manifest.warnings.is_empty()).count();
-    let changed = part.runs.iter().filter(|run| !run.plotted.leader_changes.is_empty()).count();
+    let operations: u64 = part.runs().map(|run| run.listed.manifest.rows.operations).sum();
+    let seconds: f64 = part.runs().map(|run| seconds(run.info.phases.end_ns())).sum();
+    let warned = part.runs().filter(|run| !run.listed.manifest.warnings.is_empty()).count();
+    let changed = part.runs().filter(|run| !run.leader_changes.is_empty()).count();
     html! {
         p {
-            (counted(part.runs.len(), "run")) " (" (roles.join(", ")) "), "
+            (counted(part.runs().count(), "run")) " (" (roles.join(", ")) "), "
             (grouped(operations)) " operations recorded one by one, " (format!("{:.1}", seconds / 60.0)) " minutes measured. "
             @if changed > 0 { "The leader changed in " (counted(changed, "run")) "; these are judged apart. " }
             @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings, see the evidence." }

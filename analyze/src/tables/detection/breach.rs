@@ -61,12 +61,15 @@ pub(super) fn first(
         return Ok(Err("nothing was recorded before the fault"));
     }
     let mut found: Result<Breach, &'static str> = Err("there were too few operations before the fault");
-    let mut groups: BTreeMap<(&str, Option<usize>), Vec<Timed>> = BTreeMap::new();
+    let mut groups: BTreeMap<(usize, Option<usize>), (&str, Vec<Timed>)> = BTreeMap::new();
     for operation in tables::operations(operations)?.filter(|operation| operation.intended_ns >= 0) {
         let timed = Timed { due_ns: operation.intended_ns, end_ns: operation.end_ns, is_ok: operation.is_ok() };
-        groups.entry((operation.kind, operation.asked(facts.members.len()))).or_default().push(timed);
+        let key = (operation.kind_index, operation.asked(facts.members.len()));
+        groups.entry(key).or_insert((operation.kind, Vec::new())).1.push(timed);
     }
-    for ((kind, asked), group) in groups {
+    let by_name: BTreeMap<_, _> =
+        groups.into_iter().map(|((_, asked), (kind, group))| ((kind, asked), group)).collect();
+    for ((kind, asked), group) in by_name {
         let Some(limit_ns) = limit_ns(&group, window.from_ns) else { continue };
         match of_group(&group, limit_ns, window.from_ns, until_ns) {
             Some(at_ns) if found.as_ref().is_ok_and(|first| first.at_ns <= at_ns) => {}

@@ -6,6 +6,7 @@ use super::run::kinds;
 use super::series::{Level, count};
 use super::{Rule, backlog};
 use crate::load::RunInfo;
+use crate::tables::KindDetail;
 use crate::tables::table_row::table_row;
 
 /// Steps of the curve per bin.
@@ -30,7 +31,7 @@ table_row! {
 /// has the columns [`super::COLUMNS_NEEDED`].
 pub fn rows(operations: &DataFrame, facts: &RunInfo, rule: &Rule) -> PolarsResult<Vec<CurveRow>> {
     let end_ns = facts.phases.end_ns();
-    let all = kinds(operations)?;
+    let all = kinds(operations, KindDetail::Total)?;
     let mut steps = Vec::new();
     if let Some((_, taken)) = all.last()
         && let Some(window) = facts.phases.window().filter(|window| window.to_ns < end_ns)

@@ -20,6 +20,9 @@ pub(super) fn caught_up(leadership: &Leadership, facts: &RunInfo, rule: &Rule) -
     if periods.iter().any(|period| period.leader >= facts.members.len() && period.to_ns >= window.to_ns) {
         return None;
     }
+    if leadership.unsampled.overlaps(window.to_ns, end_ns) {
+        return None;
+    }
     let indices = indices(&leadership.replies, facts.members.len());
     let lag_us = |reply: &StatusReply| match lag_of(reply, leadership, &indices) {
         // The age of a missing entry is unknown when the leader had it before the first sample.

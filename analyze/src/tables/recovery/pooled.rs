@@ -8,29 +8,17 @@ use crate::tables::groups::ALL_KINDS;
 
 const CONFIDENCE: f64 = 0.95;
 
-/// Pools the rows of runs by label, one row for each label and kind of operation. Runs with a leader change have their
-/// own row.
+/// Pools the rows of repeats, one row for each kind of operation.
 ///
 /// The median of an even number of runs is the mean of the two middle ones, so that the better of two runs does not
 /// represent both. Censored runs rank above all others; where a middle one is censored, the median is a lower bound:
 /// that of the times with each censored run at its own bound. Its 95 % interval comes from order statistics (binomial,
 /// without any assumption about the distribution; W. R. Thompson, 1936).
-pub fn by_label(runs: &[RecoveryRow]) -> PolarsResult<Vec<LabelRecoveryRow>> {
-    let keys = keys!(runs, |row| {
-        "condition" => row.factors.condition.as_str(),
-        "kind" => row.kind.as_str(),
-        "leader_changed" => has_changes(row),
-    })?;
-    let mut groups = group_items(&Vec::from_iter(runs), &keys)?;
-    groups.sort_by(|a, b| {
-        let place = |row: &RecoveryRow| (has_changes(row), row.kind == ALL_KINDS);
-        a[0].factors.reading_order(&b[0].factors).then_with(|| place(a[0]).cmp(&place(b[0])))
-    });
+pub fn by_kind<'a>(repeats: impl IntoIterator<Item = &'a RecoveryRow>) -> PolarsResult<Vec<LabelRecoveryRow>> {
+    let rows = Vec::from_iter(repeats);
+    let mut groups = group_items(&rows, &keys!(&rows, |row| { "kind" => row.kind.as_str() })?)?;
+    groups.sort_by_key(|rows| rows[0].kind == ALL_KINDS);
     Ok(groups.iter().map(|group| pooled(group)).collect())
-}
-
-fn has_changes(row: &RecoveryRow) -> bool {
-    row.leader_changes > 0
 }
 
 /// Pools rows of the same label and kind, of which there must be one.
@@ -80,7 +68,7 @@ pub fn pooled(runs: &[&RecoveryRow]) -> LabelRecoveryRow {
 }
 
 impl Pooled {
-    pub(in crate::tables) fn of(times: &[RecoveryTime]) -> Self {
+    pub(crate) fn of(times: &[RecoveryTime]) -> Self {
         let mut seen_s: Vec<f64> = times.iter().filter_map(|time| time.s()).collect();
         seen_s.sort_by(f64::total_cmp);
         let with = |censored_s: fn(f64) -> f64| {

@@ -100,7 +100,7 @@ pub(crate) const TIMES: [&str; 6] = [
 ];
 
 /// What they consist of.
-pub(crate) const TIME_COLUMNS: &[Documented] = documented! {
+const TIME_COLUMNS: &[Documented] = documented! {
     "{time}_s", "s",
         "time from the fault's end until it had recovered, see analyze recovery --help; null where censored";
     "{time}_censored", "yes/no",
@@ -153,6 +153,10 @@ impl Pooled {
 
 /// The exact time, whether it is censored, and its lower bound.
 impl Cells for Option<RecoveryTime> {
+    fn describe() -> Vec<Documented> {
+        TIME_COLUMNS.to_vec()
+    }
+
     fn columns<'a>(name: &str, times: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
         let s = times.clone().map(|time| time.and_then(RecoveryTime::s));
         let is_censored = times.clone().map(|time| time.map(|time| time.s().is_none()));
@@ -166,6 +170,10 @@ impl Cells for Option<RecoveryTime> {
 }
 
 impl Cells for Pooled {
+    fn describe() -> Vec<Documented> {
+        TIME_COLUMNS.to_vec()
+    }
+
     fn columns<'a>(name: &str, times: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
         let count = |end: &str, of: fn(&Self) -> u64| {
             Column::new(format!("{name}_{end}").into(), times.clone().map(of).collect::<Vec<_>>())

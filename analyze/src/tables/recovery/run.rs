@@ -1,17 +1,15 @@
 //! Computes the recovery of one run.
 
-use std::collections::BTreeMap;
-
 use polars::prelude::*;
+use stats::sorted::bucket_sort;
 
 use super::backlog::Backlog;
 use super::response::{self, NEVER_NS, Responses};
 use super::series::{self, Area, Level};
 use super::{Context, Levels, RecoveryRow, RecoveryTime, Rule, members};
 use crate::load::RunInfo;
-use crate::tables::groups::{ALL_KINDS, place_of_kind};
 use crate::tables::writes::is_write;
-use crate::tables::{self, seconds};
+use crate::tables::{KindDetail, Operation, fold_by_kind, seconds};
 use run_folder::phases::{Phase, Window};
 
 /// Returns the recovery of one run: a row for each kind of operation, and one for `all` of them where there are several
@@ -51,7 +49,7 @@ pub fn rows(
         row.member_caught_up = row.levels.observed_s.and(caught_up).map(|(time, _)| time);
         row
     };
-    Ok(kinds(operations)?.into_iter().map(row).collect())
+    Ok(kinds(operations, context.kinds)?.into_iter().map(row).collect())
 }
 
 /// Throughput after the beginning of a fault.
@@ -75,7 +73,7 @@ pub(in crate::tables) fn since_injection(
     rule: &Rule,
 ) -> PolarsResult<SinceInjection> {
     let Some(window) = facts.phases.window() else { return Ok(SinceInjection::Unknown(NO_FAULT)) };
-    let taken = kinds(operations)?.pop().map(|(_, taken)| taken).unwrap_or_default();
+    let taken = kinds(operations, KindDetail::Total)?.pop().map(|(_, taken)| taken).unwrap_or_default();
     let (acknowledged_ns, end_ns) = (&taken.acknowledged_ns, facts.phases.end_ns());
     let Some(level) = Level::before(acknowledged_ns, window.from_ns, rule) else {
         return Ok(SinceInjection::Unknown(NO_BEFORE));
@@ -92,7 +90,7 @@ const NO_FAULT: &str = "no fault was in force";
 const NO_BEFORE: &str = "nothing was acknowledged before the fault";
 
 /// The operations of one kind, each list in ascending order.
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Taken {
     /// When operations became due.
     pub(super) due_ns: Vec<i64>,
@@ -109,48 +107,30 @@ pub(super) struct Taken {
 }
 
 impl Taken {
-    fn add(&mut self, other: &Self) {
-        self.due_ns.extend(&other.due_ns);
-        self.ended_ns.extend(&other.ended_ns);
-        self.acknowledged_ns.extend(&other.acknowledged_ns);
-        self.written_ns.extend(&other.written_ns);
-        self.responses.extend(&other.responses);
-        self.has_writes |= other.has_writes;
+    fn add(&mut self, operation: &Operation<'_>) {
+        let Operation { intended_ns, start_ns, end_ns, .. } = *operation;
+        let is_write = is_write(operation.kind);
+        self.has_writes |= is_write;
+        self.ended_ns.push(end_ns);
+        self.responses.push((intended_ns, if operation.is_ok() { operation.response_ns() } else { NEVER_NS }));
+        if operation.is_ok() {
+            self.acknowledged_ns.push(end_ns);
+            self.written_ns.extend(is_write.then_some((start_ns.unwrap_or(intended_ns), end_ns)));
+        }
     }
 
     fn sort(&mut self) {
-        self.due_ns.sort_unstable();
-        self.ended_ns.sort_unstable();
-        self.acknowledged_ns.sort_unstable();
-        self.written_ns.sort_unstable_by_key(|&(_, end_ns)| end_ns);
-        self.responses.sort_unstable();
+        bucket_sort(&mut self.ended_ns, |&end_ns| end_ns);
+        bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
+        bucket_sort(&mut self.written_ns, |&(_, end_ns)| end_ns);
+        bucket_sort(&mut self.responses, |&(due_ns, _)| due_ns);
+        self.due_ns = self.responses.iter().map(|&(due_ns, _)| due_ns).collect();
     }
 }
 
 /// Returns the operations by kind, in the order of kinds, with `all` last where there are several kinds or none.
-pub(super) fn kinds(operations: &DataFrame) -> PolarsResult<Vec<(String, Taken)>> {
-    let mut found: BTreeMap<&str, Taken> = BTreeMap::new();
-    for operation in tables::operations(operations)? {
-        let (intended_ns, end_ns, is_ok) = (operation.intended_ns, operation.end_ns, operation.is_ok());
-        let taken = found.entry(operation.kind).or_default();
-        taken.due_ns.push(intended_ns);
-        taken.ended_ns.push(end_ns);
-        taken.responses.push((intended_ns, if is_ok { operation.response_ns() } else { NEVER_NS }));
-        if is_ok {
-            taken.acknowledged_ns.push(end_ns);
-        }
-        if is_write(operation.kind) {
-            taken.has_writes = true;
-            taken.written_ns.extend(is_ok.then_some((operation.start_ns.unwrap_or(intended_ns), end_ns)));
-        }
-    }
-    let mut kinds: Vec<(String, Taken)> = found.into_iter().map(|(kind, taken)| (kind.to_owned(), taken)).collect();
-    kinds.sort_by_key(|(kind, _)| place_of_kind(kind));
-    if kinds.len() != 1 {
-        let mut all = Taken::default();
-        kinds.iter().for_each(|(_, taken)| all.add(taken));
-        kinds.push((ALL_KINDS.to_owned(), all));
-    }
+pub(super) fn kinds(operations: &DataFrame, detail: KindDetail) -> PolarsResult<Vec<(String, Taken)>> {
+    let mut kinds = fold_by_kind(operations, detail, &Taken::default(), Taken::add)?;
     kinds.iter_mut().for_each(|(_, taken)| taken.sort());
     Ok(kinds)
 }

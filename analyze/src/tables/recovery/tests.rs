@@ -78,7 +78,13 @@ fn factors() -> Factors {
 
 /// Returns the recovery of the last kind of operation: of all of them.
 fn row_of(planted: &[Planted], to_ns: Option<i64>, is_open_loop: bool) -> RecoveryRow {
-    let context = Context { factors: &factors(), leader_changes: 0, is_open_loop, leadership: &Leadership::default() };
+    let context = Context {
+        factors: &factors(),
+        leader_changes: 0,
+        is_open_loop,
+        leadership: &Leadership::default(),
+        kinds: Default::default(),
+    };
     let mut rows = rows(&operations(planted), &facts(to_ns), &context, &Rule::default()).expect("rows");
     rows.pop().expect("a row")
 }
@@ -267,8 +273,13 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
     assert_eq!((exact(to_end.recovery), to_end.recovery.map(|time| time.s().is_none())), (None, None));
     check_near(to_end.levels.longest_gap_s, 0.005, 1e-9);
     let facts = RunInfo { phases: Phases::derive(&[], 0, 30 * S), ..facts(None) };
-    let context =
-        Context { factors: &factors(), leader_changes: 0, is_open_loop: true, leadership: &Leadership::default() };
+    let context = Context {
+        factors: &factors(),
+        leader_changes: 0,
+        is_open_loop: true,
+        leadership: &Leadership::default(),
+        kinds: Default::default(),
+    };
     let none = super::rows(&operations(&rows), &facts, &context, &Rule::default()).expect("rows");
     assert_eq!(none[0].why, Some("no fault was in force"));
     let closed = row_of(&rows, Some(20 * S), false);
@@ -337,12 +348,12 @@ fn repeats_are_pooled_with_the_censored_ones_last() {
 fn labels_tell_how_many_came_back() {
     let never = every_5_ms(|due_ns| (due_ns < 10 * S).then_some(due_ns + 2 * MS));
     let runs = [stalled(21 * S), stalled(22 * S), never].map(|rows| recovered(&rows));
-    let labels = by_label(&runs).expect("rows");
+    let labels = by_kind(&runs).expect("rows");
     assert_eq!(labels.len(), 1);
     check_near(exact(labels[0].recovery.median), 2.0, 0.05);
     assert_eq!(labels[0].recovery.interval_s.1, None);
     let [first, _, never] = runs;
-    let label = &by_label(&[first, never]).expect("rows")[0];
+    let label = &by_kind(&[first, never]).expect("rows")[0];
     check_near(bound(label.recovery.median), (1.0 + 10.0) / 2.0, 0.05);
     check_near(label.levels.under_50_s, (11.0 + 20.0) / 2.0, 0.5);
 }

@@ -43,9 +43,10 @@ impl Draws {
     }
 
     /// Returns the slice of a time, in nanoseconds after the beginning of the phase.
+    #[inline]
     pub fn cell(&self, at_ns: i64) -> u32 {
-        let cell = i128::from(at_ns) * self.cells as i128 / i128::from(self.length_ns);
-        cell.clamp(0, self.cells as i128 - 1) as u32
+        let cell = at_ns.saturating_mul(self.cells as i64) / self.length_ns;
+        cell.clamp(0, self.cells as i64 - 1) as u32
     }
 
     /// Returns the interval of a number that is computed from sums over the phase, each given as the contributions of
@@ -100,17 +101,11 @@ impl Values {
     }
 
     /// Adds a value in a slice.
+    #[inline]
     pub fn push(&mut self, cell: u32, value: i64) {
         self.packed.push(bin(value) << CELL_BITS | cell);
         self.sums[cell as usize] += value as f64;
         self.counts[cell as usize] += 1.0;
-    }
-
-    /// Adds the values of another kind in the same phase.
-    pub fn add(&mut self, other: &Self) {
-        self.packed.extend_from_slice(&other.packed);
-        self.sums.iter_mut().zip(&other.sums).for_each(|(own, other)| *own += other);
-        self.counts.iter_mut().zip(&other.counts).for_each(|(own, other)| *own += other);
     }
 }
 

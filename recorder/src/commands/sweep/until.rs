@@ -236,11 +236,10 @@ mod tests {
     use super::*;
 
     /// The effect of runs against themselves, or against baselines.
-    fn contrast(sides: &[&[f64]]) -> Option<Contrast> {
-        match sides {
-            [runs, baselines] => Contrast::independent(runs, baselines),
-            _ => Contrast::paired(sides[0], &vec![0.0; sides[0].len()]),
-        }
+    pub(super) fn contrast(sides: &[&[f64]]) -> Option<Contrast> {
+        let sides: Vec<Vec<_>> = sides.iter().map(|side| side.iter().map(|&value| value.into()).collect()).collect();
+        let against = if sides.len() > 1 { findings::Against::Shared(&sides[1..]) } else { findings::Against::Nothing };
+        Contrast::new(&sides[0], against, findings::Scale::Linear)
     }
 
     /// Logarithms of ratios whose true mean is 0, with this standard deviation.

@@ -5,13 +5,14 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use findings::Contrast;
 use findings::recording::{RunSummary, has_leader_change};
 use findings::summary::Counts;
+use findings::{Against, Contrast, Scale};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::spec::{ClusterSpec, WorkloadSpec};
 use run_folder::{Label, RunFolder, SweepManifest};
+use stats::intervals::Bounded;
 
 use crate::cli::aim::Measure;
 use crate::system::error::Error;
@@ -126,22 +127,20 @@ fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Re
     {
         return Err("too many requests were not acknowledged during the fault");
     }
-    // Times are those of the runs that have them.
-    let (during, reference): (Vec<Level>, Vec<Level>) = match is_paired {
-        true => during.iter().zip(&reference).filter(|(a, b)| a.value.is_some() && b.value.is_some()).unzip(),
-        false => {
-            let with_value = |levels: Vec<Level>| levels.into_iter().filter(|level| level.value.is_some()).collect();
-            (with_value(during), with_value(reference))
-        }
+    // Times come from the runs that have them.
+    let effect = if is_paired {
+        let pairs = during.iter().zip(&reference).filter_map(|(during, before)| during.value.zip(before.value));
+        let (during, before): (Vec<_>, Vec<_>) =
+            pairs.map(|(during, before)| (Bounded::from(during), vec![before.into()])).unzip();
+        Contrast::new(&during, Against::Paired(&before), Scale::Logarithm)
+    } else {
+        Contrast::new(&values(&during), Against::Shared(&[values(&reference)]), Scale::Logarithm)
     };
-    let logs = |levels: &[Level]| -> Option<Vec<f64>> {
-        levels.iter().map(|level| level.value.filter(|value| *value > 0.0).map(f64::ln)).collect()
-    };
-    let during = logs(&during).ok_or("nothing was acknowledged during the fault in some of its runs")?;
-    let reference = logs(&reference).ok_or("nothing was acknowledged without the fault in some runs")?;
-    let effect =
-        if is_paired { Contrast::paired(&during, &reference) } else { Contrast::independent(&during, &reference) };
-    effect.ok_or("nothing was acknowledged during the fault in most of its runs")
+    effect.filter(|effect| effect.spreads.is_some()).ok_or("nothing was acknowledged in some of its runs or references")
+}
+
+fn values(levels: &[Level]) -> Vec<Bounded> {
+    levels.iter().filter_map(|level| level.value).map(Bounded::from).collect()
 }
 
 fn not_ok_share(levels: &[Level]) -> Option<f64> {
@@ -154,6 +153,7 @@ fn not_ok_share(levels: &[Level]) -> Option<f64> {
 mod tests {
     use run_folder::synthetic::{self, Shape};
 
+    use super::super::tests::contrast;
     use super::*;
 
     const P99: Measure = Measure::ResponseTime { name: "p99", quantile: 0.99 };
@@ -186,23 +186,23 @@ mod tests {
 
         let during = [2.0, 3.0, 5.0].map(|value| level(100, value));
         let logs = [2.0, 3.0, 5.0].map(f64::ln);
-        assert_eq!(effect_of(P99, &runs(&alone, &during), &[]), Ok(Contrast::paired(&logs, &[0.0; 3]).unwrap()));
+        assert_eq!(effect_of(P99, &runs(&alone, &during), &[]), Ok(contrast(&[&logs]).unwrap()));
         let against = effect_of(P99, &runs(&lasting, &during), &baselines);
-        assert_eq!(against, Ok(Contrast::independent(&logs, &[0.0, 1.5_f64.ln()]).unwrap()));
+        assert_eq!(against, Ok(contrast(&[&logs, &[0.0, 1.5_f64.ln()]]).unwrap()));
 
         // Runs in which the leader changed stand for themselves, and count if they are the most.
         let changed = RunResult { leader_changed: true, ..alone.clone() };
         let few = [runs(&alone, &during), runs(&changed, &during[..2])].concat();
-        assert_eq!(effect_of(P99, &few, &[]), Ok(Contrast::paired(&logs, &[0.0; 3]).unwrap()));
+        assert_eq!(effect_of(P99, &few, &[]), Ok(contrast(&[&logs]).unwrap()));
         let most = [runs(&alone, &during[..2]), runs(&changed, &during)].concat();
-        assert_eq!(effect_of(P99, &most, &[]), Ok(Contrast::paired(&logs, &[0.0; 3]).unwrap()));
+        assert_eq!(effect_of(P99, &most, &[]), Ok(contrast(&[&logs]).unwrap()));
 
         // One run without an answer has no time; its throughput has no logarithm.
         let one_silent = runs(&alone, &[level(100, 2.0), level(100, 3.0), level(0, 0.0)]);
         let reason = |found: Result<Contrast, &'static str>| found.unwrap_err();
         assert!(reason(effect_of(P99, &one_silent, &[])).contains("too many requests"));
         let p50 = Measure::ResponseTime { name: "p50", quantile: 0.5 };
-        assert_eq!(effect_of(p50, &one_silent, &[]), Ok(Contrast::paired(&logs[..2], &[0.0; 2]).unwrap()));
+        assert_eq!(effect_of(p50, &one_silent, &[]), Ok(contrast(&[&logs[..2]]).unwrap()));
         let silent = level(0, 0.0).map(|level| Level { value: Some(0.0), ..level });
         let throughput = effect_of(Measure::Throughput, &runs(&alone, &[during[0], silent]), &[]);
         assert!(reason(throughput).contains("nothing was acknowledged"));

@@ -1,0 +1,131 @@
+//! Tabulates what the applications of runs did, by phase and name.
+
+pub(crate) mod severity;
+
+use std::collections::BTreeSet;
+
+use findings::app::{AppSummary, AppTotals, Requests};
+use polars::prelude::*;
+use run_folder::phases::Phase;
+
+use crate::load::Factors;
+use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::tables::table_row::{TableRow, table_row};
+use crate::tables::{ms, seconds};
+
+table_row! {
+    /// What an application, or one of its names, did in a phase.
+    pub(crate) struct AppSummaryRow {
+        run: Option<String>;
+        label: String;
+        factors: Factors;
+        leader_changes: u64;
+        app: String, "text", "name of the application";
+        runs: u64, "count", "runs of the row; counts are their sums";
+        name: Option<String>, "text", "a probe, operation, program or event; null for the whole application";
+        phase: &'static str, "text", "before, during or after; all in a run without a fault";
+        requests: Option<u64>, "count", "probes and reported operations; null for programs and events";
+        failed: Option<u64>, "count", "those that did not succeed, or were too slow";
+        too_slow: Option<u64>, "count", "requests that count as failed only because they took longer than the application's too-slow";
+        interrupted: Option<u64>, "count", "those whose outcome is unknown, because the run was stopped";
+        failed_share: Option<f64>, "share", "failed by requests";
+        p50_ms: Option<f64>, "ms", "median latency of the requests that succeeded, in time or not";
+        p99_ms: Option<f64>, "ms", "their 99th percentile";
+        max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
+        exits: Option<u64>, "count", "exits of programs; null for a name without any in this phase";
+        restarts: Option<u64>, "count", "restarts, likewise";
+        events: Option<u64>, "count", "log lines that matched an event, likewise; null also if none is defined";
+        failovers: Option<u64>, "count", "how often a copy became active in place of another, likewise; null also without an election";
+        inactive_s: Option<f64>, "s", "time in which no copy was active; of several runs the longest; null for names, and without an election";
+        inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that inactive_s is a lower bound";
+    }
+}
+
+/// Returns the rows of each run or label that has an application.
+pub(crate) fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<AppSummaryRow>> {
+    Ok(analysis
+        .repeats(pooling)?
+        .iter()
+        .flat_map(|runs| rows(runs, (pooling == Pooling::Run).then(|| runs[0].name())))
+        .collect())
+}
+
+fn summaries<'a>(runs: &[&'a RunAnalysis]) -> impl Iterator<Item = &'a AppSummary> {
+    runs.iter().filter_map(|run| run.results.app.as_ref())
+}
+
+/// Returns rows as a frame; rows by label have no columns for a single run.
+pub(crate) fn frame(rows: &[AppSummaryRow], is_by_run: bool) -> PolarsResult<DataFrame> {
+    let frame = AppSummaryRow::frame(rows)?;
+    Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })
+}
+
+/// Returns the rows of repeats, or of the single `run`.
+pub(crate) fn rows(repeats: &[&RunAnalysis], run: Option<&str>) -> Vec<AppSummaryRow> {
+    let names: BTreeSet<&str> = summaries(repeats).flat_map(AppSummary::names).collect();
+    let mut rows = Vec::new();
+    for name in std::iter::once(None).chain(names.into_iter().map(Some)) {
+        for phase in [Phase::Before, Phase::During, Phase::After, Phase::All] {
+            let totals: Vec<AppTotals> = summaries(repeats).filter_map(|app| phase_totals(app, phase, name)).collect();
+            if totals.iter().any(|totals| name.is_none() || !is_empty(totals)) {
+                rows.push(row(repeats, run, name, phase, &totals));
+            }
+        }
+    }
+    rows
+}
+
+/// Returns `None` for a phase that the run lacks. One without a length still has the incidents of the warm-up.
+fn phase_totals(summary: &AppSummary, phase: Phase, name: Option<&str>) -> Option<AppTotals> {
+    if (phase == Phase::All) == summary.phases.window().is_some() {
+        return None;
+    }
+    let totals = name.map_or_else(|| summary.totals(phase), |name| summary.totals_by_name(phase, name));
+    (summary.phases.parts().contains(&phase) || !is_empty(&totals)).then_some(totals)
+}
+
+fn is_empty(totals: &AppTotals) -> bool {
+    let incidents = totals.exits + totals.restarts + totals.events.unwrap_or(0) + totals.failovers.unwrap_or(0);
+    totals.requests.count + incidents == 0
+}
+
+fn row(
+    repeats: &[&RunAnalysis],
+    run: Option<&str>,
+    name: Option<&str>,
+    phase: Phase,
+    totals: &[AppTotals],
+) -> AppSummaryRow {
+    let first = repeats[0];
+    let mut requests = Requests::default();
+    totals.iter().for_each(|totals| requests.add(&totals.requests));
+    let has_requests = name.is_none() || requests.count > 0;
+    let sum = |count: fn(&AppTotals) -> Option<u64>| {
+        totals.iter().map(count).sum::<Option<u64>>().filter(|&sum| name.is_none() || sum > 0)
+    };
+    let inactive_ns = totals.iter().filter_map(|totals| totals.inactive_ns).max();
+    AppSummaryRow {
+        run: run.map(str::to_owned),
+        label: first.factors.label.clone(),
+        factors: first.factors.clone(),
+        leader_changes: repeats.iter().map(|run| run.leader_changes.len() as u64).sum(),
+        app: summaries(repeats).next().map(|app| app.spec.name.clone()).unwrap_or_default(),
+        runs: repeats.len() as u64,
+        name: name.map(str::to_owned),
+        phase: phase.as_str(),
+        requests: has_requests.then_some(requests.count),
+        failed: has_requests.then_some(requests.failed),
+        too_slow: has_requests.then_some(requests.too_slow),
+        interrupted: has_requests.then_some(requests.interrupted),
+        failed_share: requests.failed_share(),
+        p50_ms: requests.quantile_ms(0.5),
+        p99_ms: requests.quantile_ms(0.99),
+        max_ms: requests.max_ns.map(ms),
+        exits: sum(|totals| Some(totals.exits)),
+        restarts: sum(|totals| Some(totals.restarts)),
+        events: sum(|totals| totals.events),
+        failovers: sum(|totals| totals.failovers),
+        inactive_s: inactive_ns.map(seconds),
+        inactive_censored: inactive_ns.map(|_| totals.iter().any(|totals| totals.ends_inactive)),
+    }
+}

@@ -1,0 +1,191 @@
+//! Pairs each phase of a run with its reference, and pools these pairs over repeats.
+
+use findings::{Against, Contrast, Scale};
+use run_folder::phases::Phase;
+use stats::intervals::{Bounded, mean};
+
+use crate::load::reading_order;
+use crate::model::{Analysis, RunAnalysis};
+use crate::tables::groups::place_of_kind;
+use crate::tables::metric::Metric;
+use crate::tables::summary::{Group, SummaryRow};
+use crate::tables::table_row::named_enum;
+
+named_enum! {
+    /// The two sides of a comparison.
+    pub enum Compared {
+        /// The run under the fault, and itself before.
+        DuringBefore = "during/before",
+        /// The run after the fault, and itself before.
+        AfterBefore = "after/before",
+        /// The run under the fault, or a baseline, and the other baselines.
+        DuringBaseline = "during/baseline",
+    }
+}
+
+named_enum! {
+    /// What an interval covers; the more certain one comes first.
+    pub enum IntervalKind {
+        /// The next run too.
+        BetweenRun = "between-run",
+        /// Only the recorded runs.
+        WithinRun = "within-run",
+    }
+}
+
+impl IntervalKind {
+    /// Returns what [`Contrast::interval`] covers.
+    pub fn from_contrast(contrast: &Contrast) -> Option<Self> {
+        contrast.spreads.as_ref().map(|_| Self::BetweenRun).or(contrast.within.map(|_| Self::WithinRun))
+    }
+}
+
+/// One kind of operation in one phase of a run, with its reference.
+#[derive(Debug, Clone)]
+pub(super) struct Comparison<'a> {
+    pub(super) run: &'a RunAnalysis,
+    pub(super) group: &'a Group,
+    pub(super) compared: Compared,
+    pub(super) changed: &'a SummaryRow,
+    /// The same run before the fault, or its baselines, of which there may be none.
+    pub(super) references: Vec<&'a SummaryRow>,
+}
+
+/// Returns every comparison of a run, ordered by group and kind.
+pub(super) fn comparisons<'a>(analysis: &'a Analysis, run: &'a RunAnalysis) -> Vec<Comparison<'a>> {
+    let has_fault = run.factors.fault.is_some();
+    let mut comparisons = Vec::new();
+    for summary in run.summaries() {
+        let group = &summary.group;
+        for changed in &summary.rows {
+            let (compared, references) = match (changed.phase, summary.get(&changed.kind, Phase::Before), has_fault) {
+                (Phase::During, Some(before), _) => (Compared::DuringBefore, vec![before]),
+                (Phase::After, Some(before), _) => (Compared::AfterBefore, vec![before]),
+                (Phase::During, None, true) | (Phase::All, _, false) => {
+                    let baselines = analysis.baselines(run).flat_map(RunAnalysis::summaries);
+                    let matching = baselines.filter(|baseline| baseline.group.baseline == group.baseline);
+                    (
+                        Compared::DuringBaseline,
+                        matching.filter_map(|baseline| baseline.get(&changed.kind, Phase::All)).collect(),
+                    )
+                }
+                _ => continue,
+            };
+            // A single baseline has nothing to be compared with, which needs no row.
+            if has_fault || !references.is_empty() {
+                comparisons.push(Comparison { run, group, compared, changed, references });
+            }
+        }
+    }
+    comparisons.chunk_by_mut(|a, b| a.group.name == b.group.name).for_each(|group| group.sort_by(Comparison::order));
+    comparisons
+}
+
+impl<'a> Comparison<'a> {
+    fn order(&self, other: &Self) -> std::cmp::Ordering {
+        let [own, others] = [self, other].map(|side| (place_of_kind(side.kind()), side.kind(), side.compared));
+        reading_order(&self.group.name, &other.group.name).then(own.cmp(&others))
+    }
+
+    pub(super) fn kind(&self) -> &'a str {
+        &self.changed.kind
+    }
+
+    /// Whether a baseline is compared with the others, which only shows the noise.
+    pub(super) fn is_among_baselines(&self) -> bool {
+        self.changed.phase == Phase::All
+    }
+
+    /// Whether requests were due and none was acknowledged.
+    pub(super) fn is_lost(&self) -> bool {
+        self.changed.count > 0 && self.changed.ok == 0
+    }
+
+    fn references_for(&self, metric: Metric) -> &[&'a SummaryRow] {
+        let is_other_size = self.group.has_other_size && self.compared == Compared::DuringBaseline;
+        if is_other_size && metric == Metric::Throughput { &[] } else { &self.references }
+    }
+
+    pub(super) fn reference(&self, metric: Metric) -> Option<f64> {
+        metric.pool(self.references_for(metric))
+    }
+
+    pub(super) fn ratio(&self, metric: Metric) -> Option<f64> {
+        let value = self.changed.value(metric).filter(|&value| value >= 0.0)?;
+        Some(value / self.reference(metric).filter(|&reference| reference > 0.0)?)
+    }
+
+    fn measure_references(&self, metric: Metric) -> Vec<Bounded> {
+        if self.is_among_baselines() {
+            return Vec::from_iter(self.reference(metric).map(Bounded::from));
+        }
+        self.references_for(metric).iter().filter_map(|row| row.measure(metric)).collect()
+    }
+}
+
+/// The same comparison in each repeat.
+#[derive(Debug, Clone)]
+pub(super) struct Repeats<'a>(pub(super) Vec<Comparison<'a>>);
+
+impl<'a> Repeats<'a> {
+    /// Leaves out repeats without a baseline if others have one: in a sweep in parts, the leader may have changed in all
+    /// baselines of a repeat.
+    pub(super) fn new(mut comparisons: Vec<Comparison<'a>>) -> Self {
+        if comparisons.iter().any(|run| !run.references.is_empty()) {
+            comparisons.retain(|run| !run.references.is_empty());
+        }
+        Self(comparisons)
+    }
+
+    /// Returns the repeats of each comparison of these runs.
+    pub(super) fn from_runs(analysis: &'a Analysis, runs: &[&'a RunAnalysis]) -> Vec<Self> {
+        let mut all: Vec<_> = runs.iter().flat_map(|run| comparisons(analysis, run)).collect();
+        all.sort_by(Comparison::order);
+        all.chunk_by(|a, b| a.order(b).is_eq()).map(|repeats| Self::new(repeats.to_vec())).collect()
+    }
+
+    pub(super) fn first(&self) -> &Comparison<'a> {
+        &self.0[0]
+    }
+
+    pub(super) fn filter(&self, keep: impl Fn(&Comparison<'a>) -> bool) -> Self {
+        Self(self.0.iter().filter(|run| keep(run)).cloned().collect())
+    }
+
+    pub(super) fn names(&self) -> Vec<String> {
+        self.0.iter().map(|repeat| repeat.run.name().to_owned()).collect()
+    }
+
+    pub(super) fn leader_changes(&self) -> u64 {
+        self.0.iter().map(|repeat| repeat.run.leader_changes.len() as u64).sum()
+    }
+
+    pub(super) fn share_references(&self) -> bool {
+        self.0.first().is_some_and(|first| first.compared == Compared::DuringBaseline && first.run.shares_baselines())
+    }
+
+    /// Returns the references, shared ones once.
+    pub(super) fn references(&self) -> Vec<&'a SummaryRow> {
+        let distinct = if self.share_references() { &self.0[..1] } else { &self.0 };
+        distinct.iter().flat_map(|repeat| repeat.references.iter().copied()).collect()
+    }
+
+    /// Counts the baselines; `None` if runs are compared with themselves.
+    pub(super) fn baselines(&self) -> Option<u64> {
+        (self.first().compared == Compared::DuringBaseline).then(|| self.references().len() as u64)
+    }
+
+    /// Returns the mean of a number on a scale; `None` if a repeat lacks it.
+    pub(super) fn mean(&self, scale: Scale, number: impl Fn(&Comparison<'a>) -> Option<f64>) -> Option<f64> {
+        let numbers: Vec<f64> = self.0.iter().map(number).collect::<Option<_>>()?;
+        if scale == Scale::Logarithm { stats::geometric_mean(&numbers) } else { Some(mean(&numbers)) }
+    }
+
+    /// Estimates the effect on a metric; `None` if a repeat lacks it.
+    pub(super) fn contrast(&self, metric: Metric, scale: Scale) -> Option<Contrast> {
+        let runs: Vec<Bounded> = self.0.iter().map(|repeat| repeat.changed.measure(metric)).collect::<Option<_>>()?;
+        let references: Vec<_> = self.0.iter().map(|repeat| repeat.measure_references(metric)).collect();
+        let against = if self.share_references() { Against::Shared(&references) } else { Against::Paired(&references) };
+        Contrast::new(&runs, against, scale)
+    }
+}

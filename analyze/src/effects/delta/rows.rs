@@ -1,0 +1,255 @@
+//! The rows of the table: comparisons of single runs, or of the repeats of a label.
+
+use std::collections::BTreeSet;
+
+use findings::{Contrast, Scale};
+use polars::prelude::*;
+use run_folder::manifest::Role;
+use stats::intervals::holm;
+
+use super::{Compared, IntervalKind, METRICS, NOT_OK_SHARE, is_at_least, is_supported};
+use crate::effects::comparison::Repeats;
+use crate::effects::noise::{FLOOR_MIN, Noise, is_within};
+use crate::model::{Analysis, Pooling};
+use crate::tables::metric::Metric;
+use crate::tables::stack;
+use crate::tables::summary::{Group, SummaryRow, main_kind_of};
+use crate::tables::table_row::{TableRow, table_row};
+
+const SIGNIFICANT: f64 = 0.05;
+
+table_row! {
+    /// A comparison of a run or, with its repeats pooled, of a label.
+    pub struct DeltaRow {
+        run: Option<String>, "text", "name of the run folder; with --by run only";
+        label: String, "text", "the runs' label";
+        family: String, "text", "the label with the fault's value replaced by #";
+        sweep: Option<String>, "text", "id of the sweep; null outside of one";
+        repeat: Option<u64>, "number", "number of the repeat, from 1; with --by run only";
+        role: Role, "text", "experiment, baseline or control";
+        fault: Option<String>, "text",
+            "what was done, as in delay 20ms or delay 20ms (ramp:5s) and pause; null without a fault";
+        fault_value: Option<f64>, "number",
+            "the fault's size: ms of delay and fsync, Mbit/s of rate, percent of the others; null of kinds without one";
+        etcd: Option<String>, "text", "etcd's version, and the flags that the run asked for; null where it is not known";
+        group: Group;
+        kind: String, "text", "kind of operation, as in summary";
+        compared: Compared, "text",
+            "during/before, after/before or during/baseline; a baseline's are between its thirds and against the others";
+        runs: u64, "count", "repeats that are pooled; with --by label only";
+        runs_ok: u64, "count",
+            "repeats in which something was acknowledged, of which the times are; with --by label only";
+        leader_changes: u64, "count", "changes of leader after time 0, over all runs of the row";
+        baselines: Option<u64>, "count",
+            "runs that it is compared with; null where a run is compared with itself";
+        interval: Option<IntervalKind>, "text",
+            "what the intervals of the row are: between-run, within-run, or null where there are none";
+        ok: u64, "count", "acknowledged operations under (or after) the fault";
+        ok_reference: Option<u64>, "count", "acknowledged operations in what it is compared with";
+        ..effects: [Effect; "{metric}" in METRICS];
+    }
+}
+
+table_row! {
+    /// A metric under the fault and in the reference.
+    #[derive(Copy, Default)]
+    pub struct Effect {
+        value as "{metric}": Option<f64>, "as its name says",
+            "the value under (or after) the fault; of repeats the geometric mean";
+        reference as "{metric}_reference": Option<f64>, "as its name says",
+            "what it is compared with; of several the geometric mean";
+        difference as "{metric}_difference": Option<f64>, "as its name says",
+            "value less reference; of several the mean";
+        difference_low as "{metric}_difference_low": Option<f64>, "as its name says",
+            "lower end of its 95 % interval; null where there is none";
+        difference_high as "{metric}_difference_high": Option<f64>, "as its name says", "upper end";
+        ratio as "{metric}_ratio": Option<f64>, "factor",
+            "value by reference; of repeats the geometric mean; null where the reference, or the value of some repeats only, is 0";
+        ratio_low as "{metric}_ratio_low": Option<f64>, "factor",
+            "lower end of its 95 % interval: over repeats or, with one run, within it";
+        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper end";
+        noise as "{metric}_noise": Option<f64>, "factor",
+            "noise floor: the largest ratio, or its inverse, of runs that should show none";
+        within_noise as "{metric}_within_noise": Option<bool>, "yes/no",
+            "whether the ratio is no further from 1 than the noise floor";
+        p as "{metric}_p": Option<f64>, "share", "two-sided p value of the t test behind a between-run interval";
+        p_holm as "{metric}_p_holm": Option<f64>, "share", "the same by Holm's correction over the sweep's experiments";
+        significant as "{metric}_significant": Option<bool>, "yes/no",
+            "whether that is below 0.05 and the ratio outside of the noise floor";
+    }
+}
+
+impl Effect {
+    /// Returns the 95 % interval of the ratio.
+    pub fn ratio_interval(&self) -> Option<(f64, f64)> {
+        self.ratio_low.zip(self.ratio_high)
+    }
+
+    /// Returns the 95 % interval of the difference.
+    pub fn difference_interval(&self) -> Option<(f64, f64)> {
+        self.difference_low.zip(self.difference_high)
+    }
+}
+
+impl DeltaRow {
+    /// Returns the effect on one of [`METRICS`]; empty for other names.
+    pub fn effect(&self, metric: &str) -> Effect {
+        METRICS.iter().position(|known| *known == metric).map(|at| self.effects[at]).unwrap_or_default()
+    }
+
+    /// Whether the ratio of a metric is only a lower bound, see [`is_at_least`].
+    pub fn is_at_least(&self, metric: &str) -> bool {
+        let not_ok = self.effect(NOT_OK_SHARE);
+        is_at_least(metric, not_ok.value, not_ok.reference)
+    }
+
+    /// Whether enough operations support the ratio of a metric, see [`is_supported`].
+    pub fn is_supported(&self, metric: &str) -> bool {
+        let references = self.baselines.unwrap_or(self.runs);
+        is_supported(metric, self.ok, self.runs)
+            && self.ok_reference.is_none_or(|ok| is_supported(metric, ok, references))
+    }
+}
+
+/// Compares each selected run, one row for each run, kind and comparison. A baseline's middle third is compared with its
+/// first, and the baseline with the other ones.
+pub fn by_run(analysis: &Analysis) -> PolarsResult<Vec<DeltaRow>> {
+    Ok(by_repeats(analysis, Pooling::Run)?.concat())
+}
+
+/// Pools the selected runs by label, one row for each label, kind and comparison. Runs with a leader change have their own
+/// row, and so have runs of one label with different workloads, faults or sweeps.
+///
+/// Ratios are null where one run has no ratio, or where some but not all ratios are 0: a geometric mean with a zero
+/// would be 0, although only one run lost everything. Times are those of the runs that acknowledged something.
+pub fn by_label(analysis: &Analysis) -> PolarsResult<Vec<DeltaRow>> {
+    Ok(by_repeats(analysis, Pooling::Label)?.concat())
+}
+
+/// Returns the rows of each group of [`Analysis::repeats`].
+pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<Vec<DeltaRow>>> {
+    let noise = Noise::new(analysis);
+    let mut rows = Vec::new();
+    for runs in analysis.repeats(pooling)? {
+        rows.push(Repeats::from_runs(analysis, &runs).iter().map(|repeats| row(repeats, pooling, &noise)).collect());
+    }
+    mark_significant(&mut rows);
+    Ok(rows)
+}
+
+/// Returns the rows of [`by_run`] as a frame.
+pub fn frame_by_run(rows: &[DeltaRow]) -> PolarsResult<DataFrame> {
+    with_keys(DeltaRow::frame(rows)?.drop_many(["runs", "runs_ok"]), rows)
+}
+
+/// Returns the rows of [`by_label`] as a frame.
+pub fn frame_by_label(rows: &[DeltaRow]) -> PolarsResult<DataFrame> {
+    with_keys(DeltaRow::frame(rows)?.drop_many(["run", "repeat"]), rows)
+}
+
+/// Inserts the keys of the rows' groups before the column `kind`. A key replaces a column with its name.
+fn with_keys(mut frame: DataFrame, rows: &[DeltaRow]) -> PolarsResult<DataFrame> {
+    for key in stack(rows.iter().map(|row| row.group.keys.clone()))?.unwrap_or_default().into_columns() {
+        if frame.column(key.name()).is_ok() {
+            frame.with_column(key)?;
+        } else {
+            frame.insert_column(frame.try_get_column_index("kind")?, key)?;
+        }
+    }
+    Ok(frame)
+}
+
+/// Returns the number of different groups in these rows.
+pub fn group_count(rows: &[DeltaRow]) -> usize {
+    rows.iter().map(|row| &row.group.name).collect::<BTreeSet<_>>().len()
+}
+
+fn row<'a>(repeats: &Repeats<'a>, pooling: Pooling, noise: &Noise<'a>) -> DeltaRow {
+    let first = repeats.first();
+    let factors = &first.run.factors;
+    let references = repeats.references();
+    let is_repeated = repeats.0.len() > 1 && references.len() > 1;
+    let interval = if is_repeated { IntervalKind::BetweenRun } else { IntervalKind::WithinRun };
+    let interval = (!first.is_among_baselines()).then_some(interval);
+    let effects = METRICS.map(|name| {
+        Metric::from_column(name).map(|metric| effect(repeats, metric, interval, noise)).unwrap_or_default()
+    });
+    DeltaRow {
+        run: (pooling == Pooling::Run).then(|| first.run.name().to_owned()),
+        label: factors.label.clone(),
+        family: factors.family.clone(),
+        sweep: factors.sweep.clone(),
+        repeat: factors.repeat.filter(|_| pooling == Pooling::Run).map(u64::from),
+        role: factors.role,
+        fault: factors.fault.clone(),
+        fault_value: factors.value,
+        etcd: factors.etcd.clone(),
+        group: first.group.clone(),
+        kind: first.kind().to_owned(),
+        compared: first.compared,
+        runs: repeats.0.len() as u64,
+        runs_ok: repeats.0.iter().filter(|repeat| repeat.changed.ok > 0).count() as u64,
+        leader_changes: repeats.leader_changes(),
+        baselines: repeats.baselines(),
+        interval: interval
+            .filter(|_| effects.iter().any(|effect| effect.difference_low.or(effect.ratio_low).is_some())),
+        ok: repeats.0.iter().map(|repeat| repeat.changed.ok).sum(),
+        ok_reference: references.iter().map(|row| row.ok).reduce(|a, b| a + b),
+        effects,
+    }
+}
+
+fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, interval: Option<IntervalKind>, noise: &Noise<'a>) -> Effect {
+    // A run that acknowledged nothing has no times, and does not contribute to them.
+    let measured = repeats.filter(|repeat| !metric.is_latency() || repeat.ratio(metric).is_some());
+    let contrasts = [Scale::Linear, Scale::Logarithm].map(|scale| measured.contrast(metric, scale));
+    let difference = contrasts[0].as_ref().map(|contrast| contrast.difference);
+    let [linear, logarithm] =
+        contrasts.map(|contrast| contrast.filter(|contrast| IntervalKind::from_contrast(contrast) == interval));
+    let (difference_low, difference_high) = linear.as_ref().and_then(Contrast::interval).unzip();
+    let (log_low, log_high) = logarithm.as_ref().and_then(Contrast::interval).unzip();
+    let ratio = measured.mean(Scale::Logarithm, |repeat| repeat.ratio(metric));
+    let noise = noise.floor(repeats.first(), metric);
+    let changed: Vec<&SummaryRow> = repeats.0.iter().map(|repeat| repeat.changed).collect();
+    Effect {
+        value: metric.pool(&changed),
+        reference: match metric {
+            _ if repeats.share_references() => repeats.first().reference(metric),
+            Metric::NotOkShare => metric.pool(&repeats.references()),
+            _ => measured.mean(Scale::Logarithm, |repeat| repeat.reference(metric)),
+        },
+        difference,
+        difference_low,
+        difference_high,
+        ratio,
+        ratio_low: log_low.map(f64::exp),
+        ratio_high: log_high.map(f64::exp),
+        noise,
+        within_noise: is_within(ratio, noise),
+        // A value of 0 has no logarithm, so the differences are tested.
+        p: logarithm.or(linear).and_then(|contrast| contrast.test()).map(|test| test.p),
+        p_holm: None,
+        significant: None,
+    }
+}
+
+/// Corrects the p values of each metric and sweep, for experiments and the main kind of operation.
+fn mark_significant(groups: &mut [Vec<DeltaRow>]) {
+    let main = main_kind_of(groups.iter().flatten().map(|row| row.kind.as_str())).to_owned();
+    let mut tested: Vec<&mut DeltaRow> =
+        groups.iter_mut().flatten().filter(|row| row.role == Role::Experiment && row.kind == main).collect();
+    for sweep in tested.chunk_by_mut(|a, b| a.sweep == b.sweep) {
+        for (index, metric) in METRICS.map(Metric::from_column).into_iter().enumerate() {
+            let p: Vec<Option<f64>> = sweep.iter().map(|row| row.effects[index].p).collect();
+            for (row, p) in sweep.iter_mut().zip(holm(&p)) {
+                let two_operations = 2.0 * row.runs as f64 / row.ok.max(row.ok_reference.unwrap_or(0)) as f64;
+                let floor =
+                    if metric == Some(Metric::Throughput) { FLOOR_MIN.max(1.0 + two_operations) } else { FLOOR_MIN };
+                let effect = &mut row.effects[index];
+                let is_noise = is_within(effect.ratio, Some(floor.max(effect.noise.unwrap_or(1.0)))) == Some(true);
+                effect.p_holm = p;
+                effect.significant = Some(p.is_some_and(|p| p < SIGNIFICANT) && !is_noise);
+            }
+        }
+    }
+}

@@ -1,0 +1,149 @@
+//! Lists the latencies before, during and after the fault side by side, by run and pooled by label.
+//!
+//! The run is the replicate: each run gives one value for each quantile, and repeats are pooled as geometric means with
+//! t intervals on the logarithms (see [`stats::ratio_interval`]). Runs with a leader change are pooled separately.
+
+use std::collections::BTreeMap;
+
+use polars::prelude::*;
+use run_folder::phases::Phase;
+
+use crate::load::Factors;
+use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::tables::metric::{Metric, Statistic, Time};
+use crate::tables::summary::SummaryRow;
+use crate::tables::table_row::table_row;
+
+table_row! {
+    /// A quantile of a phase of a run.
+    pub struct RunLevelRow {
+        run: String, "text", "name of the run folder";
+        label: String, "text", "the run's label; repeats share it";
+        kind: String, "text", "kind of operation, as in summary";
+        leader_changes: u64, "count", "changes of leader after time 0";
+        phase: &'static str, "text", "before, during or after; baseline: the whole of a run without a fault";
+        ok: u64, "count", "acknowledged operations of the phase";
+        time: &'static str, "text", "response or service";
+        quantile: &'static str, "text", "p50, p90, p99 or p99_9";
+        value_ms: Option<f64>, "ms",
+            "null where the phase has too few operations to distinguish the quantile from the maximum";
+    }
+}
+
+table_row! {
+    /// A quantile of a phase of the repeats of a label.
+    pub struct LevelRow {
+        label: String, "text", "the label; repeats share it";
+        kind: String, "text", "kind of operation, as in summary";
+        leader_changed: bool, "yes/no", "whether these are the label's runs in which the leader changed";
+        phase: &'static str, "text", "before, during or after; baseline: the whole of runs without a fault";
+        time: &'static str, "text", "response or service";
+        quantile: &'static str, "text", "p50, p90, p99 or p99_9";
+        runs: u64, "count", "runs whose phase has enough operations for the quantile";
+        ok: u64, "count", "acknowledged operations of the phase in all runs";
+        value_ms: Option<f64>, "ms", "geometric mean over the runs; null where there are none";
+        low_ms: Option<f64>, "ms", "lower end of its 95 % t interval between runs; null with fewer than two";
+        high_ms: Option<f64>, "ms", "upper end of the same";
+    }
+}
+
+/// The repeats of one condition (see [`Factors`]).
+#[derive(Debug)]
+pub struct LabelLevels<'a> {
+    /// Their factors.
+    pub factors: &'a Factors,
+    /// Number of runs.
+    pub runs: usize,
+    /// Their levels.
+    pub rows: Vec<LevelRow>,
+}
+
+/// The names of the compared quantiles.
+pub const QUANTILES: [&str; 4] = ["p50", "p90", "p99", "p99_9"];
+/// Phases in order; `baseline` is the whole of a run without a fault.
+pub const PHASES: [&str; 4] = ["baseline", "before", "during", "after"];
+
+/// Returns the latencies of the table, each with the names of its time and its quantile.
+fn metrics() -> impl Iterator<Item = (&'static str, &'static str, Metric)> {
+    [("response", Time::Response), ("service", Time::Service)].into_iter().flat_map(|(time_name, time)| {
+        let statistics = Statistic::ALL.into_iter().filter(|(name, _)| QUANTILES.contains(name));
+        statistics.map(move |(name, statistic)| (time_name, name, Metric::Latency(time, statistic)))
+    })
+}
+
+fn supported_value(row: &SummaryRow, metric: Metric) -> Option<f64> {
+    let quantile = metric.quantile()?;
+    row.value(metric).filter(|_| stats::is_supported(row.ok as usize, quantile))
+}
+
+/// Returns the rows of a run's requests, each with its index in [`PHASES`].
+fn phases(run: &RunAnalysis) -> impl Iterator<Item = (usize, &SummaryRow)> {
+    run.summary_rows().filter(|row| row.is_of_mix()).filter_map(|row| {
+        let name = if row.phase == Phase::All && run.factors.fault.is_none() { PHASES[0] } else { row.phase.as_str() };
+        Some((PHASES.iter().position(|phase| *phase == name)?, row))
+    })
+}
+
+/// Returns the levels of each run, including runs that only serve as references.
+pub fn by_run(analysis: &Analysis) -> Vec<RunLevelRow> {
+    let mut rows = Vec::new();
+    for run in analysis.runs() {
+        for (phase, row) in phases(run) {
+            rows.extend(metrics().map(|(time, quantile, metric)| RunLevelRow {
+                run: run.name().to_owned(),
+                label: run.factors.label.clone(),
+                kind: row.kind.clone(),
+                leader_changes: run.leader_changes.len() as u64,
+                phase: PHASES[phase],
+                ok: row.ok,
+                time,
+                quantile,
+                value_ms: supported_value(row, metric),
+            }));
+        }
+    }
+    rows
+}
+
+/// Returns the levels of each condition. If its fault lasts the whole run, its baselines take the place of `before`.
+pub fn by_label(analysis: &Analysis) -> PolarsResult<Vec<LabelLevels<'_>>> {
+    let repeats = analysis.repeats(Pooling::Label)?;
+    let labels = repeats.chunk_by(|a, b| a[0].factors.condition == b[0].factors.condition).map(|groups| {
+        let mut rows: Vec<LevelRow> = groups.iter().flat_map(|runs| pool(analysis, runs)).collect();
+        rows.sort_by(|a, b| a.kind.cmp(&b.kind));
+        LabelLevels { factors: &groups[0][0].factors, runs: groups.iter().map(Vec::len).sum(), rows }
+    });
+    Ok(labels.collect())
+}
+
+fn pool(analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<LevelRow> {
+    let own: Vec<_> = runs.iter().flat_map(|run| phases(run)).collect();
+    let is_full = own.iter().all(|(_, row)| matches!(row.phase, Phase::During | Phase::After));
+    let baselines = analysis.all_baselines(runs).into_iter().flat_map(phases);
+    let baselines = baselines.filter(|(_, baseline)| is_full && own.iter().any(|(_, row)| row.kind == baseline.kind));
+    let mut cells: BTreeMap<(&str, usize), Vec<&SummaryRow>> = BTreeMap::new();
+    for (phase, row) in own.iter().copied().chain(baselines) {
+        cells.entry((&row.kind, phase)).or_default().push(row);
+    }
+    let mut pooled = Vec::new();
+    for ((kind, phase), rows) in cells {
+        for (time, quantile, metric) in metrics() {
+            let values: Vec<f64> = rows.iter().filter_map(|row| supported_value(row, metric)).collect();
+            let (low_ms, high_ms) = stats::ratio_interval(&values).unzip();
+            pooled.push(LevelRow {
+                label: runs[0].factors.label.clone(),
+                kind: kind.to_owned(),
+                leader_changed: runs[0].has_leader_change(),
+                phase: PHASES[phase],
+                time,
+                quantile,
+                runs: values.len() as u64,
+                ok: rows.iter().map(|row| row.ok).sum(),
+                value_ms: stats::geometric_mean(&values),
+                low_ms,
+                high_ms,
+            });
+        }
+    }
+    pooled
+}

@@ -1,0 +1,206 @@
+//! Compares the effect of a slow member on clients by where the fault is and where the clients are.
+//!
+//! A *placement* is a fault with its target and affected traffic, together with the location of the clients and the
+//! members that they use. Runs with the same placement, workload and sweep are repeats of each other. Their ratios are
+//! pooled as geometric means, and there is none where one of the runs has none; against a single baseline the interval is
+//! combined from those within the runs. Runs with a leader change have their own rows.
+//!
+//! How much more clients at the slow member are affected than clients at a healthy one is the ratio of two such ratios
+//! from independent runs, with the interval of [`Contrast::minus`].
+
+mod rows;
+
+use findings::{Contrast, Scale};
+use polars::prelude::*;
+use run_folder::manifest::Role;
+use run_folder::spec::{Attachment, ClientPlace, FaultSpec, Target};
+
+use super::comparison::{Compared, Comparison, IntervalKind, Repeats, comparisons};
+use crate::load::{Listed, reading_order};
+use crate::model::Analysis;
+use crate::tables::group_by::{group_items, join_items, keys};
+use crate::tables::metric::Metric;
+use crate::tables::table_row::named_enum;
+
+pub use rows::{Placed, PlacedEffect, PlacementRow, TimesHealthy, rows};
+
+/// The metrics of the table.
+pub const METRICS: [&str; 5] = ["ops_per_s", "response_p50_ms", "response_p99_ms", "service_p50_ms", "service_p99_ms"];
+
+named_enum! {
+    /// Which members the clients of a run use, relative to its fault.
+    pub enum Clients {
+        /// Only members with the fault.
+        Slow = "slow",
+        /// Only members without it.
+        Healthy = "healthy",
+        /// All members in turn.
+        All = "all",
+    }
+}
+
+/// The location of the fault and of the clients of a run.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Placement {
+    /// The fault.
+    pub fault: FaultSpec,
+    /// The members that the clients use, as typed; `target` wherever that was the slow member.
+    pub attachment: Attachment,
+    /// Relation of these members to the fault.
+    pub clients: Clients,
+    /// Where the clients' connections start.
+    pub client_at: ClientPlace,
+}
+
+impl Placement {
+    /// Derives the placement from a run's manifest; `None` for a run without a fault. This function alone decides which
+    /// runs are in the table.
+    ///
+    /// # Errors
+    /// The reason why a run with a fault has no place in the table, to be printed after its name.
+    pub fn of(run: &Listed) -> Result<Option<Self>, &'static str> {
+        let manifest = &run.manifest;
+        let Some(fault) = manifest.spec.fault.clone() else { return Ok(None) };
+        if !manifest.knows("spec.fault.target") || !manifest.knows("spec.workload.attachment") {
+            return Err("where its fault and its clients were is not known");
+        }
+        if !manifest.spec.also.is_empty() {
+            return Err("has several faults");
+        }
+        let typed = &manifest.spec.workload.attachment;
+        let member = match typed {
+            Attachment::Leader => manifest.leaders.start.filter(|leader| *leader < manifest.cluster.members.len()),
+            Attachment::Member(name) => manifest.cluster.members.iter().position(|member| member.name == *name),
+            Attachment::RoundRobin | Attachment::Balanced | Attachment::Target | Attachment::HealthyFollower => None,
+        };
+        let is_hit = member.is_some_and(|member| manifest.fault_targets.contains(&member));
+        let clients = match typed {
+            _ if is_hit || fault.target == Target::All => Clients::Slow,
+            Attachment::Target => Clients::Slow,
+            Attachment::RoundRobin | Attachment::Balanced => Clients::All,
+            Attachment::Leader | Attachment::Member(_) | Attachment::HealthyFollower => Clients::Healthy,
+        };
+        let attachment = if is_hit { Attachment::Target } else { typed.clone() };
+        let client_at = manifest.spec.workload.client_at.clone();
+        Ok(Some(Self { fault, attachment, clients, client_at }))
+    }
+
+    /// Order for reading.
+    fn place(&self) -> (usize, usize, usize, [String; 3], usize, String) {
+        let FaultSpec { target, scope, peer, direction, .. } = &self.fault;
+        let of_target = match target {
+            Target::Leader => 0,
+            Target::Follower => 1,
+            Target::Member(_) | Target::Used | Target::Zone { .. } => 2,
+            Target::AllButLeader => 3,
+            Target::All => 4,
+        };
+        let of_attachment = match self.attachment {
+            Attachment::Target => 0,
+            Attachment::HealthyFollower => 1,
+            Attachment::Leader => 2,
+            Attachment::Member(_) => 3,
+            Attachment::RoundRobin => 4,
+            Attachment::Balanced => 5,
+        };
+        let peer = peer.as_ref().map_or(String::new(), ToString::to_string);
+        let names = [target.to_string(), peer, self.client_at.to_string()];
+        (of_target, *scope as usize, *direction as usize, names, of_attachment, self.attachment.to_string())
+    }
+}
+
+/// Says which runs with a fault cannot be placed, and why.
+pub fn notes(analysis: &Analysis) -> impl Iterator<Item = String> {
+    analysis.listed().filter_map(|run| Some(format!("left out {}: {}", run.run, Placement::of(run).err()?)))
+}
+
+/// The repeats of a placement.
+struct Group<'a> {
+    placement: Placement,
+    /// The cohort without the members that clients use: groups with the same setting can be compared.
+    setting: String,
+    repeats: Repeats<'a>,
+    /// The logarithms of the ratios, in the order of [`METRICS`]; `None` if a run has no ratio, or a ratio of 0.
+    logs: [Option<Contrast>; METRICS.len()],
+}
+
+impl Group<'_> {
+    /// Returns the mean share that was not acknowledged, under the fault and in the reference.
+    fn not_ok_shares(&self) -> (Option<f64>, Option<f64>) {
+        let share = Metric::NotOkShare;
+        (
+            self.repeats.mean(Scale::Linear, |run| run.changed.value(share)),
+            self.repeats.mean(Scale::Linear, |run| run.reference(share)),
+        )
+    }
+
+    fn interval(&self) -> Option<IntervalKind> {
+        // Between-run where one of them is.
+        self.logs.iter().flatten().filter_map(IntervalKind::from_contrast).min()
+    }
+
+    /// Whether its clients use these members, and the leader did not change.
+    fn is_steady_at(&self, clients: Clients) -> bool {
+        self.placement.clients == clients && self.repeats.leader_changes() == 0
+    }
+}
+
+/// Returns for each group the groups that differ only in that their clients use healthy members. They are in order of
+/// preference: clients at a follower before those at the leader, which is faster anyway.
+fn healthy_groups<'a, 'b>(groups: &'a [Group<'b>]) -> PolarsResult<Vec<Vec<&'a Group<'b>>>> {
+    let healthy: Vec<&Group<'_>> = groups.iter().filter(|group| group.is_steady_at(Clients::Healthy)).collect();
+    join_items(&setting_keys(&Vec::from_iter(groups))?, &healthy, &setting_keys(&healthy)?)
+}
+
+fn setting_keys(groups: &[&Group<'_>]) -> PolarsResult<DataFrame> {
+    keys!(groups, |group| {
+        "setting" => group.setting.as_str(),
+        "fault" => format!("{:?}", group.placement.fault),
+        "client_at" => format!("{:?}", group.placement.client_at),
+        "kind" => group.repeats.first().kind(),
+        "compared" => group.repeats.first().compared.as_str(),
+    })
+}
+
+/// Groups the runs that have a placement, in reading order.
+fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
+    let mut placed = Vec::new();
+    for run in analysis.selected() {
+        let Ok(Some(placement)) = Placement::of(&run.listed) else { continue };
+        let during = comparisons(analysis, run).into_iter().filter(|row| row.compared != Compared::AfterBefore);
+        placed.extend(during.map(|row| (row, placement.clone())));
+    }
+    let keys = keys!(&placed, |(row, placement)| {
+        "cohort" => row.run.factors.cohort.as_str(),
+        "placement" => format!("{placement:?}"),
+        "role" => row.run.factors.role.as_str(),
+        "kind" => row.kind(),
+        "compared" => row.compared.as_str(),
+        "leader_changed" => row.run.has_leader_change(),
+    })?;
+    let mut groups = Vec::new();
+    for runs in group_items(&placed, &keys)? {
+        let placement = runs[0].1.clone();
+        let repeats = Repeats::new(runs.into_iter().map(|(row, _)| row).collect());
+        let logs = METRICS.map(|name| repeats.contrast(Metric::from_column(name)?, Scale::Logarithm));
+        groups.push(Group {
+            placement,
+            setting: repeats.first().run.factors.cohort_anywhere_attached(),
+            repeats,
+            logs,
+        });
+    }
+    groups.sort_by(|a, b| {
+        let [a, b] = [a, b].map(|Group { placement, setting, repeats, .. }| {
+            let Comparison { run, compared, .. } = repeats.first();
+            let sweep = (&run.factors.sweep, run.factors.role != Role::Experiment);
+            (
+                sweep,
+                placement.fault.effect.to_string(),
+                (compared.as_str(), setting, placement.place(), run.has_leader_change()),
+            )
+        });
+        a.0.cmp(&b.0).then_with(|| reading_order(&a.1, &b.1)).then_with(|| a.2.cmp(&b.2))
+    });
+    Ok(groups)
+}

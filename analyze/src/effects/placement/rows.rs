@@ -1,0 +1,209 @@
+//! The rows of the table: one for each placement, kind of operation and comparison.
+
+use clap::ValueEnum;
+use findings::{Contrast, Scale};
+use polars::prelude::*;
+use run_folder::manifest::Role;
+use run_folder::spec::{Attachment, ClientPlace, Direction, Peer, Scope, Target};
+
+use super::{Clients, Group, METRICS, groups, healthy_groups};
+use crate::effects::delta::{self, Compared, IntervalKind};
+use crate::effects::noise::{Noise, is_within};
+use crate::model::Analysis;
+use crate::tables::metric::Metric;
+use crate::tables::table_row::{cells_by, table_row};
+
+cells_by!(ToString::to_string, Attachment, ClientPlace, Target);
+cells_by!(|cell| cell.as_ref().map(ToString::to_string), Option<Attachment>, Option<Peer>);
+cells_by!(as_typed, Option<Scope>, Option<Direction>);
+
+/// Returns a value as it is typed on the command line.
+fn as_typed<T: ValueEnum>(cell: &Option<T>) -> Option<String> {
+    Some(cell.as_ref()?.to_possible_value()?.get_name().to_owned())
+}
+
+table_row! {
+    /// The effect on clients of one placement.
+    pub struct Placed {
+        sweep: Option<String>, "text", "id of the sweep; null outside of one";
+        label: Vec<String>, "text", "the runs' labels, with commas between";
+        role: Role, "text", "experiment or control";
+        fault: String, "text", "what was done, as in delay 20ms or delay 20ms (ramp:5s)";
+        fault_value: Option<f64>, "number",
+            "the fault's size: ms of delay and fsync, Mbit/s of rate, percent of the others; null of kinds without one";
+        target: Target, "text", "the fault's target as asked, as in leader";
+        scope: Option<Scope>, "text",
+            "which of its traffic: all, peers or clients; null of faults that are not on packets";
+        peer: Option<Peer>, "text", "the only other member whose traffic was hit, as asked; null for all of it";
+        direction: Option<Direction>, "text",
+            "egress, ingress or both, seen from the target; null of faults that are not on packets";
+        attachment: Attachment, "text",
+            "the members that clients ask, as asked; target wherever that is the slow member";
+        clients_ask: Clients, "text", "what these are to the fault: slow, healthy, or all in turn";
+        client_at: ClientPlace, "text", "where connections start: own, host or the name of a member";
+        kind: String, "text", "kind of operation, as in summary";
+        compared: Compared, "text", "during/before (mid) or during/baseline (full)";
+        runs: u64, "count", "repeats that are pooled; those in which the leader changed have rows of their own";
+        run_names: Vec<String>, "text", "names of the runs, with commas between";
+        leader_changes: u64, "count", "changes of leader in all of them";
+        baselines: Option<u64>, "count",
+            "runs that they are compared with; null where a run is compared with itself";
+        interval: Option<IntervalKind>, "text",
+            "between-run; within-run with one run or one baseline; null where there is none";
+        ok: u64, "count", "acknowledged operations under the fault";
+        not_ok_share: Option<f64>, "share",
+            "operations due under the fault that were not acknowledged; of repeats the mean";
+        not_ok_share_reference: Option<f64>, "share", "the same of what it is compared with";
+        ..effects: [PlacedEffect; "{metric}" in METRICS];
+    }
+}
+
+table_row! {
+    /// A metric under the fault and without it.
+    #[derive(Copy, Default)]
+    pub struct PlacedEffect {
+        value as "{metric}": Option<f64>, "as its name says",
+            "the value under the fault; of repeats the geometric mean";
+        reference as "{metric}_reference": Option<f64>, "as its name says",
+            "the same before the fault, or of the baselines";
+        ratio as "{metric}_ratio": Option<f64>, "factor",
+            "geometric mean of the runs' ratios; null where one of them has none, or 0";
+        ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower end of its 95 % interval";
+        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper end";
+        noise as "{metric}_noise": Option<f64>, "factor", "noise floor, as in delta";
+        within_noise as "{metric}_within_noise": Option<bool>, "yes/no",
+            "whether the ratio is no further from 1 than the noise floor";
+    }
+}
+
+table_row! {
+    /// The effect on clients of one placement and, for those at the slow member, how much larger it is than on clients
+    /// at healthy members.
+    pub struct PlacementRow {
+        placed: Placed;
+        healthy_attachment: Option<Attachment>, "text",
+            "the healthy members whose clients these are compared with; null but for clients at the slow member";
+        times_healthy_interval: Option<IntervalKind>, "text",
+            "between-run; within-run where one of the two has a single run or baseline; null where there is none";
+        ..times_healthy: [TimesHealthy; "{metric}" in METRICS];
+    }
+}
+
+table_row! {
+    /// The ratio of a metric by that of clients at healthy members.
+    #[derive(Copy, Default)]
+    pub struct TimesHealthy {
+        times as "{metric}_times_healthy": Option<f64>, "factor", "ratio by that of clients at the healthy members";
+        low as "{metric}_times_healthy_low": Option<f64>, "factor", "lower end of its 95 % interval";
+        high as "{metric}_times_healthy_high": Option<f64>, "factor", "upper end";
+    }
+}
+
+impl Placed {
+    /// Returns the effect on one of [`METRICS`]; empty for other names.
+    pub fn effect(&self, metric: &str) -> PlacedEffect {
+        METRICS.iter().position(|known| *known == metric).map(|at| self.effects[at]).unwrap_or_default()
+    }
+
+    /// Whether the ratio of a metric is only a lower bound, see [`delta::is_at_least`].
+    pub fn is_at_least(&self, metric: &str) -> bool {
+        delta::is_at_least(metric, self.not_ok_share, self.not_ok_share_reference)
+    }
+
+    /// Whether enough operations support the ratio of a metric, see [`delta::is_supported`].
+    pub fn is_supported(&self, metric: &str) -> bool {
+        delta::is_supported(metric, self.ok, self.runs)
+    }
+}
+
+impl PlacedEffect {
+    /// Returns the 95 % interval of the ratio.
+    pub fn ratio_interval(&self) -> Option<(f64, f64)> {
+        self.ratio_low.zip(self.ratio_high)
+    }
+}
+
+/// Returns the effect on clients, in reading order.
+pub fn rows(analysis: &Analysis) -> PolarsResult<Vec<PlacementRow>> {
+    let groups = groups(analysis)?;
+    let noise = Noise::new(analysis);
+    Ok(groups.iter().zip(healthy_groups(&groups)?).map(|(group, healthy)| row(group, &healthy, &noise)).collect())
+}
+
+fn row<'a>(group: &Group<'a>, healthy: &[&Group<'_>], noise: &Noise<'a>) -> PlacementRow {
+    let placed = placed(group, noise);
+    let Some(&healthy) = healthy.first().filter(|_| group.is_steady_at(Clients::Slow)) else {
+        let times_healthy = [TimesHealthy::default(); METRICS.len()];
+        return PlacementRow { placed, healthy_attachment: None, times_healthy_interval: None, times_healthy };
+    };
+    let not_ok = healthy.not_ok_shares();
+    let times_healthy = std::array::from_fn(|metric| {
+        // A lower bound has no known ratio to another effect.
+        let is_known = !delta::is_at_least(METRICS[metric], not_ok.0, not_ok.1);
+        let logs = group.logs[metric].as_ref().zip(healthy.logs[metric].as_ref()).filter(|_| is_known);
+        logs.map_or_else(TimesHealthy::default, |(own, other)| {
+            let times = own.minus(other);
+            let (low, high) = times.interval().unzip();
+            TimesHealthy { times: Some(times.difference.exp()), low: low.map(f64::exp), high: high.map(f64::exp) }
+        })
+    });
+    let is_between = [group, healthy].iter().all(|group| group.interval() == Some(IntervalKind::BetweenRun));
+    let interval = if is_between { IntervalKind::BetweenRun } else { IntervalKind::WithinRun };
+    PlacementRow {
+        placed,
+        healthy_attachment: Some(healthy.placement.attachment.clone()),
+        times_healthy_interval: times_healthy.iter().any(|times| times.low.is_some()).then_some(interval),
+        times_healthy,
+    }
+}
+
+fn placed<'a>(group: &Group<'a>, noise: &Noise<'a>) -> Placed {
+    let repeats = &group.repeats;
+    let first = repeats.first();
+    let fault = &group.placement.fault;
+    let (not_ok_share, not_ok_share_reference) = group.not_ok_shares();
+    let is_on_packets = fault.effect.is_on_packets();
+    let mut label: Vec<String> = repeats.0.iter().map(|repeat| repeat.run.factors.label.clone()).collect();
+    label.dedup();
+    Placed {
+        sweep: first.run.factors.sweep.clone(),
+        label,
+        role: first.run.factors.role,
+        fault: fault.in_words(),
+        fault_value: first.run.factors.value,
+        target: fault.target.clone(),
+        scope: is_on_packets.then_some(fault.scope),
+        peer: fault.peer.clone(),
+        direction: is_on_packets.then_some(fault.direction),
+        attachment: group.placement.attachment.clone(),
+        clients_ask: group.placement.clients,
+        client_at: group.placement.client_at.clone(),
+        kind: first.kind().to_owned(),
+        compared: first.compared,
+        runs: repeats.0.len() as u64,
+        run_names: repeats.names(),
+        leader_changes: repeats.leader_changes(),
+        baselines: repeats.baselines(),
+        interval: group.interval(),
+        ok: repeats.0.iter().map(|run| run.changed.ok).sum(),
+        not_ok_share,
+        not_ok_share_reference,
+        effects: std::array::from_fn(|index| effect(group, index, noise).unwrap_or_default()),
+    }
+}
+
+fn effect<'a>(Group { repeats, logs, .. }: &Group<'a>, index: usize, noise: &Noise<'a>) -> Option<PlacedEffect> {
+    let metric = Metric::from_column(METRICS[index])?;
+    let ratio = logs[index].as_ref().map(|log| log.difference.exp());
+    let (low, high) = logs[index].as_ref().and_then(Contrast::interval).unzip();
+    let noise = noise.floor(repeats.first(), metric);
+    Some(PlacedEffect {
+        value: repeats.mean(Scale::Logarithm, |run| run.changed.value(metric)),
+        reference: repeats.mean(Scale::Logarithm, |run| run.reference(metric)),
+        ratio,
+        ratio_low: low.map(f64::exp),
+        ratio_high: high.map(f64::exp),
+        noise,
+        within_noise: is_within(ratio, noise),
+    })
+}

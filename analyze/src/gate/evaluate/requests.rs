@@ -1,0 +1,136 @@
+//! Rules about the counts, rates and latencies of requests.
+
+use findings::{Against, Contrast, Scale};
+use run_folder::phases::Phase;
+use stats::intervals::Bounded;
+
+use super::{NO_BASELINE, Pooled, Reading, read_each};
+use crate::effects::delta::IntervalKind;
+use crate::gate::rule::{Limit, Quantity, Reference, Rule};
+use crate::model::{Analysis, RunAnalysis};
+use crate::tables::ALL_KINDS;
+use crate::tables::metric::{Metric, Statistic, Time};
+use crate::tables::summary::SummaryRow;
+
+/// Pools a metric over repeats.
+pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis: &Analysis) -> Reading<Pooled> {
+    let quantity = &rule.condition.quantity;
+    let (pairs, doubt) = read_each(group, |run| {
+        let row = find_row(quantity, metric, quantity.phase, run)?;
+        let references = match rule.condition.limit {
+            Limit::Number(_) => return Ok((row, Vec::new())),
+            Limit::Relative { to: Reference::Phase(phase), .. } => vec![find_row(quantity, metric, phase, run)?],
+            Limit::Relative { to: Reference::Baseline, .. } => analysis
+                .baselines(run)
+                .filter_map(|baseline| find_row(quantity, metric, Phase::All, baseline).ok())
+                .collect(),
+        };
+        if references.is_empty() { Err(NO_BASELINE.to_owned()) } else { Ok((row, references)) }
+    })?;
+    let (rows, references): (Vec<_>, Vec<_>) = pairs.into_iter().unzip();
+    // A geometric mean with a zero would say that all throughput is lost.
+    let lost = rows.iter().filter(|row| row.ops_per_s == Some(0.0)).count();
+    if metric == Metric::Throughput && (1..rows.len()).contains(&lost) {
+        return Err(format!("{lost} of {} runs acknowledged nothing", rows.len()));
+    }
+
+    let value = pool_ranges(metric, std::slice::from_ref(&rows));
+    let runs = measure(metric, &rows);
+    let scale = metric.scale();
+    let (limit, interval) = match rule.condition.limit {
+        Limit::Number(limit) => {
+            let max = if metric == Metric::NotOkShare { 1.0 } else { f64::INFINITY };
+            let test = Contrast::new(&runs, Against::Nothing, scale).and_then(|contrast| contrast.test());
+            let interval = test.map(|test| (scale.invert(test.low).max(0.0), scale.invert(test.high).min(max)));
+            ((limit, limit), interval.zip(Some(IntervalKind::BetweenRun)))
+        }
+        Limit::Relative { factor, to } => {
+            let (low, high) = pool_ranges(metric, &references);
+            let lists: Vec<_> = references.iter().map(|rows| measure(metric, rows)).collect();
+            let is_shared = to == Reference::Baseline && group[0].shares_baselines();
+            let against = if is_shared { Against::Shared(&lists) } else { Against::Paired(&lists) };
+            // Shares and counts are not pooled as ratios.
+            let contrast = Contrast::new(&runs, against, Scale::Logarithm)
+                .filter(|_| scale == Scale::Logarithm || runs.len() == 1);
+            let interval = contrast.and_then(|contrast| {
+                let (from, to) = contrast.interval()?;
+                Some(((from.exp() * low, to.exp() * low), IntervalKind::from_contrast(&contrast)?))
+            });
+            ((factor * low, factor * high), interval)
+        }
+    };
+    let (inexact, place) = if value.0 < value.1 { (rows, "") } else { (references.concat(), " in the reference") };
+    let (due, ok) = inexact.iter().fold((0, 0), |(due, ok), row| (due + row.count, ok + row.ok));
+    Ok(Pooled {
+        value,
+        limit,
+        interval,
+        doubt,
+        why_inexact: format!("{} of {due} were not acknowledged{place}", due - ok),
+    })
+}
+
+/// Returns the row of the rule's kind in a phase, if it has the metric.
+fn find_row<'a>(quantity: &Quantity, metric: Metric, phase: Phase, run: &'a RunAnalysis) -> Reading<&'a SummaryRow> {
+    let name = phase.as_str();
+    if phase != Phase::All && run.factors.fault.is_none() {
+        return Err(format!("no fault, and so no {name}"));
+    }
+    let summary = &run.results.summary;
+    let kind = quantity.kind.filter(|&kind| kind != ALL_KINDS).unwrap_or(summary.main_kind());
+    let operations = if quantity.kind.is_none() { "operations".to_owned() } else { format!("{kind} operations") };
+    summary.get(kind, Phase::All).ok_or_else(|| format!("no {operations}"))?;
+    let row = summary.get(kind, phase).ok_or_else(|| format!("no {name}: no such part in this run"))?;
+    let when = if phase == Phase::All { String::new() } else { format!(" {name}") };
+    match row.count {
+        _ if row.value(metric).is_some() => Ok(row),
+        0 => Err(format!("no {operations} were due{when}")),
+        _ if metric == Metric::Throughput => Err(format!("the length of the part {name} is not known")),
+        due => Err(format!("none of {due} {operations} was acknowledged{when}")),
+    }
+}
+
+/// Returns the range of a metric over all requests of a row. Unacknowledged ones rank above all others, or a cluster
+/// that drops its slow requests would look fast.
+fn range(metric: Metric, row: &SummaryRow) -> Option<(f64, f64)> {
+    let value = row.value(metric)?;
+    let (Metric::Latency(time, statistic), true) = (metric, row.ok < row.count) else { return Some((value, value)) };
+    let rank = statistic.quantile().and_then(|quantile| stats::nearest_rank(row.count as usize, quantile));
+    if rank.is_none_or(|rank| rank >= row.ok as usize) {
+        return Some((value, f64::INFINITY));
+    }
+    let response = row.value(Metric::Latency(Time::ResponseDue, statistic))?;
+    if time != Time::Service {
+        return Some((response, response));
+    }
+    // The summary has no service time at that rank, but the next percentile and the response time bound it.
+    let (_, next) = Statistic::ALL.into_iter().find(|(_, higher)| {
+        higher.quantile().and_then(|quantile| stats::nearest_rank(row.ok as usize, quantile)) >= rank
+    })?;
+    Some((value, response.min(row.value(Metric::Latency(time, next))?)))
+}
+
+/// Returns the value of each row. An interval within a run is kept only if it belongs to that value.
+fn measure(metric: Metric, rows: &[&SummaryRow]) -> Vec<Bounded> {
+    let values = rows.iter().filter_map(|row| {
+        let (value, _) = range(metric, row)?;
+        Some(row.measure(metric).filter(|measured| measured.value == value).unwrap_or(value.into()))
+    });
+    values.collect()
+}
+
+/// Pools lists of rows as [`Metric::pool`] does. In a geometric mean, each list has the same weight.
+fn pool_ranges(metric: Metric, lists: &[Vec<&SummaryRow>]) -> (f64, f64) {
+    if metric.scale() == Scale::Linear {
+        return [metric.pool(&lists.concat()).unwrap_or(0.0); 2].into();
+    }
+    geometric_mean(lists.iter().map(|rows| geometric_mean(rows.iter().filter_map(|row| range(metric, row)))))
+}
+
+pub(super) fn geometric_mean(ranges: impl Iterator<Item = (f64, f64)>) -> (f64, f64) {
+    let ends: [Vec<f64>; 2] = ranges.unzip().into();
+    ends.map(
+        |ends| if ends.contains(&f64::INFINITY) { f64::INFINITY } else { stats::geometric_mean(&ends).unwrap_or(0.0) },
+    )
+    .into()
+}

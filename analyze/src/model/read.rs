@@ -1,0 +1,271 @@
+//! Reduces the files of one run to the results that a command needs.
+
+use polars::prelude::*;
+use run_folder::manifest::Role;
+use run_folder::sample::etcd::{BACKEND_COMMIT, WAL_FSYNC};
+
+use super::{MemberSeries, RunAnalysis};
+use crate::Result;
+use crate::grouped::{self, Grouping, PooledRun};
+use crate::load::Run;
+use crate::tables::disk_latency::DiskHistogram;
+use crate::tables::leader_periods::Leadership;
+use crate::tables::recovery::{self, Rule, curve};
+use crate::tables::summary::{self, Summary};
+use crate::tables::{KindDetail, causes, cdf, detection, latency, samples, throughput};
+
+/// A part of the model that is computed only on request. Most fill the field of [`super::Results`] with their name.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[allow(missing_docs, reason = "named after their fields")]
+pub enum Need {
+    /// Baselines and controls, even if they are not selected.
+    References,
+    /// [`super::Analysis::missing`].
+    MissingRuns,
+    Summary,
+    /// The summary's intervals within the run.
+    Intervals,
+    App,
+    AppRows,
+    Causes,
+    Cdf,
+    /// All checks.
+    Checks,
+    /// Only the checks that can find a wrong answer.
+    ResponseChecks,
+    Detection,
+    /// The histograms of fsyncs and commits.
+    Disks,
+    Latency,
+    Members,
+    OtherClients,
+    Rates,
+    Recovery,
+    RecoveryCurve,
+    Throughput,
+}
+
+impl Need {
+    /// What ratios and their noise floors are computed from.
+    pub const EFFECTS: &[Self] = &[Self::References, Self::Summary, Self::Intervals];
+
+    /// Returns the columns of `operations` that it reads.
+    fn columns(self) -> &'static [&'static str] {
+        match self {
+            Self::Summary | Self::Intervals | Self::Cdf => &summary::COLUMNS_NEEDED,
+            Self::Recovery | Self::RecoveryCurve => &recovery::COLUMNS_NEEDED,
+            Self::Detection => &detection::COLUMNS_NEEDED,
+            Self::Latency | Self::Members => &latency::COLUMNS_NEEDED,
+            Self::Rates | Self::Throughput => &throughput::COLUMNS_NEEDED,
+            _ => &[],
+        }
+    }
+}
+
+/// What a command needs of the model, with the options that shape it.
+#[derive(Debug, Clone)]
+pub struct Needs {
+    /// The parts to compute.
+    pub parts: Vec<Need>,
+    /// The kinds of operation that get intervals and a recovery.
+    pub kinds: KindDetail,
+    /// The groups that are summarised in place of whole runs.
+    pub grouping: Option<Grouping>,
+    /// What counts as recovered.
+    pub recovery: Rule,
+    /// Returns the length of a run's latency bins, given all selected runs.
+    pub bin_ns: fn(&Run, &[Run]) -> i64,
+    /// Limits [`Need::Members`] and [`Need::AppRows`], which are large, to the first run of this many experiments.
+    pub examples: Option<usize>,
+}
+
+impl Needs {
+    /// Requests these parts with default options.
+    pub fn new(parts: &[Need]) -> Self {
+        Self {
+            parts: parts.to_vec(),
+            kinds: KindDetail::Each,
+            grouping: None,
+            recovery: Rule::default(),
+            bin_ns: |_, _| 1_000_000_000,
+            examples: None,
+        }
+    }
+
+    /// Requests everything that findings are computed from.
+    pub fn for_findings(recovery: Rule) -> Self {
+        use Need::*;
+        let parts = [Need::EFFECTS, &[MissingRuns, App, Causes, ResponseChecks, OtherClients, Recovery]].concat();
+        Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
+    }
+
+    pub(super) fn has(&self, need: Need) -> bool {
+        self.parts.contains(&need)
+    }
+}
+
+/// Reads one of the `selected` runs.
+pub(super) fn read_selected(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
+    let mut needs = needs.clone();
+    if needs.examples.is_some_and(|count| !examples(selected).take(count).any(|example| example.folder == run.folder)) {
+        needs.parts.retain(|need| !matches!(need, Need::Members | Need::AppRows));
+    }
+    read(run, selected, &needs)
+}
+
+/// Reads only what other runs are compared with.
+pub(super) fn read_reference(run: &Run, needs: &Needs) -> Result<RunAnalysis> {
+    use Need::*;
+    let mut needs = needs.clone();
+    needs.parts.retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | Disks));
+    Ok(RunAnalysis { is_selected: false, ..read(run, &[], &needs)? })
+}
+
+/// Returns the first run of each experiment.
+fn examples(runs: &[Run]) -> impl Iterator<Item = &Run> {
+    let mut labels = PlHashSet::default();
+    runs.iter().filter(move |Run { factors, .. }| {
+        factors.role == Role::Experiment && factors.fault.is_some() && labels.insert((&factors.sweep, &factors.label))
+    })
+}
+
+fn read(run: &Run, selected: &[Run], needs: &Needs) -> Result<RunAnalysis> {
+    let mut analysis = RunAnalysis::new(run.listed.clone(), run.factors.clone(), run.facts_beforehand()?);
+    let samples = run.samples(&samples::COLUMNS_NEEDED)?;
+    let leadership = run.leadership(&samples, &analysis.info)?;
+    analysis.leader_changes = run.leader_changes(&leadership);
+    analysis.gaps.unsampled = leadership.unsampled.clone();
+
+    // The checks stream every column. They come first, so that their history and the frame below are never held together.
+    if needs.has(Need::Checks) {
+        analysis.results.checks = run.check(&samples)?;
+    } else if needs.has(Need::ResponseChecks) {
+        analysis.results.checks = run.check_responses()?;
+    }
+    if let Some(grouping) = &needs.grouping {
+        analysis.results.groups =
+            grouped::delta::summarise(&PooledRun { run, info: analysis.compared_info() }, grouping)?;
+    }
+
+    let columns: PlIndexSet<&str> = needs.parts.iter().flat_map(|need| need.columns()).copied().collect();
+    let operations = if columns.is_empty() { DataFrame::empty() } else { run.operations(&Vec::from_iter(columns))? };
+    let recording = Recording { run, operations, samples, leadership };
+    analysis.gaps.cut_off_ns = recording.cut_off_ns(&analysis);
+    for &need in &needs.parts {
+        recording.compute(need, needs, selected, &mut analysis)?;
+    }
+    Ok(analysis)
+}
+
+/// The raw rows of a run.
+struct Recording<'a> {
+    run: &'a Run,
+    operations: DataFrame,
+    samples: DataFrame,
+    leadership: Leadership,
+}
+
+impl Recording<'_> {
+    fn compute(&self, need: Need, needs: &Needs, selected: &[Run], analysis: &mut RunAnalysis) -> Result<()> {
+        let Self { run, operations, samples, leadership } = self;
+        let compared = &analysis.compared_info();
+        let is_open_loop = analysis.is_open_loop();
+        let RunAnalysis { factors, info, leader_changes, gaps, results, .. } = analysis;
+        match need {
+            Need::References | Need::MissingRuns | Need::Intervals | Need::Checks | Need::ResponseChecks => {}
+            Need::Summary => {
+                results.summary = Summary::new(operations, compared)?;
+                if needs.has(Need::Intervals) {
+                    results.summary.add_intervals(operations, compared, factors.fault.is_none(), needs.kinds)?;
+                }
+                if let Some(others) = run.not_of_mix(&summary::COLUMNS_NEEDED)? {
+                    results.summary.rows.extend(summary::rows_without_total(&others, compared)?);
+                }
+            }
+            Need::App => results.app = run.app_summary(info.phases)?,
+            Need::AppRows => results.app_rows = run.has_app().then(|| run.app_rows()).transpose()?,
+            Need::Causes => {
+                let manifest = &run.listed.manifest;
+                let scene = causes::Scene {
+                    facts: compared,
+                    factors,
+                    leader_changes: leader_changes.len(),
+                    targets: &manifest.fault_targets,
+                    leader: manifest.leaders.injection.or(manifest.leaders.start),
+                    leadership,
+                };
+                results.causes = causes::rows(samples, &scene)?;
+                let disks = DiskHistogram::by_member(samples, WAL_FSYNC, info.members.len())?;
+                let fault_ns = compared.phases.window().map_or(0..0, |window| window.from_ns..window.to_ns);
+                gaps.lacks_scrapes = disks.iter().any(|disk| !disk.covers(&fault_ns));
+            }
+            Need::Cdf => results.cdf = cdf::table(operations, info)?,
+            Need::Detection => {
+                let context = detection::Context { factors, leader_changes };
+                results.detection = Some(detection::row(operations, samples, compared, &context)?);
+            }
+            Need::Disks => {
+                results.fsyncs = DiskHistogram::by_member(samples, WAL_FSYNC, info.members.len())?;
+                results.commits = DiskHistogram::by_member(samples, BACKEND_COMMIT, info.members.len())?;
+            }
+            Need::Latency => results.latency = latency::rows(operations, info, (needs.bin_ns)(run, selected))?,
+            Need::Members => {
+                /// Latency in shorter bins could not be compared with samples taken once a second.
+                const BIN_NS_MIN: i64 = 100_000_000;
+                let bin_ns = (needs.bin_ns)(run, std::slice::from_ref(run)).max(BIN_NS_MIN);
+                let seconds = samples::rows(samples, leadership, info)?;
+                let manifest = &run.listed.manifest;
+                results.members = Some(MemberSeries {
+                    members: info.members.clone(),
+                    targets: manifest
+                        .fault_targets
+                        .iter()
+                        .map(|&index| manifest.member_name(index).to_owned())
+                        .collect(),
+                    latency: latency::rows(operations, info, bin_ns)?,
+                    phases: samples::by_phase(&seconds, info),
+                    seconds,
+                    roles: samples::roles(&leadership.role_periods, info),
+                });
+            }
+            Need::OtherClients => results.other_clients = run.other_clients()?,
+            Need::Rates => results.rates = throughput::by_phase(operations, info)?,
+            Need::Recovery => {
+                let leader_changes = leader_changes.len();
+                let context =
+                    recovery::Context { factors, leader_changes, is_open_loop, leadership, kinds: needs.kinds };
+                results.recovery = recovery::rows(operations, compared, &context, &needs.recovery)?;
+            }
+            Need::RecoveryCurve => results.recovery_curve = curve::rows(operations, compared, &needs.recovery)?,
+            Need::Throughput => results.throughput = throughput::rows(operations, info)?,
+        }
+        Ok(())
+    }
+
+    /// Returns when the operations end, if the run was planned to go on.
+    fn cut_off_ns(&self, analysis: &RunAnalysis) -> Option<i64> {
+        /// Random arrivals leave a pause of this many mean intervals once in 500 million runs.
+        const PAUSE_INTERVALS: i64 = 20;
+        const PAUSE_MIN_NS: i64 = 500_000_000;
+        let manifest = &self.run.listed.manifest;
+        let workload = &manifest.spec.workload;
+        let end_ns = analysis.info.phases.end_ns();
+        if manifest.imported.is_some() {
+            return None;
+        }
+        let planned_ns = match (workload.operations, workload.duration_ms) {
+            (Some(count), _) if analysis.factors.is_failed && manifest.rows.operations < count => i64::MAX,
+            (None, Some(duration_ms)) => (duration_ms as i64).saturating_mul(1_000_000),
+            _ => end_ns,
+        };
+        if self.run.is_recovered() || end_ns < planned_ns - PAUSE_MIN_NS {
+            return Some(end_ns);
+        }
+        // With --of, other kinds may have gone on.
+        let ends_ns = self.operations.column("end_ns").ok().filter(|_| self.run.of_kind.is_none())?.i64().ok()?;
+        let last_ns = ends_ns.max()?;
+        let pause_ns = (last_ns.saturating_sub(ends_ns.min()?) / (ends_ns.len() as i64 - 1).max(1))
+            .saturating_mul(PAUSE_INTERVALS);
+        (last_ns < end_ns - pause_ns.max(PAUSE_MIN_NS)).then_some(last_ns)
+    }
+}

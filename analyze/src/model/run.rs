@@ -1,0 +1,166 @@
+//! What the model keeps of one run.
+
+use findings::app::AppSummary;
+use polars::prelude::DataFrame;
+use run_folder::AppRow;
+use run_folder::leaders::LeaderChange;
+use run_folder::manifest::Role;
+use run_folder::other_clients::OtherClients;
+use run_folder::phases::{Phase, Phases};
+use run_folder::spec::Pacing;
+
+use crate::check::Finding;
+use crate::load::{Factors, Listed, RunInfo};
+use crate::tables::causes::CausesRow;
+use crate::tables::detection::DetectionRow;
+use crate::tables::disk_latency::DiskHistogram;
+use crate::tables::latency::LatencyRow;
+use crate::tables::recovery::RecoveryRow;
+use crate::tables::recovery::curve::CurveRow;
+use crate::tables::samples::{MemberPhaseRow, MemberSecond, RoleRow};
+use crate::tables::status_replies::Unsampled;
+use crate::tables::summary::{Summary, SummaryRow};
+use crate::tables::throughput::{PhaseRate, ThroughputRow};
+
+/// A run, reduced to its results.
+#[derive(Debug, Clone)]
+pub struct RunAnalysis {
+    /// Its manifest and faults.
+    pub listed: Listed,
+    /// What it is grouped and compared by.
+    pub factors: Factors,
+    /// Its phases and members.
+    pub info: RunInfo,
+    /// False if it was loaded only as a reference for other runs.
+    pub is_selected: bool,
+    /// The changes of leader that the samples show, from time 0 to the end of the workload.
+    pub leader_changes: Vec<LeaderChange>,
+    /// What its recording lacks.
+    pub gaps: Gaps,
+    /// Its tables.
+    pub results: Results,
+}
+
+/// What a recording lacks. Requests without a response are counted in each row of the summary.
+#[derive(Debug, Clone, Default)]
+pub struct Gaps {
+    /// When the operations end, if that is before the planned end of the run.
+    pub cut_off_ns: Option<i64>,
+    /// When samples of members are missing.
+    pub unsampled: Unsampled,
+    /// Whether some member's disk metrics do not cover the fault. Only [`super::Need::Causes`] sets it.
+    pub lacks_scrapes: bool,
+}
+
+/// The tables of a run. Each is empty unless its [`super::Need`] was stated.
+#[derive(Debug, Clone, Default)]
+pub struct Results {
+    /// By the phases of [`RunAnalysis::compared_info`].
+    pub summary: Summary,
+    /// Takes the place of `summary` with `--by` or `--where`.
+    pub(crate) groups: Vec<Summary>,
+    pub(crate) app: Option<AppSummary>,
+    pub(crate) app_rows: Option<Vec<AppRow>>,
+    pub(crate) causes: Vec<CausesRow>,
+    pub(crate) cdf: DataFrame,
+    pub(crate) checks: Vec<Finding>,
+    pub(crate) commits: Vec<DiskHistogram>,
+    pub(crate) detection: Option<DetectionRow>,
+    pub(crate) fsyncs: Vec<DiskHistogram>,
+    pub(crate) latency: Vec<LatencyRow>,
+    pub(crate) members: Option<MemberSeries>,
+    pub(crate) other_clients: OtherClients,
+    pub(crate) rates: Vec<PhaseRate>,
+    /// The main kind is last.
+    pub(crate) recovery: Vec<RecoveryRow>,
+    pub(crate) recovery_curve: Vec<CurveRow>,
+    pub(crate) throughput: Vec<ThroughputRow>,
+}
+
+/// The time series of a run's members.
+#[derive(Debug, Clone)]
+pub struct MemberSeries {
+    /// Names of the members, in the manifest's order.
+    pub(crate) members: Vec<String>,
+    /// Members that the fault hit.
+    pub(crate) targets: Vec<String>,
+    pub(crate) latency: Vec<LatencyRow>,
+    pub(crate) seconds: Vec<MemberSecond>,
+    pub(crate) phases: Vec<MemberPhaseRow>,
+    pub(crate) roles: Vec<RoleRow>,
+}
+
+impl RunAnalysis {
+    /// Creates a selected run without results.
+    pub fn new(listed: Listed, factors: Factors, info: RunInfo) -> Self {
+        Self {
+            listed,
+            factors,
+            info,
+            is_selected: true,
+            leader_changes: Vec::new(),
+            gaps: Gaps::default(),
+            results: Results::default(),
+        }
+    }
+
+    /// Returns the name of the run folder.
+    pub fn name(&self) -> &str {
+        &self.listed.run
+    }
+
+    /// Whether the samples show another member becoming the leader.
+    pub fn has_leader_change(&self) -> bool {
+        !self.leader_changes.is_empty()
+    }
+
+    /// Whether the run shows only noise: it has no fault or a null fault, did not fail, and kept its leader.
+    pub fn is_undisturbed(&self) -> bool {
+        self.factors.is_null() && self.factors.role != Role::Capacity && !self.has_leader_change()
+    }
+
+    /// Whether other runs may be compared with this one.
+    pub fn is_baseline(&self) -> bool {
+        self.is_undisturbed() && self.factors.fault.is_none() && self.factors.role == Role::Baseline
+    }
+
+    /// Whether all its repeats have the same baselines. In a sweep that was recorded in parts they do not.
+    pub fn shares_baselines(&self) -> bool {
+        self.factors.block.is_none()
+    }
+
+    /// Whether operations are known to become due regardless of earlier responses.
+    pub fn is_open_loop(&self) -> bool {
+        let manifest = &self.listed.manifest;
+        manifest.spec.workload.pacing != Pacing::Closed && manifest.knows("spec.workload.pacing")
+    }
+
+    /// Whether the recording lasted until every request of a phase had a response or had timed out.
+    pub fn covers(&self, phase: Phase) -> bool {
+        let end_ns = self.info.phases.end_of(phase).unwrap_or(i64::MAX);
+        self.gaps
+            .cut_off_ns
+            .is_none_or(|cut_off_ns| end_ns.saturating_add((self.info.deadline_ms * 1e6) as i64) < cut_off_ns)
+    }
+
+    /// Returns the run with the phases that are compared with each other. Without a fault they are its thirds, which
+    /// show the noise.
+    pub fn compared_info(&self) -> RunInfo {
+        let mut info = self.info.clone();
+        if self.factors.fault.is_none() {
+            info.phases = Phases::middle_third(self.listed.manifest.spec.workload.warm_up_ms, info.phases.end_ns());
+        }
+        info
+    }
+
+    /// Returns the summary by the run's real phases, as `analyze summary` prints it.
+    pub fn summary_rows(&self) -> impl Iterator<Item = &SummaryRow> {
+        let rows = self.results.summary.rows.iter();
+        rows.filter(|row| self.factors.fault.is_some() || matches!(row.phase, Phase::WarmUp | Phase::All))
+    }
+
+    /// Returns the summary of the whole run, or of each of its groups.
+    pub fn summaries(&self) -> impl Iterator<Item = &Summary> {
+        self.results.groups.iter().chain([&self.results.summary]).filter(|summary| !summary.rows.is_empty())
+    }
+}
