@@ -139,7 +139,11 @@ impl Analysis {
 
     /// Says what a group of [`Self::repeats`] lacks: the end of a recording, or other repeats.
     pub fn describe_gaps(&self, runs: &[&RunAnalysis], pooling: Pooling) -> Option<String> {
-        let cut_off = runs.iter().find_map(|run| {
+        // A repeat that was cut off before its election is pooled apart from the others, but is missing among them.
+        let repeats = self.selected().filter(|other| {
+            pooling != Pooling::Run && runs.iter().any(|run| run.factors.condition == other.factors.condition)
+        });
+        let cut_off = runs.iter().copied().chain(repeats).find_map(|run| {
             Some(format!("{} was cut off after {:.1} s", run.name(), run.gaps.cut_off_ns? as f64 / 1e9))
         });
         cut_off.or_else(|| self.describe_missing_repeats(runs).filter(|_| pooling != Pooling::Run))

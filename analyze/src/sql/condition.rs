@@ -79,6 +79,8 @@ fn best_case(term: &Expr, wanted: bool) -> Expr {
         Expr::Function { input, function: FunctionExpr::Boolean(BooleanFunction::Not) } => {
             best_case(&input[0], !wanted).not()
         }
+        // The operand of NOT.
+        Expr::Cast { expr, .. } => best_case(expr, wanted),
         _ => lit(wanted),
     }
 }

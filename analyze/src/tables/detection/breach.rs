@@ -61,7 +61,7 @@ pub(super) fn first(
         return Ok(Err("nothing was recorded before the fault"));
     }
     let mut found: Result<Breach, &'static str> = Err("there were too few operations before the fault");
-    let mut groups: BTreeMap<(usize, Option<usize>), (&str, Vec<Timed>)> = BTreeMap::new();
+    let mut groups = BTreeMap::new();
     for operation in tables::operations(operations)?.filter(|operation| operation.intended_ns >= 0) {
         let timed = Timed { due_ns: operation.intended_ns, end_ns: operation.end_ns, is_ok: operation.is_ok() };
         let key = (operation.kind_index, operation.asked(facts.members.len()));

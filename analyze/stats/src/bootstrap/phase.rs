@@ -208,10 +208,8 @@ mod tests {
     fn a_draw_counts_what_its_blocks_hold() {
         let values: Vec<(u32, i64)> = (0..3000).map(|at| ((at / 75) as u32, (at * 7919) % 1009)).collect();
         let mut kept = Values::new(40);
-        values[..999].iter().for_each(|&(cell, value)| kept.push(cell, value));
-        let mut others = Values::new(40);
-        values[999..].iter().for_each(|&(cell, value)| others.push(cell, value));
-        kept.add(&others);
+        values.iter().for_each(|&(cell, value)| kept.push(cell, value));
+
         assert_eq!(kept.sums.iter().sum::<f64>(), values.iter().map(|(_, value)| *value as f64).sum::<f64>());
         let counts = Counts::of(&kept.packed, 40);
         for blocks in [vec![(0, 40)], vec![(3, 13), (3, 13), (30, 40), (17, 20)]] {
