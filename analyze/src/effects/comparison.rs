@@ -77,7 +77,7 @@ pub(super) fn comparisons<'a>(analysis: &'a Analysis, run: &'a RunAnalysis) -> V
             }
         }
     }
-    comparisons.chunk_by_mut(|a, b| a.group.name == b.group.name).for_each(|group| group.sort_by(Comparison::order));
+    comparisons.sort_by(Comparison::order);
     comparisons
 }
 

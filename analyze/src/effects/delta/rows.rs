@@ -131,7 +131,14 @@ pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<Vec
     let noise = Noise::new(analysis);
     let mut rows = Vec::new();
     for runs in analysis.repeats(pooling)? {
-        rows.push(Repeats::from_runs(analysis, &runs).iter().map(|repeats| row(repeats, pooling, &noise)).collect());
+        let mut repeats = Repeats::from_runs(analysis, &runs);
+        if pooling == Pooling::Run {
+            // A run lists its groups as its summary does.
+            repeats.sort_by_cached_key(|repeats| {
+                runs[0].summaries().position(|summary| summary.group.name == repeats.first().group.name)
+            });
+        }
+        rows.push(repeats.iter().map(|repeats| row(repeats, pooling, &noise)).collect());
     }
     mark_significant(&mut rows);
     Ok(rows)
