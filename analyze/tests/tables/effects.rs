@@ -53,7 +53,7 @@ fn lost(planted: Planted) -> RunAnalysis {
 }
 
 /// The same of these kinds in turn.
-fn of_kinds(planted: Planted, kinds: &[&'static str]) -> RunAnalysis {
+fn run_with_kinds(planted: Planted, kinds: &[&'static str]) -> RunAnalysis {
     let row = |at: i64| {
         let kind = kinds[at as usize % kinds.len()];
         (kind, at * 20, Some(at * 20), at * 20 + planted.ms[at as usize / 50], "ok", 0)
@@ -160,10 +160,10 @@ fn a_full_run_is_compared_with_the_geometric_mean_of_its_own_baselines() {
 fn runs_that_lack_a_rare_kind_keep_their_baselines_and_repeats() {
     let (all, rare) = (["put", "get", "txn"], ["put", "txn"]);
     let runs = [
-        of_kinds(FULL, &all),
-        of_kinds(Planted { run: "4_delay20_full", ..FULL }, &rare),
-        of_kinds(Planted { is_selected: false, ..BASELINE }, &rare),
-        of_kinds(Planted { run: "5_baseline", is_selected: false, ..BASELINE }, &rare),
+        run_with_kinds(FULL, &all),
+        run_with_kinds(Planted { run: "4_delay20_full", ..FULL }, &rare),
+        run_with_kinds(Planted { is_selected: false, ..BASELINE }, &rare),
+        run_with_kinds(Planted { run: "5_baseline", is_selected: false, ..BASELINE }, &rare),
     ];
     let table = by_label(&runs);
     assert_eq!(texts(&table, "kind"), ["put", "get", "txn", "all"]);

@@ -23,7 +23,7 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
         let worst = values.max_by(|a, b| op.excess(*a, limit).total_cmp(&op.excess(*b, limit)));
         (censor(worst, !open.is_empty()), None)
     } else {
-        let pooled = recovery::Pooled::of(&times);
+        let pooled = recovery::Pooled::from_times(&times);
         (pooled.median, pooled.interval_s.0.zip(pooled.interval_s.1))
     };
     // A time that was not observed to its end keeps any lower limit that it has already reached.

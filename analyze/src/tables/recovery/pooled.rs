@@ -25,7 +25,7 @@ pub fn by_kind<'a>(repeats: impl IntoIterator<Item = &'a RecoveryRow>) -> Polars
 pub fn pooled(runs: &[&RecoveryRow]) -> LabelRecoveryRow {
     let factors = &runs[0].factors;
     let time = |of: fn(&RecoveryRow) -> Option<RecoveryTime>| {
-        Pooled::of(&runs.iter().filter_map(|row| of(row)).collect::<Vec<_>>())
+        Pooled::from_times(&runs.iter().filter_map(|row| of(row)).collect::<Vec<_>>())
     };
     let level = |of: fn(&Levels) -> Option<f64>| median(runs.iter().filter_map(|row| of(&row.levels)).collect());
     LabelRecoveryRow {
@@ -68,7 +68,7 @@ pub fn pooled(runs: &[&RecoveryRow]) -> LabelRecoveryRow {
 }
 
 impl Pooled {
-    pub(crate) fn of(times: &[RecoveryTime]) -> Self {
+    pub(crate) fn from_times(times: &[RecoveryTime]) -> Self {
         let mut seen_s: Vec<f64> = times.iter().filter_map(|time| time.s()).collect();
         seen_s.sort_by(f64::total_cmp);
         let with = |censored_s: fn(f64) -> f64| {
