@@ -29,6 +29,7 @@ pub mod label;
 pub mod leaders;
 pub mod lock;
 pub mod manifest;
+pub mod message;
 pub mod older_files;
 pub mod operation;
 pub mod other_clients;

@@ -18,7 +18,7 @@ pub fn line(text: impl std::fmt::Display) {
 
 /// Prints an error on standard error, in the format of all commands.
 pub fn error(error: &Error) {
-    line(format_args!("recorder: error: {error}"));
+    line(format_args!("error: {error}"));
 }
 
 /// Prints a line of data on standard output.
