@@ -47,7 +47,7 @@ pub struct Diagnosis {
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// A path does not exist, or a folder cannot be listed.
-    #[error("{}: {source}; name files or folders that you can read, or - for standard input", path.display())]
+    #[error("{}: {source}\nhint: pass readable files or folders, or - for standard input", path.display())]
     Unreadable {
         /// The path.
         path: PathBuf,
@@ -55,10 +55,11 @@ pub enum Error {
         source: std::io::Error,
     },
     /// No file has log lines or metrics of etcd.
-    #[error("no log lines or metrics of etcd were found: {0}; give etcd's log, or a folder from recorder collect")]
+    #[error("found no etcd logs or metrics: {0}\nhint: pass etcd's log, or a folder written by `recorder collect`")]
     NoInput(String),
     /// The input is of more than one cluster.
-    #[error("{one} and {other} are of different clusters; diagnose one at a time (recorder collect has --selector)")]
+    #[error("{one} and {other} belong to different clusters\n\
+         hint: pass the files of one cluster; `recorder collect --selector` selects one in Prometheus")]
     SeveralClusters {
         /// A source of one cluster.
         one: String,
@@ -66,14 +67,16 @@ pub enum Error {
         other: String,
     },
     /// The input has more members than a cluster can have.
-    #[error("the input has {count} members, or files that name none; give the files of one cluster")]
+    #[error("the input has too many members for one cluster ({count}, counting each file that names no member)\n\
+         hint: pass the files of one cluster")]
     TooManyMembers {
         /// Their number.
         count: usize,
     },
     /// The input has more sources than are kept in memory.
     #[error(
-        "{path}: the input has more than {limit} hosts, pods and pages without a time; give the files of one cluster"
+        "{path}: the input has more than {limit} hosts, pods and undated metrics pages\n\
+         hint: pass the files of one cluster"
     )]
     TooManySources {
         /// The file that exceeds the limit.
@@ -82,7 +85,7 @@ pub enum Error {
         limit: usize,
     },
     /// The input exceeds a limit.
-    #[error("{path}: the input has more than {limit}; give only the logs and metrics of etcd")]
+    #[error("{path}: the input exceeds the limit of {limit}\nhint: pass only etcd's logs and metrics")]
     TooLarge {
         /// The file that exceeds it.
         path: String,

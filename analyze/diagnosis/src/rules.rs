@@ -133,7 +133,7 @@ fn next_step(cause: Cause) -> String {
         }
         Cause::Compaction => "Compact more often, so that each compaction has less to do, or lower etcd's compaction batch limit.",
         Cause::Failure(failure) => failure.remedy(),
-        Cause::Restart => "If nobody intended it, see on its host what stopped it: systemctl status etcd, kubectl describe pod.",
+        Cause::Restart => "If nobody intended it, check on its host what stopped it: systemctl status etcd, kubectl describe pod.",
         // It depends on what the input lacks.
         Cause::Unknown | Cause::None => "",
     }

@@ -19,7 +19,7 @@ const RUNNING: &str = "running when last seen";
 pub(crate) fn describe(cluster: &Cluster, member: &Member) -> String {
     let coverage = describe_coverage(cluster, member);
     if member.is_mixed() {
-        return format!("{}: {coverage}. Their lines cannot be told apart: give one file for each.", member.label);
+        return format!("{}: {coverage}. Their lines cannot be told apart: pass one file per member.", member.label);
     }
     let state = last_state(cluster, member);
     let role = (state == RUNNING).then(|| last_role(cluster, member).unwrap_or("role unknown").to_owned());

@@ -176,3 +176,47 @@ fn incomplete_input_gets_no_all_clear() {
         assert_eq!(answers(&folder, input), ["- unknown possible"], "{input}");
     }
 }
+
+#[test]
+fn rejected_certificate_comes_before_the_join_that_it_prevented() {
+    let place = Workplace::new();
+    let log = "2026-03-02 01:02:03.000000 W | etcdserver: could not get cluster response from https://m2:2380: \
+               Get https://m2:2380/members: remote error: tls: bad certificate\n\
+               2026-03-02 01:02:03.100000 C | etcdmain: cannot fetch cluster info from peer urls\n";
+    fs::write(place.path().join("log"), log).unwrap();
+    assert_eq!(answers(place.path(), "log")[0], "- certificate_rejected likely");
+}
+
+/// Writes a dump of Prometheus in which each series has a sample every 15 s.
+fn write_series(place: &Workplace, series: &[(&str, &str, &[u32])]) {
+    let mut dump = String::new();
+    for (name, labels, values) in series {
+        for (index, value) in values.iter().enumerate() {
+            dump += &format!("{name}{{instance=\"m1\"{labels}}} {value} {}\n", 1_772_413_200 + 15 * index);
+        }
+    }
+    fs::write(place.path().join("dump"), dump).unwrap();
+}
+
+#[test]
+fn disarmed_alarm_is_reported_with_its_time() {
+    let place = Workplace::new();
+    write_series(&place, &[
+        ("etcd_server_has_leader", "", &[1, 1, 1, 1]),
+        ("etcd_debugging_server_alarms", r#",alarm_type="NOSPACE""#, &[0, 1, 1, 0]),
+    ]);
+    let finding = findings(place.path(), "dump").remove(0);
+    insta::assert_snapshot!(finding["time"], @"");
+    assert_eq!(finding["evidence"][0]["text"], "The metrics of m1 show the alarm, but not in the latest scrape");
+}
+
+#[test]
+fn earlier_finding_does_not_hide_that_a_member_stopped_responding() {
+    let place = Workplace::new();
+    write_series(&place, &[
+        ("etcd_server_has_leader", "", &[1, 1, 1, 1]),
+        ("process_start_time_seconds", "", &[1_772_000_000, 1_772_413_210, 1_772_413_210, 1_772_413_210]),
+        ("up", "", &[1, 1, 1, 1, 0, 0]),
+    ]);
+    assert_eq!(answers(place.path(), "dump"), ["m1 member_unreachable possible", "m1 restart possible"]);
+}

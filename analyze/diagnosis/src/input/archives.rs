@@ -46,7 +46,7 @@ impl<'a> Unpacker<'a> {
         let summary = &mut self.input.files[file];
         summary.is_named = is_named;
         if is_named && is_archive && !summary.has_used_entries {
-            summary.problem.get_or_insert("is an archive without logs or metrics of etcd".to_owned());
+            summary.problem.get_or_insert("is an archive without etcd logs or metrics".to_owned());
         }
         Ok(())
     }
@@ -79,7 +79,7 @@ impl<'a> Unpacker<'a> {
 
     fn read_stream(&mut self, reader: &mut dyn Read, layers: usize) -> Result<(), ReadError> {
         if layers > LAYERS_MAX {
-            return Err(ReadError::File(format!("is packed more than {LAYERS_MAX} times; unpack it first")));
+            return Err(ReadError::File(format!("has more than {LAYERS_MAX} layers of archives or compression; unpack it first")));
         }
         let head = read_head(reader)?;
         let mut reader = head.chain(reader);
@@ -163,7 +163,7 @@ fn damaged() -> ReadError {
 fn buffer_zip(reader: impl Read) -> Result<Cursor<Vec<u8>>, ReadError> {
     let mut bytes = Vec::new();
     if reader.take(MEMORY_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > MEMORY_BYTES_MAX {
-        return Err(ReadError::File("is a zip archive of more than 128 MiB in a stream; give it as a file".into()));
+        return Err(ReadError::File("is a zip archive of more than 128 MiB in a stream; pass it as a file".into()));
     }
     Ok(Cursor::new(bytes))
 }

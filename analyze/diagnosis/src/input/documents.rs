@@ -97,7 +97,7 @@ fn for_each<T: DeserializeOwned>(
 
 fn add_response(input: &mut Input, response: Response<QueryResult>) -> Result<(), ReadError> {
     let Some(data) = response.data else {
-        return Err(ReadError::File("is an error message of Prometheus; use recorder collect --prometheus".into()));
+        return Err(ReadError::File("is an error response from Prometheus; use recorder collect --prometheus".into()));
     };
     if !data.result.is_empty() && data.result.iter().all(|series| !series.metric.contains_key("__name__")) {
         return Err(ReadError::File(

@@ -247,7 +247,7 @@ fn compare_members(cluster: &Cluster, member: &Member, span: Span, suspicion: &m
         }
     }
     if !fast.is_empty() {
-        suspicion.against.push(format!("Storage that all share: meanwhile a sync took {}.", fast.join(" and ")));
+        suspicion.against.push(format!("Shared storage: at the same time, a sync took {}.", fast.join(" and ")));
     }
     if !slow.is_empty() {
         let others = cluster.labels(slow.iter().copied());
@@ -256,7 +256,7 @@ fn compare_members(cluster: &Cluster, member: &Member, span: Span, suspicion: &m
         ));
     }
     if !unknown.is_empty() {
-        suspicion.open.push(format!("The disk of {}: there are no metrics of this time.", cluster.labels(unknown)));
+        suspicion.open.push(format!("Whether the disk of {} was slow: there are no metrics for this period.", cluster.labels(unknown)));
     } else if cluster.may_have_unnamed_members() {
         suspicion.open.push("Whether other members were healthy: their logs and metrics are missing.".to_owned());
     }
@@ -284,7 +284,7 @@ fn exclude_pause(cluster: &Cluster, member: &Member, span: Span, logged: &[&Mark
     } else if has_many_slow_syncs(member, logged) {
         format!("{} of its syncs took more than 1 s", member.log.count(EventKind::SlowSync))
     } else if logged.len() >= 3 && logged.iter().map(|mark| mark.span.seconds()).sum::<f64>() >= 0.8 * hull_s(logged) {
-        "one slow sync followed the other".to_owned()
+        "the slow syncs came back to back".to_owned()
     } else {
         return false;
     };

@@ -59,8 +59,7 @@ pub(super) fn find_secondary(cluster: &Cluster, case: &mut Case) {
 fn by_failure(cluster: &Cluster) -> impl Iterator<Item = (Failure, Vec<&Tally>)> {
     let known = cluster.problems.iter().filter_map(|tally| Some((tally.problem.failure()?, tally)));
     // Next to the members' logs, clients add only what those may lack.
-
-    let relevant = known.filter(|(failure, tally)| {
+let relevant = known.filter(|(failure, tally)| {
         tally.reporter != Reporter::Client || !cluster.has_logs() || !failure.is_secondary()
     });
     crate::by_key(relevant).into_iter()
@@ -74,6 +73,17 @@ fn accompanies_exit(cluster: &Cluster, tally: &Tally) -> bool {
         })
     });
     exits.any(|exit| exit.location.file == tally.location.file && exit.location.line.abs_diff(tally.location.line) <= 5)
+}
+
+/// Whether a member exited right after this error of an outgoing connection, because it reached no peer.
+fn precedes_failed_join(cluster: &Cluster, tally: &Tally) -> bool {
+    !matches!(tally.subject(), Subject::Caller(_))
+        && cluster.problems.iter().any(|exit| {
+            exit.problem.level == Level::Fatal
+                && exit.problem.failure() == Some(Failure::MemberUnreachable)
+                && exit.location.file == tally.location.file
+                && (tally.location.line..tally.location.line + 10).contains(&exit.location.line)
+        })
 }
 
 /// Whether a line only warns of something that can prevent a start.
@@ -159,11 +169,13 @@ fn common_member(cluster: &Cluster, tallies: &[&Tally]) -> Option<usize> {
 fn add(cluster: &Cluster, case: &mut Case, failure: Failure, member: Option<usize>, tallies: &[&Tally]) {
     let mut suspicion = from_tallies(cluster, member, Cause::Failure(failure), tallies, EVIDENCE_MAX);
     let has_exited = tallies.iter().any(|tally| tally.problem.level == Level::Fatal);
-    let is_about_callers = failure.is_tls() && tallies.iter().all(|tally| tally.peer().is_none());
+    let has_prevented_join = failure.is_tls() && tallies.iter().any(|tally| precedes_failed_join(cluster, tally));
+let is_about_callers = failure.is_tls() && !has_prevented_join && tallies.iter().all(|tally| tally.peer().is_none());
     suspicion.set_likely(match failure {
         Failure::ClockDrift => tallies.iter().any(|tally| is_steady_drift(tally)),
         Failure::DataLocked => has_exited,
         Failure::Crash => true,
+_ if has_prevented_join => true,
         // A removal may be planned, and a peer can be silent for many reasons.
         Failure::MemberRemoved | Failure::MemberUnreachable => false,
         _ if tallies.iter().all(|tally| is_startup_warning(tally)) => false,

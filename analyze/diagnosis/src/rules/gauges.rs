@@ -9,6 +9,7 @@ use crate::cluster::Cluster;
 use crate::cluster::member::Member;
 use crate::finding::Cause;
 use crate::input::Location;
+use crate::span::Span;
 use crate::words::{bytes, counted};
 
 /// The share of a limit from which it is reported. etcd warns about descriptors at the same share.
@@ -19,10 +20,7 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
         [(Metric::NoSpaceAlarm, Failure::QuotaReached), (Metric::CorruptAlarm, Failure::InconsistentData)]
     {
         for member in &cluster.members {
-            if let Some((_, location)) = member.metrics.last_value(metric) {
-                add(case, failure, None, (format!("The metrics of {} show the alarm", member.label), location))
-                    .set_likely(true);
-            }
+            find_alarm(case, member, metric, failure);
         }
     }
     find_quota(cluster, case);
@@ -39,7 +37,7 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
         let is_rejected = case.failures().any(Failure::is_tls) && cluster.members.len() == 1;
         let is_explained = is_rejected
             || cluster.reports_no_leader(member)
-            || case.suspicions.iter().any(|known| known.member == Some(member.index));
+            || case.suspicions.iter().any(|known| explains_silence(known, member));
         if let Some(evidence) =
             describe_silence(member).or_else(|| describe_lost_peer(cluster, case, member)).filter(|_| !is_explained)
         {
@@ -50,6 +48,27 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
             }
         }
     }
+}
+
+fn find_alarm(case: &mut Case, member: &Member, alarm: Metric, failure: Failure) {
+    let Some((_, location)) = member.metrics.last_value(alarm) else { return };
+    // Only the samples of a raised alarm are kept.
+    let raised = member.metrics.values(alarm).iter().map(|sample| sample.span).reduce(Span::hull);
+    let latest = member.metrics.values(Metric::HasLeader).last();
+    let has_ended = raised.zip(latest).is_some_and(|(raised, latest)| raised.end_ns < latest.span.end_ns);
+    let ending = if has_ended { ", but not in the latest scrape" } else { "" };
+    let suspicion = add(case, failure, None, (format!("The metrics of {} show the alarm{ending}", member.label), location));
+    suspicion.span = suspicion.span.or(raised);
+    suspicion.recurrences.extend(raised);
+    suspicion.set_likely(true);
+}
+
+/// Whether a finding says why a member does not respond at the end of the input.
+fn explains_silence(known: &Suspicion, member: &Member) -> bool {
+    let responded = member.metrics.values(Metric::Up).iter().rfind(|up| up.value > 0.0);
+    let is_over = known.end_ns().zip(responded).is_some_and(|(end_ns, up)| end_ns < up.span.end_ns);
+    let can_silence = matches!(known.cause, Cause::Failure(_) | Cause::Restart | Cause::Network | Cause::CpuOrPause);
+    known.member == Some(member.index) && can_silence && !is_over
 }
 
 /// Adds evidence to the suspicion of a failure, which is created if necessary.
@@ -87,7 +106,7 @@ fn find_quota(cluster: &Cluster, case: &mut Case) {
     for (member, size) in full {
         let used = size.used.map(|used| format!("; {} are in use", bytes(used))).unwrap_or_default();
         let text = format!(
-            "The database of {} has {}, with a quota of {}{used}",
+            "The database of {} is {}, with a quota of {}{used}",
             member.label,
             bytes(size.file),
             bytes(size.quota)

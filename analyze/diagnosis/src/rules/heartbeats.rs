@@ -55,7 +55,7 @@ fn judge_count(cluster: &Cluster, member: &Member, span: Span, changes: &[&Chang
     suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
     suspicion.against.push(NOT_THE_NETWORK.to_owned());
     suspicion.against.push(format!("Its disk: {}.", super::disk::describe(&syncs, "WAL sync")));
-    suspicion.open.push("How late they were. Its log would tell.".to_owned());
+    suspicion.open.push("How late they were. Its log would show that.".to_owned());
     Some(suspicion)
 }
 
@@ -91,7 +91,7 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, marks: &[&Mark]) -> Opt
         None if gap_s < LONG_GAP_S => suspicion.open.push("Whether syncs of less than 1 s stalled it.".to_owned()),
         None => suspicion
             .against
-            .push("A slow sync: etcd logs any of more than 1 s, and this log has none then.".to_owned()),
+            .push("A slow sync: etcd logs any of more than 1 s, and this log has none at that time.".to_owned()),
     }
     let has_write_times = writes.is_some_and(|writes| writes.value.count() > 0.0);
     suspicion.set_likely(is_disk_excluded && has_write_times && (gap_s >= LONG_GAP_S || gaps >= CONVINCING_GAPS));

@@ -112,7 +112,7 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
     if has_surge {
         let Surge { change, before_per_s } = highest(sent);
         let text = format!(
-            "{} sent {} a second to clients, after {} before",
+            "{} sent {} a second to clients, up from {}",
             member.label,
             bytes(change.per_second()),
             bytes(*before_per_s)
@@ -154,7 +154,7 @@ fn judge_logins(member: &Member, span: Span, logins: &[&Mark]) -> Option<Suspici
             first.location,
         ));
     }
-    suspicion.open.push("The use of CPU time, and the disk: etcd logs only syncs of more than 1 s.".to_owned());
+    suspicion.open.push("Whether CPU or disk was the bottleneck: etcd logs only syncs of more than 1 s.".to_owned());
     suspicion.next_step = format!(
         "Find the client that logs in so often, and make it reuse its token. Check CPU time and syncs:\n{COLLECT}"
     );
@@ -213,7 +213,7 @@ pub(super) fn find_overload(cluster: &Cluster, case: &mut Case) {
             format!("The {noun} on {} rose from {before:.0} to {during:.0} a second", member.label),
             surge.change.location,
         ));
-        suspicion.against.push("A slow member alone: that lowers the rate of requests.".to_owned());
+        suspicion.against.push("A slow member alone: it would lower the request rate, not raise it.".to_owned());
         let pending =
             cluster.members.iter().flat_map(|member| within(member.metrics.values(Metric::PendingProposals), span));
         let pending =

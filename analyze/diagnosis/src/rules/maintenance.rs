@@ -131,7 +131,7 @@ pub(super) fn find_compactions(cluster: &Cluster, case: &mut Case, only_dominant
         let logged = member.log.all(&[EventKind::Compaction]).into_iter();
         for mark in logged.filter(|mark| has_own_slow_requests(member, mark.longest)) {
             let took = duration(mark.longest.seconds());
-            let text = format!("A compaction on {} took {took}, and requests were slow mostly then", member.label);
+            let text = format!("A compaction on {} took {took}, and requests were slow mostly during it", member.label);
             signals.push((mark.longest, mark.longest.seconds(), (text, mark.location)));
         }
     }
@@ -151,7 +151,7 @@ pub(super) fn find_compactions(cluster: &Cluster, case: &mut Case, only_dominant
         );
         suspicion.evidence.extend(slow);
         if is_dominant {
-            suspicion.against.push("A single slow member: all that have metrics were held up alike.".to_owned());
+            suspicion.against.push("A single slow member: all members with metrics were equally affected.".to_owned());
         } else {
             suspicion.open.push("Whether it was a coincidence: Kubernetes compacts every five minutes.".to_owned());
         }

@@ -264,7 +264,7 @@ fn judge_member(
     let stands_out = peers > 1 && elsewhere.is_some_and(|report| excess_s >= CLEAR_EXCESS_MIN_S.max(report.seconds));
     if let Some(report) = elsewhere {
         suspicion.against.push(format!(
-            "Trouble everywhere: round trips between the other members took {}.",
+            "A cluster-wide problem: round trips between the other members took {}.",
             duration(report.seconds)
         ));
     }
@@ -295,7 +295,7 @@ fn judge_member(
                 .against
                 .push(format!("Its disk, or a lack of CPU time: {}.", disk::describe(&syncs.value, "WAL sync"))),
             None => suspicion.open.push(format!(
-                "Whether {} was starved of CPU time: its own probes or syncs of that time are missing.",
+                "Whether {} was starved of CPU time: its own probes or syncs from that time are missing.",
                 member.label
             )),
         }

@@ -60,7 +60,7 @@ pub(super) fn slow_requests_on(member: &Member, span: Span) -> Option<(String, L
     if let Some(worst) = longest(&marks) {
         let requests = counted(count_requests(&marks), "slow request");
         return Some((
-            format!("{} logged {requests}, of up to {}", member.label, duration(worst.longest.seconds())),
+            format!("{} logged {requests}, taking up to {}", member.label, duration(worst.longest.seconds())),
             worst.location,
         ));
     }
@@ -179,7 +179,7 @@ fn describe(cluster: &Cluster, stalled: Option<&Member>, span: Span, symptoms: u
     suspicion.against.extend(describe_waiting(cluster, span));
     suspicion.next_step = super::health::request_missing_input(cluster);
     suspicion.open.push(match stalled {
-        Some(member) => format!("{} itself was held up, by its disk or by a lack of CPU time.", member.label),
+        Some(member) => format!("Whether {} was held up by its disk or by a lack of CPU time.", member.label),
         None if cluster.members.len() == 1 && !cluster.may_have_unnamed_members()
             || slow_requests(cluster, span).is_empty() =>
         {
@@ -190,7 +190,7 @@ fn describe(cluster: &Cluster, stalled: Option<&Member>, span: Span, symptoms: u
     let unmeasured = cluster.members.iter().filter(|member| member.metrics.samples(Metric::WalSync, span).is_none());
     let unmeasured = cluster.labels(unmeasured.map(|member| member.index));
     if !unmeasured.is_empty() {
-        suspicion.open.push(format!("The disk of {unmeasured}: etcd logs only syncs of more than 1 s."));
+        suspicion.open.push(format!("Whether the disk of {unmeasured} was slow: etcd logs only syncs of more than 1 s."));
     }
     suspicion
 }

@@ -153,7 +153,7 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, complaints: &[Complaint
             suspicion.set_cause(Cause::Unknown);
         }
         suspicion.open.push(format!(
-            "Whether {} was frozen, which looks the same from outside. Its own log would tell.",
+            "Whether {} was frozen, which looks the same from outside. Its own log would show that.",
             member.label
         ));
         suspicion.next_step =
@@ -187,7 +187,7 @@ pub(super) fn find_leaderless(cluster: &Cluster, case: &mut Case) {
             {
                 let mut suspicion = Suspicion::new(Some(member.index), Cause::Network, Some(span), span.seconds());
                 suspicion.evidence.push((
-                    format!("{} heard no leader, and started {}", member.label, counted(count(&elections), "election")),
+                    format!("{} heard from no leader, and started {}", member.label, counted(count(&elections), "election")),
                     elections[0].location,
                 ));
                 suspicion.against.push("A pause: it was running, or it would not have started them.".to_owned());

@@ -50,7 +50,7 @@ Back up, then compact the history, defragment, and disarm the alarm:
 Each member stalls while it is defragmented. Do not compact if clients need old revisions. If the database stays large, \
 delete keys or raise --quota-backend-bytes. --auto-compaction-retention keeps the history short.";
 
-const READ_ITS_LOG: &str = "See on its host why it exited: systemctl status etcd, kubectl describe pod, dmesg.";
+const READ_ITS_LOG: &str = "Check on its host why it exited: systemctl status etcd, kubectl describe pod, dmesg.";
 
 failures! {
     DiskFull {
@@ -103,14 +103,15 @@ failures! {
             "conflict with committed entry", "missing log entry", "unexpected smaller revision",
             "unexpected empty keyIndex", "failed to find revision pair", "range cannot find rev",
             "failed to unmarshal mvccpb", "cannot unmarshal event", "verification of persisted state failed",
-            "member/wal: no such file", "member/snap: no such file",
+            "member/wal: no such file", "member/snap: no such file", "could not repair", "on empty keyIndex",
+            "bad wal name",
         ],
         remedy: REPLACE_MEMBER,
     }
     InconsistentData {
         title: "data that differs between members",
         signatures: ["CORRUPT", "corrupt cluster", "hash mismatch", "found different hash", "hashes must match",
-                     "found data inconsistency", "checkInitialHashKV failed"],
+                     "found data inconsistency", "checkInitialHashKV failed", "mismatched hashes", "'s hash "],
         remedy: "Back up every member's data folder. Then find the member whose hash differs at the same revision:\n  \
                  etcdctl endpoint hashkv --cluster -w table\nReplace it (etcdctl member remove, an empty data folder, \
                  etcdctl member add), and run etcdctl alarm disarm. Do not do this unless a majority agrees on the hash.",
@@ -136,7 +137,7 @@ failures! {
         signatures: ["member count is unequal", "error validating peerURLs", "has already been bootstrapped",
                      "streaming request; ID mismatch", "ignored (ID mismatch", "message to mismatch member",
                      "failed to find local ID", "duplicated name", "previously registered with discovery",
-                     "discovery token was already used"],
+                     "discovery token was already used", "two members with the given name"],
         remedy: "Compare --name, --initial-advertise-peer-urls and --initial-cluster with etcdctl member list. A member \
                  without data must be added as a new one, and start with --initial-cluster-state existing.",
     }
@@ -162,7 +163,7 @@ failures! {
             "error setting up initial cluster", "has duplicate url", "forgot to set --initial", "invalid datadir",
             "KeyFile and CertFile", "must be provided for client", "failed to find any PEM data", ".crt: no such file",
             ".pem: no such file", ".key: no such file", "private key does not match", "problem loading JWT options",
-            "unsupported platform without", "Refusing to run etcd on unsupported",
+            "unsupported platform without", "Refusing to run etcd on unsupported", "could not get certs",
         ],
         remedy: "The line above names the setting. Check the flags, the ETCD_ variables and the configuration file \
                  against etcd --help of this version.",
@@ -226,7 +227,7 @@ failures! {
     MemberDown {
         title: "a member that is not running",
         signatures: ["connection refused"],
-        remedy: "See on its host why it is not running or not listening (systemctl status etcd, kubectl describe pod), \
+        remedy: "Check on its host why it is not running or not listening (systemctl status etcd, kubectl describe pod), \
                  and start it.",
     }
     MemberUnreachable {

@@ -34,7 +34,7 @@ const HARMLESS: &[&str] = &[
     "context canceled", "transport is closing", "client disconnected", "; CANCEL", "waiting for it to exit",
     "required revision has been compacted", "lease not found", "already removed", "it was removed",
     "from removed member", "member isn't a leader", "learner is not ready", "server is likely overloaded",
-    "request stats", "cannot get FDUsage on",
+    "request stats", "cannot get FDUsage on", "consistent index never saved", "found orphaned .snap.db",
 ];
 
 /// Errors of a client that say that etcd was in trouble, and not why.
