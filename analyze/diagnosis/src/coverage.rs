@@ -62,7 +62,7 @@ fn describe_times(cluster: &Cluster) -> Vec<String> {
     if cluster.is_coarse {
         notes.push(
             "There are so many warnings that their exact order was not kept, so no cause is called likely. Diagnose a \
-             shorter time."
+             shorter period."
                 .to_owned(),
         );
     }
