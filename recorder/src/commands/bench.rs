@@ -48,7 +48,7 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
     let (running, notes) = cluster_source::choose(typed, &places, &mut specs)?;
     // From here on, something has to be removed at the end, so signals must not end the process.
     pthread_sigmask(SigmaskHow::SIG_BLOCK, Some(&signals::handled()), None)
-        .map_err(|errno| Error::environment(format!("signals cannot be blocked: {errno}")))?;
+        .map_err(|errno| Error::environment(format!("cannot block signals: {errno}")))?;
     let scratch = if typed.record { None } else { Some(Scratch::create(&typed.dir, was_there)?) };
     if let Some(scratch) = &scratch {
         places.dir = scratch.path().to_owned();
@@ -93,7 +93,8 @@ fn folder_of(planned: &PlannedRun, known: &[RunFolder]) -> Result<RunFolder> {
     made.ok_or_else(|| {
         let (label, results) = (&planned.spec.label, planned.places.dir.display());
         Error::run(format!(
-            "{results}: the folder of {label} is gone; leave the results folder alone while it is written"
+            "the run folder for {label} has disappeared from {results}\n\
+             hint: do not move or delete anything there while the benchmark is running"
         ))
     })
 }

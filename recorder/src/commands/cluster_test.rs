@@ -18,6 +18,7 @@ mod watch;
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
+use run_folder::message::one_line;
 use tokio::sync::watch::Receiver;
 
 use crate::cli::cluster_test::{CheckName, TestCommand};
@@ -43,12 +44,13 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
     }
     let mut skipped = typed.skip.clone();
     if CheckName::value_variants().iter().all(|check| skipped.contains(check)) {
-        return Err(Error::usage("--skip: no check is left to be made"));
+        return Err(Error::usage("--skip excludes every check\nhint: remove at least one check from --skip"));
     }
     let cluster = TestedCluster::find(typed)?;
     if !cluster.is_ours && !typed.kill_member && !skipped.contains(&CheckName::MemberFailure) {
         terminal::line(
-            "member-failure is skipped, because the recorder did not create this cluster; --kill-member includes it",
+            "note: skipping member-failure because the recorder did not create this cluster; use --kill-member to run \
+             it",
         );
         skipped.push(CheckName::MemberFailure);
     }
@@ -56,7 +58,7 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
         && !typed.kill_member
         && !skipped.contains(&CheckName::MemberFailure)
     {
-        terminal::line("member-failure is skipped, because fewer than 3 members cannot do without one");
+        terminal::line("note: skipping member-failure because it needs at least 3 members");
         skipped.push(CheckName::MemberFailure);
     }
     let runtime = super::runtime()?;
@@ -81,12 +83,12 @@ async fn test_and_remove(
     let code = run_checks(typed, skipped, cluster, signals).await;
     let (true, Some(kind)) = (typed.once, cluster.kept) else {
         if cluster.is_ours {
-            terminal::line("the cluster stays up; `recorder test --cleanup` removes it");
+            terminal::line("note: the cluster is still running; remove it with `recorder test --cleanup`");
         }
         return code;
     };
     let removed = tokio::task::spawn_blocking(move || cluster_source::remove(kind)).await;
-    let removed = removed.unwrap_or_else(|error| Err(Error::run(format!("the cluster could not be removed: {error}"))));
+    let removed = removed.unwrap_or_else(|error| Err(Error::run(format!("cannot remove the cluster: {error}"))));
     match (code, removed) {
         (code, Ok(())) => code,
         (Ok(_), Err(error)) => Err(error),
@@ -145,7 +147,7 @@ async fn run_checks(
         && let Err(error) = engine.unlock(lock).await
     {
         // Not fatal: the next recorder removes the lock.
-        terminal::line(format_args!("recorder: warning: {error}"));
+        terminal::line(format_args!("warning: {}", one_line(&error.to_string())));
     }
     let answering = test.answering().await;
     let report = TestReport::new(cluster, version.as_deref(), &results, &answering);
@@ -167,20 +169,23 @@ async fn check_version(test: &TestContext, typed: &TestCommand, cluster: &Tested
     for (member, answer) in test.ask_all().await {
         match answer {
             Ok(status) => versions.push((&member.name, status.version().to_owned())),
-            Err(why) => silent.push(format!("{}: {why}", member.name)),
+            Err(why) => silent.push(format!("{}: {}", member.name, one_line(&why))),
         }
     }
     // If no member of a running cluster answers, the checks report it.
     if versions.is_empty() && cluster.kept.is_none() {
-        return Err(Error::environment(format!("--endpoints: none of them answers\n  {}", silent.join("\n  "))));
+        return Err(Error::environment(format!(
+            "--endpoints: no endpoint responded\n  {}\nhint: check the addresses and that etcd is running",
+            silent.join("\n  ")
+        )));
     }
     if let Some(asked) = typed.etcd.clone().with_environment().version
         && let Some((name, other)) = versions.iter().find(|(_, version)| version != asked.trim_start_matches('v'))
     {
         let instead =
-            if cluster.is_ours { "; end that cluster by `recorder down`, or leave the version out" } else { "" };
+            if cluster.is_ours { "\nhint: stop the cluster with `recorder down`, or omit the version" } else { "" };
         return Err(Error::environment(format!(
-            "{name} is etcd {other}, but --etcd-version or $ETCD_VERSION asks for {asked}{instead}"
+            "{name} runs etcd {other}, but --etcd-version or $ETCD_VERSION requires {asked}{instead}"
         )));
     }
     Ok(versions.into_iter().next().map(|(_, version)| version))
@@ -201,8 +206,8 @@ async fn run_check(check: CheckName, test: &TestContext, signals: &Signals) -> C
         biased;
         () = wait_for_signals(signals.clone(), 1) => Err(CheckError::NotMade(interruption(signals))),
         found = tokio::time::timeout(limit, find(check, test)) => found.unwrap_or_else(|_| {
-            let expected = format!("an end of this check within {}", in_words(limit));
-            Err(CheckError::Failed(Failure { expected, seen: "it was still running".into(), members: Vec::new() }))
+            let expected = format!("the check finishes within {}", in_words(limit));
+            Err(CheckError::Failed(Failure { expected, seen: "the check timed out".into(), members: Vec::new() }))
         }),
     };
     let took = began.elapsed();
@@ -219,7 +224,7 @@ async fn run_check(check: CheckName, test: &TestContext, signals: &Signals) -> C
 async fn find(check: CheckName, test: &TestContext) -> Finding {
     if let (CheckName::Members | CheckName::Replication, Reach::Hidden(endpoint)) = (check, &test.reach) {
         return Err(CheckError::NotMade(format!(
-            "{endpoint} is a proxy or load balancer; name the members' own addresses, or add --skip {check}"
+            "{endpoint} is a proxy or load balancer; list the members' addresses in --endpoints, or use --skip {check}"
         )));
     }
     if check == CheckName::Members {
@@ -239,7 +244,7 @@ async fn find(check: CheckName, test: &TestContext) -> Finding {
     let absent = names(context.absent.iter().map(|absent| &absent.name));
     let present = names(context.members.iter().map(|member| &member.name));
     let why = if context.absent.len() == 1 { format!(" ({})", first.why) } else { String::new() };
-    Err(CheckError::NotMade(format!("without {absent}, which could not be asked{why}; on {present} it held: {detail}")))
+    Err(CheckError::NotMade(format!("cannot reach {absent}{why}; the check passed on {present}: {detail}")))
 }
 
 /// Waits until `count` signals have been received.
@@ -264,12 +269,12 @@ fn interruption(signals: &Signals) -> String {
 
 /// Describes what is left when the test was ended at once.
 fn describe_remains(cluster: &TestedCluster) -> String {
-    let mut text = "ended at once; the test's keys expire within minutes".to_owned();
+    let mut text = "aborted without cleaning up; the test keys will expire within minutes".to_owned();
     if cluster.kept.is_some() {
-        text += ", and a member that it killed may be down: `recorder status` shows it, `recorder restart MEMBER` starts it";
+        text += "\nhint: a killed member may still be down; check `recorder status` and use `recorder restart MEMBER`";
     }
     if cluster.is_ours {
-        text += "; `recorder test --cleanup` removes the cluster";
+        text += "\nhint: remove the cluster with `recorder test --cleanup`";
     }
     text
 }

@@ -6,6 +6,8 @@ mod prometheus;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use run_folder::shell::quoted;
+
 use crate::cli::collect::CollectCommand;
 use crate::system::error::{Error, OptionError, Result};
 use crate::system::signals::{self, unless_interrupted};
@@ -23,8 +25,8 @@ pub fn collect(args: &CollectCommand) -> Result<u8> {
         }
     });
     if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
-        let state = if result.is_ok() { "next" } else { "the folder has what was collected until the error" };
-        terminal::line(format_args!("{state}: analyze diagnose {}", folder.display()));
+        let state = if result.is_ok() { "next" } else { "note: partial data was saved; to analyze it, run" };
+        terminal::line(format_args!("{state}: analyze diagnose {}", quoted(&folder.to_string_lossy())));
         terminal::data(folder.display());
     } else if is_new {
         // The error of the collection matters more.
@@ -44,11 +46,13 @@ fn create_folder(folder: &Path) -> Result<bool> {
         },
         Err(error) => format!("cannot be used: {error}"),
     };
-    Err(OptionError::invalid("--output", format!("{} {cause}", folder.display())).hint("name a new folder").into())
+    Err(OptionError::invalid("--output", format!("{} {cause}", folder.display()))
+        .hint("choose a new or empty folder")
+        .into())
 }
 
 fn write_file(path: &Path, bytes: &[u8]) -> Result<()> {
     run_folder::output::write(path, bytes).map_err(|error| {
-        Error::run(format!("--output: {} cannot be written: {error}; name another folder", path.display()))
+        Error::run(format!("--output: cannot write {}: {error}\nhint: choose another folder", path.display()))
     })
 }

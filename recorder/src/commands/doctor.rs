@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use run_folder::known_faults::{self, version_numbers};
+use run_folder::message::one_line;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -41,7 +42,9 @@ enum Finding {
 /// has a single thread.
 pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     let cpus = match std::thread::available_parallelism().map_or(1, std::num::NonZero::get) {
-        1 => Finding::Missing("1; members, clients and recorder share it, so results say little".into()),
+        1 => Finding::Missing(
+            "only 1 CPU, shared by members, clients and the recorder; results will be unreliable".into(),
+        ),
         cores => Finding::Yes(cores.to_string()),
     };
     let mut ready = print("CPUs", &cpus);
@@ -59,13 +62,13 @@ pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     };
     print("cgroups", &cgroups);
     let seccomp = match tried(seccomp::try_here)? {
-        Ok(()) => Finding::Yes("user notification works: disks can be slow".into()),
+        Ok(()) => Finding::Yes("user notification works, so disk delays can be injected".into()),
         Err(error) => Finding::Missing(error),
     };
     print("seccomp", &seccomp);
     let docker = match tried(engine)? {
         Ok(engine) => Finding::Yes(engine),
-        Err(error) => Finding::Missing(format!("{error}; not needed, the sandbox does without")),
+        Err(error) => Finding::Missing(format!("{error}; Docker is optional, because the sandbox does not need it")),
     };
     print("Docker", &docker);
     for app in definition::shipped() {
@@ -79,7 +82,11 @@ pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
         Ok(code) => ready &= code == 0,
         Err(error) => ready &= print("namespaces", &Finding::Needed(error.to_string())),
     }
-    terminal::data(if ready { "runs can be recorded here" } else { "runs cannot be recorded here yet" });
+    terminal::data(if ready {
+        "runs can be recorded here"
+    } else {
+        "runs cannot be recorded here yet; fix the items marked NO"
+    });
     Ok(if ready { 0 } else { exit_code::ENVIRONMENT })
 }
 
@@ -96,16 +103,16 @@ fn etcd(options: &EtcdOptions) -> Finding {
     others.dedup();
     let mut text = chosen.clone();
     if let Some(newest) = others.first() {
-        text += &format!("; also installed, as in --etcd {newest}: {}", others.join(", "));
+        text += &format!("; also installed: {} (select one with, for example, --etcd {newest})", others.join(", "));
     }
     let is_current = |version: &String| version_numbers(version).is_none_or(|numbers| numbers[..2] >= CURRENT[..]);
     if !others.iter().chain([&chosen]).any(is_current) {
         let [major, minor] = CURRENT;
-        text += &format!("; for a current etcd, {}, and add --etcd {major}.{minor}", installed::how_to());
+        text += &format!("; to test a recent etcd, {}, then use --etcd {major}.{minor}", installed::how_to());
     }
     for fault in known_faults::in_version(&chosen) {
         // Indented to the column of the text.
-        text += &format!("\n{:17}known: {fault}", "");
+        text += &format!("\n{:17}known issue: {fault}", "");
     }
     Finding::Yes(text)
 }
@@ -122,7 +129,7 @@ fn engine() -> Result<String> {
         let engine = Engine::connect().await?;
         let tools = match engine.image_id(TOOLS_IMAGE).await? {
             Some(_) => "",
-            None => "; its runs need the images that `make images` builds",
+            None => "; run `make images` before recording in containers",
         };
         Ok(format!("engine {}{tools}", engine.version()))
     })
@@ -133,10 +140,10 @@ fn examine_inside() -> u8 {
     let (netem, queue) = (faults::try_here(Mechanism::Netem), faults::try_here(Mechanism::Queue));
     let finding = |own: &Result<()>, works: &str, other: &Result<()>, instead: &str| match (own, other) {
         (Ok(()), _) => Finding::Yes(works.to_owned()),
-        (Err(error), Ok(())) => Finding::Missing(format!("{error}; not needed, {instead} does its work")),
+        (Err(error), Ok(())) => Finding::Missing(format!("{error}; {instead} will be used instead")),
         (Err(error), Err(_)) => Finding::Needed(error.to_string()),
     };
-    let works = "the kernel delays and drops packets itself";
+    let works = "the kernel can delay and drop packets";
     ready &= print("netem", &finding(&netem, works, &queue, "the queue shaper"));
     ready &= print("NFQUEUE", &finding(&queue, "the queue shaper works", &netem, "netem"));
     u8::from(!ready)
@@ -149,7 +156,7 @@ fn print(what: &str, finding: &Finding) -> bool {
         Finding::Needed(text) => ("NO", text),
         Finding::Missing(text) => ("no", text),
     };
-    terminal::data(format_args!("{what:<11} {mark:<4} {text}"));
+    terminal::data(format_args!("{what:<11} {mark:<4} {}", one_line(text)));
     !matches!(finding, Finding::Needed(_))
 }
 
@@ -164,7 +171,7 @@ pub(super) fn fsync_us(places: &Places) -> Result<u64> {
     let (option, dir) = places.own_data_dir().map_or(("--dir", &places.dir), |dir| ("--data-dir", dir));
     fsync_ms(dir).map(|time_ms| (time_ms * 1e3) as u64).map_err(|error| {
         let dir = dir.display();
-        Error::run(format!("{option} {dir}: the time of an fsync cannot be measured: {error}; name a writable folder"))
+        Error::run(format!("{option} {dir}: cannot measure fsync latency: {error}\nhint: choose a writable folder"))
     })
 }
 
@@ -189,10 +196,10 @@ fn fsync(place: &Path) -> Finding {
     let kind = host_info::file_system(&place);
     match fsync_ms(&place) {
         Ok(_) if kind == "tmpfs" => Finding::Missing(format!(
-            "{} lies on a tmpfs, where it costs nothing; choose --dir on a disk",
+            "{} is on tmpfs, where fsync does nothing; use a --dir on a real disk",
             place.display()
         )),
-        Ok(median_ms) => Finding::Yes(format!("{median_ms:.2} ms in the median, on {kind}")),
+        Ok(median_ms) => Finding::Yes(format!("median {median_ms:.2} ms on {kind}")),
         Err(error) => Finding::Needed(format!("{}: {error}; choose another --dir", place.display())),
     }
 }

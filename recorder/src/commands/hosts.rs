@@ -1,5 +1,7 @@
 //! `recorder doctor --hosts` and `recorder hosts clean`: what hosts can do, and removing what was copied there.
 
+use run_folder::message::one_line;
+
 use crate::cli::EtcdOptions;
 use crate::hosts::{self, Host};
 use crate::system::clock::monotonic_ns;
@@ -39,22 +41,31 @@ fn print(host: &Host, etcd: &str) {
     let mut lines = vec![
         ("address", host.address().to_string()),
         ("machine", format!("{} CPUs, {} GB, Linux {}", machine.cores, machine.memory_bytes >> 30, machine.kernel)),
-        ("etcd", format!("{etcd}, copied there; data on {}", host.facts.data_file_system)),
+        ("etcd", format!("{etcd}, copied to the host; data on {}", host.facts.data_file_system)),
         (
             "clock",
-            format!("{:.3} s ahead, known to {:.3} ms", offset.ahead_ns as f64 / 1e9, offset.error_ns as f64 / 1e6),
+            format!(
+                "offset {:+.3} s from this machine (±{:.3} ms)",
+                offset.ahead_ns as f64 / 1e9,
+                offset.error_ns as f64 / 1e6
+            ),
         ),
         ("round trip", format!("{:.2} ms over SSH", host.clock().round_trip_ns() as f64 / 1e6)),
         (
             "user",
-            if host.facts.is_root { "root" } else { "not root, and sudo asks for a password: no fault on packets" }
-                .into(),
+            if host.facts.is_root {
+                "root"
+            } else {
+                "not root and no passwordless sudo, so network faults are unavailable"
+            }
+            .into(),
         ),
     ];
     let refused = &host.facts.refused;
-    lines.extend(refused.iter().map(|(mechanism, why)| (mechanism.as_str(), format!("no: {why}"))));
+    lines
+        .extend(refused.iter().map(|(mechanism, why)| (mechanism.as_str(), format!("unavailable: {}", one_line(why)))));
     if refused.contains_key("netem") && !refused.contains_key("queue") {
-        lines.push(("packets", "without netem, faults on them need --scope peers or --direction ingress".into()));
+        lines.push(("packets", "without netem, network faults need --scope peers or --direction ingress".into()));
     }
     terminal::data(&host.name);
     lines.iter().for_each(|(what, text)| terminal::data(format_args!("    {what:<11} {text}")));

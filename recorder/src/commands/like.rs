@@ -86,8 +86,8 @@ impl Imitation {
         let lines = [
             ("--like sets", if self.options.is_empty() { "nothing".to_owned() } else { self.options.join(" ") }),
             ("  members", renamed.map(|(index, name)| format!("{} is {name}", member_name(index))).join(", ")),
-            ("  not known", self.unknown.join("; ")),
-            ("  not as there", self.differences.join("; ")),
+            ("  unknown", self.unknown.join("; ")),
+            ("  differs from your cluster", self.differences.join("; ")),
         ];
         lines.into_iter().filter(|(_, text)| !text.is_empty()).map(|(label, text)| format!("{label}: {text}")).collect()
     }
@@ -99,7 +99,7 @@ impl Imitation {
             return;
         }
         let Some([major, minor, patch]) = self.description.settings.version else {
-            return self.unknown.push("etcd's version".to_owned());
+            return self.unknown.push("the etcd version".to_owned());
         };
         let version = format!("{major}.{minor}.{patch}");
         let found = installed::newest_of(&version).or_else(|_| installed::newest_of(&format!("{major}.{minor}")));
@@ -114,7 +114,7 @@ impl Imitation {
 
     /// Sets the number of members. Returns whether each member of the sandbox stands for one of the cluster.
     pub(super) fn set_nodes(&mut self, nodes: &mut Option<Nodes>) -> bool {
-        self.differences.extend(self.description.learners.iter().map(|name| format!("the learner {name} is left out")));
+        self.differences.extend(self.description.learners.iter().map(|name| format!("learner {name} is omitted")));
         let count = self.description.members.len();
         let possible = count.min(usize::from(*Nodes::RANGE.end())) as u8;
         if nodes.is_none() && count == 0 {
@@ -125,7 +125,7 @@ impl Imitation {
         }
         let actual = usize::from(nodes.unwrap_or_default().0);
         if count > 0 && actual != count {
-            self.differences.push(format!("{actual} members in place of {count}"));
+            self.differences.push(format!("{actual} members instead of {count}"));
         }
         actual == count
     }
@@ -149,7 +149,7 @@ impl Imitation {
         }
         self.set_database(shared);
         self.set_load(options, is_same_size);
-        self.unknown.push("the clients' distance and the size of their values".to_owned());
+        self.unknown.push("client network latency and value sizes".to_owned());
         Ok(())
     }
 
@@ -165,7 +165,9 @@ impl Imitation {
             .zip(settings.election_ns)
             .map(|times| <[i64; 2]>::from(times).map(|ns| ns.unsigned_abs() / 1_000_000))
         {
-            None => self.unknown.push("the timeouts, which a member logs when it starts".to_owned()),
+            None => {
+                self.unknown.push("the heartbeat interval and election timeout (etcd logs them at startup)".to_owned())
+            }
             Some(times_ms) if times_ms == [ETCD_DEFAULTS.heartbeat_ms, ETCD_DEFAULTS.election_ms] => {}
             Some(times_ms) => {
                 for (flag, time_ms) in flags.iter().zip(times_ms) {
@@ -184,10 +186,11 @@ impl Imitation {
             let time_us = time_us.map(|time_us| if time_us < RTT_US_MIN { 0 } else { time_us });
             (format!("{}-{}", member_name(one), member_name(other)), time_us)
         });
-        conditions.rtt = self.set_latencies("rtt", "round trips", links.collect(), is_same_size);
+        conditions.rtt = self.set_latencies("rtt", "round-trip times", links.collect(), is_same_size);
         if !conditions.rtt.is_empty() && self.description.has_peer_tls != Some(false) {
             self.unknown.push(
-                "how much of --rtt is TLS handshakes of members that just started (ping, and set --rtt)".to_owned(),
+                "whether TLS handshakes at startup inflated the round-trip times (check with ping and set --rtt)"
+                    .to_owned(),
             );
         }
     }
@@ -202,7 +205,8 @@ impl Imitation {
         conditions.disk_latency = self.set_latencies("disk-latency", "fsync times", disks.collect(), is_same_size);
         if let Some(fastest_us) = fastest_us.filter(|fastest_us| own_us as f64 > ALIKE * *fastest_us as f64) {
             let [own, theirs] = [rounded_us(own_us as f64 / 1e6), fastest_us].map(us_as_typed);
-            self.differences.push(format!("an fsync takes {own} here, not {theirs} (see --data-dir)"));
+            self.differences
+                .push(format!("fsync takes {own} here instead of {theirs} (use a --data-dir on a faster disk)"));
         }
     }
 
@@ -221,7 +225,7 @@ impl Imitation {
         };
         let missing = places.iter().filter(|(_, time_us)| time_us.is_none()).map(|(place, _)| place).join(", ");
         if !missing.is_empty() {
-            self.unknown.push(format!("{noun} of {missing}, which get the median"));
+            self.unknown.push(format!("{noun} for {missing} (using the median)"));
         }
         let mut latencies: Vec<_> = if !is_same_size || known[known.len() - 1] as f64 <= ALIKE * known[0] as f64 {
             vec![Latency { place: None, time_us: median_us }]
@@ -239,11 +243,12 @@ impl Imitation {
     fn set_database(&mut self, shared: &mut SharedOptions) {
         match self.description.database_bytes {
             _ if shared.db_size.is_some() => {}
-            None => self.unknown.push("the size of the database".to_owned()),
+            None => self.unknown.push("the database size".to_owned()),
             Some(..DB_BYTES_MIN) => {}
             Some(bytes) => {
                 if bytes > DB_BYTES_MAX {
-                    self.differences.push(format!("a database of {} is too large", bytes_in_words(bytes)));
+                    self.differences
+                        .push(format!("the database ({}) exceeds the maximum --db-size", bytes_in_words(bytes)));
                 }
                 let megabytes = bytes.min(DB_BYTES_MAX) / 1_000_000;
                 shared.db_size = Some(Size(megabytes * 1_000_000));
@@ -258,11 +263,12 @@ impl Imitation {
         else {
             return self
                 .unknown
-                .push("the rate and mix of requests, which need two scrapes of every member".to_owned());
+                .push("the request rate and mix (this needs two metrics scrapes from every member)".to_owned());
         };
         if self.description.has_estimated_load {
             self.unknown.push(
-                "transactions and who receives the writes, because the request counters miss some puts".to_owned(),
+                "the transaction rate and which members receive writes (the request counters miss some puts)"
+                    .to_owned(),
             );
         }
         let by_kind: [f64; 4] = std::array::from_fn(|kind| members.iter().map(|rates| rates[kind]).sum());
@@ -292,9 +298,9 @@ impl Imitation {
     fn set_rate(&mut self, per_s: f64) -> f64 {
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
         if per_s < RATE_PER_S_MIN {
-            self.differences.push(format!("{per_s:.1} requests a second are too few to measure"));
+            self.differences.push(format!("the rate was raised because {per_s:.1} requests/s is too low to measure"));
         } else if per_s > RATE_PER_CPU * cpus as f64 {
-            self.differences.push(format!("{cpus} CPUs may not carry {per_s:.0} requests a second (see --load)"));
+            self.differences.push(format!("{cpus} CPUs may not sustain {per_s:.0} requests/s (see --load)"));
         }
         let rate = per_s.max(RATE_PER_S_MIN).round();
         self.add("rate", rate);

@@ -13,6 +13,8 @@ pub mod random_timeline;
 mod report;
 
 use run_folder::manifest::Role;
+use run_folder::message::one_line;
+use run_folder::shell::quoted;
 use run_folder::{Label, SweepManifest};
 
 use crate::cli::{ClusterKind, Places, TortureCommand};
@@ -69,18 +71,18 @@ pub fn record(typed: &TortureCommand) -> Result<u8> {
 }
 
 fn check_options(args: &TortureCommand) -> Result<(), OptionError> {
-    let own_members = "members that are killed and supervised have to be the recorder's own";
-    let hint = "leave it out, and they are in a sandbox";
+    let own_members = "`recorder torture` only runs in a local sandbox";
+    let hint = "omit this option";
     if args.places.cluster == ClusterKind::Docker {
         return Err(OptionError::invalid("--cluster", own_members).value("docker").hint(hint));
     }
     if args.places.endpoints.is_some() || !args.places.hosts.is_empty() {
         let option = if args.places.endpoints.is_some() { "--endpoints" } else { "--hosts" };
-        return Err(OptionError::invalid(option, format!("{own_members}, on this machine")).hint(hint));
+        return Err(OptionError::invalid(option, own_members).hint(hint));
     }
     if !(LENGTH_MIN_MS..=LENGTH_MAX_MS).contains(&args.length.0) {
         let cause = format!(
-            "a timeline takes {} s to {} s, for the faults and for the cluster to come back",
+            "must be between {} s and {} s, including time for the cluster to recover",
             LENGTH_MIN_MS / 1000,
             LENGTH_MAX_MS / 1000
         );
@@ -142,12 +144,12 @@ impl RunningTimelines<'_> {
         }
         let outcome = match made.folder(self.sweep.results())? {
             Some(folder) => {
-                outcome::judge(&folder, &data).unwrap_or_else(|error| Outcome::of_problem(error.to_string()))
+                outcome::judge(&folder, &data).unwrap_or_else(|error| Outcome::of_problem(one_line(&error.to_string())))
             }
-            None => Outcome::of_problem("nothing was recorded, see above".to_owned()),
+            None => Outcome::of_problem("nothing was recorded; see the error above".to_owned()),
         };
         for problem in &outcome.problems {
-            terminal::line(format_args!("{} {label}: not well: {problem}", sweep_progress.numbered()));
+            terminal::line(format_args!("{} {label} failed: {problem}", sweep_progress.numbered()));
         }
         self.outcomes.push(outcome);
         Ok(None)
@@ -159,13 +161,13 @@ impl RunningTimelines<'_> {
         if !self.outcomes.is_empty() {
             terminal::data(report::table(self.timelines, &self.outcomes, self.commands).trim_end());
             terminal::line(format_args!(
-                "next: analyze check --dir {} --sweep latest (whether every answer was right)",
-                self.sweep.results().display()
+                "next: analyze check --dir {} --sweep latest",
+                quoted(&self.sweep.results().to_string_lossy())
             ));
         }
         let (made, total) = (self.outcomes.len(), self.timelines.len());
         if let Some(code) = ended_early {
-            let why = if code == exit_code::INTERRUPTED { "interrupted" } else { "ended" };
+            let why = if code == exit_code::INTERRUPTED { "interrupted" } else { "stopped" };
             terminal::line(format_args!("{why} after {made} of {total} timelines"));
             return Ok(code);
         }

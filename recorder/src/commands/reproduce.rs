@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use run_folder::message::one_line;
+use run_folder::shell::quoted;
 use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
 
@@ -21,17 +23,22 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
     if let Some(imported) = &manifest.imported {
         let (run, source) = (original.name(), &imported.source);
         return Err(Error::usage(format!(
-            "{run}: was imported from the older files of {source}, which do not say what is needed to make it again; \
-             describe the run to `recorder run` instead"
+            "cannot reproduce {run}: it was imported from {source}, and the older scripts do not record all settings\n\
+             hint: record a similar run with `recorder run`"
         )));
     }
     match &manifest.status {
         Status::Finished => {}
         Status::Running => {
             let dir = original.dir().display();
-            return Err(Error::usage(format!("{dir}: the run is not finished; `recorder recover` says how it ended")));
+            return Err(Error::usage(format!(
+                "cannot reproduce {dir}: the run has not finished\nhint: if it crashed, run `recorder recover {}`",
+                quoted(&dir.to_string())
+            )));
         }
-        Status::Failed { reason, .. } => terminal::line(format_args!("warning: the original failed: {reason}")),
+        Status::Failed { reason, .. } => {
+            terminal::line(format_args!("warning: the original run failed: {}", one_line(reason)));
+        }
     }
     if let Some(app) = &manifest.spec.workload.app {
         check_app(app, trust_app, &original)?;
@@ -56,7 +63,8 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
         (asked, _) if places.endpoints.is_some() || !places.hosts.is_empty() => asked,
         (ClusterKind::Auto, Backend::Hosts) => {
             return Err(Error::usage(
-                "the run's members were on hosts whose names are not recorded; add --hosts HOST,HOST,HOST, or --cluster sandbox",
+                "the original run used remote hosts, and their names were not recorded\n\
+                 hint: use --hosts HOST,HOST,HOST or --cluster sandbox",
             ));
         }
         (ClusterKind::Auto, Backend::Sandbox) => ClusterKind::Sandbox,
@@ -82,7 +90,10 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
     // The version in containers is known only once they run.
     if !version.is_empty() && version != manifest.cluster.etcd_version {
         let original = &manifest.cluster.etcd_version;
-        terminal::line(format_args!("warning: the original ran etcd {original}, this is {version}; see --etcd"));
+        terminal::line(format_args!(
+            "warning: the original run used etcd {original}, but this run uses {version}; use --etcd to choose the \
+             version"
+        ));
     }
     let before = RunFolder::list(&planned.places.dir).unwrap_or_default();
     let code = crate::system::subprocess::Supervisor::new()?.run(|| invocation::record(&planned, places))?;
@@ -90,8 +101,9 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
         !before.contains(folder) && folder.manifest().is_ok_and(|made| made.reproduces == planned.reproduces)
     });
     if let Some(made) = made.filter(|_| code == 0) {
-        let (original, made) = (original.dir().display(), made.dir().display());
-        terminal::line(format_args!("whether the two agree: analyze compare {original} {made}"));
+        let original = quoted(&original.dir().to_string_lossy());
+        let made = quoted(&made.dir().to_string_lossy());
+        terminal::line(format_args!("next: analyze compare {original} {made}"));
     }
     Ok(code)
 }
@@ -107,8 +119,8 @@ fn check_app(app: &AppSpec, is_trusted: bool, original: &RunFolder) -> Result<()
         return Ok(());
     }
     Err(Error::usage(format!(
-        "the run's application is not a shipped one, and its commands would run as you; read spec.workload.app in {}, then \
-         add --trust-app",
+        "this run uses a custom application, whose commands would run with your privileges\n\
+         hint: review spec.workload.app in {}, then use --trust-app",
         manifest.display()
     )))
 }
@@ -116,10 +128,10 @@ fn check_app(app: &AppSpec, is_trusted: bool, original: &RunFolder) -> Result<()
 /// Returns the error for a cluster that the recorder did not create: its manifest does not describe how to create it.
 fn not_ours(manifest: &Manifest) -> Error {
     let urls = manifest.cluster.members.iter().map(|member| member.client_url.trim_start_matches("http://"));
-    let endpoints = urls.collect::<Vec<_>>().join(",");
+    let endpoints = quoted(&urls.collect::<Vec<_>>().join(","));
     Error::usage(format!(
-        "the run measured a cluster that the recorder did not start ({endpoints}); `recorder bench --endpoints {endpoints}` \
-         measures what is there now, --endpoints HOST:PORT,... repeats it there, and --cluster sandbox runs the same workload on {} members in a sandbox",
+        "the original run used an external cluster, so you must choose where to reproduce it\n\
+         hint: use --endpoints {endpoints} for the same addresses, or --cluster sandbox for a local {}-member cluster",
         manifest.spec.cluster.nodes
     ))
 }
@@ -129,7 +141,7 @@ fn move_to_own_cluster(spec: &mut RunSpec, cluster: ClusterKind) {
     let backend = if cluster == ClusterKind::Docker { Backend::Docker } else { Backend::Sandbox };
     let nodes = spec.cluster.nodes.clamp(*Nodes::RANGE.start(), *Nodes::RANGE.end());
     terminal::line(format_args!(
-        "warning: the original measured members that the recorder did not start; this is the same workload on {nodes} of its own"
+        "warning: the original run used an external cluster; this run uses a local {nodes}-member cluster"
     ));
     spec.cluster = ClusterSpec { backend, nodes, etcd: EtcdSpec::default(), ..spec.cluster.clone() };
     spec.workload.client_at = ClientPlace::Auto;
@@ -137,7 +149,7 @@ fn move_to_own_cluster(spec: &mut RunSpec, cluster: ClusterKind) {
 
 /// Removes what only containers have from the spec.
 fn move_from_containers_to_sandbox(spec: &mut RunSpec) {
-    terminal::line("warning: the original ran in containers; this run is in a sandbox");
+    terminal::line("warning: the original run used containers; this run uses a sandbox");
     spec.cluster.backend = Backend::Sandbox;
     if spec.workload.client_at == ClientPlace::Host {
         spec.workload.client_at = ClientPlace::Auto;

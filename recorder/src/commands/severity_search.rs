@@ -13,6 +13,7 @@ use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::Label;
 use run_folder::manifest::Role;
+use run_folder::shell::quoted;
 use run_folder::units::Quantity;
 use run_folder::{RunFolder, SweepManifest};
 
@@ -107,7 +108,7 @@ impl RunningSearch<'_> {
     fn execute(mut self) -> Result<u8> {
         let runs = self.search.left() * self.plan.repeat as usize;
         terminal::line(format_args!(
-            "search {}: where {}, from {} to {}; at most {runs} runs, about {}",
+            "search {}: finding the fault value at which {}, between {} and {}; at most {runs} runs, about {}",
             self.sweep.id(),
             self.plan.aim.happens(),
             self.plan.mild,
@@ -139,7 +140,7 @@ impl RunningSearch<'_> {
         planned.spec.seed = u64::from(self.random.random::<u32>());
         let (end, folder) = self.make(planned, Role::Capacity, 1)?;
         if end.is_none() && folder.is_none() {
-            return Ok(Some(End::Failed("the capacity that --load is a share of could not be measured".to_owned())));
+            return Ok(Some(End::Failed("cannot apply --load because the capacity measurement failed".to_owned())));
         }
         self.capacity = folder;
         Ok(end)
@@ -167,7 +168,7 @@ impl RunningSearch<'_> {
             }
         }
         if row.runs.is_empty() {
-            return Ok(end.or_else(|| Some(End::Failed(format!("no run at {value} has finished, see above")))));
+            return Ok(end.or_else(|| Some(End::Failed(format!("all runs at {value} failed; see the errors above")))));
         }
         terminal::line(report::line(self.plan.aim, &row));
         self.search.add(value, row.scores(self.plan.aim));
@@ -218,7 +219,7 @@ impl RunningSearch<'_> {
             }
             End::Early(ended) => {
                 if ended == Ended::Interrupted {
-                    terminal::line(format_args!("interrupted; still to be searched: {mild} to {severe}"));
+                    terminal::line(format_args!("interrupted; remaining search range: {mild} to {severe}"));
                 }
                 ended.code()
             }
@@ -232,7 +233,7 @@ impl RunningSearch<'_> {
             }
         };
         if !self.rows.is_empty() {
-            let dir = self.sweep.results().display();
+            let dir = quoted(&self.sweep.results().to_string_lossy());
             terminal::line(format_args!(
                 "next: analyze severity --dir {dir} --sweep latest; analyze delta --dir {dir} --sweep latest"
             ));

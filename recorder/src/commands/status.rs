@@ -37,10 +37,14 @@ pub fn show(typed: &StatusCommand) -> Result<u8> {
     };
     let interval_us = parse_option::<units::Micros>("--watch", interval)?.0;
     if interval_us < INTERVAL_MS_MIN * 1000 {
-        return Err(Error::usage(format!("--watch: {interval} is less than {INTERVAL_MS_MIN}ms")));
+        return Err(Error::usage(format!(
+            "--watch interval {interval} is too short\nhint: use {INTERVAL_MS_MIN}ms or more"
+        )));
     }
     if typed.output.is_none() && matches!(typed.format, StatusFormat::Mermaid | StatusFormat::Graphviz) {
-        return Err(Error::usage("--watch: a graph that is drawn again and again needs a file; name it with --output"));
+        return Err(Error::usage(
+            "--watch needs an output file for the mermaid and graphviz formats\nhint: use --output FILE",
+        ));
     }
     let runtime = super::runtime()?;
     let code = runtime.block_on(watch::watch(typed, Duration::from_micros(interval_us), source));
@@ -74,14 +78,14 @@ fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
 fn write(text: &str, file: Option<&Path>) -> Result<()> {
     let Some(file) = file else { return to_stdout(text).map(drop) };
     output::write(file, format!("{text}\n").as_bytes()).map_err(|error| {
-        Error::run(format!("--output {}: cannot be written: {error}; name another file", file.display()))
+        Error::run(format!("--output: cannot write {}: {error}\nhint: choose another file", file.display()))
     })
 }
 
 /// Writes text to standard output; `false` when its reader has closed it.
 fn to_stdout(text: &str) -> Result<bool> {
     let written = output::to_stdout(format!("{text}\n").as_bytes());
-    written.map_err(|error| Error::run(format!("standard output cannot be written: {error}")))
+    written.map_err(|error| Error::run(format!("cannot write to standard output: {error}")))
 }
 
 /// Formats the status, line by line.

@@ -16,6 +16,7 @@ mod until;
 
 use std::collections::BTreeSet;
 
+use run_folder::message::one_line;
 use run_folder::sweep::{Asked, SweepLock, SweepRun};
 use run_folder::{Label, RunFolder, SweepManifest};
 
@@ -46,19 +47,25 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
         parse_option::<Millis>("--duration", duration)?;
     }
     if typed.repeat == Some(0) {
-        return Err(OptionError::new("--repeat", "is 0").hint("give the number of times that each run is made").into());
+        return Err(OptionError::new("--repeat", "is 0").hint("use 1 or more").into());
     }
     let (name, mut file, text) = plan_of(typed)?;
     let typed = &SweepCommand { places: file.places(&typed.places), ..typed.clone() };
     if !typed.places.hosts.is_empty() {
         let is_file = typed.plan.as_ref().is_some_and(|plan| plan.is_file());
         if !(is_file || hosts::is_client_host()) && file.client_at().is_some() {
-            return Err(Error::usage("client-at: for clients on another host, the plan has to be in a file"));
+            return Err(Error::usage(
+                "client-at: running clients on another host requires the plan to be a regular file\n\
+                 hint: save the plan to a file and pass its path to `recorder sweep`",
+            ));
         }
         if typed.print.is_some() {
-            return Err(OptionError::invalid("--print", "the parts would use the same hosts at once")
-                .hint("leave the hosts out")
-                .into());
+            return Err(OptionError::invalid(
+                "--print",
+                "cannot split a sweep that uses remote hosts, because its parts would share them concurrently",
+            )
+            .hint("remove the hosts from the command line and the plan")
+            .into());
         }
         // The host that it names is this one, or runs this command.
         file.common.retain(|factor| factor.name != CLIENT_AT);
@@ -172,13 +179,15 @@ fn earlier(typed: &SweepCommand, name: &Label) -> Result<Option<SweepManifest>> 
     match SweepManifest::newest(results, name)? {
         None if typed.resume => {
             let dir = results.display();
-            Err(OptionError::invalid("--resume", format!("there is no sweep {name} in {dir} to go on with")).into())
+            Err(OptionError::invalid("--resume", format!("no sweep named {name} found in {dir}"))
+                .hint("check --dir, or omit --resume to start a new sweep")
+                .into())
         }
         Some(earlier) if typed.resume => Ok(Some(earlier)),
         Some(earlier) if earlier.ended_unix_ns.is_none() && !typed.force && !typed.dry_run => {
             Err(Error::usage(format!(
-                "the sweep {} in {} is not finished; go on with it by --resume, leave it and begin another by --force, \
-                 or name another folder by --dir",
+                "found unfinished sweep {} in {}\n\
+                 hint: use --resume to continue it, --force to start a new one, or a different --dir",
                 earlier.id,
                 results.display()
             )))
@@ -222,7 +231,7 @@ fn check_etcd_flags(args: &SweepCommand, plan: &SweepPlan) -> Result<()> {
         }
     }
     for problem in missing {
-        terminal::line(format_args!("warning: the flags of etcd were not checked: {problem}"));
+        terminal::line(format_args!("warning: cannot check the etcd flags: {}", one_line(&problem)));
     }
     Ok(())
 }
@@ -240,7 +249,7 @@ fn plan_of(typed: &SweepCommand) -> Result<(Label, PlanFile, String)> {
     let name: String = stem.chars().map(|c| if Label::may_hold(c) { c } else { '-' }).collect();
     let name = Label::new(name).map_err(|_| {
         Error::usage(format!(
-            "{}: the sweep is named after its plan; give the file a name such as plan.toml",
+            "cannot derive a sweep name from the file name {}\nhint: rename the file, for example to plan.toml",
             path.display()
         ))
     })?;

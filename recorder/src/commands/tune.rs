@@ -16,6 +16,7 @@ use run_folder::disturbances::{Disturbances, Resilience};
 use run_folder::manifest::Role;
 use run_folder::operation::Outcome;
 use run_folder::sample::metric::RAFT_TERM;
+use run_folder::shell::quoted;
 use run_folder::{Label, RunFolder, SweepManifest, reader};
 
 use self::report::Report;
@@ -46,14 +47,14 @@ const STARTING_MS: u64 = 2_000;
 /// Makes the trials, prints the result, and returns the exit code. Must be called while the process has a single thread.
 pub fn record(typed: &TuneCommand) -> Result<u8> {
     if typed.places.cluster == ClusterKind::Docker {
-        let cause = "members that are killed and get other timeouts have to be the recorder's own";
-        let hint = "leave it out, and they are in a sandbox";
+        let cause = "`recorder tune` only runs its trials in a local sandbox";
+        let hint = "omit --cluster";
         return Err(OptionError::invalid("--cluster", cause).value("docker").hint(hint).into());
     }
     if !typed.places.hosts.is_empty() {
-        let cause = "the trials are in a sandbox with a network like that of the hosts";
+        let cause = "`recorder tune` only runs its trials in a local sandbox";
         return Err(OptionError::invalid("--hosts", cause)
-            .hint("start a cluster there, and name it by --endpoints")
+            .hint("start a cluster on the hosts and use --endpoints, so that the sandbox emulates its network")
             .into());
     }
     let mut places = Places { cluster: ClusterKind::Sandbox, endpoints: None, ..typed.places.clone() };
@@ -101,10 +102,10 @@ fn rounds_within(plan: &TunePlan, budget: Duration) -> Result<u64> {
     let rounds = (ROUNDS_MIN..=ROUNDS).rev().find(|rounds| needed(*rounds) <= budget);
     rounds.ok_or_else(|| {
         let cause = format!(
-            "is too short for any answer: with {ROUNDS_MIN} rounds at each of two timeouts, the trials take {}",
+            "is too short: the minimum of {ROUNDS_MIN} rounds at each of two election timeouts takes {}",
             units::in_words(needed(ROUNDS_MIN).as_secs() + 1)
         );
-        OptionError::new("--budget", cause).hint("give at least that").into()
+        OptionError::new("--budget", cause).hint("raise --budget to at least that duration").into()
     })
 }
 
@@ -171,7 +172,7 @@ impl Tuning<'_> {
         let compared = others(self.plan, first).map(|other| run_time(self.plan, other, self.plan.rounds_max()));
         let expected = rounds_time(self.plan, first, self.rounds) + compared.iter().sum::<Duration>();
         terminal::line(format_args!(
-            "tune {}: {}; {} rounds with {}; about {} if {} ms holds, at most {}",
+            "tune {}: {}; {} rounds with {}; takes about {} if a {} ms election timeout is enough, at most {}",
             self.sweep.id(),
             about.join(", "),
             self.rounds,
@@ -189,17 +190,21 @@ impl Tuning<'_> {
         let report = Report::new(self.plan, about, self.sweep.id(), &self.tried, held, is_shortest);
         if !self.tried.is_empty() {
             terminal::data(if is_json { report.json()? } else { report.text() });
-            let dir = self.sweep.results().display();
+            let dir = quoted(&self.sweep.results().to_string_lossy());
             terminal::line(format_args!("next: analyze plot --dir {dir} --sweep latest --kind timeouts"));
         }
         match end {
             Some(End::Early(ended)) => Ok(ended.code()),
             Some(End::Broken(error)) => Err(error),
             _ if held.is_some() => Ok(0),
-            Some(End::Failed) => Err(Error::run("several runs at the same timeouts failed, see above")),
+            Some(End::Failed) => Err(Error::run(
+                "tuning stopped because several runs with the same timeouts failed; see the errors above",
+            )),
             _ => {
                 if self.tried.is_empty() {
-                    terminal::line("no run finished within --budget; see the errors above, or give a longer budget");
+                    terminal::line(
+                        "error: no run finished within --budget\nhint: fix any errors above, or raise --budget",
+                    );
                 }
                 Ok(exit_code::NOT_ANSWERED)
             }

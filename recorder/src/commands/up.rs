@@ -80,7 +80,7 @@ pub(super) fn access(status: &ClusterStatus) -> Result<Access> {
 fn print_access(flags: &[String]) {
     let options: Vec<_> = options_of_etcdctl(flags).map(|(option, value)| format!("{option}={value}")).collect();
     if !options.is_empty() {
-        terminal::line(format_args!("etcdctl needs {}", options.join(" ")));
+        terminal::line(format_args!("note: to connect with etcdctl, use {}", options.join(" ")));
     }
 }
 
@@ -101,7 +101,7 @@ pub fn down(typed: &DownCommand) -> Result<u8> {
 /// started them; those of a sandbox always.
 pub(super) fn take_down(cluster: KeptKind, volumes: bool, session: Option<&str>) -> Result<()> {
     if find(cluster, sandbox::down, || containers::down(volumes, session))?.is_none() {
-        terminal::line("no cluster is up");
+        terminal::line("no cluster is running");
     }
     Ok(())
 }
@@ -150,8 +150,8 @@ pub fn exec(typed: &ExecCommand) -> Result<u8> {
     let not_found = error.kind() == io::ErrorKind::NotFound
         || program.to_str().is_some_and(|name| !name.contains('/') && programs::find(name).is_none());
     let (problem, code) =
-        if not_found { ("there is no such program".into(), NOT_FOUND) } else { (error.to_string(), CANNOT_BE_RUN) };
-    terminal::error(&Error::usage(format!("{}: {problem}", program.display())));
+        if not_found { ("command not found".into(), NOT_FOUND) } else { (error.to_string(), CANNOT_BE_RUN) };
+    terminal::error(&Error::usage(format!("cannot run {}: {problem}", program.display())));
     Ok(code)
 }
 
@@ -174,5 +174,5 @@ fn find<T>(
 
 /// Returns the error for an action without a running cluster.
 pub(super) fn nothing_up() -> Error {
-    Error::environment("no cluster is up; start one with `recorder up`")
+    Error::environment("no cluster is running\nhint: start one with `recorder up`")
 }

@@ -43,7 +43,7 @@ pub(super) fn choose(
             up::containers::refuse_if_in_use()?;
         }
         let members = running_members(&status)?;
-        terminal::line(format_args!("measuring the cluster that is up: {}", status.about));
+        terminal::line(format_args!("benchmarking the running cluster: {}", status.about));
         // A member that has an address but does not answer is detected by the run.
         let is_noted =
             |row: &&MemberStatusRow| row.role != Role::Unreachable || client_address(row, status.backend).is_none();
@@ -76,8 +76,8 @@ fn note_on_listeners(endpoints: &[Endpoint]) -> Option<String> {
     let names: Vec<_> = endpoints.iter().filter(is_listener).map(|endpoint| endpoint.name.as_str()).collect();
     (!names.is_empty()).then(|| {
         format!(
-            "{}: listeners of the sandbox that is up, which pass each byte through the recorder and are slower than its \
-             members; without --endpoints it is measured from inside",
+            "{}: forwarded to the running sandbox through a proxy, which adds latency; omit --endpoints to benchmark \
+             the members directly",
             names.join(", ")
         )
     })
@@ -88,22 +88,23 @@ fn check_options(typed: &BenchCommand, status: &ClusterStatus) -> Result<()> {
     let members = status.members.len();
     if let Some(nodes) = typed.nodes.filter(|nodes| usize::from(*nodes) != members) {
         return Err(Error::usage(format!(
-            "--nodes {nodes}: the cluster that is up has {members} members; leave --nodes out, or end it by `recorder down`"
+            "--nodes {nodes} does not match the running cluster, whose size is {members}\n\
+             hint: omit --nodes, or stop the cluster with `recorder down`"
         )));
     }
     let data_dir = typed.data_dir.as_ref().map(|_| "--data-dir");
     if let Some(option) = typed.etcd.typed().chain(data_dir).next() {
         return Err(Error::usage(format!(
-            "{option} is for a cluster that is made, and one is up, which is measured; leave {option} out, or end that one \
-             by `recorder down`"
+            "{option} only applies to a new cluster, but a cluster is already running\n\
+             hint: omit {option} to benchmark the running cluster, or stop it with `recorder down`"
         )));
     }
     let asked = typed.etcd.clone().with_environment().version;
     let found = status.members.iter().find_map(|row| row.version.as_deref());
     match (asked, found) {
         (Some(asked), Some(found)) if asked.trim_start_matches('v') != found => Err(Error::environment(format!(
-            "the cluster that is up runs etcd {found}, but --etcd-version or $ETCD_VERSION asks for {asked}; end it by \
-             `recorder down`, or leave the version out"
+            "the running cluster uses etcd {found}, but --etcd-version or $ETCD_VERSION requires {asked}\n\
+             hint: stop the cluster with `recorder down`, or omit the version"
         ))),
         _ => Ok(()),
     }
@@ -116,7 +117,8 @@ fn running_members(status: &ClusterStatus) -> Result<RunningMembers> {
     let endpoints: Vec<_> = status.members.iter().filter_map(endpoint).collect();
     if endpoints.is_empty() {
         return Err(Error::environment(
-            "no member of the cluster that is up runs; `recorder status` shows it, `recorder down` ends it",
+            "a cluster exists, but none of its members is running\n\
+             hint: inspect it with `recorder status`, or remove it with `recorder down`",
         ));
     }
     let version = status.members.iter().find_map(|row| row.version.clone()).unwrap_or_default();
@@ -128,7 +130,7 @@ fn running_members(status: &ClusterStatus) -> Result<RunningMembers> {
 fn enter_running_sandbox() -> Result<()> {
     let death_signal = ParentDeathSignal::of_this_process();
     up::sandbox::enter_clients()?
-        .ok_or_else(|| Error::environment("the sandbox that was up is gone; start one with `recorder up`"))?;
+        .ok_or_else(|| Error::environment("the sandbox is no longer running\nhint: start one with `recorder up`"))?;
     death_signal.restore()
 }
 

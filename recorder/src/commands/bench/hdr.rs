@@ -20,7 +20,7 @@ const MAX_VALUE_DIVISOR: f64 = 1e6;
 /// Checks that a log can be written to `file`, without creating it.
 pub(super) fn check(file: &Path) -> Result<()> {
     let refused =
-        |error| Error::usage(format!("--hdr: {}: cannot be written: {error}; choose another place", file.display()));
+        |error| Error::usage(format!("--hdr: cannot write {}: {error}\nhint: choose another path", file.display()));
     output::check(file).map_err(refused)
 }
 
@@ -28,9 +28,8 @@ pub(super) fn check(file: &Path) -> Result<()> {
 /// that readers never see a part of it.
 pub(super) fn write(file: &Path, measured: &[Measured]) -> Result<()> {
     let intervals: Vec<_> = measured.iter().map(Interval::of).collect();
-    let failed = |problem: &dyn std::fmt::Display| {
-        Error::run(format!("--hdr: {}: cannot be written: {problem}", file.display()))
-    };
+    let failed =
+        |problem: &dyn std::fmt::Display| Error::run(format!("--hdr: cannot write {}: {problem}", file.display()));
     let log = log(&intervals).map_err(|error| failed(&error))?;
     output::write(file, &log).map_err(|error| failed(&error))
 }
@@ -63,7 +62,7 @@ fn log(intervals: &[Interval<'_>]) -> std::result::Result<Vec<u8>, Box<dyn std::
     let (mut log, mut serializer) = (Vec::new(), V2DeflateSerializer::new());
     let mut writer = IntervalLogWriterBuilder::new()
         .add_comment("[Histogram log format version 1.3]")
-        .add_comment("Values are nanoseconds from when an acknowledged operation was due to its answer.")
+        .add_comment("Values are nanoseconds from the scheduled start of each successful request to its response.")
         .with_start_time(SystemTime::UNIX_EPOCH + base)
         .with_base_time(SystemTime::UNIX_EPOCH + base)
         .with_max_value_divisor(MAX_VALUE_DIVISOR)

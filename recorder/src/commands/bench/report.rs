@@ -165,8 +165,8 @@ impl Report {
         let problem = |(kind, report): (BenchKind, &KindReport)| {
             let (kind, results) = (kind.as_str(), &report.results);
             (results.successes == 0).then(|| match results.failures {
-                0 => format!("no {kind} was due"),
-                _ => format!("no {kind} was acknowledged ({})", counts(&results.failures_by_error)),
+                0 => format!("no {kind} request was scheduled during the benchmark"),
+                _ => format!("no {kind} request succeeded (errors: {})", counts(&results.failures_by_error)),
             })
         };
         let problems: Vec<_> = self.results.each().into_iter().filter_map(problem).collect();
@@ -176,11 +176,8 @@ impl Report {
         // The rows only say `refused`; the warnings quote etcd's reason.
         let too_large =
             self.warnings.iter().any(|warning| TOO_LARGE_MESSAGES.iter().any(|reason| warning.contains(reason)));
-        let hint = if too_large {
-            "; the members take smaller requests only (--max-request-bytes): lower --value-size"
-        } else {
-            ""
-        };
+        let hint =
+            if too_large { "\nhint: lower --value-size; the requests exceed etcd's --max-request-bytes" } else { "" };
         Err(Error::run(format!("{}{hint}", problems.join("; "))))
     }
 }
@@ -255,23 +252,24 @@ fn warnings_of(measured: &Measured) -> Vec<String> {
     let mut warnings = Vec::new();
     if results.failures > 0 && results.successes > 0 {
         warnings.push(format!(
-            "{kind}: {} of {} were not acknowledged; latency leaves them out, and the time that clients waited for them is \
-             in what was acknowledged per second",
+            "{kind}: {} of {} requests were not acknowledged; they are excluded from latency, but the time spent \
+             waiting for them counts against throughput",
             results.failures, results.operations
         ));
     }
     let due_s = measured.manifest.clock.workload_end_ns as f64 / 1e9;
     if results.time_s > due_s * BEHIND {
         warnings.push(format!(
-            "{kind}: what became due in {due_s:.1} s was answered within {:.1} s: the rate is more than the cluster can do",
+            "{kind}: the cluster cannot keep up with this rate: requests scheduled over {due_s:.1} s took {:.1} s to \
+             complete",
             results.time_s
         ));
     }
     let changed = results.comparisons_failed.unwrap_or(0) + results.not_found.unwrap_or(0);
     if changed > 0 {
         warnings.push(format!(
-            "{kind}: {changed} found another state than this benchmark left; were its keys changed, as by a second \
-             benchmark does?"
+            "{kind}: {changed} requests found their key unexpectedly changed or missing; check whether another \
+             benchmark is using the same keys"
         ));
     }
     warnings

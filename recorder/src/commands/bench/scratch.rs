@@ -18,7 +18,7 @@ impl Scratch {
     pub(super) fn create(dir: &Path, was_there: bool) -> Result<Self> {
         let (path, dir) = temporary_folder("--dir", dir, "bench")?;
         let mut scratch = Self { data: None, made: (!was_there).then_some(dir) };
-        scratch.data = Some(DataDir::create_for("rows", "--dir", &path)?);
+        scratch.data = Some(DataDir::create_for("temporary results", "--dir", &path)?);
         Ok(scratch)
     }
 

@@ -31,12 +31,12 @@ fn cluster(report: &Report) -> String {
     let cluster = &report.cluster;
     let noun = if cluster.backend == "endpoints" { "endpoint" } else { "member" };
     let members = counted(cluster.members.len() as u64, noun);
-    let version = cluster.etcd_version.as_ref().map_or_else(String::new, |version| format!(" of etcd {version}"));
+    let version = cluster.etcd_version.as_ref().map_or_else(String::new, |version| format!(" (etcd {version})"));
     let place = match (cluster.backend.as_str(), cluster.adopted) {
-        ("sandbox", true) => "in the sandbox that is up, from inside its network",
-        ("sandbox", false) => "in a sandbox of the benchmark's own",
-        ("docker", true) => "in containers that are up",
-        ("docker", false) => "in containers of the benchmark's own",
+        ("sandbox", true) => "in the running sandbox, measured from inside its network",
+        ("sandbox", false) => "in a temporary sandbox",
+        ("docker", true) => "in existing containers",
+        ("docker", false) => "in temporary containers",
         _ => return format!("{members}{version}"),
     };
     format!("{members}{version} {place}")
@@ -47,10 +47,10 @@ fn workload(report: &Report) -> String {
     let amount = match (workload.operations, workload.duration_s) {
         (Some(operations), Some(seconds)) => format!("{operations} operations of each kind in at most {seconds} s"),
         (Some(operations), None) => format!("{operations} operations of each kind"),
-        (None, seconds) => format!("{} s of each kind", seconds.unwrap_or(0.0)),
+        (None, seconds) => format!("{} s per operation kind", seconds.unwrap_or(0.0)),
     };
     let load = match workload.rate_per_s {
-        Some(rate) => format!("open loop of {rate:.0} operations a second"),
+        Some(rate) => format!("open loop at {rate:.0} operations/s"),
         None => format!("{} clients", workload.concurrency),
     };
     let connections = match workload.connections {
@@ -58,7 +58,7 @@ fn workload(report: &Report) -> String {
         many => format!("{many} connections"),
     };
     format!(
-        "{amount}; {load}, {connections} to each member; keys of {} bytes, values of {}; after {} s of warm-up",
+        "{amount}; {load}, {connections} per member; {}-byte keys, {}-byte values; {} s warm-up",
         workload.key_size, workload.value_size, workload.warm_up_s
     )
 }
@@ -78,7 +78,7 @@ fn results(report: &Report) -> Vec<String> {
         rows.push(row(&format!("  {error}"), &|kind| count(kind.results.failures_by_error.get(error).copied())));
     }
     rows.push(row("per second", &|kind| number(kind.results.ops_per_s, 0)));
-    rows.push(row("comparisons held", &|kind| count(kind.results.comparisons_held)));
+    rows.push(row("compares succeeded", &|kind| count(kind.results.comparisons_held)));
     if kinds.iter().any(|(_, kind)| kind.results.not_found.is_some_and(|not_found| not_found > 0)) {
         rows.push(row("keys not found", &|kind| count(kind.results.not_found)));
     }
@@ -98,8 +98,8 @@ fn results(report: &Report) -> Vec<String> {
         rows.extend(lines.map(|(name, ms)| row(&format!("  {name}"), &|kind| number(ms(&of(kind)), 3))));
     };
     if report.workload.rate_per_s.is_some() {
-        latency("latency in ms, from when it was due", |kind| kind.results.latency);
-        latency("service time in ms, from when it was sent", |kind| kind.results.service_time);
+        latency("latency in ms, from scheduled start", |kind| kind.results.latency);
+        latency("service time in ms, from actual send", |kind| kind.results.service_time);
     } else {
         latency("latency in ms", |kind| kind.results.latency);
     }
@@ -114,7 +114,7 @@ fn typical(report: &Report) -> Vec<String> {
         std::iter::once(kind.as_str().to_owned()).chain(ranges.into_iter().flat_map(cells)).collect::<Vec<_>>()
     };
     let mut rows = vec![
-        vec!["typical of 3 members in one datacenter, and where this cluster lies".to_owned()],
+        vec!["comparison with typical ranges for 3 members in one datacenter".to_owned()],
         ["", "median, ms", "", "p99, ms", "", "per second"].map(str::to_owned).into(),
     ];
     rows.extend(report.results.each().map(row));

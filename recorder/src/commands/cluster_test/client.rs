@@ -20,7 +20,7 @@ use crate::transport::sockets::Sockets;
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit for a status request, which involves no other member.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(2);
-const KEEP_ALIVE: &str = "the keep-alive of a lease";
+const KEEP_ALIVE: &str = "a lease keep-alive";
 
 /// A member, and a connection to it only.
 #[derive(Clone)]
@@ -62,12 +62,12 @@ impl Member {
     ) -> Answered<T> {
         match tokio::time::timeout(CALL_TIMEOUT, call).await {
             Ok(answer) => answer.map_err(|error| self.unanswered(what, &reason(&error))),
-            Err(_) => Err(self.unanswered(what, "no answer")),
+            Err(_) => Err(self.unanswered(what, "no response")),
         }
     }
 
     fn unanswered(&self, what: &str, problem: &str) -> CheckError {
-        CheckError::at(&self.name, format!("an answer to {what} within {}", in_words(CALL_TIMEOUT)), problem)
+        CheckError::at(&self.name, format!("a response to {what} within {}", in_words(CALL_TIMEOUT)), problem)
     }
 
     /// Requests its status. The error is the reason why it does not answer.
@@ -77,7 +77,7 @@ impl Member {
 
     /// Returns the names in its member list.
     pub(super) async fn member_list(&self) -> Answered<Vec<String>> {
-        let list = self.call("a request for the list of members", self.client.cluster_client().member_list()).await?;
+        let list = self.call("a member list request", self.client.cluster_client().member_list()).await?;
         // A member that was never started has no name yet.
         let name = |member: &etcd_client::Member| match member.name() {
             "" => member.peer_urls().join(","),
@@ -128,7 +128,7 @@ impl Member {
     /// Deletes all keys with this prefix.
     pub(super) async fn delete_all(&self, prefix: &str) -> Answered<()> {
         let options = DeleteOptions::new().with_prefix();
-        self.call("a delete of a range", self.client.kv_client().delete(prefix, Some(options))).await.map(drop)
+        self.call("a range delete", self.client.kv_client().delete(prefix, Some(options))).await.map(drop)
     }
 
     pub(super) async fn txn(&self, txn: Txn) -> Answered<TxnResponse> {
@@ -138,23 +138,23 @@ impl Member {
     /// Returns the hash of its content up to a revision.
     pub(super) async fn hash_kv(&self, revision: i64) -> Answered<HashKvResponse> {
         let answer = client::within(CALL_TIMEOUT, self.client.maintenance_client().hash_kv(revision)).await;
-        answer.map_err(|reason| self.unanswered("a request for the hash", &Request::Hash.explain(reason)))
+        answer.map_err(|reason| self.unanswered("a HashKV request", &Request::Hash.explain(reason)))
     }
 
     /// Grants a lease with this id, and returns its time to live in seconds, which may be longer than requested.
     pub(super) async fn grant(&self, id: i64, ttl_s: i64) -> Answered<i64> {
         let options = LeaseGrantOptions::new().with_id(id);
-        Ok(self.call("the grant of a lease", self.client.lease_client().grant(ttl_s, Some(options))).await?.ttl())
+        Ok(self.call("a lease grant", self.client.lease_client().grant(ttl_s, Some(options))).await?.ttl())
     }
 
     pub(super) async fn revoke(&self, id: i64) -> Answered<()> {
-        self.call("the revocation of a lease", self.client.lease_client().revoke(id)).await.map(drop)
+        self.call("a lease revocation", self.client.lease_client().revoke(id)).await.map(drop)
     }
 
     /// Returns what it stores about a lease, with the names of the lease's keys.
     pub(super) async fn time_to_live(&self, id: i64) -> Answered<LeaseTimeToLiveResponse> {
         let options = LeaseTimeToLiveOptions::new().with_keys();
-        self.call("a question about a lease", self.client.lease_client().time_to_live(id, Some(options))).await
+        self.call("a lease TTL request", self.client.lease_client().time_to_live(id, Some(options))).await
     }
 
     /// Sends a keepalive for a lease, and returns the stream for further ones.
@@ -169,7 +169,7 @@ impl Member {
         let stream = self.call("a watch", self.client.watch_client().watch(prefix, Some(options))).await?;
         let mut watcher = Watcher { member: self.clone(), stream };
         // Once it is created, the watch misses no event.
-        while !watcher.next().await?.ok_or_else(|| self.unanswered("a watch", "no answer"))?.created() {}
+        while !watcher.next().await?.ok_or_else(|| self.unanswered("a watch", "no response"))?.created() {}
         Ok(watcher)
     }
 }
@@ -205,13 +205,13 @@ impl Watcher {
             Err(_) => return Ok(None),
             Ok(Ok(Some(message))) if !message.canceled() => return Ok(Some(message)),
             Ok(Ok(Some(message))) => match (message.cancel_reason(), message.compact_revision()) {
-                ("", 0) => "it cancelled the watch".to_owned(),
-                ("", revision) => format!("it cancelled the watch: compacted to revision {revision}"),
-                (reason, _) => format!("it cancelled the watch: {reason}"),
+                ("", 0) => "the server cancelled the watch".to_owned(),
+                ("", revision) => format!("the server cancelled the watch: compacted to revision {revision}"),
+                (reason, _) => format!("the server cancelled the watch: {reason}"),
             },
-            Ok(Ok(None)) => "it closed the watch".to_owned(),
+            Ok(Ok(None)) => "the server closed the watch stream".to_owned(),
             Ok(Err(error)) => reason(&error),
         };
-        Err(CheckError::at(&self.member.name, "a watch that stays open", problem))
+        Err(CheckError::at(&self.member.name, "the watch stays open", problem))
     }
 }

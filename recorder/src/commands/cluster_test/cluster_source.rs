@@ -81,7 +81,7 @@ impl TestedCluster {
         let asked = nodes_asked(typed.nodes, std::env::var("NODES").ok())?;
         let check_count = |count: usize, problem: &str| match asked {
             Some((nodes, by)) if usize::from(nodes) != count => {
-                Err(Error::usage(format!("{by} asks for {nodes} members, and {problem}")))
+                Err(Error::usage(format!("{by} is {nodes}, but {problem}")))
             }
             _ => Ok(()),
         };
@@ -95,7 +95,12 @@ impl TestedCluster {
                 let survey = block_on(async { Ok(Survey::new(endpoints, &access).await.without_learners()) })?;
                 survey.notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
                 let count = survey.responses.len();
-                check_count(count, &format!("--endpoints names {count}; a test needs every member's"))?;
+                check_count(
+                    count,
+                    &format!(
+                        "--endpoints lists {count}\nhint: list every member in --endpoints, or omit the member count"
+                    ),
+                )?;
                 let nodes = survey.endpoints().into_iter().map(|endpoint| Node::external(endpoint, &access)).collect();
                 let reach = Reach::from_survey(&survey);
                 return Ok(Self { backend: Backend::Endpoints, nodes, access, kept: None, is_ours: false, reach });
@@ -107,17 +112,20 @@ impl TestedCluster {
         };
         if typed.once {
             return Err(Error::usage(format!(
-                "--once: a cluster is up already ({}); leave --once out to test that one, or end it by `recorder down`",
+                "--once needs a new cluster, but one is already running: {}\n\
+                 hint: omit --once to test the running cluster, or stop it with `recorder down`",
                 status.about
             )));
         }
         let count = status.members.len();
-        let problem =
-            format!("the cluster that is up has {count}; leave it out, or end that cluster by `recorder down`");
+        let problem = format!(
+            "the size of the running cluster is {count}\n\
+                 hint: omit the member count, or stop the cluster with `recorder down`"
+        );
         check_count(count, &problem)?;
-        terminal::line(format_args!("testing the cluster that is up, which stays up: {}", status.about));
+        terminal::line(format_args!("testing the running cluster (it will be left running): {}", status.about));
         for option in typed.etcd.typed().chain(typed.dir.as_ref().map(|_| "--dir")) {
-            terminal::line(format_args!("{option} is ignored: it applies to a new cluster only"));
+            terminal::line(format_args!("warning: ignoring {option}, which only applies to a new cluster"));
         }
         Self::running(status)
     }
@@ -135,7 +143,7 @@ impl TestedCluster {
         up::bring_up(&up, SESSION)?;
         let kind = kept_kind(Some(cluster));
         let found = up::status(kind).and_then(|status| {
-            let status = status.ok_or_else(|| Error::run("the cluster ended as soon as it was up"))?;
+            let status = status.ok_or_else(|| Error::run("the cluster exited immediately after starting"))?;
             terminal::line(&status.about);
             Self::running(status)
         });
@@ -202,7 +210,7 @@ fn nodes_asked(typed: Option<u8>, variable: Option<String>) -> Result<Option<(u8
     match parse_node_count(&text) {
         Some(count) => Ok(Some((count, "$NODES"))),
         None => {
-            Err(Error::usage(format!("$NODES: {text:?} is not 1, 2, 3, 5 or 7; set it to one of them, or unset it")))
+            Err(Error::usage(format!("invalid $NODES value {text:?}\nhint: set it to 1, 2, 3, 5 or 7, or unset it")))
         }
     }
 }

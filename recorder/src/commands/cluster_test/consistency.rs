@@ -52,8 +52,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         }
     }
     Ok(format!(
-        "{writes} writes through {}: linearizable reads through each saw every one at once, serializable ones \
-         within {}",
+        "{writes} writes via {} were visible to linearizable reads immediately and to serializable reads within {}",
         context.members_in_words(),
         in_words(slowest)
     ))
@@ -104,12 +103,10 @@ fn mismatch(reader: &str, written: &Written, shown: &Shown, read: &str, or: &str
     let Written { by, value, revision, .. } = written;
     let found = match &shown.found {
         Some((value, revision)) => format!("{value:?}, written at revision {revision}"),
-        None => "nothing".into(),
+        None => "key not found".into(),
     };
     CheckError::Failed(Failure {
-        expected: format!(
-            "{read} read through {reader} that shows {value:?}, which {by} wrote at revision {revision}{or}"
-        ),
+        expected: format!("{read} read from {reader} returns {value:?}, which {by} wrote at revision {revision}{or}"),
         seen: format!("{reader}, at revision {}: {found}", shown.at_revision),
         members: vec![reader.to_owned()],
     })

@@ -147,13 +147,11 @@ impl TestContext {
         }
         absent.sort_by(|one, other| one.name.cmp(&other.name));
         if members.is_empty() {
-            return Err(CheckError::NotMade("no member answers".into()));
+            return Err(CheckError::NotMade("no member responded".into()));
         }
         let with_leader = with_leader.ok_or_else(|| {
             let there = names(members.iter().map(|member| &member.name));
-            CheckError::NotMade(format!(
-                "none of those that answer ({there}) knows a leader, so nothing can be written"
-            ))
+            CheckError::NotMade(format!("cannot write test keys: no responding member ({there}) has a leader"))
         })?;
         let lease = self.lease(with_leader, KEYS_TTL_S).await?.0;
         // The prefix is unique for each attempt, so that keys of an earlier one have no influence.
@@ -182,8 +180,8 @@ impl TestContext {
         if tokio::time::timeout(CLEARING_TIMEOUT, clearing).await.is_err() {
             let (prefix, minutes) = (&self.prefix, KEYS_TTL_S / 60);
             terminal::line(format_args!(
-                "the keys below {prefix} could not be removed, because no member accepts writes; they expire within \
-                 {minutes} minutes after the cluster works again, or remove them with etcdctl del --prefix {prefix}"
+                "warning: cannot delete the test keys because no member accepts writes; they expire within {minutes} \
+                 minutes once the cluster recovers, or you can run `etcdctl del --prefix {prefix}`"
             ));
         }
     }

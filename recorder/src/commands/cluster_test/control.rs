@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use run_folder::shell::quoted;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::client::Answered;
@@ -37,8 +38,11 @@ impl MemberControl {
         let down = self.down.clone().lock_owned().await;
         let Some(member) = down.clone() else { return Ok(()) };
         self.act(MemberAction::Restart, member.clone(), down).await.map_err(|error| {
-            let seen = format!("it was killed and could not be started again: {error}; recorder restart {member}");
-            CheckError::at(&member, "every member up again at the end", seen)
+            let seen = format!(
+                "killed by the test and failed to restart: {error}\nhint: run `recorder restart {}`",
+                quoted(&member)
+            );
+            CheckError::at(&member, "all members are running after the check", seen)
         })
     }
 
@@ -64,6 +68,8 @@ impl MemberControl {
             }
             Ok(())
         });
-        acted.await.unwrap_or_else(|error| Err(Error::run(format!("it could not be tried: {error}"))))
+        acted.await.unwrap_or_else(|error| {
+            Err(Error::run(format!("internal error while killing or restarting the member: {error}")))
+        })
     }
 }

@@ -29,7 +29,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         check_revocation(context, third, first)
     )?;
     Ok(format!(
-        "a key lived its {} and went {} later; one was kept alive for {}; one went when it was revoked",
+        "a key expired after its {} TTL plus {}; keep-alives preserved a key for {}; revoking a lease deleted its key",
         in_words(ttl),
         in_words(late),
         in_words(kept)
@@ -49,8 +49,7 @@ impl LeasedKey {
         let (lease, ttl_s) = context.test.lease(member, TTL_S).await?;
         if ttl_s > TTL_S_MAX {
             return Err(CheckError::NotMade(format!(
-                "the shortest lease of this cluster lasts {ttl_s} s (one and a half election timeouts), longer than this \
-                 check may take"
+                "the cluster's minimum lease TTL of {ttl_s} s (1.5 × the election timeout) is too long for this check"
             )));
         }
         member.put(&key, "on a lease", lease).await?;
@@ -73,8 +72,8 @@ async fn check_expiry(context: &CheckContext<'_>, member: &Member, reader: &Memb
     if !known.keys().iter().any(|its| its.as_slice() == key.as_bytes()) || known.ttl() > ttl.as_secs() as i64 {
         return Err(CheckError::at(
             &reader.name,
-            format!("a lease of at most {} with the key {key}", in_words(ttl)),
-            format_args!("{} s left and {} keys", known.ttl(), known.keys().len()),
+            format!("the lease has a TTL of at most {} and key {key} attached", in_words(ttl)),
+            format_args!("TTL {} s, {} keys attached", known.ttl(), known.keys().len()),
         ));
     }
     loop {
@@ -97,12 +96,13 @@ fn judge_expiry(
 ) -> Answered<Option<Duration>> {
     let latest = ttl + LATENESS_MAX;
     let seen = match exists {
-        false if since_asked < ttl => format!("it had gone after {}", in_words(since_asked)),
+        false if since_asked < ttl => format!("the key expired after only {}", in_words(since_asked)),
         false => return Ok(Some(since_granted.saturating_sub(ttl))),
-        true if since_granted > latest => format!("it was still there after {}", in_words(since_granted)),
+        true if since_granted > latest => format!("the key still existed after {}", in_words(since_granted)),
         true => return Ok(None),
     };
-    let expected = format!("a key that goes between {} and {} after its lease began", in_words(ttl), in_words(latest));
+    let expected =
+        format!("the key expires between {} and {} after its lease is granted", in_words(ttl), in_words(latest));
     Err(CheckError::at(reader, expected, seen))
 }
 
@@ -116,17 +116,17 @@ async fn check_keep_alive(context: &CheckContext<'_>, member: &Member, reader: &
         tokio::time::sleep(leased.ttl / KEEP_ALIVES).await;
         let last_sent = std::mem::replace(&mut sent, Instant::now());
         let (at, what) = match keeping.again().await? {
-            ..=0 => (member, "the lease had gone"),
-            _ if !leased.exists(reader).await? => (reader, "the key had gone"),
+            ..=0 => (member, "the lease expired"),
+            _ if !leased.exists(reader).await? => (reader, "the key disappeared"),
             _ => continue,
         };
         if last_sent.elapsed() >= leased.ttl {
-            return Err(CheckError::NotMade("this machine was too busy to keep a lease alive in time".into()));
+            return Err(CheckError::NotMade("this machine was too busy to send lease keep-alives on time".into()));
         }
         let ttl = in_words(leased.ttl);
         return Err(CheckError::at(
             &at.name,
-            format!("a key that exists as long as its lease of {ttl} is kept alive, {KEEP_ALIVES} times in that time"),
+            format!("the key exists as long as its {ttl} lease is renewed {KEEP_ALIVES} times per TTL"),
             format_args!("{what} after {}", in_words(began.elapsed())),
         ));
     }
@@ -138,8 +138,8 @@ async fn check_revocation(context: &CheckContext<'_>, member: &Member, through: 
     through.revoke(leased.lease).await?;
     for reader in &context.members {
         if leased.exists(reader).await? {
-            let expected = "no key any more when its lease was revoked";
-            return Err(CheckError::at(&reader.name, expected, "the key is still there"));
+            let expected = "the key is deleted when its lease is revoked";
+            return Err(CheckError::at(&reader.name, expected, "the key still exists"));
         }
     }
     Ok(())
@@ -163,8 +163,8 @@ mod tests {
         assert_eq!(judge(2_400, 2_390, false), Ok(Some(Duration::from_millis(390))));
         // The lease may have started when it was requested.
         assert_eq!(judge(2_010, 1_950, false), Ok(Some(Duration::ZERO)));
-        assert_eq!(seen(judge(1_500, 1_490, false)), "etcd1: it had gone after 1.5 s");
+        assert_eq!(seen(judge(1_500, 1_490, false)), "etcd1: the key expired after only 1.5 s");
         assert_eq!(judge(4_990, 4_980, true), Ok(None));
-        assert_eq!(seen(judge(5_200, 5_100, true)), "etcd1: it was still there after 5.1 s");
+        assert_eq!(seen(judge(5_200, 5_100, true)), "etcd1: the key still existed after 5.1 s");
     }
 }

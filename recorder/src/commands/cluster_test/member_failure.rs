@@ -41,22 +41,18 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     let members = &context.members;
     let not_made = |why: String| Err(CheckError::NotMade(why));
     let Some(control) = &context.test.control else {
-        return not_made(
-            "killing a member needs a cluster that the recorder or a Docker engine runs on this machine; leave \
-             --kill-member out"
-                .into(),
-        );
+        return not_made("members can only be killed in a local sandbox or Docker cluster; omit --kill-member".into());
     };
     if let Some(absent) = context.absent.first() {
-        return not_made(format!("{} does not answer, and another one must not be killed beside it", absent.name));
+        return not_made(format!("{} is not responding, so it is unsafe to kill another member", absent.name));
     }
     if members.len() < NODES_MIN {
-        return not_made(format!("{} members cannot do without one", members.len()));
+        return not_made(format!("a {}-member cluster loses quorum if a member is killed", members.len()));
     }
     let known = members[0].member_list().await?;
     if known.len() != members.len() {
         return not_made(format!(
-            "{} knows {} members ({}), and {} of them can be asked, so the others could be down already",
+            "it is unsafe to kill a member: {} lists {} members ({}), but the test can reach {}",
             members[0].name,
             known.len(),
             names(&known),
@@ -67,7 +63,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     wait_for_revision(members, before, RECOVERY_TIMEOUT).await?;
     if let Err(CheckError::Failed(failure)) = compare_content(members, before).await {
         return not_made(format!(
-            "the members differ already ({}), so it would be unknown whether one catches up",
+            "cannot verify recovery because the members' data did not match before the kill ({})",
             failure.seen
         ));
     }
@@ -81,7 +77,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         tokio::time::sleep(STEADY).await;
         let asked = Instant::now();
         let killed = control.kill(&leader.name).await;
-        killed.map_err(|error| CheckError::NotMade(format!("{} could not be killed: {error}", leader.name)))?;
+        killed.map_err(|error| CheckError::NotMade(format!("cannot kill {}: {error}", leader.name)))?;
         let killed = Instant::now();
         wait_for_writes(&others, last_acknowledged, killed, &leader.name).await?;
         tokio::time::sleep(STEADY).await;
@@ -104,8 +100,8 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     let back = wait_for_revision(members, revision, RECOVERY_TIMEOUT).await?;
     compare_content(members, revision).await?;
     Ok(format!(
-        "{}, which led, was killed: writes through {} went on {} later, and none of {} acknowledged ones is lost; started \
-         again, it had caught up {} later",
+        "killed leader {}: writes via {} resumed after {}, and none of the {} acknowledged writes was lost; it caught \
+         up {} after restarting",
         leader.name,
         names(others.iter().map(|member| &member.name)),
         in_words(outage),
@@ -123,7 +119,7 @@ async fn find_leader<'a>(context: &'a CheckContext<'_>) -> Answered<&'a Member> 
     let is_it = |status: &StatusResponse| status.header().map(ResponseHeader::member_id) == id;
     let name = statuses.clone().find(|(_, status)| is_it(status)).map(|(member, _)| &member.name);
     let leader = context.members.iter().find(|member| Some(&member.name) == name);
-    leader.ok_or_else(|| CheckError::NotMade("no member leads, so there is no leader to kill".into()))
+    leader.ok_or_else(|| CheckError::NotMade("the cluster has no leader to kill".into()))
 }
 
 /// Writes one key after the other through a member until it is stopped. Returns the acknowledged writes.
@@ -170,10 +166,10 @@ async fn wait_for_writes(
     let stuck: Vec<_> = stuck.map(|member| member.name.clone()).collect();
     Err(CheckError::Failed(Failure {
         expected: format!(
-            "writes through every other member within {} of the death of {leader}, which led",
+            "all remaining members accept writes within {} of killing leader {leader}",
             in_words(ELECTION_TIMEOUT)
         ),
-        seen: format!("{}: none was acknowledged", names(&stuck)),
+        seen: format!("{}: no write was acknowledged", names(&stuck)),
         members: stuck,
     }))
 }
@@ -189,8 +185,8 @@ async fn find_lost_writes(context: &CheckContext<'_>, readers: &[&Member], writt
             let count = lost.len();
             return Err(CheckError::at(
                 &reader.name,
-                format!("all {} writes that were acknowledged before and after the death of the leader", written.len()),
-                format_args!("{count} of them are lost, the first one {key}, written at revision {revision}"),
+                format!("all {} acknowledged writes survive the leader failure", written.len()),
+                format_args!("lost {count} of the writes, starting with {key} at revision {revision}"),
             ));
         }
     }
@@ -202,11 +198,12 @@ async fn wait_until_back(member: &Member, restarted: Instant) -> Answered<()> {
     loop {
         let problem = match member.status().await {
             Ok(status) if status.leader() != 0 => return Ok(()),
-            Ok(_) => "it knows no leader".to_owned(),
+            Ok(_) => "it has no leader".to_owned(),
             Err(problem) => problem,
         };
         if restarted.elapsed() > RECOVERY_TIMEOUT {
-            let expected = format!("{} in the cluster within {} of its start", member.name, in_words(RECOVERY_TIMEOUT));
+            let expected =
+                format!("{} rejoins the cluster within {} of restarting", member.name, in_words(RECOVERY_TIMEOUT));
             return Err(CheckError::at(&member.name, expected, problem));
         }
         tokio::time::sleep(POLL).await;

@@ -38,7 +38,7 @@ pub(super) async fn check(test: &TestContext) -> Finding {
         match judge(&answers, voters) {
             Ok(_) if voters > test.nodes => {
                 return Err(CheckError::NotMade(format!(
-                    "--endpoints names {} of {voters} members; name all, or add --skip members",
+                    "--endpoints lists only {} of {voters} members; list them all, or use --skip members",
                     test.nodes
                 )));
             }
@@ -115,35 +115,35 @@ fn judge(answers: &Answers, nodes: usize) -> Result<String, Failure> {
             problems.push((format!("{twin} and {name} are the same member"), vec![twin, name]));
         }
         if status.leader == 0 {
-            problems.push((format!("{name} knows no leader"), vec![name]));
+            problems.push((format!("{name} has no leader"), vec![name]));
         }
         if status.list.len() != nodes {
             let (count, list) = (status.list.len(), names(&status.list));
-            problems.push((format!("{name} knows {count} members ({list})"), vec![name]));
+            problems.push((format!("{name} lists {count} members ({list})"), vec![name]));
         }
         problems.extend(status.alarms.iter().map(|alarm| (format!("{name}: {alarm}"), vec![*name])));
     }
     let clusters: BTreeSet<_> = answered.iter().map(|(_, status)| status.cluster).collect();
     if clusters.len() > 1 {
-        problems.push((format!("they are of {} clusters", clusters.len()), Vec::new()));
+        problems.push((format!("the endpoints belong to {} clusters", clusters.len()), Vec::new()));
     }
     let led: Vec<_> = answered.iter().filter(|(_, status)| status.leader != 0).collect();
     // Not by term: a member that received a snapshot from the leader reports an old one until its next entry.
     let leaders: BTreeSet<_> = led.iter().map(|(_, status)| status.leader).collect();
     if leaders.len() > 1 {
         let view = |(name, status): &&(&String, &Status)| {
-            format!("{name} says that {} leads in term {}", name_of(status.leader), status.term)
+            format!("{name} reports leader {} in term {}", name_of(status.leader), status.term)
         };
         let views: Vec<_> = led.iter().map(view).collect();
         problems.push((views.join(", "), led.iter().map(|(name, _)| *name).collect()));
     }
     if let (true, Some(leader)) = (problems.is_empty(), leaders.first()) {
         let (leader, term) = (name_of(*leader), led.iter().map(|(_, status)| status.term).max().unwrap_or(0));
-        return Ok(format!("{nodes} members agree that {leader} leads in term {term}, none raises an alarm"));
+        return Ok(format!("{nodes} members agree that {leader} is the leader in term {term}; no alarms"));
     }
     let members: BTreeSet<_> = problems.iter().flat_map(|(_, members)| members).copied().cloned().collect();
     Err(Failure {
-        expected: format!("{nodes} members that answer, agree on one leader, and raise no alarm"),
+        expected: format!("{nodes} members respond, agree on the leader and have no alarms"),
         seen: problems.into_iter().map(|(problem, _)| problem).join("; "),
         members: members.into_iter().collect(),
     })
@@ -173,7 +173,7 @@ mod tests {
     #[test]
     fn agreement_passes_also_with_an_old_term_after_a_snapshot() {
         let mut answers = healthy();
-        let expected = "3 members agree that etcd1 leads in term 4, none raises an alarm";
+        let expected = "3 members agree that etcd1 is the leader in term 4; no alarms";
         assert_eq!(judge(&answers, 3).unwrap(), expected);
         answers.get_mut("etcd0").unwrap().as_mut().unwrap().term = 2;
         assert_eq!(judge(&answers, 3).unwrap(), expected);
@@ -187,9 +187,9 @@ mod tests {
         let silent = judge(&answers, 3).unwrap_err();
         assert_eq!((silent.seen.as_str(), silent.members), ("etcd2: no answer within 2 s", vec!["etcd2".to_owned()]));
         let of = |seen: &str, member: &str| (seen.to_owned(), vec![member.to_owned()]);
-        assert_eq!(failure("etcd0", |status| status.leader = 0), of("etcd0 knows no leader", "etcd0"));
+        assert_eq!(failure("etcd0", |status| status.leader = 0), of("etcd0 has no leader", "etcd0"));
         let (seen, _) = failure("etcd0", |status| (status.leader, status.term) = (12, 5));
-        assert!(seen.starts_with("etcd0 says that etcd2 leads in term 5, etcd1 says that etcd1"), "{seen}");
+        insta::assert_snapshot!(seen, @"");
         let alarm = "memberID:11 alarm:NOSPACE";
         assert_eq!(
             failure("etcd1", |status| status.alarms.push(alarm.into())),
@@ -198,8 +198,8 @@ mod tests {
         let (seen, members) = failure("etcd1", |status| status.id = 10);
         assert_eq!(members, ["etcd0", "etcd1"]);
         assert!(seen.contains("etcd0 and etcd1 are the same member"), "{seen}");
-        assert_eq!(failure("etcd1", |status| status.cluster = 8).0, "they are of 2 clusters");
+        assert_eq!(failure("etcd1", |status| status.cluster = 8).0, "the endpoints belong to 2 clusters");
         let (seen, _) = failure("etcd2", |status| drop(status.list.pop()));
-        assert_eq!(seen, "etcd2 knows 2 members (etcd0, etcd1)");
+        assert_eq!(seen, "etcd2 lists 2 members (etcd0, etcd1)");
     }
 }

@@ -39,7 +39,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     let caught_up = wait_for_revision(&context.members, revision, CATCHING_UP_TIMEOUT).await?;
     let hash = compare_content(&context.members, revision).await?;
     Ok(format!(
-        "{} members hold the same at revision {revision} (hash {hash:08x}), and applied it within {}",
+        "{} members have identical data at revision {revision} (hash {hash:08x}), replicated within {}",
         context.members.len(),
         in_words(caught_up.saturating_duration_since(written))
     ))
@@ -71,7 +71,8 @@ pub(super) async fn wait_for_revision(members: &[Member], revision: i64, timeout
 }
 
 async fn applied_index(member: &Member) -> Answered<u64> {
-    let status = member.status().await.map_err(|why| CheckError::at(&member.name, "an answer with its progress", why));
+    let status =
+        member.status().await.map_err(|why| CheckError::at(&member.name, "a response to a status request", why));
     Ok(status?.raft_applied_index())
 }
 

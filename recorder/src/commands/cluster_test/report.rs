@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use run_folder::message::one_line;
 use serde::Serialize;
 
 use super::cluster_source::{Node, TestedCluster};
@@ -33,24 +34,29 @@ pub(super) struct CheckResult {
 
 impl CheckResult {
     pub(super) fn skipped(check: CheckName) -> Self {
-        Self::new(check, Verdict::Skipped, Duration::ZERO, "left out by --skip".into())
+        Self::new(check, Verdict::Skipped, Duration::ZERO, "not selected".into())
     }
 
     pub(super) fn of(check: CheckName, finding: Finding, took: Duration) -> Self {
         match finding {
             Ok(detail) => Self::new(check, Verdict::Passed, took, detail),
-            Err(CheckError::NotMade(why)) => Self::new(check, Verdict::NotMade, took, why),
+            Err(CheckError::NotMade(why)) => Self::new(check, Verdict::NotMade, took, one_line(&why)),
             Err(CheckError::Failed(failure)) => {
                 let at = if failure.members.is_empty() { "the cluster" } else { &names(&failure.members) };
                 let result = Self::new(check, Verdict::Failed, took, format!("at {at}"));
-                Self { expected: Some(failure.expected), seen: Some(failure.seen), members: failure.members, ..result }
+                Self {
+                    expected: Some(failure.expected),
+                    seen: Some(one_line(&failure.seen)),
+                    members: failure.members,
+                    ..result
+                }
             }
         }
     }
 
     /// Marks the check as repeated, because the leader of this term was elected during the first attempt.
     pub(super) fn repeated(mut self, term: u64) -> Self {
-        self.detail += &format!(" (made twice: a leader was elected during the first time, in term {term})");
+        self.detail += &format!(" (retried because of a leader election during the first attempt; now term {term})");
         self
     }
 
@@ -203,7 +209,7 @@ FAILED    replication       1.2 s  at etcd1
           seen      etcd1: another
                       quoted
 not made  member-failure    0.0 s  it cannot be killed
-skipped   lease             0.0 s  left out by --skip";
+skipped   lease             0.0 s  not selected";
         assert_eq!(lines.join("\n"), expected);
         assert_eq!(
             summary(&results()),
@@ -246,7 +252,7 @@ skipped   lease             0.0 s  left out by --skip";
                   "expected": "one hash", "seen": "etcd1: another\n  quoted", "members": ["etcd1"] },
                 { "name": "member-failure", "result": "not_made", "seconds": 0.0, "detail": "it cannot be killed",
                   "expected": null, "seen": null, "members": [] },
-                { "name": "lease", "result": "skipped", "seconds": 0.0, "detail": "left out by --skip",
+                { "name": "lease", "result": "skipped", "seconds": 0.0, "detail": "not selected",
                   "expected": null, "seen": null, "members": [] },
             ],
             "cluster_size": 1,

@@ -26,8 +26,9 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     check_successful_comparison(context).await?;
     let (tries, reads) = tokio::try_join!(check_counters(context), check_pairs(context))?;
     Ok(format!(
-        "a compare that failed wrote nothing; one that held wrote {KEYS} keys at one revision; {CLIENTS} clients raised \
-         {COUNTERS} counters by {} in {tries} tries and lost nothing; {reads} reads never saw half a transaction",
+        "a failed compare wrote nothing; a successful one wrote {KEYS} keys atomically; {CLIENTS} clients incremented \
+         {COUNTERS} counters {} times in {tries} attempts with no lost updates; none of {reads} reads saw a partial \
+         transaction",
         CLIENTS * INCREMENTS
     ))
 }
@@ -47,20 +48,20 @@ async fn check_failed_comparison(context: &CheckContext<'_>) -> Answered<()> {
             .and_then(guarded.each_ref().map(|guarded| put(guarded, "written", context.lease)))
             .or_else([put(&instead, "written", context.lease)]);
         let failed = |seen: String| {
-            let expected = "a compare that fails: its writes left undone, and the else branch carried out";
+            let expected = "a transaction whose compare fails runs only its else branch";
             Err(CheckError::at(&member.name, expected, seen))
         };
         if member.txn(txn).await?.succeeded() {
-            return failed("it says that the compare held".into());
+            return failed("the response reports that the compare succeeded".into());
         }
         for reader in &context.members {
             let shown = reader.get_all(&key(""), Read::Linearizable).await?;
             let is_there = |key: &String| shown.kvs().iter().any(|kv| kv.key() == key.as_bytes());
             if let Some(written) = guarded.iter().find(|guarded| is_there(guarded)) {
-                return failed(format!("{written} was written, by a read through {}", reader.name));
+                return failed(format!("{written} was written, according to a read from {}", reader.name));
             }
             if !is_there(&instead) {
-                return failed(format!("{instead} was not written, by a read through {}", reader.name));
+                return failed(format!("{instead} was not written, according to a read from {}", reader.name));
             }
         }
     }
@@ -78,25 +79,27 @@ async fn check_successful_comparison(context: &CheckContext<'_>) -> Answered<()>
         let answer = member.txn(txn).await?;
         let revision = revision_of(answer.header());
         let failed = |seen: String| {
-            let expected = format!("a compare that holds: all {KEYS} keys written at one revision, and none before it");
+            let expected = format!("a transaction whose compare succeeds writes all {KEYS} keys in a single revision");
             Err(CheckError::at(&member.name, expected, seen))
         };
         if !answer.succeeded() {
-            return failed("it says that the compare failed".into());
+            return failed("the response reports that the compare failed".into());
         }
         for reader in &context.members {
             let shown = reader.get_all(&prefix, Read::Linearizable).await?;
             let revisions: Vec<_> = shown.kvs().iter().map(KeyValue::mod_revision).collect();
             if revisions != [revision; KEYS] {
                 return failed(format!(
-                    "done at revision {revision}; a read through {} shows keys written at revisions {revisions:?}",
+                    "committed at revision {revision}, but a read from {} shows the keys at revisions {revisions:?}",
                     reader.name
                 ));
             }
             let before = reader.get_all(&prefix, Read::AtRevision(revision - 1)).await?.kvs().len();
             if before > 0 {
                 let reader = &reader.name;
-                return failed(format!("{before} keys were there at the revision before, by a read through {reader}"));
+                return failed(format!(
+                    "{before} keys already existed at the previous revision, according to a read from {reader}"
+                ));
             }
         }
     }
@@ -132,9 +135,9 @@ fn judge_counter(reader: &str, counter: &str, expected: i64, value: Option<i64>,
     if (value, writes) == (Some(expected), expected) {
         return Ok(());
     }
-    let value = value.map_or_else(|| "no number".to_owned(), |value| value.to_string());
-    let expected = format!("{counter} at {expected}, after {expected} acknowledged increments in as many writes");
-    Err(CheckError::at(reader, expected, format_args!("{value}, after {writes} writes")))
+    let value = value.map_or_else(|| "missing or not a number".to_owned(), |value| value.to_string());
+    let expected = format!("{counter} has value and version {expected} after {expected} acknowledged increments");
+    Err(CheckError::at(reader, expected, format_args!("value {value}, version {writes}")))
 }
 
 /// Runs one client: reads the counter, and writes the next value if the key is unchanged.
@@ -156,8 +159,8 @@ async fn increment(member: &Member, counter: &str, lease: i64) -> Answered<usize
         {
             (value, revision) = (value_of(kv).unwrap_or(0), kv.mod_revision());
         } else {
-            let expected = "the counter, in the answer to a compare that failed";
-            return Err(CheckError::at(&member.name, expected, "an answer without it"));
+            let expected = "the response to a failed compare includes the counter key";
+            return Err(CheckError::at(&member.name, expected, "the key is missing from the response"));
         }
     }
     Ok(tries)
@@ -204,7 +207,7 @@ fn judge_pair(reader: &str, values: &[(Option<i64>, i64)]) -> Answered<()> {
     let seen = values.iter().map(|(value, revision)| {
         format!("{} at revision {revision}", value.map_or("?".into(), |value| value.to_string()))
     });
-    let expected = "two keys that one transaction writes, with one value and one revision";
+    let expected = "two keys written by one transaction have the same value and revision";
     Err(CheckError::at(reader, expected, seen.collect::<Vec<_>>().join(", ")))
 }
 

@@ -55,7 +55,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
             let next_revision = seen.iter().flatten().map(|event| event.revision).max().unwrap_or(0) + 1;
             seen.extend(collect(next_member.watch(prefix, Some(next_revision)).await?, usize::MAX).await?.0);
         }
-        Ok(Watched { about: format!(", which continued one at {first},"), member: next_member.name.clone(), seen })
+        Ok(Watched { about: format!(" that moved here from {first}"), member: next_member.name.clone(), seen })
     };
     let written = async {
         let writers = members.iter().enumerate().flat_map(|(at, member)| {
@@ -72,22 +72,22 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     let (written, mut all, moved) = tokio::try_join!(written, watched, moved)?;
     let first_revision = written.first().map_or(1, |event| event.revision);
     let late = members[members.len() - 1].watch(prefix, Some(first_revision)).await?;
-    let about = format!(", started afterwards from revision {first_revision} on,");
+    let about = format!(" replaying from revision {first_revision}");
     all.extend([moved, Watched { about, ..collect_all(late).await? }]);
 
     for Watched { about, member, seen } in &all {
         judge(&written, seen).map_err(|problem| {
-            let expected = format!("{} events in the order of revisions, none missing and none twice", written.len());
+            let expected = format!("{} events in revision order, with no gaps or duplicates", written.len());
             CheckError::at(member, expected, format_args!("a watcher{about} {problem}"))
         })?;
     }
     Ok(format!(
-        "{} watchers on {} saw {} events of {} writers in order, none twice, also {}",
+        "{} watchers on {} received {} events from {} writers in order and without duplicates, even {}",
         all.len(),
         context.members_in_words(),
         written.len(),
         members.len() * WRITERS,
-        if members.len() > 1 { "going on at another member" } else { "after watching again" }
+        if members.len() > 1 { "after switching members" } else { "after resuming a watch" }
     ))
 }
 
@@ -170,18 +170,20 @@ fn judge(written: &[Event], seen: &[Batch]) -> Result<(), String> {
         } else if all.contains(&expected) {
             format!("saw the {seen} before the {expected}")
         } else {
-            format!("saw the {seen}, and not the {expected}")
+            format!("saw the {seen}, but missed the {expected}")
         });
     }
     if let Some(missing) = written.get(all.len()) {
-        return Err(format!("saw {} events, and not the {missing}", all.len()));
+        return Err(format!("saw {} events, but missed the {missing}", all.len()));
     }
     if let Some(surplus) = all.get(written.len()) {
-        return Err(format!("saw the {surplus} after the last one"));
+        return Err(format!("saw the {surplus} after the last expected event"));
     }
     let revision = |event: Option<&Event>| event.map(|event| event.revision);
     match seen.windows(2).find(|pair| revision(pair[0].last()) == revision(pair[1].first())) {
-        Some(pair) => Err(format!("saw the transaction of revision {} in two parts", pair[1][0].revision)),
+        Some(pair) => {
+            Err(format!("saw the transaction at revision {} split across two responses", pair[1][0].revision))
+        }
         None => Ok(()),
     }
 }
@@ -204,19 +206,16 @@ mod tests {
         };
         assert_eq!(see(&[&[&a], &[&b, &c, &d]]), Ok(()));
         let wrong = [
-            (see(&[&[&a], &[&b, &c]]), "saw 3 events, and not the put of d = \"v\" at revision 5"),
-            (see(&[&[&a], &[&d], &[&b, &c]]), "saw the put of d = \"v\" at revision 5 before the put of b"),
-            (see(&[&[&a, &b, &c], &[&d, &d]]), "saw the put of d = \"v\" at revision 5 after the last one"),
-            (see(&[&[&a, &b, &b], &[&c, &d]]), "saw the put of b = \"v\" at revision 3 twice"),
-            (see(&[&[&a, &b], &[&c, &d]]), "the transaction of revision 3 in two parts"),
-            (see(&[&[&a, &c, &b, &d]]), "saw the put of c = \"v\" at revision 3 before the put of b"),
-            (see(&[&[&a, &b, &c], &[&event(4, "x")], &[&d]]), "saw the put of x"),
-            (see(&[&[&a, &b, &d]]), "saw the put of d = \"v\" at revision 5, and not the put of c"),
-            (see(&[]), "saw 0 events"),
+            see(&[&[&a], &[&b, &c]]),
+            see(&[&[&a], &[&d], &[&b, &c]]),
+            see(&[&[&a, &b, &c], &[&d, &d]]),
+            see(&[&[&a, &b, &b], &[&c, &d]]),
+            see(&[&[&a, &b], &[&c, &d]]),
+            see(&[&[&a, &c, &b, &d]]),
+            see(&[&[&a, &b, &c], &[&event(4, "x")], &[&d]]),
+            see(&[&[&a, &b, &d]]),
+            see(&[]),
         ];
-        for (judged, part) in wrong {
-            let problem = judged.expect_err(part);
-            assert!(problem.contains(part), "{part} in: {problem}");
-        }
+        insta::assert_snapshot!(wrong.map(Result::unwrap_err).join("\n"), @"");
     }
 }

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use itertools::Itertools;
+use run_folder::message::one_line;
 use run_folder::spec::Backend;
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
@@ -43,37 +44,40 @@ pub(super) async fn collect(args: &CollectCommand) -> Result<()> {
         query::ask_all(&sockets, endpoints.iter().map(|endpoint| endpoint.address))
     );
     let scrapes = scrapes?;
-    let problems = metrics::problems(&scrapes).join("; ");
+    let problems = one_line(&metrics::problems(&scrapes).join("; "));
     if scrapes.iter().all(|(_, page)| page.is_err()) {
         return Err(Error::environment(format!(
-            "--endpoints: no metrics can be read ({problems}); check the addresses and --cacert, --cert and --key, or {}",
+            "--endpoints: cannot read metrics from any member: {problems}\n\
+             hint: check the addresses, --cacert, --cert and --key, or {}",
             metrics::NEXT_STEP
         )));
     }
     for (endpoint, answer) in endpoints.iter().zip(&answers) {
         if let Err(problem) = answer {
-            terminal::line(format_args!("warning: {} reports no status: {problem}", endpoint.name));
+            terminal::line(format_args!("warning: cannot get the status of {}: {}", endpoint.name, one_line(problem)));
         }
     }
     let names = save_member_list(&answers, args)?;
     let collector = Collector { endpoints, sockets, names, files: MemberFiles::new(&args.output) };
     let interval = Duration::from_millis(args.interval.0);
-    terminal::line(format_args!("taking {samples} samples in {}", args.duration));
+    terminal::line(format_args!("collecting {samples} samples over {}", args.duration));
     let pages = scrapes.iter().map(|scrape| collector.sample_metrics(scrape, samples, interval));
     let (sampled, ()) = tokio::join!(join_all(pages), collector.sample_status(samples, interval));
     collector.warn_of_missing(&sampled.into_iter().flatten().collect(), &problems);
     match collector.files.problems().first() {
-        Some(problem) => Err(Error::run(format!("--output: {problem}; name another folder"))),
+        Some(problem) => Err(Error::run(format!("--output: {problem}\nhint: choose another folder"))),
         None => Ok(()),
     }
 }
 
 fn count_samples(args: &CollectCommand) -> Result<u64, OptionError> {
     if args.interval.0 < INTERVAL_MIN_MS {
-        return Err(OptionError::new("--interval", "is less than 1s").hint("sampling would be a load itself"));
+        return Err(OptionError::new("--interval", "is so short that sampling would put load on the cluster")
+            .hint("use 1s or more"));
     }
     match args.duration.0 / args.interval.0 + 1 {
-        1 => Err(OptionError::new("--duration", "is shorter than --interval").hint("two samples are needed")),
+        1 => Err(OptionError::new("--duration", "is shorter than --interval")
+            .hint("raise --duration or lower --interval to get at least two samples")),
         samples if samples > SAMPLES_MAX => {
             Err(OptionError::new("--duration", format!("needs more than {SAMPLES_MAX} samples"))
                 .hint("raise --interval"))
@@ -164,7 +168,7 @@ impl Collector {
         if !missing.is_empty() {
             let reasons = if problems.is_empty() { String::new() } else { format!(" ({problems})") };
             terminal::line(format_args!(
-                "warning: no metrics of {missing}{reasons}; name all members in --endpoints, or {}",
+                "warning: no metrics collected from {missing}{reasons}; list all members in --endpoints, or {}",
                 metrics::NEXT_STEP
             ));
         }

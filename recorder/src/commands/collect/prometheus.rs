@@ -37,7 +37,7 @@ const TARGETS_MAX: usize = 64;
 /// A little more than Prometheus' own limit on a query.
 const TIMEOUT: Duration = Duration::from_secs(130);
 const TOKEN_VARIABLE: &str = "PROMETHEUS_TOKEN";
-const LOGIN_HINT: &str = "give --user NAME, or set PROMETHEUS_USER and PROMETHEUS_PASSWORD, or PROMETHEUS_TOKEN";
+const LOGIN_HINT: &str = "use --user NAME, or set PROMETHEUS_USER and PROMETHEUS_PASSWORD, or PROMETHEUS_TOKEN";
 
 struct Server {
     endpoint: Endpoint,
@@ -80,8 +80,8 @@ pub(super) async fn collect(url: &str, args: &CollectCommand) -> Result<()> {
     }
     if files == 0 {
         return Err(Error::environment(format!(
-            "--prometheus: {} has no samples of etcd in this range; check --from, --to and --selector, and that the query \
-             etcd_server_has_leader has a result there",
+            "--prometheus: {} has no etcd samples in this time range\n\
+             hint: check --from, --to and --selector, and that the query etcd_server_has_leader returns data",
             server.endpoint.name
         )));
     }
@@ -93,12 +93,11 @@ fn range_s(args: &CollectCommand) -> Result<(i64, i64), OptionError> {
     let from_s = args.from.map_or(now_s, |from| from.0 / SECOND);
     let to_s = args.to.map_or(now_s, |to| (to.0 / SECOND).min(now_s));
     match to_s - from_s {
-        ..=0 => Err(OptionError::new("--from", "is not before --to, or not in the past").hint("give an earlier time")),
+        ..=0 => Err(OptionError::new("--from", "must be in the past and before --to")
+            .hint("use an earlier time, such as --from 2h")),
         1..=RANGE_MAX_S => Ok((from_s, to_s)),
-        _ => {
-            Err(OptionError::new("--from", "is more than 7 days before --to")
-                .hint("collect the hours around the incident"))
-        }
+        _ => Err(OptionError::new("--from", "is more than 7 days before --to")
+            .hint("collect only the hours around the incident")),
     }
 }
 
@@ -116,7 +115,7 @@ impl Server {
         let (series, _) = self.get::<Vec<Labels>>("series", &query).await.map_err(|failure| self.error(failure))?;
         let targets: BTreeSet<_> = series.iter().map(target_matchers).collect();
         if targets.len() > TARGETS_MAX {
-            let cause = format!("has {} targets with metrics of etcd", targets.len());
+            let cause = format!("has too many etcd targets ({}; the limit is {TARGETS_MAX})", targets.len());
             return Err(OptionError::new("--prometheus", cause).hint("choose one cluster with --selector").into());
         }
         Ok(targets)
@@ -127,8 +126,10 @@ impl Server {
         let response = match tokio::time::timeout(TIMEOUT, self.send(path, query)).await {
             Ok(Ok(response)) => response,
             Ok(Err(error)) if error.is::<LengthLimitError>() => return Err(Failure::TooLarge(error.to_string())),
-            Ok(Err(error)) => return Err(Failure::Other(format!("{}; check the URL", describe(&*error)))),
-            Err(_) => return Err(Failure::Other(format!("no response within {} s; try again", TIMEOUT.as_secs()))),
+            Ok(Err(error)) => return Err(Failure::Other(format!("{}\nhint: check the URL", describe(&*error)))),
+            Err(_) => {
+                return Err(Failure::Other(format!("no response within {} s\nhint: try again", TIMEOUT.as_secs())));
+            }
         };
         let status = response.status();
         if let Some(location) = response.headers().get(LOCATION).filter(|_| status.is_redirection()) {
@@ -136,7 +137,9 @@ impl Server {
             let location = String::from_utf8_lossy(location.as_bytes());
             let target =
                 printable(location.split('?').next().and_then(|url| url.split("/api/v1/").next()).unwrap_or_default());
-            return Err(Failure::Other(format!("it redirects to {target}; use that URL, unless it is a login page")));
+            return Err(Failure::Other(format!(
+                "the server redirects to {target}\nhint: use that URL, unless it is a login page"
+            )));
         }
         match serde_json::from_slice(response.body()) {
             Ok(Response { data: Some(data), warnings, .. }) if status.is_success() => {
@@ -150,13 +153,14 @@ impl Server {
             }
             Ok(Response { error: Some(error), .. }) => {
                 let hint = if status == StatusCode::BAD_REQUEST { "check --selector" } else { "try again" };
-                Err(Failure::Other(format!("{}; {hint}", printable(&error))))
+                Err(Failure::Other(format!("{}\nhint: {hint}", printable(&error))))
             }
             _ if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
-                Err(Failure::Other(format!("HTTP status {status}; {LOGIN_HINT}")))
+                Err(Failure::Other(format!("HTTP status {status}\nhint: {LOGIN_HINT}")))
             }
             _ => Err(Failure::Other(format!(
-                "HTTP status {status}, and no response of Prometheus' API; give the URL below which /api/v1 is"
+                "not a Prometheus API response (HTTP status {status})\n\
+                 hint: use the server's base URL, without /api/v1"
             ))),
         }
     }
@@ -181,7 +185,7 @@ impl Server {
     fn error(&self, failure: Failure) -> Error {
         let problem = match failure {
             Failure::TooLarge(problem) => {
-                format!("{problem}; even one second is refused, so raise the server's limits")
+                format!("the server rejects even a one-second query: {problem}\nhint: raise the server's query limits")
             }
             Failure::Other(problem) => problem,
         };
@@ -193,15 +197,15 @@ impl Server {
 fn parse_url(url: &str) -> Result<(Endpoint, String), String> {
     let uri = url.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
     let Some((uri, authority)) = uri.as_ref().and_then(|uri| Some((uri, uri.authority()?))) else {
-        return Err("this is no URL; write it as in http://localhost:9090".to_owned());
+        return Err("invalid URL\nhint: use a URL such as http://localhost:9090".to_owned());
     };
     if authority.as_str().contains('@') {
-        return Err(format!("a user in the URL is not supported; {LOGIN_HINT}"));
+        return Err(format!("credentials in the URL are not supported\nhint: {LOGIN_HINT}"));
     }
     let scheme = uri.scheme_str().unwrap_or_default();
     let port = authority.port_u16().unwrap_or(if scheme == "https" { 443 } else { 80 });
     let endpoint = addresses::parse_endpoint(&format!("{scheme}://{}", authority.host()), port)
-        .map_err(|problem| format!("{} {problem}; check the URL", authority.host()))?;
+        .map_err(|problem| format!("{} {problem}\nhint: check the URL", authority.host()))?;
     Ok((endpoint, uri.path().trim_end_matches('/').to_owned()))
 }
 

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use run_folder::manifest::Status;
+use run_folder::message::one_line;
 use run_folder::operation::Outcome as Answer;
 use run_folder::sample::metric;
 use run_folder::{FaultEvent, Manifest, RunFolder, reader};
@@ -42,8 +43,8 @@ pub(super) fn judge(folder: &RunFolder, data: &Path) -> Result<Outcome> {
     outcome.problems.extend(left_behind(&data.join(folder.name())));
     if manifest.status != Status::Finished {
         outcome.problems.push(match &manifest.status {
-            Status::Failed { reason, .. } => reason.clone(),
-            other => format!("the run is {other}"),
+            Status::Failed { reason, .. } => one_line(reason),
+            other => format!("the run did not finish (status: {other})"),
         });
         return Ok(outcome);
     }
@@ -77,14 +78,14 @@ pub(super) fn judge(folder: &RunFolder, data: &Path) -> Result<Outcome> {
 fn left_behind(data: &Path) -> Vec<String> {
     let mut left = Vec::new();
     if data.exists() {
-        left.push(format!("data of its members is left in {}", data.display()));
+        left.push(format!("member data was left behind in {}", data.display()));
     }
     let named = data.to_string_lossy();
     let pids = std::fs::read_dir("/proc").into_iter().flatten().flatten();
     for entry in pids.filter(|entry| entry.file_name().to_string_lossy().parse::<i32>().is_ok()) {
         let line = std::fs::read(entry.path().join("cmdline")).unwrap_or_default();
         if String::from_utf8_lossy(&line).contains(&*named) {
-            left.push(format!("process {} of its members lives on", entry.file_name().to_string_lossy()));
+            left.push(format!("member process {} is still running after the run", entry.file_name().to_string_lossy()));
         }
     }
     left
@@ -100,13 +101,13 @@ fn unproven(manifest: &Manifest, events: &[FaultEvent]) -> Vec<String> {
         let last_ns = own().map(|event| event.asked_ns).max();
         let mut problem = |what: &str| problems.push(format!("fault {} ({}) {what}", number + 1, fault.effect));
         if own().any(|event| event.applied_ns.is_none()) || own().next().is_none() {
-            problem("was never in force");
+            problem("was not injected");
         } else if own().any(|event| event.confirmed == Some(false)) || own().all(|event| event.confirmed.is_none()) {
-            problem("is not confirmed");
+            problem("could not be confirmed");
         } else if own().any(|event| event.cleared_ns.is_none()) {
-            problem("was not healed");
+            problem("was not removed");
         } else if own().any(|event| event.clear_confirmed_ns.is_none() && Some(event.asked_ns) == last_ns) {
-            problem("was not shown to be gone");
+            problem("could not be confirmed as removed");
         }
     }
     problems
@@ -115,7 +116,7 @@ fn unproven(manifest: &Manifest, events: &[FaultEvent]) -> Vec<String> {
 /// Returns what is wrong if too few of the operations that were due at the end succeeded.
 fn too_few_answers(due: usize, succeeded: usize) -> Option<String> {
     let is_enough = due > 0 && succeeded as f64 >= SUCCEEDED_SHARE_MIN * due as f64;
-    (!is_enough).then(|| format!("at the end {succeeded} of {due} operations succeeded"))
+    (!is_enough).then(|| format!("only {succeeded} of {due} operations succeeded in the last second of the run"))
 }
 
 /// Stands for the leader's index when a member did not answer; -1 means that it knows no leader.
@@ -146,15 +147,17 @@ impl ReportedLeaders {
         let mut leaders = Vec::new();
         for (last, name) in self.last().zip(names) {
             match last.filter(|(time_ns, _)| *time_ns >= end_ns - END_NS) {
-                None | Some((_, NO_ANSWER)) => problems.push(format!("{name} does not answer at the end")),
-                Some((_, leader)) if leader < 0 => problems.push(format!("{name} knows no leader at the end")),
+                None | Some((_, NO_ANSWER)) => {
+                    problems.push(format!("{name} was not responding at the end of the run"))
+                }
+                Some((_, leader)) if leader < 0 => problems.push(format!("{name} had no leader at the end of the run")),
                 Some((_, leader)) => leaders.push(leader),
             }
         }
         leaders.sort_unstable();
         leaders.dedup();
         if leaders.len() > 1 {
-            problems.push("at the end the members do not agree on who leads".to_owned());
+            problems.push("the members disagreed about the leader at the end of the run".to_owned());
         }
         problems
     }
@@ -187,18 +190,13 @@ mod tests {
         let back = reported(&[(5 * S, 0), (7 * S, -1), (8 * S, NO_ANSWER), (9 * S, 1)]);
         assert_eq!((back.problems(9 * S, &names), back.back_ns(6 * S)), (vec![], Some(2 * S)));
         assert_eq!(back.back_ns(9 * S), Some(0));
-        for (of_other, problem) in [
-            (vec![(9 * S, NO_ANSWER)], "etcd1 does not answer"),
-            (vec![(7 * S, 1)], "etcd1 does not answer"),
-            (vec![(9 * S, -1)], "etcd1 knows no leader"),
-            (vec![(9 * S, 0)], "do not agree"),
-            (vec![], "etcd1 does not answer"),
-        ] {
+        let mut messages = Vec::new();
+        for of_other in [vec![(9 * S, NO_ANSWER)], vec![(7 * S, 1)], vec![(9 * S, -1)], vec![(9 * S, 0)], vec![]] {
             let reported = reported(&of_other);
-            let said = reported.problems(9 * S, &names);
-            assert!(said.len() == 1 && said[0].contains(problem), "{of_other:?}: {said:?}");
+            messages.push(format!("{of_other:?}: {}", reported.problems(9 * S, &names).join("; ")));
             assert!(reported.back_ns(6 * S).is_none() || of_other == [(7 * S, 1)]);
         }
+        insta::assert_snapshot!(messages.join("\n"), @"");
     }
 
     #[test]

@@ -39,11 +39,12 @@ pub(super) fn table(timelines: &[Timeline], outcomes: &[Outcome], commands: &[St
         }
         text += &format!("\n{}:\n", timeline.label);
         outcome.problems.iter().for_each(|problem| text += &format!("  {problem}\n"));
-        text += &format!("  again: {command}\n");
+        text += &format!("  to reproduce: {command}\n");
     }
     let well = outcomes.iter().filter(|outcome| outcome.is_well()).count();
     text + &format!(
-        "\n{well} of {} timelines are well: every fault confirmed and healed, nothing left behind, the cluster healthy at the end\n",
+        "\n{well} of {} timelines passed (all faults confirmed and removed, nothing left behind, cluster healthy at \
+         the end)\n",
         outcomes.len()
     )
 }
@@ -57,18 +58,18 @@ fn in_words(fault: &FaultSpec) -> String {
     text += &if fault.follow_leader { "the current leader".to_owned() } else { fault.target.to_string() };
     if fault.effect.is_on_packets() {
         text += match fault.direction {
-            Direction::Egress => ", sent",
-            Direction::Ingress => ", received",
-            Direction::Both => ", both ways",
+            Direction::Egress => ", outgoing",
+            Direction::Ingress => ", incoming",
+            Direction::Both => ", both directions",
         };
         text += match fault.scope {
             Scope::All => "",
-            Scope::Peers => ", between members",
-            Scope::Clients => ", with clients",
+            Scope::Peers => ", peer traffic",
+            Scope::Clients => ", client traffic",
         };
     }
     if let Some(peer) = &fault.peer {
-        text += &format!(", with {peer} only");
+        text += &format!(", only on the link to {peer}");
     }
     text
 }

@@ -33,12 +33,18 @@ impl Measured {
         let manifest = folder.manifest()?;
         let run = RunSummary::read(folder, &manifest)?;
         let (Some(before), Some(during)) = (run.phase(Phase::Before), run.phase(Phase::During)) else {
-            return Err(Error::run(format!("{}: there is no time before or during the fault", folder.name())));
+            return Err(Error::run(format!(
+                "{}: the run needs measurements from both before and during the fault",
+                folder.name()
+            )));
         };
         let before_per_s = before.ops_per_s(&run.phases, Phase::Before).unwrap_or_default();
         let during_per_s = during.ops_per_s(&run.phases, Phase::During).unwrap_or_default();
         if before_per_s == 0.0 {
-            return Err(Error::run(format!("{}: nothing was acknowledged before the fault", folder.name())));
+            return Err(Error::run(format!(
+                "{}: no request succeeded before the fault, so there is nothing to compare with",
+                folder.name()
+            )));
         }
         let level = match aim {
             SearchTarget::Throughput { .. } => during_per_s / before_per_s,

@@ -115,22 +115,22 @@ pub(super) fn verdict(plan: &SearchPlan, search: &Search, verdict: Verdict) -> (
     let text = match verdict {
         Verdict::Between(bracket, stop) => return (between(plan, bracket, stop, at), 0),
         Verdict::NotReached => {
-            let mut text = format!(
-                "{} between {mild} and {severe}\n{at_bounds}; move the bounds to where it hurts more",
-                aim.never_happens()
-            );
+            let mut text = format!("{} between {mild} and {severe}: {at_bounds}", aim.never_happens());
             if matches!(aim, SearchTarget::Throughput { .. }) && !plan.is_closed_loop() {
-                text += "\nin an open loop throughput falls only where answers miss their deadline: take a closed loop (no \
-                         --rate or --load), or search a response time, as in --find p99=100ms";
+                text += "\n\
+                     hint: at a fixed rate, throughput only drops when requests time out; omit --rate and --load, or \
+                     use --find p99=100ms";
+            } else {
+                text += "\nhint: extend the search range to more severe values";
             }
             text
         }
         Verdict::ReachedBefore => {
-            format!("{} before {mild}\n{at_bounds}; move the bounds to where it hurts less", aim.happens())
+            format!("{} even at {mild}: {at_bounds}\nhint: extend the search range to milder values", aim.happens())
         }
         Verdict::Reversed => format!(
-            "the milder bound hurts more than the severer one\n{at_bounds}; where {} cannot be searched by halving: record a \
-             range as a sweep and see analyze severity",
+            "cannot find where {}, because the mildest value had more impact than the most severe: {at_bounds}\n\
+             hint: record the range with `recorder sweep`, then run `analyze severity`",
             aim.happens()
         ),
     };
@@ -141,12 +141,12 @@ fn between(plan: &SearchPlan, bracket: Bracket, stop: Stop, at: impl Fn(Quantity
     let Bracket { mild, severe } = bracket;
     let (happens, at_bounds) = (plan.aim.happens(), format!("{}, {}", at(mild), at(severe)));
     let why = match stop {
-        Stop::Narrow => format!("the bounds differ by no more than {:.0} %, as asked for", plan.tolerance * 100.0),
-        Stop::Indivisible => "there is no value between them".to_owned(),
+        Stop::Narrow => format!("the bounds are within the {:.0} % tolerance", plan.tolerance * 100.0),
+        Stop::Indivisible => "the range cannot be narrowed further".to_owned(),
         Stop::Noise(middle) => {
             return format!(
-                "{happens} near {middle}, between {mild} and {severe}\n{} cannot be told from {}, so that more halving would \
-                 only follow noise; {at_bounds}\nmore --repeat or a longer --duration tells more",
+                "{happens} near {middle}, between {mild} and {severe}: {at_bounds}\n{} is within noise of the target \
+                 {}; raise --repeat or --duration to narrow the range",
                 at(middle),
                 plan.aim.level()
             );
@@ -162,8 +162,8 @@ pub(super) fn surprise(aim: SearchTarget, search: &Search, surprise: &Surprise) 
         None => value.to_string(),
     };
     let doubt = match surprise.is_certain {
-        true => "; the aim may be crossed more than once",
+        true => "; the target may be crossed more than once",
         false => ", which may be noise",
     };
-    format!("not monotone: {} hurt more than {}{doubt}", at(surprise.milder), at(surprise.severer))
+    format!("warning: the milder value {} had more impact than {}{doubt}", at(surprise.milder), at(surprise.severer))
 }

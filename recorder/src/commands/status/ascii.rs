@@ -14,9 +14,9 @@ pub(super) fn lines(status: &ClusterStatus) -> Vec<(Option<&str>, String)> {
     let leader = status.leader_row();
     let of_leader = match (leader, &status.leader) {
         (Some(leader), _) => leader_lines(leader),
-        (None, Some(leader)) => vec![format!("{leader}  LEADER"), "was not asked".to_owned()],
+        (None, Some(leader)) => vec![format!("{leader}  LEADER"), "not queried".to_owned()],
         (None, None) if status.answering() == 0 => vec!["leader unknown".to_owned()],
-        (None, None) => vec!["no member leads".to_owned()],
+        (None, None) => vec!["no leader".to_owned()],
     };
     let leader = leader.map(|leader| leader.member.as_str());
     lines.extend(boxed(&of_leader).into_iter().map(|text| (leader, text)));
@@ -37,11 +37,11 @@ pub(super) fn term(status: &ClusterStatus) -> String {
 pub(super) fn heading(status: &ClusterStatus) -> String {
     let (term, answering, members) = (term(status), status.answering(), status.members.len());
     let leads = match (&status.leader, status.leader_row()) {
-        (None, _) => "no member leads".to_owned(),
-        (Some(leader), Some(row)) if !row.answers() => format!("{leader} leads and does not answer"),
-        (Some(leader), _) => format!("{leader} leads"),
+        (None, _) => "no leader".to_owned(),
+        (Some(leader), Some(row)) if !row.answers() => format!("leader {leader} (not responding)"),
+        (Some(leader), _) => format!("leader {leader}"),
     };
-    format!("{}  {term}, {leads}, {answering} of {members} members answer", status.time)
+    format!("{}  {term}, {leads}, {answering} of {members} members responding", status.time)
 }
 
 fn leader_lines(leader: &MemberStatusRow) -> Vec<String> {
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn the_leader_stands_above_its_followers() {
         let expected = "\
-1970-01-01T00:00:00.000Z  term 2, etcd0 leads, 2 of 3 members answer
+1970-01-01T00:00:00.000Z  term 2, leader etcd0, 2 of 3 members responding
 
   +------------------------------------+
   | etcd0  LEADER                      |
@@ -110,17 +110,16 @@ mod tests {
     #[test]
     fn a_leader_that_is_not_there_is_said() {
         let drawn = drawing(rows().split_off(2));
-        assert!(drawn.contains("term unknown, no member leads"), "{drawn}");
+        insta::assert_snapshot!(drawn, @"");
         let mut silent = rows();
         silent[0] = MemberStatusRow {
             member_id: silent[0].member_id.clone(),
             ..MemberStatusRow::unreachable("etcd0", "10.77.0.2:2379", "no answer within 2 s".into())
         };
         let drawn = drawing(silent);
-        assert!(drawn.contains("etcd0 leads and does not answer, 1 of 3"), "{drawn}");
-        assert!(drawn.contains("etcd0  LEADER  (no answer within 2 s)") && drawn.contains("lag unknown"), "{drawn}");
+        insta::assert_snapshot!(drawn, @"");
         let drawn = drawing(rows().split_off(1));
-        assert!(drawn.contains("member a0  LEADER") && drawn.contains("was not asked"), "{drawn}");
+        insta::assert_snapshot!(drawn, @"");
     }
 
     #[test]

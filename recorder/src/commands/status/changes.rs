@@ -53,7 +53,7 @@ impl Observer {
             }
             let is_gone = |before: &&MemberStatusRow| !status.members.iter().any(|row| is_same(status, before, row));
             let gone = last.members.iter().filter(is_gone);
-            found.extend(gone.map(|row| (Some(row.member.clone()), "is no member any more".into())));
+            found.extend(gone.map(|row| (Some(row.member.clone()), "is no longer a member".into())));
         }
         found.extend(self.compare_leader(status, now));
         found.extend(self.compare_progress(status));
@@ -75,7 +75,7 @@ impl Observer {
             self.leaderless_since = Some(now);
             // At the first status, there may never have been a leader.
             let (old, _) = self.old_leader.as_ref()?;
-            return Some((None, format!("no member leads any more (the leader was {old})")));
+            return Some((None, format!("the cluster has no leader (previously {old})")));
         };
         self.cluster_size = status.members.iter().map(|row| row.identity.listed).max().unwrap_or(0);
         // Only of members that know a leader: a candidate's term is ahead of it.
@@ -87,8 +87,8 @@ impl Observer {
             format!(", after about {:.1} s without a leader", now.duration_since(since).as_secs_f64())
         });
         let text = match old == *leader {
-            false => format!("leads in term {term} in place of {old}{after}"),
-            true if term > old_term || since.is_some() => format!("leads again in term {term}{after}"),
+            false => format!("replaced {old} as leader in term {term}{after}"),
+            true if term > old_term || since.is_some() => format!("is leader again in term {term}{after}"),
             true => return None,
         };
         Some((Some(leader.clone()), text))
@@ -128,24 +128,24 @@ fn changes_of(before: Option<&MemberStatusRow>, now: &MemberStatusRow, has_leade
     let problem = now.problem_in_short().unwrap_or_default();
     let mut changes = Vec::new();
     match (before.answers(), now.answers()) {
-        (true, false) => changes.push(format!("is lost: {problem}")),
+        (true, false) => changes.push(format!("is unreachable: {problem}")),
         (false, true) => changes.push(match now.raft_lag {
             Some(lag) if lag > CAUGHT_UP => format!("is back as {}, {lag} entries behind, catching up", now.role),
             _ => format!("is back as {}", now.role),
         }),
-        (false, false) if was != is => changes.push(format!("is still lost: {problem}")),
+        (false, false) if was != is => changes.push(format!("is still unreachable: {problem}")),
         // A missing leader is reported once for the cluster, not for each member.
         (true, true) if was != is && has_leader => changes.push(match is {
             Some(trouble) => trouble.to_owned(),
-            None => "follows the leader again".to_owned(),
+            None => "is following the leader again".to_owned(),
         }),
         _ => {}
     }
     let differ = |of: &[String], than: &[String]| -> Vec<String> {
         of.iter().filter(|alarm| !than.contains(alarm)).cloned().collect()
     };
-    changes.extend(differ(&now.alarms, &before.alarms).iter().map(|alarm| format!("raises alarm {alarm}")));
-    changes.extend(differ(&before.alarms, &now.alarms).iter().map(|alarm| format!("has no alarm {alarm} any more")));
+    changes.extend(differ(&now.alarms, &before.alarms).iter().map(|alarm| format!("raised alarm {alarm}")));
+    changes.extend(differ(&before.alarms, &now.alarms).iter().map(|alarm| format!("no longer has alarm {alarm}")));
     changes
 }
 
@@ -215,12 +215,12 @@ mod tests {
             &[],
             &[],
             // The others have not noticed yet.
-            &["etcd0 is lost: connection refused"],
-            &["no member leads any more (the leader was etcd0)"],
+            &["etcd0 is unreachable: connection refused"],
+            &["the cluster has no leader (previously etcd0)"],
             &[],
-            &["etcd2 leads in term 3 in place of etcd0, after about 2.0 s without a leader"],
+            &["etcd2 replaced etcd0 as leader in term 3, after about 2.0 s without a leader"],
             &["etcd0 is back as follower"],
-            &["etcd2 leads again in term 5"],
+            &["etcd2 is leader again in term 5"],
         ];
         assert_eq!(looks, expected);
     }
@@ -230,7 +230,7 @@ mod tests {
         let mut cut_off = healthy();
         (cut_off[1].leader_id, cut_off[1].problem) = (None, Some(Problem::new("knows no leader")));
         let looks = said(vec![healthy(), cut_off.clone(), cut_off, healthy()]);
-        let expected: [&[&str]; 4] = [&[], &["etcd1 knows no leader"], &[], &["etcd1 follows the leader again"]];
+        let expected: [&[&str]; 4] = [&[], &["etcd1 knows no leader"], &[], &["etcd1 is following the leader again"]];
         assert_eq!(looks, expected);
     }
 
@@ -254,9 +254,9 @@ mod tests {
         let looks = said(vec![healthy(), alarmed, healthy(), healthy()[..2].to_vec(), healthy()]);
         let expected: [&[&str]; 5] = [
             &[],
-            &["etcd1 raises alarm NOSPACE"],
-            &["etcd1 has no alarm NOSPACE any more"],
-            &["etcd2 is no member any more"],
+            &["etcd1 raised alarm NOSPACE"],
+            &["etcd1 no longer has alarm NOSPACE"],
+            &["etcd2 is no longer a member"],
             &["etcd2 is a new member"],
         ];
         assert_eq!(looks, expected);

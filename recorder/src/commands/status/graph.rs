@@ -7,7 +7,7 @@ use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
 
 /// Returns a Mermaid flowchart.
 pub(super) fn mermaid(status: &ClusterStatus) -> Vec<String> {
-    let mut lines = vec![format!("%% {} of {}", mermaid_text(&title(status)), status.time), "flowchart TB".to_owned()];
+    let mut lines = vec![format!("%% {} at {}", mermaid_text(&title(status)), status.time), "flowchart TB".to_owned()];
     for (at, row) in status.members.iter().enumerate() {
         let label = about(row).iter().map(|line| mermaid_text(line)).join("<br/>");
         lines.push(format!("    m{at}[\"{label}\"]:::{}", row.role));
@@ -33,7 +33,7 @@ pub(super) fn graphviz(status: &ClusterStatus) -> Vec<String> {
     let mut lines = vec![
         "digraph raft {".to_owned(),
         format!(
-            "    label=\"{} of {}\"; labelloc=t; fontname=\"sans-serif\";",
+            "    label=\"{} at {}\"; labelloc=t; fontname=\"sans-serif\";",
             graphviz_text(&title(status)),
             status.time
         ),
@@ -62,10 +62,10 @@ pub(super) fn graphviz(status: &ClusterStatus) -> Vec<String> {
 
 fn title(status: &ClusterStatus) -> String {
     let leading = match (&status.leader, status.leader_row()) {
-        (None, _) => ", no member leads".to_owned(),
+        (None, _) => ", no leader".to_owned(),
         (Some(_), Some(_)) => String::new(),
         // The leader has no box in the graph.
-        (Some(leader), None) => format!(", {leader} leads"),
+        (Some(leader), None) => format!(", leader {leader}"),
     };
     format!("Raft state, {}{leading},", ascii::term(status))
 }

@@ -28,10 +28,13 @@ pub(super) fn text(
     of: u32,
 ) -> Result<String> {
     if let Some(folder) = typed.plan.as_deref().and_then(Path::parent).filter(|folder| !folder.as_os_str().is_empty()) {
-        let folder = folder.display();
-        return Err(OptionError::invalid("--print", "the parts look for the plan where they are started")
-            .hint(format!("go to {folder} and name the plan without its folder"))
-            .into());
+        let folder = quoted(&folder.to_string_lossy());
+        return Err(OptionError::invalid(
+            "--print",
+            "the plan must be in the current directory, where the generated jobs will look for it",
+        )
+        .hint(format!("run `cd {folder}` and pass only the plan's file name"))
+        .into());
     }
     let words = words(access_options::arguments());
     let command = words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
@@ -71,9 +74,9 @@ fn slurm(command: &str, name: &Label, minutes: Option<u64>, of: u32) -> String {
     let time = minutes.map_or(String::new(), |minutes| format!("#SBATCH --time={minutes}\n"));
     format!(
         "#!/bin/bash
-# The sweep {name} in {of} parts. Save this as {name}.sbatch beside the plan, in a folder that all nodes have, and submit it:
+# Runs sweep {name} in {of} parts. Save this as {name}.sbatch next to the plan, on a shared file system, and submit it:
 #     sbatch {name}.sbatch
-# The nodes need the recorder and etcd. A part that was ended goes on where it was when it is submitted again:
+# Every node needs the recorder and etcd. To resume an interrupted part, submit it again, for example:
 #     sbatch --array=3 {name}.sbatch
 #SBATCH --job-name={name}
 #SBATCH --array=1-{of}
@@ -92,9 +95,9 @@ fn parallel(command: &str, typed: &SweepCommand, name: &Label, of: u32) -> Strin
     let command = quoted(&format!("{command} --part {{}}/{of}"));
     format!(
         "#!/bin/bash
-# The sweep {name} in {of} parts, over SSH by GNU parallel. Write the hosts into the file hosts, one a line; each needs the
-# recorder, etcd and rsync. Write this machine as localhost, not as `:`. What they record comes into this
-# folder. Run this again to go on after a failure, and remove {name}.joblog to begin anew.
+# Runs sweep {name} in {of} parts over SSH with GNU parallel. List the hosts in a file named `hosts`, one per line
+# (use localhost, not `:`, for this machine). Each needs the recorder, etcd and rsync. Results are copied back to
+# this folder. Rerun this script to resume after a failure, or delete {name}.joblog to start over.
 exec parallel --sshloginfile hosts --jobs 1 --joblog {name}.joblog --resume-failed --workdir laggard-{name}{plan} --return {results} \\
     {command} ::: {{1..{of}}}"
     )

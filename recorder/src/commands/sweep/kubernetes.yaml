@@ -1,15 +1,14 @@
-# The sweep {name} in {of} parts, as a Job of Kubernetes 1.29 or later. Save this as {name}.yaml.
+# Runs sweep {name} in {of} parts as a Job (Kubernetes 1.29 or later). Save this as {name}.yaml.
 #
-# 1. From a checkout of Laggard, build an image with the recorder and etcd, and push it to a registry of yours:
+# 1. From a checkout of Laggard, build an image with the recorder and etcd, and push it to your registry:
 #        make images
 #        printf 'FROM laggard/tools\nCOPY --from=laggard/etcd /usr/local/bin/etcd /usr/local/bin/\n' |
 #            docker build --tag registry.example/laggard:1 -
 #        docker push registry.example/laggard:1
-# 2. Replace the image's name below, and `results` by the name of a PersistentVolumeClaim that all nodes can write to at
-#    the same time (ReadWriteMany).
+# 2. Below, set `image` to that image and `claimName` to a ReadWriteMany PersistentVolumeClaim for the results.
 # 3. kubectl apply --filename {name}.yaml
 #
-# A part that was ended goes on where it was. After too many failures, start what is missing again:
+# Interrupted parts resume automatically. If the Job reaches its retry limit, restart the unfinished parts with:
 #        kubectl replace --force --filename {name}.yaml
 {config_map}apiVersion: batch/v1
 kind: Job
@@ -26,7 +25,7 @@ spec:
         app: laggard
     spec:
       restartPolicy: Never
-      # One part a node; if there are more parts, they wait.
+      # Run at most one part per node; the other parts wait.
       affinity:
         podAntiAffinity:
           requiredDuringSchedulingIgnoredDuringExecution:
@@ -40,10 +39,10 @@ spec:
         workingDir: {folder}
         command: {command}
         # The recorder creates namespaces and mounts /proc in them. Without privileges this needs `procMount: Unmasked` and
-        # `hostUsers: false`, with which volumes on NFS do not work.
+        # `hostUsers: false`, which is incompatible with NFS volumes.
         securityContext:
           privileged: true
-        # A CPU for each member. There are no limits, because the kernel pauses containers that reach theirs.
+        # One CPU per member. No limits are set, because CPU throttling would distort the results.
         resources:
           requests:
             cpu: {members}
@@ -54,6 +53,6 @@ spec:
 {plan_mount}      volumes:
       - {{name: results, persistentVolumeClaim: {{claimName: results}}}}
       - {{name: data, emptyDir: {{}}}}
-      # Tells nodes apart: a part that goes on on another one makes the repeat that it had begun again.
+      # Identifies the node: a part that resumes on a different node restarts its unfinished repeat.
       - {{name: machine-id, hostPath: {{path: /etc/machine-id, type: File}}}}
 {plan_volume}

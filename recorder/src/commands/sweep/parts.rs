@@ -41,7 +41,9 @@ impl Common {
 pub(super) fn check(repeat: u32, of: u32) -> Result<()> {
     match repeat < of {
         true => Err(Error::usage(format!(
-            "{of} parts: each makes whole repeats, and this sweep has {repeat}; add --repeat {of} or more"
+            "cannot split the sweep into {of} parts: each part needs at least one repeat, but the sweep has only \
+             {repeat}\n\
+             hint: use --repeat {of} or more"
         ))),
         false => Ok(()),
     }

@@ -17,11 +17,11 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
     let mut text = aligned(&rows, &[]).join("\n") + "\n";
     let left: Vec<_> = runs.iter().filter(|run| run.finished().is_none()).collect();
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
-    text += &format!("\n{} runs to make, about {total}", left.len());
+    text += &format!("\n{} runs to record, about {total}", left.len());
     if unknown > 0 {
-        text += &format!("; {unknown} of them are limited by operations alone and come on top");
+        text += &format!(", plus unknown time for the {unknown} limited only by an operation count");
     }
-    text += &format!("\nseed {}: --seed {} makes them in this order again", sweep.seed, sweep.seed);
+    text += &format!("\nseed {}: use --seed {} to reproduce this run order", sweep.seed, sweep.seed);
     text
 }
 

@@ -56,7 +56,7 @@ pub(super) fn merge(
     let removed: Vec<_> = old.into_iter().flatten().collect();
     let mut lines = Vec::new();
     let mut differ = |what: &str, was: &dyn std::fmt::Display, is: &dyn std::fmt::Display| {
-        lines.push(format!("{what} was {was}, is {is}"));
+        lines.push(format!("{what} changed from {was} to {is}"));
     };
     if plan.seed != earlier.seed {
         differ("seed", &earlier.seed, &plan.seed);
@@ -65,7 +65,7 @@ pub(super) fn merge(
         differ("reuse-cluster", &false, &true);
     }
     if let Some(version) = etcd_version.filter(|version| *version != earlier.etcd_version) {
-        differ("etcd's version", &earlier.etcd_version, &version);
+        differ("etcd version", &earlier.etcd_version, &version);
     }
     lines.extend(differences(&removed, &added));
     if !lines.is_empty() && !typed.force {
@@ -75,8 +75,8 @@ pub(super) fn merge(
             lines.push(format!("and {} more", count - LISTED_MAX));
         }
         return Err(Error::usage(format!(
-            "--resume: the plan has changed since {} began:\n  {}\ngo on all the same by --force, or begin another sweep in \
-             another --dir",
+            "--resume: the plan has changed since sweep {} started:\n  {}\n\
+             hint: use --force to resume anyway, or omit --resume and use another --dir to start a new sweep",
             earlier.id,
             lines.join("\n  ")
         )));
@@ -135,6 +135,6 @@ fn differing(path: &str, was: &Value, is: &Value, fields: &mut Vec<String>) {
             }
         }
         _ if was == is => {}
-        _ => fields.push(format!("{path} was {was}, is {is}")),
+        _ => fields.push(format!("{path} changed from {was} to {is}")),
     }
 }

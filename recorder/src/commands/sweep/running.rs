@@ -7,6 +7,7 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use run_folder::manifest::{Role, Status, SweepPlace};
+use run_folder::message::one_line;
 use run_folder::spec::Backend;
 use run_folder::sweep::{Attempt, SweepRun};
 use run_folder::{Manifest, RunFolder, SweepManifest};
@@ -42,8 +43,8 @@ pub(super) fn recover_run(results: &Path, run: &str) -> bool {
         recovered = recover();
     }
     match &recovered {
-        Ok(recovery) => terminal::line(format_args!("{run}: {}", recovery.reason)),
-        Err(error) => terminal::line(format_args!("{run}: not recovered: {error}")),
+        Ok(recovery) => terminal::line(format_args!("{run}: {}", one_line(&recovery.reason))),
+        Err(error) => terminal::line(format_args!("warning: cannot recover {run}: {}", one_line(&error.to_string()))),
     }
     recovered.is_ok()
 }
@@ -110,7 +111,7 @@ impl<'a> RunningSweep<'a> {
     pub(super) fn execute(mut self) -> Result<u8> {
         let (total, left) = (self.manifest.runs.len(), self.pending().len());
         terminal::line(format_args!(
-            "sweep {}: {left} of {total} runs to make, about {}",
+            "sweep {}: {left} of {total} runs to record, about {}",
             self.manifest.id,
             self.time_left()
         ));
@@ -237,8 +238,8 @@ impl<'a> RunningSweep<'a> {
         let measures_capacity =
             |other: &&SweepRun| other.role == Role::Capacity && is_capacity_of(&other.spec, &run.spec);
         let capacity = self.manifest.runs.iter().find(measures_capacity).and_then(SweepRun::finished);
-        let capacity =
-            capacity.ok_or_else(|| Error::run("the capacity that its load is a share of was not measured"))?;
+        let capacity = capacity
+            .ok_or_else(|| Error::run("cannot apply --load because the capacity measurement did not finish"))?;
         let folder = RunFolder::open(&self.results().join(capacity))?;
         Ok(PlannedRun { spec: invocation::at_load(&planned.spec, &folder)?, ..planned })
     }
@@ -275,7 +276,7 @@ impl<'a> RunningSweep<'a> {
             let number = run.number;
             if attempts.get(&number) == Some(&run.attempts.len()) {
                 // The batch ended before anything was recorded.
-                self.tried.insert(number, "nothing was recorded, see above".to_owned());
+                self.tried.insert(number, "nothing was recorded; see the error above".to_owned());
                 break;
             }
             self.tried.insert(number, String::new());
@@ -301,11 +302,11 @@ impl<'a> RunningSweep<'a> {
         }
         let unfinished: Vec<_> = self.manifest.runs.iter().filter(|run| run.finished().is_none()).collect();
         let (total, took) = (self.manifest.runs.len(), units::in_words(self.began.elapsed().as_secs()));
-        terminal::line(format_args!("{} of {total} runs are finished, in {took}", total - unfinished.len()));
+        terminal::line(format_args!("{} of {total} runs finished; elapsed time {took}", total - unfinished.len()));
         let gaps_ns = times_between_runs_ns(&self.manifest, &results, self.began_unix_ns);
         if let Some(longest_ns) = gaps_ns.last() {
             let (median_s, longest_s) = (gaps_ns[gaps_ns.len() / 2] as f64 / 1e9, *longest_ns as f64 / 1e9);
-            terminal::line(format_args!("between two runs {median_s:.1} s went by, {longest_s:.1} s at most"));
+            terminal::line(format_args!("time between runs: median {median_s:.1} s, max {longest_s:.1} s"));
         }
         if ended.is_none() {
             summary::print(&self.manifest, &results);
@@ -313,22 +314,26 @@ impl<'a> RunningSweep<'a> {
         for run in unfinished.iter().filter(|run| self.was_tried(run)) {
             let (reason, folder) = match run.attempts.last() {
                 Some(attempt) => (attempt.status.to_string(), attempt.run.as_str()),
-                None => (self.tried.get(&run.number).cloned().unwrap_or_default(), "no folder"),
+                None => (self.tried.get(&run.number).cloned().unwrap_or_default(), "no run folder"),
             };
-            terminal::line(format_args!("  {}: {reason} ({folder})", run.spec.label));
+            terminal::line(format_args!("  {}: {} ({folder})", run.spec.label, one_line(&reason)));
         }
         let left = unfinished.len();
         let code = match ended {
             Some(Ended::Interrupted) => {
-                terminal::line(format_args!("interrupted with {left} of {total} runs to make; --resume goes on"));
+                terminal::line(format_args!(
+                    "interrupted with {left} of {total} runs remaining; use --resume to continue"
+                ));
                 exit_code::INTERRUPTED
             }
             Some(Ended::Environment) => {
-                terminal::line(format_args!("ended with {left} of {total} runs to make, see above; --resume goes on"));
+                terminal::line(format_args!(
+                    "stopped with {left} of {total} runs remaining; fix the error above, then use --resume to continue"
+                ));
                 exit_code::ENVIRONMENT
             }
             None if left > 0 => {
-                terminal::line("--resume tries what failed again");
+                terminal::line("hint: use --resume to retry the failed runs");
                 exit_code::RUN_FAILED
             }
             None => self.until.as_ref().map_or(0, Until::code),
@@ -345,19 +350,21 @@ impl<'a> RunningSweep<'a> {
         if left.ms / 1000 <= ASK_ABOVE_S || self.typed.yes {
             return Ok(());
         }
-        let at_most = if later.is_empty() { "" } else { "at most " };
+        let at_most = if later.is_empty() { "" } else { "up to " };
         let runs = self.pending().len() + later.len();
-        let long = format!("{at_most}{runs} runs take about {left}");
+        let long = format!("this sweep has {at_most}{runs} runs, which will take about {left}");
         let (input, error) = (std::io::stdin(), std::io::stderr());
         if !(input.is_terminal() && error.is_terminal()) {
-            return Err(Error::usage(format!("{long}; add --yes to begin, or see --dry-run, --duration and --repeat")));
+            return Err(Error::usage(format!(
+                "{long}\nhint: use --yes to confirm, --dry-run to list the runs, or a lower --duration or --repeat"
+            )));
         }
-        terminal::line(format_args!("{long}. Begin? [y/N]"));
+        terminal::line(format_args!("{long}. Start? [y/N]"));
         let mut answer = String::new();
         let read = input.lock().read_line(&mut answer);
         if read.is_ok() && matches!(answer.trim(), "y" | "Y" | "yes") {
             return Ok(());
         }
-        Err(Error::usage("not begun"))
+        Err(Error::usage("sweep cancelled"))
     }
 }

@@ -10,6 +10,7 @@ use findings::text::fault::describe_faults;
 use findings::text::{self, Subject, numbers};
 use itertools::Itertools;
 use run_folder::manifest::Role;
+use run_folder::message::one_line;
 use run_folder::phases::Phase;
 use run_folder::spec::FaultSpec;
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder, SweepManifest};
@@ -148,7 +149,7 @@ pub(super) fn print(sweep: &SweepManifest, results: &Path) {
         if let Some(name) = run.finished()
             && let Err(error) = summary.add(&results.join(name), run.role, is_small && run.role == Role::Experiment)
         {
-            terminal::line(format_args!("warning: {name} is missing from the table: {error}"));
+            terminal::line(format_args!("warning: {name} is missing from the table: {}", one_line(&error.to_string())));
         }
     }
     if summary.rows.is_empty() {
@@ -157,10 +158,10 @@ pub(super) fn print(sweep: &SweepManifest, results: &Path) {
     for sentence in &summary.sentences {
         terminal::line(format_args!("\n{sentence}"));
     }
-    terminal::line("\nResponse time of acknowledged requests in milliseconds, the worst first:");
+    terminal::line("\nResponse time of acknowledged requests in milliseconds, worst first:");
     summary.table().iter().for_each(terminal::line);
     if sweep.runs.iter().any(|run| run.spec.workload.app.is_some() || run.spec.workload.has_others()) {
-        terminal::line("Applications, leases, locks and watches are not in this table; see analyze verdict.");
+        terminal::line("Applications, leases, locks and watches are not in this table; see `analyze verdict`.");
     }
     terminal::line(format_args!("\nnext: {}", next_commands(sweep, results).join("\n      ")));
 }

@@ -29,8 +29,7 @@ const MOST: u32 = 30;
 pub(super) fn most(asked: Option<u32>) -> Result<u32> {
     match asked {
         Some(repeat) if repeat < FIRST => {
-            let cause =
-                format!("with --until it is the most repeats, and {FIRST} are needed to judge how many more are");
+            let cause = format!("must be at least {FIRST} with --until, where it sets the maximum number of repeats");
             Err(OptionError::invalid("--repeat", cause).value(repeat).into())
         }
         asked => Ok(asked.unwrap_or(MOST)),
@@ -104,15 +103,15 @@ impl Until {
     pub(super) fn outlook(&mut self, sweep: &SweepManifest, results: &Path, repeat_ms: u64) -> String {
         let (most, first) = (self.most(sweep.repeat), sweep.repeat);
         let mut text = format!(
-            "{first} repeats first, then more until the effect of each experiment on {} is known to {}; at most {most}, \
-             about {}",
+            "starting with {first} repeats, then adding more until each experiment's effect on {} is measured to \
+             within {}; at most {most} repeats, about {}",
             self.precision.measure.name(),
             self.precision,
             time(most, repeat_ms)
         );
         if let Some((earlier, needed)) = self.needed_earlier(sweep, results) {
             self.expected = Some(needed.map_or(most, |needed| needed.min(most)));
-            text += &format!("\n{}, going by {earlier}", estimate(needed, "repeats in all", repeat_ms));
+            text += &format!("\n{}, based on sweep {earlier}", estimate(needed, "repeats in total", repeat_ms));
         }
         text
     }
@@ -152,9 +151,12 @@ impl Until {
         if wide.is_empty() {
             terminal::line(match self.is_reached {
                 true => format!(
-                    "after {made} repeats, the effect of each measured experiment on {name} is known to {precision}"
+                    "after {made} repeats, every measured effect on {name} has reached the target precision of \
+                     {precision}"
                 ),
-                false => format!("after {made} repeats, no effect on {name} could be measured"),
+                false => format!(
+                    "stopping after {made} repeats: the effect on {name} could not be estimated for any experiment"
+                ),
             });
             return false;
         }
@@ -167,16 +169,20 @@ impl Until {
             wide.iter().map(|(label, effect)| format!("{label} ±{}", percent(effect.half_width()))).collect();
         if made < most {
             let is_enough = needed.is_some_and(|needed| needed <= most);
-            let limit = if is_enough { String::new() } else { format!("; the sweep ends after {most} in all") };
-            terminal::line(format_args!("after {made} repeats, {name} of {}; {more}{limit}", shown[0]));
+            let limit = if is_enough { String::new() } else { format!("; the limit is {most} repeats") };
+            terminal::line(format_args!(
+                "after {made} repeats, the least precise effect on {name} is {}; {more}{limit}",
+                shown[0]
+            ));
             return true;
         }
         let advice = match needed {
-            Some(needed) => format!(": --resume --repeat {needed}"),
-            None => "; take longer runs by --duration, or a wider --until".to_owned(),
+            Some(needed) => format!("\nhint: use --resume --repeat {needed} to continue"),
+            None => "\nhint: use a longer --duration or a looser --until".to_owned(),
         };
         terminal::line(format_args!(
-            "after {made} repeats, the most that were allowed, {name} is not known to {precision}: {}\n{more}{advice}",
+            "reached the limit of {made} repeats before the effect on {name} was measured to within {precision}: {}\n\
+             {more}{advice}",
             shown.join(", ")
         ));
         false
@@ -187,7 +193,9 @@ impl Until {
             effects.iter().filter_map(|(label, effect)| Some(format!("{label} ({})", effect.as_ref().err()?)));
         let left_out = left_out.collect::<Vec<_>>().join(", ");
         if left_out != self.left_out && !left_out.is_empty() {
-            terminal::line(format_args!("not measured, and not waited for: {left_out}"));
+            terminal::line(format_args!(
+                "note: --until ignores experiments whose effect cannot be measured: {left_out}"
+            ));
         }
         self.left_out = left_out;
     }
@@ -210,8 +218,8 @@ fn highest_number(sweep: &SweepManifest) -> usize {
 /// Says how many repeats are needed; `None` are more than can be estimated.
 fn estimate(needed: Option<u32>, repeats: &str, repeat_ms: u64) -> String {
     match needed {
-        Some(needed) => format!("probably {needed} {repeats}, about {}", time(needed, repeat_ms)),
-        None => format!("probably over {REPEATS_MAX} {repeats}"),
+        Some(needed) => format!("probably needs {needed} {repeats}, about {}", time(needed, repeat_ms)),
+        None => format!("probably needs over {REPEATS_MAX} {repeats}"),
     }
 }
 

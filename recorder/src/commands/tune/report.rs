@@ -96,7 +96,10 @@ impl Row {
 pub(super) fn line(tried: &Tried) -> String {
     let row = Row::of(tried);
     let Timeouts { election_ms, heartbeat_ms } = tried.timeouts;
-    format!("{election_ms} ms, heartbeat {heartbeat_ms} ms: needless elections: {}", row.count())
+    format!(
+        "election timeout {election_ms} ms, heartbeat {heartbeat_ms} ms: needless elections: {} rounds",
+        row.count()
+    )
 }
 
 impl Report {
@@ -124,7 +127,8 @@ impl Report {
     }
 
     pub(super) fn json(&self) -> Result<String> {
-        serde_json::to_string_pretty(self).map_err(|error| Error::run(format!("the result cannot be printed: {error}")))
+        serde_json::to_string_pretty(self)
+            .map_err(|error| Error::run(format!("cannot format the result as JSON: {error}")))
     }
 
     pub(super) fn text(&self) -> String {
@@ -153,31 +157,30 @@ impl Report {
     fn conclusion(&self) -> String {
         let rule = self.rule_of_thumb;
         let by_rule = format!(
-            "etcd's rule of thumb, ten heartbeat intervals: --heartbeat-interval={} --election-timeout={}",
+            "etcd's rule of thumb (10 × heartbeat): --heartbeat-interval={} --election-timeout={}",
             rule.heartbeat_ms, rule.election_ms
         );
         let Some(row) = &self.recommended else {
             return format!(
-                "No election timeout has held through {} so far; give a longer --budget, or a milder disturbance.\n{by_rule}",
+                "No election timeout has been shown to withstand {}; raise --budget, or use a milder --survive \
+                 fault.\n{by_rule}",
                 self.survive
             );
         };
         let Timeouts { election_ms, heartbeat_ms } = row.timeouts;
-        let mut lines = vec![
-            format!("recommended: --heartbeat-interval={heartbeat_ms} --election-timeout={election_ms}"),
-            format!("Needless elections: {} rounds with {}: {}.", row.count(), self.survive, row.probability()),
-        ];
-        if row.failover_s.is_some() {
-            lines.push(format!("When the leader dies, new writes wait {} until another one leads.", row.failover()));
+        let untested = if self.is_shortest { "" } else { " Shorter timeouts may also work; the search stopped early." };
+        let mut lines =
+            vec![format!("recommended: --heartbeat-interval={heartbeat_ms} --election-timeout={election_ms}")];
+        // The table labels the rule of thumb if it was tried.
+        if self.tried.iter().all(|row| row.timeouts != rule) {
+            lines.push(by_rule);
         }
+        let failover = row
+            .failover_s
+            .map(|wait_s| format!(" Writes stall for {wait_s:.1} s if the leader dies."))
+            .unwrap_or_default();
+        lines.push(format!("Needless elections: {} rounds with {}.{failover}{untested}", row.count(), self.survive));
         lines.push(dependent_limits(row.timeouts));
-        if !self.is_shortest {
-            lines.push("Shorter timeouts may hold too; there was no time to try them.".to_owned());
-        }
-        lines.push(by_rule);
-        if election_ms < rule.election_ms {
-            lines.push("It is longer, which leaves room for a network that is slower at times.".to_owned());
-        }
         lines.join("\n")
     }
 }
@@ -185,7 +188,8 @@ impl Report {
 /// Describes the limits that etcd derives from the election timeout.
 fn dependent_limits(timeouts: Timeouts) -> String {
     format!(
-        "The shortest lease and the request timeout grow with the election timeout: {} s and {:.1} s (by default {} s and {:.1} s).",
+        "The minimum lease TTL and the request timeout depend on the election timeout: {} s and {:.1} s (by default \
+         {} s and {:.1} s).",
         timeouts.shortest_lease_s(),
         timeouts.request_timeout().as_secs_f64(),
         ETCD_DEFAULTS.shortest_lease_s(),

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 
 use diagnosis::Description;
 use futures_util::future::join_all;
+use run_folder::message::one_line;
 use run_folder::sample::etcd::WAL_FSYNC;
 use telemetry::metrics::probers::Probers;
 use telemetry::metrics::samples_with_prefix;
@@ -26,7 +27,7 @@ use crate::transport::sockets::Sockets;
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 /// Connections to each member, where they have to show the round-trip time.
 const CONNECTIONS: usize = 5;
-const FROM_PROBES: &str = "the slowest link, from the members' own probes";
+const FROM_PROBES: &str = "slowest link, from etcd's peer metrics";
 
 /// Network and disk, with their sources in words.
 #[derive(Debug)]
@@ -47,24 +48,28 @@ pub(super) fn find(typed: &TuneCommand, like: Option<&Description>) -> Result<Fo
     let like_rtt_us = like.and_then(|like| longest_us(like.round_trips_s.values().copied()));
     let like_fsync_us = like.and_then(|like| longest_us(like.members.iter().filter_map(|member| member.fsync_s)));
     let (rtt_us, of_network) = match (rtt_us, &seen, like_rtt_us) {
-        (Some(rtt_us), ..) => (rtt_us, "as given"),
+        (Some(rtt_us), ..) => (rtt_us, "as specified"),
         (None, Some(seen), _) => (seen.rtt_us, seen.rtt_source),
         (None, None, Some(rtt_us)) => (rtt_us, FROM_PROBES),
-        (None, None, None) => return Err(OptionError::new("--like", "shows no round trips").hint("add --rtt").into()),
+        (None, None, None) => {
+            return Err(OptionError::new("--like", "data contains no peer round-trip times")
+                .hint("set the round-trip time with --rtt")
+                .into());
+        }
     };
     if jitter_us > rtt_us {
-        return Err(OptionError::new("--jitter", "is larger than the round-trip time").into());
+        return Err(OptionError::new("--jitter", "is larger than the round-trip time").hint("lower --jitter").into());
     }
     let own_us = doctor::fsync_us(&typed.places)?;
     let (fsync_us, of_disk) = match (asked_fsync_us, seen.and_then(|seen| seen.fsync_us).or(like_fsync_us)) {
-        (Some(fsync_us), _) => (fsync_us, "as given"),
-        (None, Some(fsync_us)) => (fsync_us, "the slowest member's mean"),
-        (None, None) => (own_us, "this machine's"),
+        (Some(fsync_us), _) => (fsync_us, "as specified"),
+        (None, Some(fsync_us)) => (fsync_us, "mean of the slowest member"),
+        (None, None) => (own_us, "measured on this machine"),
     };
     if own_us > fsync_us {
         terminal::line(format_args!(
-            "warning: an fsync takes {} here, longer than the {} of the members, so the trials are slower than they are; choose \
-             --dir on a faster disk",
+            "warning: fsync takes {} here but {} on your cluster, so the trials will be slower than the real cluster; \
+             use a --dir on a faster disk",
             in_ms(own_us),
             in_ms(fsync_us)
         ));
@@ -110,7 +115,10 @@ fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
         let connected = join_all(endpoints.iter().map(|endpoint| connect_us(endpoint.address))).await;
         let rtt_us = connected.into_iter().flatten().max().ok_or_else(|| {
             let names: Vec<_> = endpoints.iter().map(|endpoint| endpoint.name.as_str()).collect();
-            Error::environment(format!("--endpoints: {} does not answer; is etcd running there?", names.join(", ")))
+            Error::environment(format!(
+                "--endpoints: cannot connect to {}\nhint: check the addresses and that etcd is running",
+                names.join(", ")
+            ))
         })?;
         Ok(Seen { rtt_us, rtt_source: "from this machine to the farthest member", fsync_us })
     })
@@ -124,9 +132,9 @@ async fn peer_round_trip_us(sockets: &Sockets, endpoints: &[Endpoint], pages: &[
     if probers.is_none() {
         let problem = answers.iter().find_map(|answer| answer.as_ref().err());
         terminal::line(format_args!(
-            "warning: --endpoints: the members' version and peer URLs are unknown ({}), so the round-trip time may be too \
-             long; if you know it, use --rtt instead",
-            problem.map_or("no member lists its peers", String::as_str)
+            "warning: cannot get the members' version and peer URLs ({}), so the round-trip time may be \
+             overestimated; if you know it, use --rtt instead of --endpoints",
+            one_line(problem.map_or("no member list was returned", String::as_str))
         ));
     }
     Some(rtt_us)
@@ -155,11 +163,11 @@ async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[
         let consequence = if problems.len() < scrapes.len() {
             "the slowest disk or link may be missed"
         } else {
-            "this machine's disk and connections stand in for theirs"
+            "disk and network latency are measured from this machine instead"
         };
         terminal::line(format_args!(
-            "warning: metrics of members cannot be read ({}), so {consequence}; {}",
-            problems.join("; "),
+            "warning: cannot read member metrics ({}), so {consequence}; {}",
+            one_line(&problems.join("; ")),
             metrics::NEXT_STEP
         ));
     }

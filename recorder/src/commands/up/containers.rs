@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use run_folder::shell::quoted;
 use run_folder::spec::Backend;
 
 use super::Reached;
@@ -30,12 +31,15 @@ const READY_POLL: Duration = Duration::from_millis(100);
 pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
     if typed.etcd.program.is_some() || typed.data_dir.is_some() {
         return Err(Error::usage(
-            "--etcd and --data-dir are about a sandbox; containers have --image, and volumes of their own",
+            "--etcd and --data-dir cannot be used with --cluster docker\n\
+             hint: use --image to choose the etcd version; containers store their data in Docker volumes",
         ));
     }
     if typed.etcd.is_tls || typed.etcd.has_users {
         return Err(Error::usage(
-            "--tls and --users are for a sandbox: containers that stay up keep their data, which do not fit other settings",
+            "--tls and --users cannot be used with --cluster docker here, because existing volumes may hold data \
+             created with other settings\n\
+             hint: use --cluster sandbox",
         ));
     }
     block_on(async {
@@ -45,7 +49,8 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
         if let Some(found) = engine.find_cluster(&naming).await? {
             let names = found.naming.members(found.members.len() as u8);
             return Err(Error::usage(format!(
-                "the containers {names} are up already; `recorder down` ends what it made"
+                "containers {names} are already running\n\
+                 hint: if the recorder created them, remove them with `recorder down`"
             )));
         }
         let mut signals = signals::install()?;
@@ -66,7 +71,9 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
         }
         let is_ready = tokio::select! {
             is_ready = wait_until_ready(&engine, &cluster, typed) => is_ready,
-            _ = signals.wait_for(Option::is_some) => Err(Error::Interrupted("interrupted; no cluster is up".into())),
+            _ = signals.wait_for(Option::is_some) => {
+                Err(Error::Interrupted("interrupted; the cluster was not started".into()))
+            }
         };
         if is_ready.is_err() {
             // Keeps what existed before, such as data.
@@ -79,15 +86,23 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
 /// Prints the addresses of the containers that were just started.
 pub(super) fn print_addresses() -> Result<()> {
     let cluster = block_on(async { Engine::connect().await?.find_cluster(&Naming::etcd()).await });
-    let cluster =
-        cluster.map_err(|error| Error::run(format!("{error}; the containers stay up until `recorder down`")))?;
-    let cluster = cluster.ok_or_else(|| Error::run("the containers were removed as soon as they were up"))?;
-    terminal::line(format_args!("{} members in containers are up, made from {}", cluster.members.len(), cluster.image));
+    let cluster = cluster.map_err(|error| {
+        Error::run(format!(
+            "cannot get the addresses of the new containers: {error}\n\
+             hint: they were left running; remove them with `recorder down`"
+        ))
+    })?;
+    let cluster = cluster.ok_or_else(|| Error::run("the containers were removed immediately after starting"))?;
+    terminal::line(format_args!(
+        "started a {}-member cluster in containers from image {}",
+        cluster.members.len(),
+        cluster.image
+    ));
     for member in &cluster.members {
         let listener = member.published_client.unwrap_or_else(|| member.client_address());
         terminal::data(format_args!("{}  http://{listener}", member.name));
     }
-    terminal::line("they stay up until `recorder down`; --volumes removes their data too");
+    terminal::line("stop the cluster with `recorder down`; add --volumes to delete its data too");
     Ok(())
 }
 
@@ -101,8 +116,8 @@ async fn wait_until_ready(engine: &Engine, cluster: &FoundCluster, typed: &UpCom
             let asked = typed.etcd.clone().with_environment().version;
             return match asked {
                 Some(asked) if asked.trim_start_matches('v') != version => Err(Error::environment(format!(
-                    "{} is etcd {version}, but --etcd-version or $ETCD_VERSION asks for {asked}; name an image of that \
-                     version with --image",
+                    "image {} contains etcd {version}, but --etcd-version or $ETCD_VERSION requires {asked}\n\
+                     hint: use --image to choose an image with that version",
                     cluster.image
                 ))),
                 _ => Ok(()),
@@ -131,8 +146,8 @@ pub(super) fn status() -> Result<Option<ClusterStatus>> {
             (None, Some(idle)) => (&idle.image, idle.made_by_us),
             (None, None) => return Ok(None),
         };
-        let maker = if made_by_us { "by the recorder" } else { "not by the recorder" };
-        let about = format!("containers of Docker engine {}, made from {image}, {maker}", engine.version());
+        let maker = if made_by_us { "created by the recorder" } else { "not created by the recorder" };
+        let about = format!("containers on Docker engine {}, image {image}, {maker}", engine.version());
         let mut members = match &cluster {
             Some(cluster) => rows(cluster).await?,
             None => Vec::new(),
@@ -227,8 +242,8 @@ pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
         };
         for member in idle.iter().filter(|member| left.iter().all(|(name, _)| *name != member.name)) {
             let why = match member.state.status {
-                Status::Paused => "its network cannot be inspected; `recorder resume` lets it go on",
-                _ => "it has no network, and so no fault",
+                Status::Paused => "cannot inspect its network; unpause it with `recorder resume MEMBER`",
+                _ => "it has no network, so there are no network faults",
             };
             terminal::line(format_args!("container {} {}: {why}", member.name, member.state));
         }
@@ -272,7 +287,10 @@ pub(super) fn endpoints(place: &str) -> Result<Option<Reached>> {
         Ok(Some(Reached { endpoints, flags: cluster.made_by_us.then_some(cluster.flags), authority: None }))
     })?;
     if endpoints.is_some() && place != "client" {
-        return Err(Error::usage(format!("--at {place}: to be inside a container, docker exec -it {place} PROGRAM")));
+        return Err(Error::usage(format!(
+            "--at is not supported for containers\nhint: use `docker exec -it {} PROGRAM`",
+            quoted(place)
+        )));
     }
     Ok(endpoints)
 }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use run_folder::shell::quoted;
 use run_folder::spec::Backend;
 
 use super::{containers, nothing_up, sandbox};
@@ -25,20 +26,22 @@ const ENDED_FOR_GOOD: Duration = Duration::from_millis(500);
 /// Executes a command, and returns the exit code.
 pub fn execute(action: MemberAction, typed: &MemberCommand) -> Result<u8> {
     let (member, cluster) = act(typed.cluster, action, &typed.member)?;
+    let argument = quoted(&member);
     match action {
         MemberAction::Kill => terminal::line(format_args!(
-            "{member} is killed; `recorder status --watch` shows what follows, `recorder restart {member}` starts it again"
+            "killed {member}; monitor the cluster with `recorder status --watch`, or restart the member with \
+             `recorder restart {argument}`"
         )),
         MemberAction::Pause => {
-            terminal::line(format_args!("{member} is paused; `recorder resume {member}` lets it go on"));
+            terminal::line(format_args!("paused {member}; resume it with `recorder resume {argument}`"));
         }
-        MemberAction::Resume => terminal::line(format_args!("{member} goes on")),
+        MemberAction::Resume => terminal::line(format_args!("resumed {member}")),
         MemberAction::Restart => {
             let started = Instant::now();
             let row = wait_until_back(cluster, &member)?;
             let (role, took_s) = (row.role, started.elapsed().as_secs_f64());
             let lag = row.raft_lag.map_or_else(String::new, |lag| format!(", {lag} entries behind the leader"));
-            terminal::line(format_args!("{member} is back after {took_s:.1} s: {role}{lag}"));
+            terminal::line(format_args!("{member} rejoined after {took_s:.1} s as {role}{lag}"));
             if let Some(problem) = &row.problem {
                 terminal::line(format_args!("{member}: {problem}"));
             }
@@ -56,7 +59,10 @@ pub(in crate::commands) fn act(typed: KeptKind, action: MemberAction, member: &s
     let (kind, killed) = if status.backend == Backend::Docker {
         if typed == KeptKind::Auto && action != MemberAction::Resume {
             if !consent::may_use_containers(Intent::Act(&format!("{action} {member}")))? {
-                return Err(Error::environment("the containers were left alone; `recorder up` starts a sandbox"));
+                return Err(Error::environment(
+                    "the running containers were not changed, because the action was not confirmed\n\
+                     hint: use --cluster docker to act on them, or start a sandbox with `recorder up`",
+                ));
             }
             containers::refuse_if_in_use()?;
         }
@@ -80,19 +86,23 @@ fn resolve<'a>(typed: &str, status: &'a ClusterStatus) -> Result<&'a MemberStatu
     if !matches!(typed, "leader" | "follower") {
         let names: Vec<_> = members.iter().map(|row| row.member.as_str()).collect();
         return Err(Error::usage(format!(
-            "there is no member {typed:?}; there are {}, and the words leader and follower",
+            "unknown member {typed:?}\nhint: use one of {}, leader or follower",
             names.join(", ")
         )));
     }
     if typed == "follower" && members.len() == 1 {
-        return Err(Error::usage("a single member has no follower; name it, or write leader"));
+        return Err(Error::usage("a single-member cluster has no follower\nhint: use `leader` or the member's name"));
     }
     // A member that has ended is not the leader, even if the others have not noticed yet.
     let leads =
         |row: &MemberStatusRow| Some(&row.member) == status.leader.as_ref() && row.condition != Some(Condition::Ended);
     let leader = members.iter().position(leads);
-    let leader =
-        leader.ok_or_else(|| Error::run(format!("no member leads now, so there is no {typed}; name a member")))?;
+    let leader = leader.ok_or_else(|| {
+        Error::run(format!(
+            "cannot select the {typed}: the cluster currently has no leader\n\
+             hint: use a member name from `recorder status`"
+        ))
+    })?;
     Ok(&members[if typed == "leader" { leader } else { target::follower(members.len(), leader) }])
 }
 
@@ -103,7 +113,7 @@ fn wait_until_back(cluster: KeptKind, member: &str) -> Result<MemberStatusRow> {
     loop {
         let status = super::status(cluster)?.ok_or_else(nothing_up)?;
         let row = status.members.into_iter().find(|row| row.member == member);
-        let row = row.ok_or_else(|| Error::run(format!("{member} is no member any more")))?;
+        let row = row.ok_or_else(|| Error::run(format!("{member} is no longer a member of the cluster")))?;
         if row.answers() && row.leader_id.is_some() {
             return Ok(row);
         }
@@ -111,10 +121,13 @@ fn wait_until_back(cluster: KeptKind, member: &str) -> Result<MemberStatusRow> {
         ended_since = has_ended.then(|| ended_since.unwrap_or_else(Instant::now));
         let problem = row.problem.unwrap_or_default();
         if ended_since.is_some_and(|since| since.elapsed() > ENDED_FOR_GOOD) {
-            return Err(Error::run(format!("{member} was started and does not run: {problem}")));
+            return Err(Error::run(format!("{member} exited after being restarted: {problem}")));
         }
         if Instant::now() > deadline {
-            return Err(Error::run(format!("{member} is not back after {} s: {problem}", BACK_TIMEOUT.as_secs())));
+            return Err(Error::run(format!(
+                "{member} did not rejoin the cluster within {} s: {problem}",
+                BACK_TIMEOUT.as_secs()
+            )));
         }
         std::thread::sleep(BACK_POLL);
     }
@@ -141,6 +154,6 @@ mod tests {
         let unknown = resolve("etcd7", &status).unwrap_err().to_string();
         assert!(unknown.contains("etcd0, etcd1, etcd2") && unknown.contains("etcd7"), "{unknown}");
         status.members[1].condition = Some(Condition::Ended);
-        assert!(resolve("leader", &status).is_err_and(|error| error.to_string().contains("no member leads")));
+        insta::assert_snapshot!(resolve("leader", &status).unwrap_err(), @"");
     }
 }

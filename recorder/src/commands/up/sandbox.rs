@@ -18,6 +18,7 @@ use nix::sched::{CloneFlags, setns};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::stat::{fstat, stat};
 use nix::unistd::Pid;
+use run_folder::message::one_line;
 use serde::de::DeserializeOwned;
 
 use crate::access::Access;
@@ -79,7 +80,7 @@ pub(super) fn flags() -> Result<Vec<String>> {
 
 /// Ends the sandbox and the programs in its networks, and waits until all are gone; `None` when there was none.
 pub(super) fn down() -> Result<Option<()>> {
-    let mut done = "ended the sandbox".to_owned();
+    let mut done = "stopped the sandbox".to_owned();
     let mut networks = Networks::default();
     let folder = match find()? {
         Found::Nothing => return Ok(None),
@@ -89,17 +90,19 @@ pub(super) fn down() -> Result<Option<()>> {
             match stopped {
                 Ok(((members, data), _)) => {
                     let (members, data) = (members.join(", "), data.display());
-                    done = format!("ended {members}; removed their sandbox, its listeners, and the data in {data}");
+                    done =
+                        format!("stopped {members}; removed the sandbox, its forwarded ports and the data in {data}");
                 }
                 Err(error) => {
-                    terminal::line(format_args!("{error}; ending it at once"));
+                    let reason = one_line(&error.to_string());
+                    terminal::line(format_args!("warning: killing the sandbox after a failed shutdown: {reason}"));
                     signal(&folder, Signal::SIGKILL);
                 }
             }
             folder
         }
         Found::Unresponsive(folder) => {
-            terminal::line("ending a sandbox that is starting or does not answer");
+            terminal::line("stopping a sandbox that is still starting or not responding");
             signal(&folder, Signal::SIGTERM);
             folder
         }
@@ -108,7 +111,9 @@ pub(super) fn down() -> Result<Option<()>> {
         signal(&folder, Signal::SIGKILL);
         if !is_gone(&folder, STOP_TIMEOUT)? {
             let process = folder.state().map_or_else(String::new, |state| format!(" (process {})", state.process.pid));
-            return Err(Error::run(format!("the sandbox does not end{process}; is it being debugged?")));
+            return Err(Error::run(format!(
+                "the sandbox{process} did not exit after SIGKILL\nhint: check whether a debugger is attached to it"
+            )));
         }
     }
     terminal::line(done);
@@ -147,12 +152,16 @@ fn request<T: DeserializeOwned>(request: &Request) -> Result<(T, Vec<OwnedFd>)> 
 pub(in crate::commands) fn enter(place: &str) -> Result<Option<Vec<String>>> {
     let Some(daemon) = connect()? else { return Ok(None) };
     let (endpoints, namespaces) = protocol::ask(&daemon, &Request::Place { at: place.to_owned() })?;
-    let [user, network] = <[OwnedFd; 2]>::try_from(namespaces)
-        .map_err(|_| Error::run("the cluster's daemon did not send its namespaces; start the cluster again"))?;
+    let [user, network] = <[OwnedFd; 2]>::try_from(namespaces).map_err(|_| {
+        Error::run(
+            "cannot enter the sandbox: its daemon did not send the namespaces\n\
+             hint: restart the cluster with `recorder down` and `recorder up`",
+        )
+    })?;
     let refused = |errno| {
         Error::environment(format!(
-            "the cluster's network cannot be entered ({errno}); be the same user, with the same rights, as for `recorder \
-             up`"
+            "cannot enter the cluster's network namespace: {errno}\n\
+             hint: run this as the same user and with the same privileges as `recorder up`"
         ))
     };
     // A sandbox of root has no user namespace of its own, and a process cannot enter the one that it is in.
@@ -187,7 +196,9 @@ pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
         })?;
         match code {
             0 => Ok(None::<String>),
-            _ => Err(Error::run(format!("{place}: its network could not be inspected (code {code}); see above"))),
+            _ => Err(Error::run(format!(
+                "cannot inspect the network of {place} (exit code {code}); see the error above"
+            ))),
         }
     };
     // An error at one location does not prevent the action at the others.
@@ -206,8 +217,8 @@ fn connect() -> Result<Option<Connection>> {
 fn find_responsive() -> Result<Found> {
     match find()? {
         Found::Unresponsive(_) => Err(Error::environment(
-            "a cluster is starting or ending, or another version of the recorder started it; try again, or end it by \
-             `recorder down`",
+            "the cluster is starting or stopping, or was started by another version of the recorder\n\
+             hint: try again, or stop it with `recorder down`",
         )),
         found => Ok(found),
     }
@@ -247,14 +258,16 @@ fn claim() -> Result<StateFolder> {
             // It has just ended, or another command has checked the lock at the same moment.
             Found::Nothing => {}
             Found::Up(folder, _) => {
-                let what = folder.state().map_or_else(|| "a sandbox is up".into(), |state| state.to_string());
+                let what = folder.state().map_or_else(|| "one is already running".into(), |state| state.to_string());
                 return Err(Error::usage(format!(
-                    "{what}: one at a time stays up; `recorder status` shows it, `recorder down` ends it"
+                    "cannot start a second sandbox: {what}\n\
+                     hint: inspect it with `recorder status`, or stop it with `recorder down`"
                 )));
             }
             Found::Unresponsive(_) => {
                 return Err(Error::usage(
-                    "a sandbox is starting or ending, and one at a time stays up; `recorder down` ends it",
+                    "cannot start a sandbox while another is starting or stopping\n\
+                     hint: try again, or stop it with `recorder down`",
                 ));
             }
         }
@@ -270,7 +283,7 @@ fn clear_killed(folder: &StateFolder) {
         };
         let (pid, started) = (state.process.pid, &state.started);
         terminal::line(format_args!(
-            "the sandbox of process {pid}, started {started}, is gone without having been asked to end{log}"
+            "warning: the previous sandbox (process {pid}, started {started}) exited unexpectedly{log}"
         ));
         state.remove_data();
     }
@@ -307,14 +320,15 @@ fn signal(folder: &StateFolder, signal: Signal) {
 /// Prints the addresses of the cluster that was just started.
 pub(super) fn print_addresses() -> Result<()> {
     let state = StateFolder::open()?.and_then(|folder| folder.state());
-    let state = state.ok_or_else(|| Error::run("the sandbox ended as soon as it was up"))?;
-    terminal::line(format_args!("{state}; it stays up until `recorder down`"));
+    let state = state.ok_or_else(|| Error::run("the sandbox exited immediately after starting"))?;
+    terminal::line(format_args!("{state}; stop it with `recorder down`"));
     for Listener { member, address } in &state.members {
         terminal::data(format_args!("{member}  {}://{address}", scheme(&state.flags, TLS)));
     }
     super::print_access(&state.flags);
     terminal::line(
-        "these listeners are for people, never for measuring; inside its network: recorder exec -- etcdctl ...",
+        "note: these addresses are proxied, so do not benchmark them; to connect directly, use `recorder exec -- \
+         etcdctl ...`",
     );
     listeners::warn_of_low_capacity()
 }
@@ -322,6 +336,10 @@ pub(super) fn print_addresses() -> Result<()> {
 impl std::fmt::Display for State {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let (members, version, pid) = (self.members.len(), &self.etcd_version, self.process.pid);
-        write!(f, "{members} members of etcd {version} are up in a sandbox (process {pid}, since {})", self.started)
+        write!(
+            f,
+            "a {members}-member etcd {version} cluster is running in a sandbox (process {pid}, since {})",
+            self.started
+        )
     }
 }

@@ -43,7 +43,10 @@ impl Frame<'_> {
         }
         lines.extend(shown.iter().map(|line| fitting(line, width)));
         if lines.len() < height {
-            lines.push(fitting(&format!("every {} s; Ctrl-C ends this", self.interval.as_secs_f64()), width));
+            lines.push(fitting(
+                &format!("refreshing every {} s; press Ctrl-C to exit", self.interval.as_secs_f64()),
+                width,
+            ));
         }
         lines.truncate(height);
         lines
@@ -109,7 +112,7 @@ mod tests {
     #[test]
     fn a_table_with_what_is_wrong_and_what_has_changed() {
         let expected = [
-            "1970-01-01T00:00:00.000Z  term 2, etcd0 leads, 2 of 3 members answer",
+            "1970-01-01T00:00:00.000Z  term 2, leader etcd0, 2 of 3 members responding",
             "member  listener        role         term  index  lag  applied  db     etcd",
             "etcd0   127.0.0.1:2379  leader       2     1234   0    1234     20 kB  3.4.23",
             "\x1b[7metcd1   127.0.0.1:2380  follower     2     1200   34   1199     20 kB  3.4.23\x1b[0m",
@@ -118,7 +121,7 @@ mod tests {
             "etcd2: connection refused",
             "",
             "00:00:00.000Z  etcd1 change 0",
-            "every 0.5 s; Ctrl-C ends this",
+            "refreshing every 0.5 s; press Ctrl-C to exit",
         ];
         assert_eq!(frame(false, 1, 120, 24), expected);
     }

@@ -110,9 +110,9 @@ impl RunResult {
 fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Result<Contrast, &'static str> {
     let (with_change, without): (Vec<&RunResult>, Vec<_>) = runs.iter().partition(|run| run.leader_changed);
     let runs = if with_change.len() > without.len() { with_change } else { without };
-    let [first, _, ..] = runs[..] else { return Err("fewer than two of its runs are finished") };
+    let [first, _, ..] = runs[..] else { return Err("fewer than two of its runs have finished") };
     let during: Option<Vec<Level>> = runs.iter().map(|run| run.during).collect();
-    let during = during.ok_or("it has no fault, or one of a few milliseconds")?;
+    let during = during.ok_or("it has no fault, or the fault is too short to measure")?;
     let before: Option<Vec<Level>> = runs.iter().map(|run| run.before).collect();
     let is_paired = before.is_some();
     let reference = before.unwrap_or_else(|| {
@@ -120,7 +120,7 @@ fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Re
         matching.filter_map(|baseline| baseline.all).collect()
     });
     if reference.len() < 2 {
-        return Err("fewer than two baselines are finished to compare it with");
+        return Err("fewer than two comparable baselines have finished");
     }
     if let Measure::ResponseTime { quantile, .. } = measure
         && stats::is_lower_bound(quantile, not_ok_share(&during), not_ok_share(&reference))
@@ -136,7 +136,9 @@ fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Re
     } else {
         Contrast::new(&values(&during), Against::Shared(&[values(&reference)]), Scale::Logarithm)
     };
-    effect.filter(|effect| effect.spreads.is_some()).ok_or("nothing was acknowledged in some of its runs or references")
+    effect
+        .filter(|effect| effect.spreads.is_some())
+        .ok_or("nothing was acknowledged in some of the runs being compared")
 }
 
 fn values(levels: &[Level]) -> Vec<Bounded> {

@@ -45,7 +45,9 @@ pub(super) fn run_cluster(
 ) -> Result<()> {
     block_on(async {
         let signals = signals::install()?;
-        let failed = |error: io::Error| Error::environment(format!("`recorder up` cannot be notified: {error}"));
+        let failed = |error: io::Error| {
+            Error::environment(format!("the sandbox daemon cannot communicate with `recorder up`: {error}"))
+        };
         starter.set_nonblocking(true).map_err(failed)?;
         let mut starter = tokio::net::UnixStream::from_std(starter).map_err(failed)?;
         let starting = async {
@@ -56,15 +58,15 @@ pub(super) fn run_cluster(
             cluster = starting => cluster?,
             signal = first_signal(signals.clone()) => return Err(interrupted(signal)),
             // Nothing is ever sent, so this is the end of the connection.
-            _ = starter.read_u8() => return Err(interrupted("the end of `recorder up`")),
+            _ = starter.read_u8() => return Err(interrupted("`recorder up` exiting")),
         };
         listeners::forward(listeners, &cluster).await?;
         let (stop, mut stopped) = watch::channel(false);
         let served = Served { cluster: Arc::new(cluster), state: Arc::new(state.clone()), stop };
         folder.remove_control_socket();
         let control = Listener::open(&folder.control_socket())
-            .map_err(|error| Error::environment(format!("commands cannot be received: {error}")))?;
-        starter.try_write(&[start::READY]).map_err(|_| interrupted("the end of `recorder up`"))?;
+            .map_err(|error| Error::environment(format!("cannot open the sandbox's control socket: {error}")))?;
+        starter.try_write(&[start::READY]).map_err(|_| interrupted("`recorder up` exiting"))?;
         drop(starter);
         tokio::select! {
             () = serve(control, served) => {}
@@ -77,7 +79,7 @@ pub(super) fn run_cluster(
 }
 
 fn interrupted(by: &str) -> Error {
-    Error::Interrupted(format!("interrupted by {by}; no cluster is up"))
+    Error::Interrupted(format!("interrupted by {by}; the cluster was not started"))
 }
 
 /// The cluster that commands refer to.
@@ -93,7 +95,7 @@ async fn serve(listener: Listener, served: Served) {
         match messages::wait_for(&listener).await.and_then(|()| listener.accept()) {
             Ok(command) => drop(tokio::spawn(served.clone().answer(command))),
             Err(error) => {
-                terminal::line(format_args!("a command cannot be received: {error}"));
+                terminal::line(format_args!("warning: cannot accept a connection on the control socket: {error}"));
                 tokio::time::sleep(PAUSE).await;
             }
         }
@@ -126,7 +128,9 @@ impl Served {
 
     async fn act(&self, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
         let known = self.cluster.members.iter().position(|known| known.name == member);
-        let index = known.ok_or_else(|| Error::usage(format!("there is no member {member}")))?;
+        let index = known.ok_or_else(|| {
+            Error::usage(format!("unknown member {member}\nhint: list the members with `recorder status`"))
+        })?;
         self.cluster.platform.act(index, action).await
     }
 
@@ -136,7 +140,7 @@ impl Served {
         // Each from its own namespace, which no fault affects. Members that cannot answer are not awaited.
         let answers = join_all(self.cluster.members.iter().enumerate().map(async |(at, member)| {
             if states.get(at).is_some_and(|(condition, _)| *condition != Condition::Running) {
-                return Err("it cannot answer".to_owned());
+                return Err("its process is paused or has exited".to_owned());
             }
             member.ask().await
         }));
@@ -166,12 +170,12 @@ impl Served {
             None if at == CLIENT => &self.cluster.client,
             None => {
                 let names = self.member_names().join(", ");
-                return Err(Error::usage(format!("--at {at}: there is no such place; there are {CLIENT}, {names}")));
+                return Err(Error::usage(format!("--at: unknown location {at:?}\nhint: use one of {CLIENT}, {names}")));
             }
         };
         // The path refers to the thread that opens it.
         let open = |kind: &str| File::open(format!("/proc/thread-self/ns/{kind}")).map(OwnedFd::from);
         let opened = location.run(async move { Ok(vec![open("user")?, open("net")?]) }).await?;
-        opened.map_err(|error: io::Error| Error::run(format!("the namespaces of {at} cannot be opened: {error}")))
+        opened.map_err(|error: io::Error| Error::run(format!("cannot open the namespaces of {at}: {error}")))
     }
 }

@@ -55,12 +55,16 @@ impl Networks {
             std::thread::sleep(POLL);
             let remaining = self.guests()?;
             if remaining.is_empty() {
-                terminal::line(format_args!("ended the programs in its network: {}", describe(&guests)));
+                terminal::line(format_args!(
+                    "stopped programs still running in the sandbox's network: {}",
+                    describe(&guests)
+                ));
                 return Ok(());
             }
             if Instant::now() > kill_time + EXIT_TIMEOUT {
                 return Err(Error::run(format!(
-                    "cannot end these programs in the sandbox's network: {}; end them with `kill -9` as their user",
+                    "cannot stop these programs in the sandbox's network: {}\n\
+                     hint: run `kill -9 PID` as the user who owns them",
                     describe(&remaining)
                 )));
             }

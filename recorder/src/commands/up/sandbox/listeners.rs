@@ -32,13 +32,13 @@ pub(super) fn open(nodes: u8) -> Result<Vec<TcpListener>> {
         match TcpListener::bind((Ipv4Addr::LOCALHOST, port)) {
             Ok(listener) => listeners.push(listener),
             Err(error) if error.kind() == ErrorKind::AddrInUse => {}
-            Err(error) => return Err(Error::environment(format!("127.0.0.1:{port}: cannot listen: {error}"))),
+            Err(error) => return Err(Error::environment(format!("cannot listen on 127.0.0.1:{port}: {error}"))),
         }
         if listeners.len() == usize::from(nodes) {
             return Ok(listeners);
         }
     }
-    Err(Error::environment(format!("fewer than {nodes} ports of 127.0.0.1 from {CLIENT_PORT} on are free")))
+    Err(Error::environment(format!("cannot find {nodes} free ports on 127.0.0.1 at or above {CLIENT_PORT}")))
 }
 
 /// Raises the limit of open files, and returns how many connections the listeners can have in total.
@@ -52,8 +52,8 @@ pub(super) fn warn_of_low_capacity() -> Result<()> {
     let capacity = capacity()?;
     if capacity < CONNECTIONS_ADVISED {
         terminal::line(format_args!(
-            "warning: the listeners take only {capacity} connections in total, and further ones wait; raise the hard \
-             limit of open files (`ulimit -Hn`), or run programs with `recorder exec`"
+            "warning: the forwarded ports accept only {capacity} concurrent connections in total; raise the hard \
+             limit on open files (`ulimit -Hn`), or run clients with `recorder exec`"
         ));
     }
     Ok(())
@@ -63,7 +63,7 @@ pub(super) fn warn_of_low_capacity() -> Result<()> {
 pub(super) async fn forward(listeners: Vec<TcpListener>, cluster: &Cluster) -> Result<()> {
     let free = Arc::new(Semaphore::new(capacity()? as usize));
     for (listener, member) in listeners.into_iter().zip(&cluster.members) {
-        let failed = |error: std::io::Error| Error::run(format!("a listener cannot be used: {error}"));
+        let failed = |error: std::io::Error| Error::run(format!("cannot forward a port to the sandbox: {error}"));
         listener.set_nonblocking(true).map_err(failed)?;
         let listener = cluster.client.run(async move { tokio::net::TcpListener::from_std(listener) }).await?;
         let address = member.client_address.tcp().expect("members of a sandbox listen on TCP");
@@ -77,7 +77,7 @@ async fn serve(listener: tokio::net::TcpListener, member: SocketAddr, free: Arc<
         let mut client = match listener.accept().await {
             Ok((client, _)) => client,
             Err(error) => {
-                terminal::line(format_args!("a connection for {member} cannot be accepted: {error}"));
+                terminal::line(format_args!("warning: cannot accept a connection for {member}: {error}"));
                 tokio::time::sleep(RETRY).await;
                 continue;
             }

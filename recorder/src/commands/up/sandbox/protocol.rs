@@ -76,11 +76,11 @@ pub(super) fn ask<T: DeserializeOwned>(daemon: &Connection, request: &Request) -
                 _ => Error::run(message),
             });
         }
-        Ok(None) => "it has closed the connection".to_owned(),
-        Err(error) if error.kind() == io::ErrorKind::TimedOut => format!("not within {} s", timeout.as_secs()),
+        Ok(None) => "connection closed".to_owned(),
+        Err(error) if error.kind() == io::ErrorKind::TimedOut => format!("timed out after {} s", timeout.as_secs()),
         Err(error) => error.to_string(),
     };
-    Err(Error::run(format!("the cluster's daemon does not answer ({why}), which `recorder down` ends all the same")))
+    Err(Error::run(format!("the sandbox daemon is not responding: {why}\nhint: `recorder down` can still stop it")))
 }
 
 /// Sends the answer to a command's request.
@@ -99,8 +99,8 @@ pub(super) async fn request(command: &Connection) -> Option<Request> {
     tokio::time::timeout(MESSAGE_TIMEOUT, messages::wait_for(command)).await.ok()?.ok()?;
     command.receive().unwrap_or_else(|_| {
         let refusal = Error::usage(
-            "the cluster was started by another version of the recorder; use that one, or end it by `recorder down` and \
-             start it again",
+            "the cluster was started by another version of the recorder\n\
+             hint: use that version, or restart the cluster with `recorder down` and `recorder up`",
         );
         respond(command, Err::<(), _>(refusal), &[]);
         None

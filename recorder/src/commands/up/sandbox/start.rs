@@ -75,10 +75,10 @@ fn start(typed: &UpCommand, folder: &StateFolder, inherited: &[i32]) -> Result<u
     let log = folder.new_log()?;
     pthread_sigmask(SigmaskHow::SIG_BLOCK, Some(&signals::handled()), None)
         .map_err(|errno| failed("blocking signals", errno))?;
-    let (starter, daemons_end) =
-        UnixStream::pair().map_err(|error| Error::environment(format!("no socket can be opened: {error}")))?;
+    let (starter, daemons_end) = UnixStream::pair()
+        .map_err(|error| Error::environment(format!("cannot create a socket for the sandbox daemon: {error}")))?;
     // SAFETY: the process has a single thread, so the child may go on using the heap and locks.
-    match unsafe { fork() }.map_err(|errno| failed("a fork", errno))? {
+    match unsafe { fork() }.map_err(|errno| failed("fork", errno))? {
         ForkResult::Child => {
             drop(starter);
             let ended = become_daemon(&log, inherited).and_then(|()| run(&planned, folder, daemons_end));
@@ -113,12 +113,14 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
     // Opened here because the process leaves the host's network below.
     let listeners = listeners::open(planned.programs.len() as u8)?;
     let member = |(index, listener): (usize, &TcpListener)| {
-        let address = listener.local_addr().map_err(|error| Error::environment(format!("no address: {error}")))?;
+        let address = listener
+            .local_addr()
+            .map_err(|error| Error::environment(format!("cannot get the address of a forwarded port: {error}")))?;
         Ok(Listener { member: member_name(index as u8), address })
     };
     let state = State {
         process: ProcessIdentity::of(std::process::id() as i32)
-            .ok_or_else(|| Error::environment("/proc/self/stat cannot be read; is /proc mounted?"))?,
+            .ok_or_else(|| Error::environment("cannot read /proc/self/stat\nhint: check that /proc is mounted"))?,
         started: chrono::Utc::now().format("%Y-%m-%d %H:%M:%S UTC").to_string(),
         etcd_version: etcd::common_version(planned.programs.iter().map(|program| program.version.as_str())),
         flags: planned.programs.first().map_or_else(Vec::new, |program| program.flags().to_vec()),
@@ -133,7 +135,7 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
     });
     // These errors are worded for runs, and offer to recover results that do not exist here.
     ended.map_err(|error| match error {
-        Error::Interrupted(_) => Error::Interrupted("ended at once; no cluster is up".into()),
+        Error::Interrupted(_) => Error::Interrupted("aborted; the cluster was not started".into()),
         Error::Run(_) => Error::run("the sandbox was killed"),
         other => other,
     })
@@ -141,9 +143,11 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
 
 /// Detaches this process from the command's terminal, session, working folder and open files.
 fn become_daemon(log: &File, inherited: &[i32]) -> Result<()> {
-    setsid().map_err(|errno| failed("a session", errno))?;
-    std::env::set_current_dir("/").map_err(|error| Error::environment(format!("/: {error}")))?;
-    let nothing = File::open("/dev/null").map_err(|error| Error::environment(format!("/dev/null: {error}")))?;
+    setsid().map_err(|errno| failed("setsid", errno))?;
+    std::env::set_current_dir("/")
+        .map_err(|error| Error::environment(format!("cannot change directory to /: {error}")))?;
+    let nothing =
+        File::open("/dev/null").map_err(|error| Error::environment(format!("cannot open /dev/null: {error}")))?;
     dup2_stdin(&nothing)
         .and_then(|()| dup2_stdout(log))
         .and_then(|()| dup2_stderr(log))
@@ -192,12 +196,12 @@ fn wait_until_ready(daemon: Pid, mut starter: UnixStream) -> Result<u8> {
             // The daemon must not end before it is ready, so code 0 is a failure too.
             Ok(WaitStatus::Exited(_, 0)) => Ok(exit_code::RUN_FAILED),
             Ok(WaitStatus::Exited(_, code)) => Ok(u8::try_from(code).unwrap_or(exit_code::RUN_FAILED)),
-            Ok(status) => Err(Error::run(format!("the daemon was killed while it started ({status:?})"))),
+            Ok(status) => Err(Error::run(format!("the sandbox daemon was killed during startup ({status:?})"))),
             Err(errno) => Err(failed("waiting for the daemon", errno)),
         };
     }
 }
 
 fn failed(what: &str, errno: Errno) -> Error {
-    Error::environment(format!("the cluster's daemon cannot be started: {what} failed ({errno})"))
+    Error::environment(format!("cannot start the sandbox daemon: {what} failed ({errno})"))
 }

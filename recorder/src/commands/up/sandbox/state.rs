@@ -90,7 +90,9 @@ impl StateFolder {
     pub(super) fn open() -> Result<Option<Self>> {
         let (parent, name) = location();
         let path = parent.join(&name);
-        let failed = |error: io::Error| Error::environment(format!("{}: {error}", path.display()));
+        let failed = |error: io::Error| {
+            Error::environment(format!("cannot open the sandbox state folder {}: {error}", path.display()))
+        };
         let parent = File::open(&parent).map_err(failed)?;
         let dir = match open_in(&parent, &name, OFlag::O_RDONLY | OFlag::O_DIRECTORY) {
             Ok(dir) => dir,
@@ -103,7 +105,7 @@ impl StateFolder {
             return Err(not_ours(&path, "belongs to another user"));
         }
         if found.mode() & 0o077 != 0 {
-            return Err(not_ours(&path, "is open to others"));
+            return Err(not_ours(&path, "is accessible to other users"));
         }
         Ok(Some(Self { parent, name, dir, path }))
     }
@@ -111,8 +113,7 @@ impl StateFolder {
     /// Opens the folder, and creates it if necessary.
     pub(super) fn create() -> Result<Self> {
         let (parent, name) = location();
-        let failed =
-            |error| Error::environment(format!("{}: cannot be created: {error}", parent.join(&name).display()));
+        let failed = |error| Error::environment(format!("cannot create {}: {error}", parent.join(&name).display()));
         let opened = File::open(&parent).map_err(failed)?;
         match mkdirat(&opened, name.as_str(), Mode::S_IRWXU) {
             Ok(()) | Err(Errno::EEXIST) => {}
@@ -133,7 +134,7 @@ impl StateFolder {
             Ok(()) => Ok(true),
             Err(std::fs::TryLockError::WouldBlock) => Ok(false),
             Err(std::fs::TryLockError::Error(error)) => {
-                Err(Error::environment(format!("{}: cannot be locked: {error}", self.path.display())))
+                Err(Error::environment(format!("cannot lock {}: {error}", self.path.display())))
             }
         }
     }
@@ -182,7 +183,7 @@ impl StateFolder {
     }
 
     fn cannot_write(&self, error: &io::Error) -> Error {
-        Error::environment(format!("{}: cannot be written to: {error}", self.path.display()))
+        Error::environment(format!("cannot write to {}: {error}", self.path.display()))
     }
 
     /// Removes the control socket of a killed sandbox, if there is one. The lock must be held.
@@ -207,7 +208,7 @@ impl StateFolder {
             let _ = unlinkat(&self.dir, name, UnlinkatFlags::NoRemoveDir);
         }
         if let Err(errno) = unlinkat(&self.parent, self.name.as_str(), UnlinkatFlags::RemoveDir) {
-            terminal::line(format_args!("{}: cannot be removed: {errno}", self.path.display()));
+            terminal::line(format_args!("warning: cannot remove {}: {errno}", self.path.display()));
         }
     }
 
@@ -237,7 +238,9 @@ impl State {
             }
             if Instant::now() > deadline {
                 let data = self.data.display();
-                terminal::line(format_args!("{data}: the members' data cannot be removed; remove this folder by hand"));
+                terminal::line(format_args!(
+                    "warning: cannot remove the member data in {data}; delete this folder manually"
+                ));
                 return;
             }
             std::thread::sleep(CLEARING_POLL);
@@ -249,8 +252,8 @@ impl State {
 
 fn not_ours(path: &Path, problem: &str) -> Error {
     Error::environment(format!(
-        "{}: {problem}, and a sandbox that stays up is found by it; remove it, or set XDG_RUNTIME_DIR to a folder of \
-         yours",
+        "cannot store sandbox state in {}: it {problem}\n\
+         hint: remove it, or set XDG_RUNTIME_DIR to a folder that you own",
         path.display()
     ))
 }
