@@ -112,39 +112,43 @@ impl Check {
     pub const fn guarantee(self) -> &'static str {
         match self {
             Self::Rows => {
-                "every operation that became due has exactly one row: numbers from 0 without gaps, as many as the manifest says"
+                "every scheduled operation has exactly one row: ids start at 0, have no gaps, and match the count in \
+                 the manifest"
             }
-            Self::RowFields => "in each row intended <= start <= end, and answer and error fit the outcome",
-            Self::OlderFiles => "latency.log, anomaly.log and throughput.csv count what the rows count",
-            Self::Concurrency => "never more operations under way than the workload's concurrency",
+            Self::RowFields => "in each row, intended <= start <= end, and the response and error match the outcome",
+            Self::OlderFiles => "the counts in latency.log, anomaly.log and throughput.csv match operations.parquet",
+            Self::Concurrency => "the number of operations in flight never exceeds the workload's concurrency",
             Self::RealTimeOrder => {
-                "a linearizable operation that began after another one had ended has no lower revision, a write a higher one"
+                "a linearizable operation that starts after another has finished never has a lower revision; a write \
+                 has a higher one"
             }
-            Self::Terms => "the raft term of linearizable operations never goes back in real time",
+            Self::Terms => "the raft term of linearizable operations never decreases over time",
             Self::MemberOrder => {
-                "no member answers at a lower revision than it did before; serializable reads count too"
+                "the revision in a member's responses never decreases, including for serializable reads"
             }
-            Self::UniqueRevisions => "every acknowledged write has a revision that no other write has",
-            Self::Reads => "each read saw the latest write of its key at its revision, serializable reads too",
+            Self::UniqueRevisions => "every acknowledged write has a unique revision",
+            Self::Reads => {
+                "every read, including serializable reads, saw the latest write to its key as of its revision"
+            }
             Self::CompareAndSwap => {
-                "each comparison that held had the latest write of its key before the transaction's own"
+                "every successful compare-and-swap compared against the latest preceding write to its key"
             }
-            Self::Origins => {
-                "every modification that was seen was written by an operation on that key that could have, or before the run"
-            }
-            Self::FinalState => "every acknowledged write is covered by the final state, and nothing else is in it",
-            Self::MembersAgree => "all members hold the same data at the final revision",
+            Self::Origins => "every observed modification is explained by a write to that key, or predates the run",
+            Self::FinalState => "the final state reflects every acknowledged write and contains nothing unexplained",
+            Self::MembersAgree => "all members have the same data at the final revision",
             Self::RevisionGrowth => {
-                "the store's revision grew by at least the acknowledged writes and at most all that may have been done"
+                "the revision grew by at least the number of acknowledged writes, and at most the number that may \
+                 have been applied"
             }
             Self::RaftCounters => {
-                "members' sampled raft indices grew by at least the acknowledged writes and at most all that may have been done"
+                "each member's raft index grew by at least the number of acknowledged writes, and at most the number \
+                 that may have been applied"
             }
             Self::LittlesLaw => {
-                "writes under way = rate of raft entries as sampled x mean service time as recorded, in each phase"
+                "in each phase, writes in flight = sampled rate of raft entries x recorded mean service time"
             }
-            Self::Watches => "each watcher is told of every write once, in the order of revisions",
-            Self::Lock => "no candidate gets the lock while another one has not given it up",
+            Self::Watches => "each watcher receives every write exactly once, in revision order",
+            Self::Lock => "no candidate acquires the lock before the previous holder has released it",
         }
     }
 }

@@ -35,7 +35,7 @@ pub enum Error {
     #[error(transparent)]
     Run(#[from] run_folder::Error),
     /// A Parquet file of a run cannot be decoded, or its content breaks the format.
-    #[error("{}: {problem}; the other runs are not affected, record this one again or leave it out", path.display())]
+    #[error("{}: {problem}\nhint: record this run again or exclude it; other runs are not affected", path.display())]
     Unreadable {
         /// The file.
         path: PathBuf,
@@ -59,7 +59,7 @@ pub enum Error {
         problem: String,
     },
     /// A result cannot be written.
-    #[error("{}: cannot write the result: {problem}; choose another place with --output", path.display())]
+    #[error("{}: cannot write the result: {problem}\nhint: use --output to choose another path", path.display())]
     Output {
         /// The file, or `standard output`.
         path: PathBuf,

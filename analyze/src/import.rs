@@ -34,13 +34,17 @@ use crate::{Error, Result};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Args)]
 pub(crate) struct Options {
-    /// Skip invalid lines, instead of refusing their folder
+    /// Skip invalid lines instead of rejecting the folder
     #[arg(long = "lenient")]
     pub(crate) is_lenient: bool,
-    /// Start of the fault in seconds after the start of the run, used if metadata.txt has no inject_at
+    /// When the fault started, in seconds into the run
+    ///
+    /// Used only if metadata.txt has no inject_at.
     #[arg(long = "inject-at", value_name = "SECONDS", value_parser = parse_seconds)]
     pub(crate) at_ms: Option<u64>,
-    /// Length of the fault in seconds, or `end`, used if metadata.txt has no inject_for
+    /// Duration of the fault in seconds, or `end`
+    ///
+    /// Used only if metadata.txt has no inject_for.
     #[arg(long = "inject-for", value_name = "SECONDS", value_parser = parse_end)]
     pub(crate) lasts: Option<StatedEnd>,
 }
@@ -49,7 +53,7 @@ pub(crate) struct Options {
 fn parse_seconds(text: &str) -> Result<u64, &'static str> {
     match units::parse_in(text, Unit::SECOND) {
         Ok(seconds) if (0.0..=1e9).contains(&seconds) => Ok((seconds * 1e3).round() as u64),
-        _ => Err("is no number of seconds or time, as in 2.5 or 1m30s"),
+        _ => Err("expected a number of seconds or a duration, such as 2.5 or 1m30s"),
     }
 }
 
@@ -70,7 +74,10 @@ pub(crate) enum StatedEnd {
 pub(crate) fn sources(asked: &Path) -> Result<Vec<Source>> {
     let cannot_read = |error: std::io::Error| Error::import(asked, format!("cannot be read: {error}"));
     if !asked.is_dir() {
-        return Err(Error::nothing(format!("{}: no such folder; name one of the older scripts", asked.display())));
+        return Err(Error::nothing(format!(
+            "{}: no such folder\nhint: specify a results folder written by the older scripts",
+            asked.display()
+        )));
     }
     let own = Source::of(asked).map_err(cannot_read)?;
     if !own.is_empty() {
@@ -85,7 +92,8 @@ pub(crate) fn sources(asked: &Path) -> Result<Vec<Source>> {
     let below = below.map_err(cannot_read)?.concat();
     if below.is_empty() {
         return Err(Error::nothing(format!(
-            "{}: neither it nor a folder in it has any of {}",
+            "{}: nothing to import in this folder or its direct subfolders\n\
+             hint: specify a folder that contains any of {}",
             asked.display(),
             RunFolder::OLDER.join(", ")
         )));

@@ -20,6 +20,7 @@ use std::sync::mpsc;
 use findings::failures::Failures;
 use polars::prelude::*;
 use run_folder::manifest::{Role, SweepPlace};
+use run_folder::message::one_line;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phases;
@@ -118,9 +119,11 @@ pub fn open_as<T: Send>(
     }
     messages.note_all(made.notes());
     if measured_capacity > 0 {
-        let measure = if measured_capacity == 1 { "run that measures" } else { "runs that measure" };
-        let left_out =
-            format!("left out {measured_capacity} {measure} the capacity; to include them, select their label with ");
+        let noun = if measured_capacity == 1 { "run" } else { "runs" };
+        let left_out = format!(
+            "left out {measured_capacity} capacity measurement {noun}; to include such runs, select their label \
+                 with "
+        );
         messages.note(Message::from(left_out) + OptionName::Pattern);
     }
     runs
@@ -144,7 +147,9 @@ fn open_one<T>(folder: &RunFolder, terms: Terms, make: impl Fn(&RunFolder, Manif
         Status::Running => return Ok(Found::LeftOut(unfinished(folder).into())),
         Status::Failed { reason, .. } if !terms.include_failed => {
             return Ok(Found::LeftOut(
-                Message::from(format!("failed: {reason}; include it with ")) + OptionName::IncludeFailed,
+                Message::from(format!("failed: {}; use ", one_line(reason)))
+                    + OptionName::IncludeFailed
+                    + " to include it",
             ));
         }
         Status::Finished | Status::Failed { .. } => {}
@@ -163,7 +168,7 @@ fn open_one<T>(folder: &RunFolder, terms: Terms, make: impl Fn(&RunFolder, Manif
 /// Returns the next step for a run that is being recorded, or whose recorder was killed.
 fn unfinished(folder: &RunFolder) -> String {
     let dir = run_folder::shell::quoted(&folder.dir().to_string_lossy());
-    format!("unfinished; if its recorder is gone, make it whole with `recorder recover {dir}`")
+    format!("unfinished; if it is no longer being recorded, run `recorder recover {dir}`")
 }
 
 /// Reads manifests, and of the faults what the list shows, also of unfinished and failed runs, about which there are notes.
@@ -188,7 +193,7 @@ pub fn list(folders: &[RunFolder], messages: &mut Messages) -> Vec<Listed> {
         let run = folder.name();
         match &manifest.status {
             Status::Running => messages.note(format!("{run}: {}", unfinished(folder))),
-            Status::Failed { reason, .. } => messages.note(format!("{run}: failed: {reason}")),
+            Status::Failed { reason, .. } => messages.note(format!("{run}: failed: {}", one_line(reason))),
             Status::Finished => {}
         }
         let faults = faults.unwrap_or_else(|error| {
@@ -317,7 +322,7 @@ impl Run {
             _ => last_due_ns()?.map_or(0, |last_ns| last_ns.saturating_add(1)),
         };
         if end_ns > RUN_NS_MAX {
-            let problem = format!("says that the workload ended {end_ns} ns after its start, which cannot be");
+            let problem = format!("invalid workload duration: {end_ns} ns");
             return Err(Error::unreadable(self.folder.manifest_json())(problem));
         }
         Ok(RunInfo {

@@ -75,14 +75,17 @@ impl Contents {
         struct Version {
             bundle_version: u32,
         }
-        let broken = |error: serde_json::Error| Error::bundle(bundle, format!("its {BUNDLE_JSON} is damaged: {error}"));
+        let broken = |error: serde_json::Error| {
+            Error::bundle(bundle, format!("{BUNDLE_JSON} is damaged: {error}\nhint: download or copy the bundle again"))
+        };
         let Version { bundle_version } = serde_json::from_slice(json).map_err(broken)?;
         if bundle_version > BUNDLE_VERSION {
             return Err(Error::bundle(
                 bundle,
                 format!(
-                    "bundle version {bundle_version} is newer than this program's {BUNDLE_VERSION}; update Laggard to \
-                     read it"
+                    "bundle version {bundle_version} is not supported (this program reads up to version \
+                     {BUNDLE_VERSION})\n\
+                     hint: update Laggard"
                 ),
             ));
         }
@@ -92,7 +95,7 @@ impl Contents {
         for BundledFile { path, .. } in &contents.files {
             place(path).map_err(|problem| refused(bundle, path, problem))?;
             if !paths.insert(path.to_ascii_lowercase()) {
-                return Err(refused(bundle, path, "is there twice"));
+                return Err(refused(bundle, path, "appears twice"));
             }
         }
         Ok(contents)
@@ -111,31 +114,34 @@ impl Contents {
 /// Returns the error for a bundle with invalid content.
 pub(super) fn refused(bundle: &Path, path: &str, problem: &str) -> Error {
     let path = path.escape_debug();
-    Error::bundle(bundle, format!("refused: its entry \"{path}\" {problem}; it was not written by `analyze bundle`"))
+    Error::bundle(
+        bundle,
+        format!("invalid bundle: entry \"{path}\" {problem}\nhint: recreate the bundle with `analyze bundle`"),
+    )
 }
 
 /// Returns the kind of an entry's path, or why it is refused. Only names that this program writes are accepted, so that
 /// no file can be unpacked outside of its folder on any system.
 pub(super) fn place(path: &str) -> Result<Place, &'static str> {
     if path.starts_with('/') || path.contains('\\') || path.contains(':') {
-        return Err("has an absolute path, or one of another system");
+        return Err("has an absolute or Windows-style path");
     }
     let parts: Vec<&str> = path.split('/').collect();
     if parts.iter().any(|part| matches!(*part, "" | "." | "..")) {
-        return Err("has a path that leaves its folder");
+        return Err("has a path that could escape its folder");
     }
     match parts[..] {
-        [name] if name == BUNDLE_JSON || name == SHA256SUMS => Err("is there twice"),
+        [name] if name == BUNDLE_JSON || name == SHA256SUMS => Err("appears twice"),
         // Later versions may add texts.
         [name] if is_plain(name) => Ok(Place::Text),
         [DEFAULT_RESULTS_DIR, "sweeps", name] if name.strip_suffix(".json").is_some_and(is_run_name) => {
             Ok(Place::Recorded)
         }
-        [DEFAULT_RESULTS_DIR, run, _] if !is_run_name(run) => Err("is in no run folder"),
+        [DEFAULT_RESULTS_DIR, run, _] if !is_run_name(run) => Err("is not in a run folder"),
         [DEFAULT_RESULTS_DIR, _, name] if RunFolder::RECORDED.contains(&name) || RunFolder::OLDER.contains(&name) => {
             Ok(Place::Recorded)
         }
-        _ => Err("is no file of a recording"),
+        _ => Err("is not part of a recording"),
     }
 }
 

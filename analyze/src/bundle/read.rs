@@ -57,9 +57,9 @@ pub(super) fn read(
     bundle: &Path,
     mut unpack: impl FnMut(&BundledFile, Place) -> Result<Option<File>>,
 ) -> Result<Verified> {
-    let cannot_open = |error: io::Error| Error::bundle(bundle, format!("cannot be opened: {error}"));
+    let cannot_open = |error: io::Error| Error::bundle(bundle, format!("cannot open the bundle: {error}"));
     if !bundle.is_file() || !begins_as_bundle(bundle).map_err(cannot_open)? {
-        return Err(Error::bundle(bundle, "is no bundle, as `analyze bundle` writes one"));
+        return Err(Error::bundle(bundle, "not a Laggard bundle\nhint: use a file created by `analyze bundle`"));
     }
     let file = File::open(bundle).map_err(cannot_open)?;
     let size_bytes = file.metadata().map_err(cannot_open)?.len();
@@ -72,13 +72,16 @@ pub(super) fn read(
     let contents = Contents::parse(bundle, &json)?;
     let unpacked_bytes = unpacked_bytes(bundle, &contents, size_bytes)?;
     if entries.text(SHA256SUMS)? != contents.sha256sums(&json).as_bytes() {
-        return Err(Error::bundle(bundle, format!("its {SHA256SUMS} and its {BUNDLE_JSON} contradict each other")));
+        return Err(Error::bundle(
+            bundle,
+            format!("{SHA256SUMS} does not match {BUNDLE_JSON}\nhint: download or copy the bundle again"),
+        ));
     }
     let mut buffer = vec![0; BUFFER_BYTES];
     for (at, file) in contents.files.iter().enumerate() {
         let mut entry = entries.next(&file.path, &contents.files[at..])?;
         if entry.size() != file.size_bytes {
-            let problem = format!("has {} bytes where {BUNDLE_JSON} says {}", entry.size(), file.size_bytes);
+            let problem = format!("has {} bytes, but {BUNDLE_JSON} lists {}", entry.size(), file.size_bytes);
             return Err(refused(bundle, &file.path, &problem));
         }
         let kind = place(&file.path).map_err(|problem| refused(bundle, &file.path, problem))?;
@@ -100,8 +103,11 @@ pub(super) fn read(
         }
         // An archive that ends within this entry has a different checksum too.
         if hex(digest) != file.sha256 {
-            let problem = format!("its entry {} does not have the checksum in {BUNDLE_JSON}", file.path);
-            return Err(Error::bundle(bundle, format!("{problem}: it was changed or damaged; get the bundle again")));
+            let problem = format!("entry {} does not match its checksum in {BUNDLE_JSON}", file.path);
+            return Err(Error::bundle(
+                bundle,
+                format!("{problem}: it was modified or damaged\nhint: download or copy the bundle again"),
+            ));
         }
     }
     entries.end()?;
@@ -112,7 +118,8 @@ pub(super) fn read(
     if padding.len() > PADDING_BYTES_MAX || padding.iter().any(|&byte| byte != 0) {
         return Err(Error::bundle(
             bundle,
-            "refused: something follows its end; it was not written by `analyze bundle`",
+            "invalid bundle: unexpected data after the end of the archive\n\
+             hint: recreate the bundle with `analyze bundle`",
         ));
     }
     Ok(Verified { contents, size_bytes, unpacked_bytes })
@@ -127,8 +134,8 @@ fn unpacked_bytes(bundle: &Path, contents: &Contents, size_bytes: u64) -> Result
         _ => Err(Error::bundle(
             bundle,
             format!(
-                "refused: its {size_bytes} bytes would unpack to more than {GROWTH_MAX} times as many, which no recording \
-                 does"
+                "refusing to unpack the bundle: it would expand to more than {GROWTH_MAX} times its size \
+                 ({size_bytes} bytes), which is implausible for a recording"
             ),
         )),
     }
@@ -146,14 +153,14 @@ impl<'a, R: Read> Entries<'a, R> {
         let Some(entry) = self.entries.next() else {
             return Err(Error::bundle(
                 self.bundle,
-                format!("is cut short: it ends before {path}; get the bundle again"),
+                format!("the bundle is truncated: {path} is missing\nhint: download or copy the bundle again"),
             ));
         };
         let entry = entry.map_err(damaged(self.bundle))?;
         let bytes = entry.path_bytes().into_owned();
         let found = String::from_utf8_lossy(&bytes);
         if entry.header().entry_type() != EntryType::Regular {
-            return Err(refused(self.bundle, &found, "is a link, a folder, a device or otherwise no plain file"));
+            return Err(refused(self.bundle, &found, "is not a regular file"));
         }
         let Some(found) = found.strip_prefix(TOP) else {
             let problem = place(&found).err().unwrap_or("is not in laggard-bundle/");
@@ -164,8 +171,8 @@ impl<'a, R: Read> Entries<'a, R> {
         }
         let problem = match place(found) {
             Err(problem) => problem,
-            Ok(_) if to_come.iter().any(|file| file.path == found) => "is not where bundle.json has it",
-            Ok(_) => "is there twice, or not listed in bundle.json",
+            Ok(_) if to_come.iter().any(|file| file.path == found) => "is not in the order listed in bundle.json",
+            Ok(_) => "appears twice, or is not listed in bundle.json",
         };
         Err(refused(self.bundle, found, problem))
     }
@@ -174,7 +181,7 @@ impl<'a, R: Read> Entries<'a, R> {
     fn text(&mut self, path: &str) -> Result<Vec<u8>> {
         let mut entry = self.next(path, &[])?;
         if entry.size() > JSON_BYTES_MAX {
-            return Err(refused(self.bundle, path, "is longer than any such file"));
+            return Err(refused(self.bundle, path, "is too large"));
         }
         let mut bytes = Vec::new();
         entry.read_to_end(&mut bytes).map_err(damaged(self.bundle))?;
@@ -188,7 +195,7 @@ impl<'a, R: Read> Entries<'a, R> {
             Some(Err(error)) => Err(damaged(self.bundle)(error)),
             Some(Ok(entry)) => {
                 let path = String::from_utf8_lossy(&entry.path_bytes()).into_owned();
-                Err(refused(self.bundle, &path, "is there twice, or not listed in bundle.json"))
+                Err(refused(self.bundle, &path, "appears twice, or is not listed in bundle.json"))
             }
         }
     }
@@ -197,20 +204,25 @@ impl<'a, R: Read> Entries<'a, R> {
 fn damaged(bundle: &Path) -> impl Fn(io::Error) -> Error {
     move |error| {
         let problem = match error.kind() {
-            io::ErrorKind::UnexpectedEof => "is cut short".to_owned(),
-            _ => format!("is damaged ({error})"),
+            io::ErrorKind::UnexpectedEof => "the bundle is truncated".to_owned(),
+            _ => format!("the bundle is damaged ({error})"),
         };
-        Error::bundle(bundle, format!("{problem}; get the bundle again"))
+        Error::bundle(bundle, format!("{problem}\nhint: download or copy the bundle again"))
     }
 }
+
+/// The environment variable that selects the folder for temporary files.
+pub(super) const TEMP_VARIABLE: &str = if cfg!(windows) { "TMP" } else { "TMPDIR" };
 
 fn cannot_unpack(bundle: &Path) -> impl Fn(io::Error) -> Error {
     move |error| {
         let folder = std::env::temp_dir();
-        let variable = if cfg!(windows) { "TMP" } else { "TMPDIR" };
         Error::bundle(
             bundle,
-            format!("cannot be unpacked to {}: {error}; name a folder with room in {variable}", folder.display()),
+            format!(
+                "cannot unpack the bundle to {}: {error}\nhint: set {TEMP_VARIABLE} to a folder with enough free space",
+                folder.display()
+            ),
         )
     }
 }

@@ -11,36 +11,36 @@ use super::Reason;
 /// Returns `README.txt`, for readers who do not know Laggard.
 pub(super) fn readme(runs: &[(RunFolder, Reason)]) -> Vec<u8> {
     let mut text = String::from(
-        "This is a bundle of Laggard: recordings of experiments with slow members of etcd clusters.
+        "This is a Laggard bundle: recordings of experiments with slow etcd members.
 
-It is a tar archive that was compressed with zstd. To open it without Laggard:
+It is a tar archive compressed with zstd. To open it without Laggard:
 
     zstd -d < FILE | tar x
     cd laggard-bundle
     sha256sum -c SHA256SUMS
 
-With Laggard it is analysed as it is, by its name in the place of a folder:
+Laggard reads it directly. Pass the file instead of a folder:
 
     analyze list --dir FILE
     analyze delta --dir FILE
 
-or, once opened, from laggard-bundle/, where etcd_bench_results/ is found by itself.
+Or unpack it and run analyze in laggard-bundle/, without --dir.
 
-  bundle.json          the runs, why each is here, what was left out, every file with its SHA-256
-  SHA256SUMS           the same checksums; they tell damage, not who wrote them
-  environment.json     machines, clusters and versions, put together from the manifests
-  report.html          the report, where there is one
-  etcd_bench_results/  the recordings: for each run a folder <UTC TIME>_<LABEL> with
-    manifest.json        the run exactly as it was asked for, cluster, leaders, machine, clock
-    operations.parquet   one row for each operation that was due; times in ns after the run's time 0
-    faults.parquet       what was done to the network, when, by which commands, and the evidence
-    samples.parquet      what members said of themselves
-    app.parquet          what the application did, where there was one
-    final_state.parquet  what the keys held at the end, where that is known
-    latency.log, summary.txt, metadata.txt, throughput.csv, anomaly.log   derived, for older programs
-    sweeps/*.json        plans of runs that belong together
+  bundle.json          the runs, why each is included, what was left out, every file with its SHA-256
+  SHA256SUMS           the same checksums; they detect damage, but do not prove authorship
+  environment.json     hosts, clusters and versions, collected from the manifests
+  report.html          the report, if included
+  etcd_bench_results/  the recordings: one folder <UTC TIME>_<LABEL> per run, containing
+    manifest.json        the run's configuration, cluster, leaders, host, clock
+    operations.parquet   one row per scheduled operation; times in ns after the run's time 0
+    faults.parquet       the injected faults, with their times, commands and evidence
+    samples.parquet      status and metrics sampled from the members
+    app.parquet          the application's requests and events, if one was run
+    final_state.parquet  the state of the keys at the end of the run, if known
+    latency.log, summary.txt, metadata.txt, throughput.csv, anomaly.log   derived, for the older scripts
+    sweeps/*.json        the planned runs of each sweep
 
-Any program that knows Apache Parquet reads the tables.
+Any program that supports Apache Parquet can read the tables.
 
 Runs:
 ",
@@ -48,7 +48,7 @@ Runs:
     for (run, reason) in runs {
         let reason = match reason {
             Reason::Selected => "",
-            Reason::Compared => "  (others are compared with it)",
+            Reason::Compared => "  (included for comparison)",
         };
         text += &format!("  {}{reason}\n", run.name());
     }

@@ -14,6 +14,7 @@ use run_folder::DEFAULT_RESULTS_DIR;
 use tempfile::TempDir;
 
 use super::contents::Place;
+use super::read::TEMP_VARIABLE;
 use super::{interrupt, read};
 use crate::{Error, Result};
 
@@ -38,7 +39,14 @@ impl Unpacked {
         let parent = std::env::temp_dir();
         remove_left_over(&parent);
         let cannot_make = |error: std::io::Error| {
-            Error::bundle(bundle, format!("no folder to unpack it to can be made in {}: {error}", parent.display()))
+            Error::bundle(
+                bundle,
+                format!(
+                    "cannot create a temporary folder in {} to unpack the bundle: {error}\n\
+                 hint: set {TEMP_VARIABLE} to a writable folder",
+                    parent.display()
+                ),
+            )
         };
         let dir = tempfile::Builder::new().prefix(PREFIX).tempdir_in(&parent).map_err(cannot_make)?;
         let lock = File::create_new(dir.path().join(LOCK)).map_err(cannot_make)?;
@@ -95,7 +103,7 @@ pub fn results(path: &Path) -> Result<PathBuf> {
     if path.is_dir() {
         return Ok(path.to_path_buf());
     }
-    let cannot_open = |error: std::io::Error| Error::bundle(path, format!("cannot be opened: {error}"));
+    let cannot_open = |error: std::io::Error| Error::bundle(path, format!("cannot open the bundle: {error}"));
     let known = fs::canonicalize(path).map_err(cannot_open)?;
     // Several threads may open the same bundle; the lock makes the others wait.
     let mut open = open();

@@ -44,8 +44,12 @@ pub struct Written {
 /// Writes a bundle to `to`, first under a temporary name beside it, so that a partial bundle is never visible there. An
 /// existing file is replaced only with `replace`.
 pub fn write(parts: Parts, to: &Path, replace: bool) -> Result<Written> {
-    let taken =
-        || Error::usage(format!("--output {}: is there already; choose another name, or --force", to.display()));
+    let taken = || {
+        Error::usage(format!(
+            "--output {}: the file already exists\nhint: choose another name, or use --force to overwrite it",
+            to.display()
+        ))
+    };
     let to = &output::end_of_links(to);
     if !replace && to.symlink_metadata().is_ok() && output::is_replaceable(to) {
         return Err(taken());
@@ -136,7 +140,7 @@ fn plan(mut parts: Parts) -> Result<(Contents, Vec<Entry>)> {
                 listed.push(file(path, sweep.path(&parts.results), time_s)?);
             }
             // The runs are complete without the sweep's manifest, since each contains its own definition.
-            Err(_) => parts.left_out.push(format!("sweeps/{id}.json: the manifest of the sweep is not there")),
+            Err(_) => parts.left_out.push(format!("sweeps/{id}.json: the sweep manifest is missing or unreadable")),
         }
     }
     let runs = parts.runs.iter().map(|(folder, reason)| BundledRun { run: folder.name(), reason: *reason }).collect();
@@ -173,13 +177,13 @@ fn files_of(
         if there.remove(name) {
             listed.push(file(format!("{DEFAULT_RESULTS_DIR}/{run}/{name}"), folder.dir().join(name), time_s)?);
         } else if !RunFolder::OPTIONAL.contains(&name) {
-            left_out.push(format!("{run}/{name}: is not there"));
+            left_out.push(format!("{run}/{name}: file not found"));
         }
     }
     if folder.app_logs().file_name().is_some_and(|logs| there.remove(logs.to_string_lossy().as_ref())) {
-        left_out.push(format!("{run}/app: the application's logs may hold secrets"));
+        left_out.push(format!("{run}/app: the application's logs may contain secrets"));
     }
-    left_out.extend(there.into_iter().map(|name| format!("{run}/{name}: is no part of a recording")));
+    left_out.extend(there.into_iter().map(|name| format!("{run}/{name}: not part of a recording")));
     Ok(())
 }
 
@@ -214,7 +218,7 @@ fn append_entry(
             if read.bytes == size_bytes && hex(read.digest) == listed.sha256 {
                 return Ok(());
             }
-            Err(Error::unreadable(from)("changed while it was put into the bundle"))
+            Err(Error::unreadable(from)("the file changed while it was being added to the bundle"))
         }
     }
 }

@@ -7,7 +7,7 @@ use super::{Check, Counted, Finding, Violations};
 /// the cap in an open one.
 pub(super) fn at_most(history: &History, concurrency: u32) -> Finding {
     if concurrency == 0 {
-        return Finding::not_checkable(Check::Concurrency, "the workload's concurrency is not known");
+        return Finding::not_checkable(Check::Concurrency, "the workload's concurrency is unknown");
     }
     let (mut on, mut violations) = (Counted::default(), Violations::default());
     history.entries.iter().filter(|entry| !entry.is_attempt).for_each(|entry| on.add(entry.kind));
@@ -21,7 +21,12 @@ pub(super) fn at_most(history: &History, concurrency: u32) -> Finding {
         }
         under_way += 1;
         if under_way > i64::from(concurrency) {
-            violations.add(|| format!("{under_way} under way when {} began, of {concurrency} at most", history.at(at)));
+            violations.add(|| {
+                format!(
+                    "{under_way} operations were in flight when {} started, but the limit is {concurrency}",
+                    history.at(at)
+                )
+            });
         }
     }
     Finding::new(Check::Concurrency, on, violations)

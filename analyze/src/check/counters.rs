@@ -83,7 +83,7 @@ const OWN_ENTRIES_A_TERM: u64 = 4;
 /// logged by then. Writes of other clients count too, so that there is no upper bound where `others` is set.
 pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) -> Finding {
     if points.is_empty() {
-        return Finding::not_checkable(Check::RaftCounters, "there are no samples of members' counters");
+        return Finding::not_checkable(Check::RaftCounters, "the members' counters were not sampled");
     }
     let (mut on, mut violations, mut seen) = (Counted::default(), Violations::default(), Vec::new());
     history.entries.iter().filter(|entry| entry.is_logged()).for_each(|entry| on.add(entry.kind));
@@ -104,7 +104,8 @@ pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) 
             if grew < least as i64 {
                 violations.add(|| {
                     format!(
-                        "member {member}: {name} grew by {grew}, but it acknowledged {least} writes between the samples"
+                        "member {member}: {name} grew by {grew}, but the member acknowledged {least} writes between \
+                         the samples"
                     )
                 });
             }
@@ -117,16 +118,13 @@ pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) 
             let beyond = last.value - base.value;
             if others.is_none() && beyond > most as i64 {
                 violations.add(|| {
-                    format!(
-                        "member {member}: {name} is {beyond} beyond what it was at first, but at most {most} writes were under \
-                         way by then"
-                    )
+                    format!("member {member}: {name} grew by {beyond}, but at most {most} writes had been sent by then")
                 });
             }
         }
     }
-    let upper = others.map_or(String::new(), |others| format!("; without an upper bound, as {others}"));
-    Finding::new(Check::RaftCounters, on, violations).with(format!("from {}{upper}", seen.join(", ")))
+    let upper = others.map_or(String::new(), |others| format!("; the upper bound was not checked because {others}"));
+    Finding::new(Check::RaftCounters, on, violations).with(format!("based on {}{upper}", seen.join(", ")))
 }
 
 fn count(history: &History, is_wanted: impl Fn(&Entry) -> bool) -> u64 {
@@ -180,7 +178,7 @@ pub(super) fn littles_law(
     if let Some(others) = others {
         return Finding::not_checkable(
             Check::LittlesLaw,
-            format!("the rate of raft entries is not that of this run: {others}"),
+            format!("the raft entries may include unrecorded writes: {others}"),
         );
     }
     let (mut on, mut violations, mut details) = (Counted::default(), Violations::default(), Vec::new());
@@ -200,9 +198,12 @@ pub(super) fn littles_law(
             .filter(|entry| entry.is_logged() && (first.time_ns..last.time_ns).contains(&entry.start_ns))
             .for_each(|entry| on.add(entry.kind));
         let expected = rate_per_s * stretch.mean_s;
-        let told = format!("{phase}: {:.2} under way, {expected:.2} by rate x time", stretch.under_way);
+        let told = format!(
+            "{phase}: {:.2} writes in flight, {expected:.2} expected from rate x service time",
+            stretch.under_way
+        );
         if (stretch.under_way - expected).abs() > allowed {
-            violations.add(|| format!("{told}, which differ by more than {allowed:.2}"));
+            violations.add(|| format!("{told}; the difference exceeds the tolerance of {allowed:.2}"));
         }
         details.push(told);
     }
@@ -210,9 +211,9 @@ pub(super) fn littles_law(
         false => Finding::new(Check::LittlesLaw, on, violations).with(details.join("; ")),
         true if history.entries.iter().any(Entry::is_logged) => Finding::not_applicable(
             Check::LittlesLaw,
-            "no phase has samples for a second and enough writes whose outcome is known",
+            "no phase has at least one second of samples and enough writes with a known outcome",
         ),
-        true => Finding::not_applicable(Check::LittlesLaw, "there are no writes"),
+        true => Finding::not_applicable(Check::LittlesLaw, "the run has no writes"),
     }
 }
 

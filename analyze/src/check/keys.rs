@@ -158,8 +158,8 @@ impl Known {
     fn in_words(self, history: &History) -> String {
         let witness = self.witness.in_words(history);
         match self.is_acknowledged {
-            true => format!("write of {witness}"),
-            false => format!("modification {} that {witness} saw", self.revision),
+            true => format!("write by {witness}"),
+            false => format!("revision {} seen by {witness}", self.revision),
         }
     }
 }
@@ -258,7 +258,7 @@ impl Judge<'_> {
                     if let Some(put) = put.filter(|put| put.revision == revision) {
                         let put = || put.witness.in_words(history);
                         let violations = &mut self.deletes.beside_a_put;
-                        violations.add(|| format!("{entry} has a revision that the key's write has: {}", put()));
+                        violations.add(|| format!("{entry} has the same revision as a write to that key: {}", put()));
                     }
                     let is_only_writer = self.references.others.is_none()
                         && unknown_deletes.iter().all(|&start_ns| start_ns >= entry.end_ns);
@@ -290,7 +290,7 @@ impl Judge<'_> {
             }
             self.tally(look.check).violations.add(|| {
                 let (by, after) = (look.by.in_words(history), after.in_words(history));
-                format!("{by} found no key after {after}, and it was not deleted")
+                format!("{by} did not find the key after {after}, although it was not deleted")
             });
         }
     }
@@ -302,13 +302,13 @@ impl Judge<'_> {
             return None;
         }
         let problem = if seen > at_revision {
-            ", which is later than itself".to_owned()
+            ", which is newer than the revision it read at".to_owned()
         } else if let Some(put) = put.filter(|put| put.revision > seen) {
-            format!(" and not the newer {}", put.in_words(self.history))
+            format!(" instead of the newer {}", put.in_words(self.history))
         } else {
             format!(", which {} had deleted", deleted.filter(|delete| delete.revision > seen)?)
         };
-        Some(format!("{} saw modification {seen}{problem}", by.in_words(self.history)))
+        Some(format!("{} saw mod revision {seen}{problem}", by.in_words(self.history)))
     }
 
     /// Checks where writes without an acknowledgement come from.
@@ -320,13 +320,13 @@ impl Judge<'_> {
         let before = self.references.revision_before.unwrap_or(first_write - 1);
         let origin = |known: &Known| if known.witness == By::Final { Check::FinalState } else { Check::Origins };
         let in_words =
-            |known: &Known| format!("{} saw modification {}", known.witness.in_words(history), known.revision);
+            |known: &Known| format!("{} saw mod revision {}", known.witness.in_words(history), known.revision);
         let (mut wanted, mut needs) = (Vec::new(), Vec::new());
         for known in known.iter().filter(|known| !known.is_acknowledged && known.revision > before) {
             // The revision may be that of an acknowledged write of another key.
             if let Ok(at) = self.puts.binary_search_by_key(&known.revision, |&at| history.at(at).revision) {
                 let other = history.at(self.puts[at]);
-                self.tally(origin(known)).violations.add(|| format!("{}, which is {other}", in_words(known)));
+                self.tally(origin(known)).violations.add(|| format!("{}, which belongs to {other}", in_words(known)));
                 continue;
             }
             // The write had begun when the store is first known to have reached the revision.
@@ -345,7 +345,7 @@ impl Judge<'_> {
             } else if has_others {
                 tally.doubtful += 1;
             } else {
-                tally.violations.add(|| format!("{}, which no client can have written", in_words(known)));
+                tally.violations.add(|| format!("{}, which no client could have written", in_words(known)));
             }
         }
     }
@@ -357,14 +357,15 @@ impl Judge<'_> {
         let since_creation = since_creation.count() as i64;
         let in_words = || {
             format!(
-                "key {key} counts {version} writes since its creation at {create_revision}, but {since_creation} are known"
+                "etcd counts {version} writes to key {key} since its creation at revision {create_revision}, but \
+                 {since_creation} were recorded"
             )
         };
         let References { revision_before, others, last } = self.references;
         let read_at = last.map_or(0, |(revision, _)| revision);
         let violations = &mut self.tally(Check::FinalState).violations;
         if version < since_creation {
-            violations.add(|| format!("{}: some are lost (final revision {read_at})", in_words()));
+            violations.add(|| format!("{}: some writes were lost (final revision {read_at})", in_words()));
         }
         // Only where every write since the creation is of this run.
         if let Some(before) = revision_before.filter(|before| others.is_none() && create_revision > *before) {
@@ -375,8 +376,8 @@ impl Judge<'_> {
                 violations.add(|| {
                     let in_words = in_words();
                     format!(
-                        "{in_words} and {more} more may have been done: some were done twice, or were never written (final \
-                         revision {read_at})"
+                        "{in_words} and at most {more} more may have been applied: some writes were applied twice, or \
+                         never sent by a client (final revision {read_at})"
                     )
                 });
             }
@@ -389,14 +390,14 @@ impl Judge<'_> {
             checks.push(Check::FinalState);
             for entry in self.history.entries.iter().filter(|entry| entry.revision > revision) {
                 let violations = &mut self.tally(Check::FinalState).violations;
-                violations.add(|| format!("{entry} had a later revision than the final one, {revision}"));
+                violations.add(|| format!("{entry} has a revision above the final revision {revision}"));
             }
         }
         // One operation writes one key, so two keys cannot have been written at one revision.
         self.of_unknown.sort_unstable();
         for pair in self.of_unknown.clone().windows(2).filter(|pair| pair[0] == pair[1]) {
             let violations = &mut self.tally(Check::Origins).violations;
-            violations.add(|| format!("two keys were seen modified at revision {}", pair[0]));
+            violations.add(|| format!("two different keys have mod revision {}", pair[0]));
         }
         let finding = |check| {
             let Tally { on, violations, doubtful, of_unknown } = self.tallies.remove(&check).unwrap_or_default();
@@ -404,9 +405,9 @@ impl Judge<'_> {
             let finding = Finding::new(check, on, violations);
             match of_unknown {
                 0 => finding,
-                n => finding.with(format!("{n} of the modifications were writes with unknown outcome")),
+                n => finding.with(format!("{n} of the observed revisions came from writes with an unknown outcome")),
             }
-            .doubted(others.map(|others| format!("{doubtful} not explained, but {others}")))
+            .doubted(others.map(|others| format!("{doubtful} observations are unexplained, but {others}")))
         };
         (checks.into_iter().map(finding).collect(), self.deletes)
     }

@@ -59,8 +59,8 @@ pub(super) fn revisions(history: &History, revision_before: Option<i64>, deletes
         let writes = entry.has_put() || deletes.contains(&at);
         if entry.revision < before.value || (writes && entry.revision == before.value) {
             violations.add(|| match before.entry {
-                Some(earlier) => format!("{earlier} had ended before {entry} began"),
-                None => format!("the store was at revision {} before {entry}", before.value),
+                Some(earlier) => format!("revisions are out of order: {earlier} finished before {entry} started"),
+                None => format!("the store was already at revision {} before {entry}", before.value),
             });
         }
     });
@@ -77,7 +77,11 @@ pub(super) fn terms(history: &History) -> Finding {
         on.add(entry.kind);
         if let Some(earlier) = before.entry.filter(|_| entry.raft_term < before.value) {
             let (term, later) = (before.value, entry.raft_term);
-            violations.add(|| format!("{earlier} in term {term} had ended before {entry} in term {later} began"));
+            violations.add(|| {
+                format!(
+                    "the term went backwards: {earlier} in term {term} finished before {entry} in term {later} started"
+                )
+            });
         }
     });
     Finding::new(Check::Terms, on, violations)
@@ -91,16 +95,17 @@ pub(super) fn members(history: &History) -> Finding {
     compare_in_real_time(history, Highest::default(), revision, |_, entry, before| {
         on.add(entry.kind);
         if let (Some(earlier), Some(member)) = (before.entry.filter(|_| entry.revision < before.value), entry.member) {
-            violations
-                .add(|| format!("member {member} answered {earlier} before {entry} began, which it answered too"));
+            violations.add(|| {
+                format!("the revision of member {member} went backwards: {earlier} finished before {entry} started")
+            });
         }
     });
     let finding = Finding::new(Check::MemberOrder, on, violations);
     match on.total() {
         0 if history.entries.iter().any(Entry::has_revision) => {
-            Finding::not_checkable(Check::MemberOrder, "no answer names a member of the cluster")
+            Finding::not_checkable(Check::MemberOrder, "no response has the id of a known member")
         }
         _ if history.entries.iter().any(|entry| entry.kind == Kind::GetSerializable) => finding,
-        _ => finding.with("the run has no serializable reads; the order of the others follows from real_time_order"),
+        _ => finding.with("the run has no serializable reads; real_time_order already covers the other operations"),
     }
 }

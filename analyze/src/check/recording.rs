@@ -85,7 +85,7 @@ impl Intake {
     fn take_number(&mut self, op_id: i64) {
         // Operation numbers are consecutive: a number beyond the row count means that other rows are missing.
         let Some(word) = u64::try_from(op_id).ok().filter(|op_id| *op_id < self.rows).map(|op_id| op_id / 64) else {
-            self.doubled.add(|| format!("op {op_id} is no number of {} operations", self.rows));
+            self.doubled.add(|| format!("op {op_id} is out of range for a run of {} operations", self.rows));
             return;
         };
         let (word, bit) = (word as usize, 1 << (op_id % 64));
@@ -108,7 +108,7 @@ impl Intake {
         let mut violations = self.doubled.clone();
         let counted = self.on.total();
         if counted != self.rows {
-            violations.add(|| format!("there are {counted} rows, and the manifest says {}", self.rows));
+            violations.add(|| format!("found {counted} rows, but the manifest lists {}", self.rows));
         }
         let is_there =
             |op_id: u64| self.seen.get((op_id / 64) as usize).is_some_and(|word| word & (1 << (op_id % 64)) != 0);
@@ -118,7 +118,7 @@ impl Intake {
             missing.for_each(|op_id| violations.add(|| format!("op {op_id} has no row")));
         }
         if recovered && violations.count > 0 {
-            let why = "the recorder was killed: operations that were under way then have no rows";
+            let why = "the recorder was killed, so the operations in flight were not recorded";
             return Finding { on: self.on, ..Finding::not_checkable(Check::Rows, why) };
         }
         Finding::new(Check::Rows, self.on, violations)
@@ -129,16 +129,16 @@ impl Intake {
         // Recordings of older tools have no revisions at all; in all others every answer has one.
         if self.answers_without_revision > 0 && self.answers_without_revision < self.answers {
             let without = self.answers_without_revision;
-            violations.add(|| format!("{without} of {} answers have no revision", self.answers));
+            violations.add(|| format!("{without} of {} responses have no revision", self.answers));
         }
         let finding = Finding::new(Check::RowFields, self.on, violations);
         let unknown = named([
-            ("which member was asked", self.known.members.is_none()),
-            ("when what failed was sent", !self.known.starts),
+            ("the member that each request was sent to", self.known.members.is_none()),
+            ("the send time of failed requests", !self.known.starts),
         ]);
         match unknown {
             None => finding,
-            Some(unknown) => finding.with(format!("not checked, as it is not known: {unknown}")),
+            Some(unknown) => finding.with(format!("not recorded, so not checked: {unknown}")),
         }
     }
 
@@ -147,7 +147,7 @@ impl Intake {
         let mut violations = Violations::default();
         let mut compare = |file: &str, found: &Option<u64>, expected: u64| {
             if let Some(found) = found.filter(|found| *found != expected) {
-                violations.add(|| format!("{file} has {found} operations where the rows have {expected}"));
+                violations.add(|| format!("{file} has {found} operations, but operations.parquet has {expected}"));
             }
         };
         compare("latency.log", latency, self.acknowledged);
@@ -158,7 +158,7 @@ impl Intake {
                 let (found, expected) = (at(throughput), at(&self.seconds));
                 if found != expected {
                     let file = format!("throughput.csv, second {second},");
-                    violations.add(|| format!("{file} has {found} operations where the rows have {expected}"));
+                    violations.add(|| format!("{file} has {found} operations, but operations.parquet has {expected}"));
                 }
             }
         }
@@ -167,7 +167,7 @@ impl Intake {
             ("anomaly.log", anomalies.is_none()),
             ("throughput.csv", throughput.is_none()),
         ]);
-        let doubt = missing.map(|missing| format!("not there: {missing}"));
+        let doubt = missing.map(|missing| format!("missing files: {missing}"));
         Finding::new(Check::OlderFiles, self.on, violations).doubted(doubt)
     }
 }
@@ -183,21 +183,23 @@ fn problem(row: &Operation, known: Known) -> Option<String> {
     let Operation { intended_ns, start_ns, end_ns, outcome, .. } = *row;
     let is_ok = outcome == Outcome::Ok;
     if let Some(start_ns) = start_ns.filter(|start_ns| *start_ns < intended_ns || *start_ns > end_ns) {
-        return Some(format!("was due at {intended_ns} ns, sent at {start_ns} ns and over at {end_ns} ns"));
+        return Some(format!(
+            "has timestamps out of order: due at {intended_ns} ns, sent at {start_ns} ns, finished at {end_ns} ns"
+        ));
     }
     if end_ns < intended_ns {
-        return Some(format!("was over at {end_ns} ns, before it was due at {intended_ns} ns"));
+        return Some(format!("finished at {end_ns} ns, before it was due at {intended_ns} ns"));
     }
     let is_start_known = known.starts || is_ok || start_ns.is_some();
     if is_start_known && start_ns.is_none() != (outcome == Outcome::Unsent) {
         return Some(format!(
-            "has outcome {outcome} and {}",
+            "has outcome {outcome} but {}",
             if start_ns.is_none() { "was never sent" } else { "was sent" }
         ));
     }
     if is_ok != row.error.is_none() {
         return Some(format!(
-            "has outcome {outcome} and {}",
+            "has outcome {outcome} but {}",
             row.error.map_or("no error".to_owned(), |error| format!("error {error}"))
         ));
     }
@@ -206,10 +208,10 @@ fn problem(row: &Operation, known: Known) -> Option<String> {
         || row.member.is_some();
     // It says which write a watcher was not told of.
     if !is_ok && row.kind != Kind::Watch {
-        return has_answer.then(|| format!("has outcome {outcome} and an answer"));
+        return has_answer.then(|| format!("has outcome {outcome} but also a response"));
     }
     if row.revision.is_some_and(|revision| revision <= 0) || row.raft_term.is_some_and(|term| term < 0) {
-        return Some("has an answer without a revision".to_owned());
+        return Some("has a response with an invalid revision or term".to_owned());
     }
     if row.revision.is_some() {
         let saw = row.seen_mod_revision.is_some();
@@ -220,11 +222,11 @@ fn problem(row: &Operation, known: Known) -> Option<String> {
             _ => !saw && row.txn_succeeded.is_none(),
         };
         if !fits {
-            return Some("says of reading or comparing what its kind cannot, or not what it must".to_owned());
+            return Some("has read or compare fields that contradict its operation kind".to_owned());
         }
     }
     let members = known.members?;
     let named = [Some(row.endpoint), row.member.filter(|_| !known.has_outside_members)].into_iter().flatten();
     let unknown = named.into_iter().find(|member| usize::from(*member) >= members)?;
-    Some(format!("names member {unknown} of {members}"))
+    Some(format!("refers to member index {unknown}, but the cluster has {members} members"))
 }

@@ -2,6 +2,7 @@
 
 use run_folder::FinalKey;
 use run_folder::manifest::Store;
+use run_folder::message::one_line;
 use run_folder::operation::Kind;
 
 use super::counters::{self, Point};
@@ -83,7 +84,7 @@ fn of_revisions(history: &History, subject: &Subject) -> Vec<Finding> {
     let swaps = findings.iter_mut().find(|finding| finding.check == Check::CompareAndSwap);
     let has_swaps = history.entries.iter().any(|entry| entry.txn_succeeded == Some(true));
     if let Some(finding) = swaps.filter(|finding| has_swaps && finding.verdict == Verdict::NotApplicable) {
-        let why = "the recorder did not say what comparisons that held had seen";
+        let why = "this older recording lacks the revisions that successful transactions compared against";
         *finding = Finding::not_checkable(Check::CompareAndSwap, why);
     }
     if let Err(why) = last {
@@ -105,12 +106,12 @@ fn last_state(subject: &Subject) -> Result<i64, String> {
     };
     match (store.revision_after, &subject.final_keys, &store.problem) {
         (Some(_), Some(keys), _) if keys.len() as u64 != store.keys => {
-            Err(format!("final_state.parquet has {} rows where the manifest says {}", keys.len(), store.keys))
+            Err(format!("final_state.parquet has {} rows, but the manifest lists {}", keys.len(), store.keys))
         }
         (Some(revision), Some(_), _) => Ok(revision),
-        (Some(_), None, _) => Err("final_state.parquet is not there".to_owned()),
-        (None, _, Some(problem)) => Err(format!("the final state could not be read: {problem}")),
-        (None, _, None) => Err("the recorder did not get to reading the final state".to_owned()),
+        (Some(_), None, _) => Err("final_state.parquet is missing".to_owned()),
+        (None, _, Some(problem)) => Err(format!("the final state could not be read: {}", one_line(problem))),
+        (None, _, None) => Err("the recorder stopped before reading the final state".to_owned()),
     }
 }
 
@@ -133,7 +134,7 @@ fn unique_revisions(history: &History, deletes: &Deletes) -> Finding {
         history.indices(|entry| entry.has_revision() && entry.kind == Kind::Delete).len() - deletes.certain.len();
     match others {
         0 => finding,
-        _ => finding.with(format!("{others} deletions may have found their key absent and are left out")),
+        _ => finding.with(format!("skipped {others} deletes whose key may not have existed")),
     }
 }
 
@@ -144,14 +145,14 @@ fn growth(history: &History, references: &References<'_>, deletes: &Deletes, mor
     let logged = history.indices(Entry::is_logged);
     logged.iter().for_each(|&at| on.add(history.at(at).kind));
     if logged.is_empty() {
-        return Finding::not_applicable(Check::RevisionGrowth, "there are no writes");
+        return Finding::not_applicable(Check::RevisionGrowth, "the run has no writes");
     }
     let puts = history.entries.iter().filter(|entry| entry.has_put()).map(|entry| entry.revision);
     let certain = (puts.clone().count() + deletes.certain.len()) as i64;
     let may_have = |entry: &Entry| entry.is_logged() && (!entry.is_ok || entry.kind == Kind::Delete);
     let may_have = (history.indices(may_have).len() - deletes.certain.len()) as i64;
     let Some(from) = references.revision_before.or_else(|| Some(puts.min()? - 1)) else {
-        let why = "no write was acknowledged, and the revision before the run is not known";
+        let why = "no write was acknowledged, and the revision before the run is unknown";
         return Finding::not_checkable(Check::RevisionGrowth, why);
     };
     let answered = history.entries.iter().filter(|entry| entry.has_revision()).map(|entry| entry.revision);
@@ -159,13 +160,16 @@ fn growth(history: &History, references: &References<'_>, deletes: &Deletes, mor
     let grew = to - from;
     let mut violations = Violations::default();
     let more = more_writes.map_or(String::new(), |more_writes| format!(", and {more_writes}"));
-    let told = format!("from {from} to {to}: {grew}; {certain} writes certain, {may_have} more possible{more}");
+    let told = format!(
+        "the revision grew by {grew} ({from} to {to}) with {certain} confirmed writes and up to {may_have} \
+         unconfirmed{more}"
+    );
     if grew < certain {
-        violations.add(|| format!("{told}: some are lost"));
+        violations.add(|| format!("{told}: some writes were lost"));
     }
     let beyond = grew > certain + may_have && more_writes.is_none();
     if beyond && references.others.is_none() {
-        violations.add(|| format!("{told}: some were done twice, or are not recorded"));
+        violations.add(|| format!("{told}: some writes were applied twice, or were not recorded"));
     }
     let doubt = references.others.filter(|_| beyond).map(|others| format!("{told}, but {others}"));
     Finding::new(Check::RevisionGrowth, on, violations).with(told).doubted(doubt)
@@ -175,14 +179,14 @@ fn growth(history: &History, references: &References<'_>, deletes: &Deletes, mor
 fn members_agree(subject: &Subject) -> Finding {
     let check = Check::MembersAgree;
     let Some(store) = &subject.store else {
-        return Finding::not_checkable(check, "the run was recorded without members' hashes");
+        return Finding::not_checkable(check, "the members' hashes were not recorded");
     };
     if store.members.is_empty() {
         return match (&store.problem, &subject.other_writers) {
             (None, Some(_)) if store.revision_after.is_some() => {
-                Finding::not_applicable(check, "members of an external cluster are not asked for hashes")
+                Finding::not_applicable(check, "hashes are not requested from an external cluster")
             }
-            _ => Finding::not_checkable(check, "members were not asked, as the final state could not be read"),
+            _ => Finding::not_checkable(check, "hashes were not requested because the final state could not be read"),
         };
     }
     let name = |member: usize| subject.members.get(member).map_or("?", String::as_str);
@@ -193,14 +197,14 @@ fn members_agree(subject: &Subject) -> Finding {
     if let Some((first, hash, compacted)) = known.first() {
         // Hashes of different compactions cannot be compared.
         for (other, _, _) in known.iter().filter(|(_, its, at)| its != hash && at == compacted) {
-            violations.add(|| format!("{} and {} hold different data", name(*first), name(*other)));
+            violations.add(|| format!("{} and {} have different data", name(*first), name(*other)));
         }
     }
     let comparable = known.iter().filter(|(_, _, at)| Some(at) == known.first().map(|(_, _, first)| first)).count();
     let silent: Vec<_> = told
         .iter()
         .filter(|(_, member)| member.hash.is_none())
-        .map(|(at, member)| format!("{}: {}", name(*at), member.problem.as_deref().unwrap_or("no hash")))
+        .map(|(at, member)| format!("{}: {}", name(*at), one_line(member.problem.as_deref().unwrap_or("no hash"))))
         .collect();
     let doubt = match (silent.is_empty(), comparable == known.len()) {
         (false, _) => Some(silent.join("; ")),

@@ -67,16 +67,16 @@ impl Run {
     fn more_writes(&self) -> Option<&'static str> {
         let workload = &self.listed.manifest.spec.workload;
         if workload.app.is_some() {
-            return Some("the application writes too");
+            return Some("the application also writes");
         }
         let mut effects = self.listed.manifest.spec.faults().map(|fault| fault.effect);
         if effects.any(|effect| {
             matches!(effect, Effect::Maintain { task: Maintenance::Burst { kind: BurstKind::Write, .. } })
         }) {
-            return Some("the burst writes too");
+            return Some("the write burst adds more");
         }
         let updates = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
-        (updates || workload.lock.is_some()).then_some("candidates and leases write too")
+        (updates || workload.lock.is_some()).then_some("lock candidates or leases also write")
     }
 
     /// Returns why other clients may have written to the cluster.
@@ -84,11 +84,11 @@ impl Run {
         let manifest = &self.listed.manifest;
         let cluster = &manifest.cluster;
         if cluster.adopted || manifest.spec.cluster.backend == Backend::Endpoints {
-            Some("the cluster is not the recorder's own: other clients may have written")
+            Some("other clients may have written to the cluster, which was not created for this run")
         } else if self.is_recovered() {
-            Some("the recorder was killed: operations that were under way then are not recorded")
+            Some("the recorder was killed, so the operations in flight were not recorded")
         } else if cluster.earlier_runs > 0 {
-            Some("the cluster served a run before: writes that it gave up may have been done since")
+            Some("writes that timed out in an earlier run on this cluster may have been applied later")
         } else {
             None
         }

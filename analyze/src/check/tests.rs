@@ -385,9 +385,9 @@ fn an_absent_final_state_is_not_checkable_and_says_why() {
     assert!(told(Subject { store: None, ..subject() }).contains("without a final state"));
     let refused = Store { problem: Some("etcdserver: no leader".to_owned()), ..Store::default() };
     assert!(told(Subject { store: Some(refused), ..subject() }).contains("no leader"));
-    assert!(told(Subject { final_keys: None, ..ending(11, &[]) }).contains("not there"));
+    insta::assert_snapshot!(told(Subject { final_keys: None, ..ending(11, &[]) }), @"");
     let cut = Subject { final_keys: Some(Vec::new()), ..ending(11, &[last(0, 11, 11, 1)]) };
-    assert!(told(cut).contains("0 rows where the manifest says 1"));
+    insta::assert_snapshot!(told(cut), @"");
 }
 
 #[test]

@@ -58,18 +58,18 @@ fn watches(history: &History, watched: &BTreeMap<i32, Vec<Told>>) -> Finding {
         late += told.iter().filter(|told| !told.is_ok).count() as u64;
         for pair in told.windows(2).filter(|pair| pair[1].revision <= pair[0].revision) {
             let (before, revision) = (pair[0].revision, pair[1].revision);
-            violations.add(|| format!("watcher {watcher} got revision {revision} after {before}"));
+            violations.add(|| format!("watcher {watcher} received revision {revision} after revision {before}"));
         }
         let mut revisions: Vec<i64> = told.iter().map(|told| told.revision).collect();
         revisions.sort_unstable();
         for revision in writes.iter().filter(|write| revisions.binary_search(write).is_err()) {
-            violations.add(|| format!("watcher {watcher} never got revision {revision}"));
+            violations.add(|| format!("watcher {watcher} never received revision {revision}"));
         }
     }
     let finding = Finding::new(Check::Watches, on, violations);
     match late {
         0 => finding,
-        _ => finding.with(format!("{late} events did not arrive before the end, or their history was deleted")),
+        _ => finding.with(format!("{late} events were compacted away or did not arrive before the run ended")),
     }
 }
 
@@ -86,7 +86,10 @@ fn lock(changes: &[Operation]) -> Finding {
         if row.outcome == Outcome::Ok {
             if let Some(holder) = holders.first() {
                 violations.add(|| {
-                    format!("candidate {candidate} got the lock at {at_s:.3} s, when {holder} had not given it up")
+                    format!(
+                        "candidate {candidate} acquired the lock at {at_s:.3} s, before candidate {holder} had \
+                         released it"
+                    )
                 });
             }
             holders.push(candidate);

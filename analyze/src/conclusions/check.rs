@@ -11,14 +11,14 @@ table_row! {
         run: String, "text", "name of the run folder";
         label: String, "text", "the run's label";
         check: Check, "text", "the check's name";
-        guarantee: &'static str, "text", "what is guaranteed when it holds";
+        guarantee: &'static str, "text", "what the check guarantees if it passes";
         result: Verdict, "text",
-            "held, violated, not checkable (it cannot be told) or not applicable (nothing of the kind)";
+            "held, violated, not checkable (not enough data) or not applicable (nothing to check)";
         operations: u64, "count", "operations that were checked";
-        kinds: String, "text", "how many of which kind";
-        violations: u64, "count", "contradictions";
-        examples: Option<String>, "text", "the first of them, a line each; null where there are none";
-        detail: Option<String>, "text", "why it cannot be told, or what else is to be known";
+        kinds: String, "text", "number of checked operations of each kind";
+        violations: u64, "count", "number of violations found";
+        examples: Option<String>, "text", "the first violations, one per line; null if there are none";
+        detail: Option<String>, "text", "why the check was not possible, or other details";
     }
 }
 

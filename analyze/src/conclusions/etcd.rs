@@ -18,25 +18,28 @@ table_row! {
     /// What a fault did to one version of etcd with the same flags.
     pub struct EtcdRow {
         label: String, "text", "the runs' label";
-        sweep: Option<String>, "text", "id of the sweep; null outside of one";
-        fault: String, "text", "what was done to which member, as in pause on follower";
-        etcd: String, "text", "etcd's version, and the flags that the run asked for";
-        runs: u64, "count", "repeats";
-        runs_with_election: u64, "count", "those in which the leader changed after time 0";
-        response_p99_ms: Option<f64>, "ms", "99th percentile of the response time under the fault; the median over the runs";
+        sweep: Option<String>, "text", "id of the sweep; null if not part of a sweep";
+        fault: String, "text", "the fault and its target, such as pause on follower";
+        etcd: String, "text", "etcd version and the flags set for the run";
+        runs: u64, "count", "number of repeats";
+        runs_with_election: u64, "count", "runs in which the leader changed after time 0";
+        response_p99_ms: Option<f64>, "ms", "p99 response time during the fault; median over runs";
         longest_gap_s: Option<f64>, "s",
-            "longest time without an acknowledged write, from the fault's beginning on; the median over the runs";
-        observed_s: Option<f64>, "s", "length of what was recorded after the fault's end; the median over the runs";
+            "longest time without an acknowledged write after the fault started; median over runs";
+        observed_s: Option<f64>, "s", "time recorded after the fault ended; median over runs";
         recovery: Pooled;
         member_caught_up: Pooled;
-        response_p50_ms: Option<f64>, "ms", "median response time under the fault; the median over the runs";
-        not_ok_share: Option<f64>, "share", "operations not acknowledged under the fault; the median over the runs";
-        leases: Option<u64>, "count", "leases of all runs; null without leases";
-        leases_lost: Option<u64>, "count", "those that were lost";
-        lock_lost: Option<u64>, "count", "how often a holder lost the lock, in all runs; null without candidates";
+        response_p50_ms: Option<f64>, "ms", "median response time during the fault; median over runs";
+        not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; median over runs";
+        leases: Option<u64>, "count", "total leases over all runs; null without leases";
+        leases_lost: Option<u64>, "count", "leases that were lost";
+        lock_lost: Option<u64>, "count",
+            "number of times a holder lost the lock, over all runs; null without lock candidates";
         watch_late_s: Option<f64>, "s", "longest delay of a watch event in any run; null without watchers";
-        watch_missed: Option<u64>, "count", "writes that some watcher never received, in all runs; null likewise";
-        headline: String, "text", "which variant of this experiment is worse, in what, and how certainly; the same in all its rows";
+        watch_missed: Option<u64>, "count",
+            "writes that a watcher never received, over all runs; null without watchers";
+        headline: String, "text",
+            "which variant is worse, in which metric, and with what certainty; the same in all rows of an experiment";
     }
 }
 

@@ -9,26 +9,36 @@ table_row! {
     /// A finding.
     pub struct FindingRow {
         subject: String, "text", "the run, label or variant that the finding describes";
-        against: Option<String>, "text", "the variant that it is compared with; null in verdicts, which compare with before or with baselines";
-        sweep: Option<String>, "text", "id of the subject's sweep; null outside of one, and in compare";
-        rank: u64, "number", "position among the subject's findings, from 1: harm first, the worst first";
-        quantity: &'static str, "text", "what was measured, as in leases_lost or response_p99";
+        against: Option<String>, "text",
+            "the variant that the subject is compared with; null in verdicts, which compare with the before phase or \
+             with baselines";
+        sweep: Option<String>, "text",
+            "id of the subject's sweep; null if not part of a sweep, and in `analyze compare`";
+        rank: u64, "number", "position among the subject's findings, starting at 1 for the most harmful";
+        quantity: &'static str, "text", "the measured quantity, such as leases_lost or response_p99";
         answer: &'static str, "text", "worse, better, unchanged or cannot tell";
-        certainty: Option<&'static str>, "text", "observed (counted or timed), between-run, within-run or every run; null where it cannot be told";
-        reason: Option<&'static str>, "text", "why it cannot be told";
-        more_repeats: Option<u64>, "count", "how many more repeats may settle it; null where they would not help, or it is settled";
-        margin: Option<f64>, "number", "where unchanged, by how much at most: a factor where there is a ratio, else a difference in the unit";
+        certainty: Option<&'static str>, "text",
+            "observed (counted or timed), between-run, within-run or every run; null if the finding is inconclusive";
+        reason: Option<&'static str>, "text", "why the finding is inconclusive";
+        more_repeats: Option<u64>, "count",
+            "number of additional repeats that may give a conclusive answer; null if they would not help or are not \
+             needed";
+        margin: Option<f64>, "number",
+            "for unchanged findings, the upper bound on the change: a factor if there is a ratio, otherwise a \
+             difference in the row's unit";
         unit: &'static str, "text", "unit of the values: count, share, ms, ops/s or cores";
-        value: Option<f64>, "number", "geometric mean over the runs of latencies and throughput, share of all, else mean; null where not measured";
-        value_low: Option<f64>, "number", "lower end of the value's own 95 % interval; latencies and throughput only";
-        value_high: Option<f64>, "number", "upper end";
-        value_min: Option<f64>, "number", "lowest value of a run";
-        value_max: Option<f64>, "number", "highest value of a run";
+        value: Option<f64>, "number",
+            "value over all runs: geometric mean for latency and throughput, overall share for shares, otherwise the \
+             mean; null if not measured";
+        value_low: Option<f64>, "number", "lower bound of the value's 95 % interval; latency and throughput only";
+        value_high: Option<f64>, "number", "upper bound of the value's 95 % interval";
+        value_min: Option<f64>, "number", "lowest value of any run";
+        value_max: Option<f64>, "number", "highest value of any run";
         at_least: Option<bool>, "yes/no", "whether the true value may be higher, because a timeout or the recording's end cut it off";
-        reference: Option<f64>, "number", "the value that it is compared with";
-        ratio: Option<f64>, "factor", "value by reference; latencies and throughput only";
-        ratio_low: Option<f64>, "factor", "lower end of the ratio's 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper end";
+        reference: Option<f64>, "number", "the reference value for the comparison";
+        ratio: Option<f64>, "factor", "value divided by reference; latency and throughput only";
+        ratio_low: Option<f64>, "factor", "lower bound of the ratio's 95 % interval";
+        ratio_high: Option<f64>, "factor", "upper bound of the ratio's 95 % interval";
         runs: u64, "count", "runs that measured the value";
         text: String, "text", "the finding as a line of text";
     }

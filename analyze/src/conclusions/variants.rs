@@ -53,5 +53,5 @@ pub fn worst(pairs: &[Variants]) -> Option<&Variants> {
 /// Returns the aligned list of the worst pair's findings, below a line that names the pair.
 pub fn lines(pairs: &[Variants]) -> Vec<String> {
     let Some(pair) = worst(pairs) else { return Vec::new() };
-    [vec![format!("{} against {}:", pair.name, pair.other)], text::list(&pair.findings)].concat()
+    [vec![format!("{} compared with {}:", pair.name, pair.other)], text::list(&pair.findings)].concat()
 }

@@ -26,22 +26,22 @@ pub fn clients_in_words(manifest: &Manifest) -> String {
     let leader = manifest.leaders.start;
     let beside = |member: Option<usize>, name: &str| match member {
         _ if targets.is_empty() => format!("clients on {name}"),
-        member if is_slow(member) && targets.len() >= members => format!("clients on {name}, slow as all are"),
+        member if is_slow(member) && targets.len() >= members => format!("clients on {name} (all members are slow)"),
         member if is_slow(member) => format!("clients on the slow member ({name})"),
         _ => format!("clients on {name}, not the slow member"),
     };
     match &manifest.spec.workload.attachment {
         Attachment::RoundRobin if targets.is_empty() && manifest.cluster.unsampled_voters() > 0 => {
-            "clients on the named endpoints".to_owned()
+            "clients on the specified endpoints".to_owned()
         }
         Attachment::RoundRobin if targets.is_empty() => "clients on all members".to_owned(),
         Attachment::RoundRobin if targets.len() >= members => "clients on all members, all slow".to_owned(),
-        Attachment::RoundRobin => "clients on all members, the slow one among them".to_owned(),
-        Attachment::Balanced => "clients balanced over the members that are connected".to_owned(),
+        Attachment::RoundRobin => "clients on all members, including the slow one".to_owned(),
+        Attachment::Balanced => "clients balanced across the connected members".to_owned(),
         Attachment::Leader => beside(leader, "the leader"),
         Attachment::Target if spares_targets => "clients on the target".to_owned(),
         Attachment::Target if targets.is_empty() => "clients on a follower".to_owned(),
-        Attachment::Target if targets.len() >= members => "clients on a slow member, as all are".to_owned(),
+        Attachment::Target if targets.len() >= members => "clients on one member (all members are slow)".to_owned(),
         Attachment::Target => "clients on the slow member".to_owned(),
         Attachment::HealthyFollower => match targets.is_empty() {
             true => "clients on a follower".to_owned(),

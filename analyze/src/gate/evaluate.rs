@@ -22,8 +22,8 @@ use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use crate::numbers::number;
 use crate::tables::table_row::{enum_cells, table_row};
 
-const NO_BASELINE: &str = "no baseline: record a run without a fault in the same sweep (or beside it, if it is in none), with \
-                           the same workload and cluster; runs in which the leader changed are not used";
+const NO_BASELINE: &str = "no baseline: record a run without a fault, with the same workload and cluster, in the same sweep (or the same \
+     folder if there is no sweep); runs with a leader change are not used";
 
 /// A value, or the reason why there is none.
 type Reading<T> = Result<T, String>;
@@ -56,32 +56,36 @@ enum_cells!(Verdict);
 table_row! {
     /// The result of a rule for a run, or for the repeats of a label.
     pub(crate) struct GateRow {
-        rule: String, "text", "the rule's name; its text where it has none";
+        rule: String, "text", "the rule's name, or its text if it has no name";
         text: String, "text", "the rule's text";
-        of: Of, "text", "run or label: what it was held against";
+        of: Of, "text", "what the rule was evaluated on: run or label";
         run: Option<String>, "text",
-            "name of the run folder; null where repeats were judged together, or there was no run";
-        label: Option<String>, "text", "the label; null where there was no run";
-        runs: u64, "count", "runs that were judged together";
-        leader_changes: u64, "count", "changes of leader after time 0, over all runs of the row";
-        kind: Option<&'static str>, "text", "kind of operation that the rule names; null for all together";
-        phase: &'static str, "text", "phase that the rule is about";
+            "name of the run folder; null if repeats were evaluated together, or no run matched";
+        label: Option<String>, "text", "the label; null if no run matched";
+        runs: u64, "count", "number of runs evaluated together";
+        leader_changes: u64, "count", "leader changes after time 0, over all runs in the row";
+        kind: Option<&'static str>, "text", "operation kind that the rule applies to; null for all kinds combined";
+        phase: &'static str, "text", "phase that the rule applies to";
         observed: Option<f64>, "number",
-            "the value, in unit; of repeats the geometric mean, of counts the mean, of shares over all operations together, \
-             of the cluster's health the worst";
-        observed_is_bound: Option<bool>, "yes/no", "whether the value is only known to be at least that much";
-        observed_low: Option<f64>, "number", "lower end of its 95 % interval, in unit; null where there is none";
-        observed_high: Option<f64>, "number", "upper end likewise";
+            "the observed value, in the row's unit; over repeats, the geometric mean (counts: the mean; shares: \
+             pooled over all operations; cluster health: the worst run)";
+        observed_is_bound: Option<bool>, "yes/no", "whether the observed value is only a lower bound";
+        observed_low: Option<f64>, "number",
+            "lower bound of the observed value's 95 % interval; null if there is no interval";
+        observed_high: Option<f64>, "number",
+            "upper bound of the observed value's 95 % interval; null if there is no interval";
         interval: Option<IntervalKind>, "text", "between-run (over repeats) or within-run";
         op: Op, "text", "<=, <, >=, > or ==";
-        limit: Option<f64>, "number", "the limit, in unit; null where what it is relative to is missing";
-        limit_factor: Option<f64>, "factor", "how many times what it is relative to; null where it is a number";
-        limit_of: Option<Reference>, "text", "what it is relative to: before, during, after, all or baseline";
+        limit: Option<f64>, "number",
+            "the limit, in the row's unit; null if the reference of a relative limit is missing";
+        limit_factor: Option<f64>, "factor", "multiplier of a relative limit; null for an absolute limit";
+        limit_of: Option<Reference>, "text", "reference of a relative limit: before, during, after, all or baseline";
         unit: Unit, "text", "ms, s, ops/s, share, operations or events";
-        sure: bool, "yes/no", "whether the whole interval has to keep the limit";
+        sure: bool, "yes/no", "whether the whole confidence interval must satisfy the limit";
         verdict: Verdict, "text", "pass, fail or cannot tell";
-        why: Option<String>, "text", "what a reader should know about the verdict";
-        observed_at_most: Option<f64>, "number", "the most that the value can be, in unit, if it is known only as a range, such as a bucket of a histogram";
+        why: Option<String>, "text", "explanation of the verdict";
+        observed_at_most: Option<f64>, "number",
+            "upper bound of the observed value if only a range is known, such as a histogram bucket";
     }
 }
 
@@ -194,14 +198,14 @@ fn no_run(rule: &Rule, analysis: &Analysis) -> String {
     let more = if labels.len() > LABELS { ", ..." } else { "" };
     labels.truncate(LABELS);
     let there = match labels.is_empty() {
-        true => "there is none".to_owned(),
-        false => format!("there are {}{more}", labels.join(", ")),
+        true => "the selection is empty".to_owned(),
+        false => format!("selected labels: {}{more}", labels.join(", ")),
     };
     match rule.runs.is_empty() {
-        true => format!("no selected run has a fault and is no control; {there}"),
+        true => format!("no selected run has a fault (controls do not count); {there}"),
         false => {
             let patterns: Vec<&str> = rule.runs.iter().map(|pattern| pattern.as_str()).collect();
-            format!("no selected run has a label as in runs = {}; {there}", patterns.join(", "))
+            format!("no selected run has a label that matches runs = {}; {there}", patterns.join(", "))
         }
     }
 }
@@ -248,7 +252,10 @@ fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<
     }
     let unsampled = group.iter().find(|run| run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()));
     if let Some(run) = unsampled.filter(|run| group.len() > 1 && !run.has_leader_change()) {
-        return Some(format!("{} lacks samples, so an election in it may be averaged away", run.name()));
+        return Some(format!(
+            "{} has gaps in its metrics, so averaging the repeats could hide an election",
+            run.name()
+        ));
     }
     analysis.describe_missing_repeats(group).filter(|_| rule.of == Of::Label)
 }
@@ -269,7 +276,10 @@ fn read_each<'a, T>(
     if values.is_empty() {
         return Err(reasons.swap_remove(0));
     }
-    Ok((values, reasons.first().map(|first| format!("{} of {} cannot be judged: {first}", reasons.len(), group.len()))))
+    Ok((
+        values,
+        reasons.first().map(|first| format!("{} of {} runs cannot be evaluated: {first}", reasons.len(), group.len())),
+    ))
 }
 
 /// The value of a run, or of repeats together, and its limit. Each is a range that contains the true number.
@@ -294,9 +304,11 @@ impl Pooled {
         let is_unsure = rule.is_sure && kind != Some(IntervalKind::BetweenRun);
         let (verdict, why) = match decide(op, value, limit) {
             _ if is_unsure && row.runs == 1 => {
-                (Verdict::CannotTell, Some("sure takes repeats, and this is one run".to_owned()))
+                (Verdict::CannotTell, Some("sure = true needs repeats, but there is only one run".to_owned()))
             }
-            _ if is_unsure => (Verdict::CannotTell, Some("the repeats have no interval".to_owned())),
+            _ if is_unsure => {
+                (Verdict::CannotTell, Some("no confidence interval could be computed from the repeats".to_owned()))
+            }
             Verdict::Fail => {
                 (Verdict::Fail, (limit.0 > 0.0 && low > 0.0).then(|| how_far(op, low / limit.0, low < high)))
             }
@@ -305,7 +317,7 @@ impl Pooled {
             Verdict::CannotTell if low < high || limit.0 < limit.1 => {
                 (Verdict::CannotTell, Some(format!("{}, so only a lower bound is known", self.why_inexact)))
             }
-            Verdict::CannotTell => (Verdict::CannotTell, Some("the limit lies within the 95 % interval".to_owned())),
+            Verdict::CannotTell => (Verdict::CannotTell, Some("the limit is within the 95 % interval".to_owned())),
         };
         let (observed_low, observed_high) = interval.unzip();
         GateRow {
@@ -327,9 +339,9 @@ fn how_far(op: Op, ratio: f64, is_bound: bool) -> String {
     let times = number(ratio);
     let at_least = if is_bound { "at least " } else { "" };
     match op {
-        Op::AtMost | Op::Below => format!("{at_least}x{times} the limit"),
-        Op::AtLeast | Op::Above => format!("x{times} of what it should be at least"),
-        Op::Equal => format!("{at_least}x{times} the expected value"),
+        Op::AtMost | Op::Below => format!("{at_least}{times} times the limit"),
+        Op::AtLeast | Op::Above => format!("{times} times the required minimum"),
+        Op::Equal => format!("{at_least}{times} times the expected value"),
     }
 }
 

@@ -49,7 +49,8 @@ fn mistake(at: Range<usize>, problem: impl Into<String>) -> Mistake {
 
 pub(crate) fn read(path: &Path) -> Result<Vec<Rule>> {
     let text = input::read_text(path, FILE_MIB_MAX).map_err(|error| {
-        let hint = if error.kind() == ErrorKind::FileTooLarge { "; check the path, or split the file" } else { "" };
+        let hint =
+            if error.kind() == ErrorKind::FileTooLarge { "\nhint: check the path, or split the file" } else { "" };
         Error::usage(format!("{}: cannot read the rules: {error}{hint}", path.display()))
     })?;
     parse(&text).map_err(|Mistake { at, problem }| {
@@ -68,21 +69,25 @@ fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
         mistake(error.span().unwrap_or(0..0), format!("{}{hint}", message.trim_end()))
     })?;
     if file.rule.is_empty() {
-        return Err(mistake(0..0, "holds no rule; begin one with [[rule]], and rule = \"p99 <= 50ms\" below it"));
+        return Err(mistake(
+            0..0,
+            "the file contains no rules\nhint: add a [[rule]] section with a line such as rule = \"p99 <= 50ms\"",
+        ));
     }
     if let Some(extra) = file.rule.get(RULES_MAX) {
-        let problem = format!("{} rules exceed the limit of {RULES_MAX}; split the file", file.rule.len());
+        let problem = format!("{} rules exceed the limit of {RULES_MAX}\nhint: split the file", file.rule.len());
         return Err(mistake(extra.rule.span(), problem));
     }
     let usual_runs = file.runs.as_ref().map(patterns).transpose()?.unwrap_or_default();
     let rule = |typed: Typed| {
         let (at, text) = (typed.rule.span(), typed.rule.into_inner());
-        let rule: Rule = text.parse().map_err(|problem| mistake(at.clone(), format!("rule {text:?} {problem}")))?;
+        let rule: Rule =
+            text.parse().map_err(|problem| mistake(at.clone(), format!("invalid rule {text:?}: {problem}")))?;
         let is_sure = typed.sure.unwrap_or(file.sure);
         // Only repeats have an interval that covers the next run.
         let of = typed.of.or(file.of).unwrap_or(if is_sure { Of::Label } else { Of::Run });
         if is_sure && of == Of::Run {
-            return Err(mistake(at, format!("rule {text:?} has sure = true and of = \"run\"; {SURE}")));
+            return Err(mistake(at, format!("rule {text:?} cannot combine sure = true with of = \"run\": {SURE}")));
         }
         let runs = typed.runs.as_ref().map(patterns).transpose()?.unwrap_or_else(|| usual_runs.clone());
         Ok(Rule { name: typed.name.unwrap_or(rule.name), runs, of, is_sure, ..rule })
@@ -90,7 +95,7 @@ fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
     file.rule.into_iter().map(rule).collect()
 }
 
-const SURE: &str = "sure is about repeats, whose interval tells of the next run: expected of = \"label\" beside it";
+const SURE: &str = "a confidence interval needs repeats\nhint: set of = \"label\", or sure = false";
 
 fn patterns(runs: &Spanned<Value>) -> Result<Arc<[Pattern]>, Mistake> {
     let wrong = |problem: String| mistake(runs.span(), problem);
@@ -98,13 +103,16 @@ fn patterns(runs: &Spanned<Value>) -> Result<Arc<[Pattern]>, Mistake> {
         let text = value.as_str().ok_or_else(|| {
             let kind = value.type_str();
             wrong(format!(
-                "runs is of type {kind}; expected a pattern on labels, as in \"delay*_mid\", or a list of them"
+                "invalid type for runs: {kind}\n\
+                 hint: use a label pattern such as \"delay*_mid\", or a list of patterns"
             ))
         })?;
         text.parse::<Pattern>().map_err(|problem| wrong(format!("runs = {text:?}: {problem}")))
     };
     match runs.get_ref() {
-        Value::Array(all) if all.is_empty() => Err(wrong("runs = []; leave it out to take every run".to_owned())),
+        Value::Array(all) if all.is_empty() => {
+            Err(wrong("runs = [] matches nothing\nhint: add a label pattern, or remove the line".to_owned()))
+        }
         Value::Array(all) => all.iter().map(of_one).collect(),
         one => Ok([of_one(one)?].into()),
     }
@@ -177,22 +185,20 @@ mod tests {
     }
 
     #[test]
-    fn mistakes_have_a_line_and_what_was_expected() {
-        for (text, expected) in [
-            ("", "1: holds no rule; begin one with [[rule]]"),
-            ("[[rule]]\nrule = \"p99 <= 5\"\n\n[[rule]]\nrule = \"p99 5\"\n", "5: rule \"p99 5\" has no <="),
-            ("[[rule]]\nrule = \"p99 <= 5\"\nnmae = \"x\"\n", "3: unknown field `nmae`"),
-            ("[[rule]]\nrule = \"p99 <= 5\"\nnmae = \"x\"\n", "did you mean name?"),
-            ("of = \"sweep\"\n[[rule]]\nrule = \"p99 <= 5\"\n", "1: unknown variant `sweep`"),
-            ("[[rule]]\nrule = \"p99 <= 5\"\nruns = 3\n", "3: runs is of type integer; expected a pattern"),
-            ("[[rule]]\nrule = \"p99 <= 5\"\nruns = []\n", "3: runs = []"),
-            ("[[rule]]\nrule = \"p99 <= 5\"\nruns = \"a/b\"\n", "no label holds '/'"),
-            ("[[rule]]\nname = \"x\"\n", "missing field `rule`"),
-            ("of = \"run\"\nsure = true\n[[rule]]\nrule = \"p99 <= 5\"\n", "4: rule \"p99 <= 5\" has sure = true"),
-            ("[[rule]\n", "1: "),
-        ] {
-            let found = problem(text);
-            assert!(found.contains(expected), "{text}: {found}");
-        }
+    fn errors_name_the_line() {
+        let texts = [
+            "",
+            "[[rule]]\nrule = \"p99 <= 5\"\n\n[[rule]]\nrule = \"p99 5\"\n",
+            "[[rule]]\nrule = \"p99 <= 5\"\nnmae = \"x\"\n",
+            "of = \"sweep\"\n[[rule]]\nrule = \"p99 <= 5\"\n",
+            "[[rule]]\nrule = \"p99 <= 5\"\nruns = 3\n",
+            "[[rule]]\nrule = \"p99 <= 5\"\nruns = []\n",
+            "[[rule]]\nrule = \"p99 <= 5\"\nruns = \"a/b\"\n",
+            "[[rule]]\nname = \"x\"\n",
+            "of = \"run\"\nsure = true\n[[rule]]\nrule = \"p99 <= 5\"\n",
+            "[[rule]\n",
+        ];
+        let errors = texts.map(|text| format!("{text:?}: {}", problem(text)));
+        insta::assert_snapshot!(errors.join("\n"));
     }
 }

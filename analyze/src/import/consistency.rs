@@ -37,8 +37,10 @@ pub(super) fn cross_check(
         match logs::throughput(&path)? {
             // The scripts count once a second, and never after the last put.
             Some((sum, most)) if sum <= lines && lines - sum <= 2 * most => {}
-            Some((sum, _)) => notes.push(format!("throughput.csv: counts {sum} operations, latency.log has {lines}")),
-            None => notes.push("throughput.csv: has lines that are not as in 0,100; it is not used".to_owned()),
+            Some((sum, _)) => notes.push(format!("throughput.csv: has {sum} operations, but latency.log has {lines}")),
+            None => {
+                notes.push("throughput.csv: ignored, because some lines are not in the format second,ops".to_owned())
+            }
         }
     }
     let (Some(first), Some(last_ns)) = (answers.first(), answers.iter().map(|answer| answer.end_ns).max()) else {
@@ -48,7 +50,8 @@ pub(super) fn cross_check(
     let ops_per_s = lines as f64 * 1e3 / elapsed_ms;
     if lines >= 20 && ops_per_s > SHELL_OPS_PER_S_MAX && !texts.metadata.is_recorded() {
         notes.push(format!(
-            "latency.log: has {ops_per_s:.0} operations a second, more than a script can do; are its times right?"
+            "latency.log: {ops_per_s:.0} operations per second is implausibly high for a shell script; check the \
+             timestamps"
         ));
     }
     let is_said = |key: &str| texts.each().iter().any(|(_, pairs)| pairs.number(key).is_some());
@@ -76,7 +79,7 @@ pub(super) fn cross_check(
                 && (said - value).abs() > slack + share * value
             {
                 notes.push(format!(
-                    "{name}: says {said} for {key}, latency.log has {}; the log counts",
+                    "{name}: {key} is {said}, but {} according to latency.log; using latency.log",
                     (value * 10.0).round() / 10.0
                 ));
             }

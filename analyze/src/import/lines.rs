@@ -81,7 +81,7 @@ impl Lines {
             let end = buffer.iter().position(|byte| matches!(byte, b'\n' | b'\r'));
             self.bytes.extend_from_slice(&buffer[..end.unwrap_or(buffer.len())]);
             if self.bytes.len() > LINE_BYTES_MAX {
-                let problem = format!("line {} is longer than any of such a file", self.number + 1);
+                let problem = format!("line {} is longer than the limit of {LINE_BYTES_MAX} bytes", self.number + 1);
                 return Err(Error::import(&self.path, problem));
             }
             self.after_return = end.is_some_and(|end| buffer[end] == b'\r');

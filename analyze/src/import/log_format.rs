@@ -148,8 +148,8 @@ impl Form {
             })
         });
         let unknown = |line: &Line| {
-            let problem = format!("line {} is no header that is known ({KNOWN_HEADERS})", line.number);
-            Error::import(path, format!("{problem}: {:?}", shortened(&line.text)))
+            let problem = format!("line {} is not a recognized header", line.number);
+            Error::import(path, format!("{problem}: {:?}\nhint: use the header {KNOWN_HEADERS}", shortened(&line.text)))
         };
         let Some((from, header, (delimiter, columns))) = found else { return Err(unknown(first)) };
         let titles = &sample[..from - usize::from(header.is_some())];
@@ -160,7 +160,7 @@ impl Form {
         }
         let name = name(path);
         notes.extend(titles.iter().map(|line| {
-            format!("{name}: line {} is no operation and passed over: {:?}", line.number, shortened(&line.text))
+            format!("{name}: skipped line {}, which is not an operation: {:?}", line.number, shortened(&line.text))
         }));
 
         let above = from.checked_sub(1).map_or(0, |above| sample[above].number);
@@ -179,7 +179,7 @@ impl Form {
         form.find_commas(&rows);
         form.find_style(&rows);
         if form.style.decimal == ',' {
-            notes.push(format!("{name}: has decimal commas"));
+            notes.push(format!("{name}: uses decimal commas"));
         }
         let numbers = sample[from..].iter().filter_map(|line| form.numbers(&line.text).ok());
         let numbers: Vec<_> = numbers.map(|(time, latency)| (time.map(Number::value), latency.value())).collect();
@@ -187,7 +187,7 @@ impl Form {
             && let Some(line) = sample.get(from)
             && let Err(problem) = form.numbers(&line.text)
         {
-            return Err(Error::import(path, format!("line {} {problem}, and no other line can be used", line.number)));
+            return Err(Error::import(path, format!("line {} {problem}, and no other line is valid", line.number)));
         }
         form.find_units(&numbers, &name, notes).map_err(|problem| Error::import(path, problem))?;
         form.find_is_end(&numbers, is_end, &name, notes);
@@ -207,7 +207,7 @@ impl Form {
     /// Parses the operation of a line. Without a time it begins at 0.
     pub(super) fn answer(&self, line: &str) -> Result<Answer, String> {
         let (time, latency) = self.numbers(line)?;
-        let impossible = || "has a time that cannot be".to_owned();
+        let impossible = || "has a time that is out of range".to_owned();
         let latency_ns = latency.ns(self.latency_unit).ok_or_else(impossible)?;
         let Some(time) = time else { return Ok(Answer { start_ns: 0, end_ns: latency_ns }) };
         let time_ns = time.ns(self.time_unit).ok_or_else(impossible)?;
@@ -223,21 +223,24 @@ impl Form {
             (Commas::Separators, _) | (_, 2) => {}
             (Commas::InLatency, 3) => cells = vec![cells[0].clone(), cells[1..].join(",")],
             (Commas::InBoth, 4) => cells = cells.chunks(2).map(|number| number.join(",")).collect(),
-            _ => return Err("has decimal commas that cannot be told from those between its columns".to_owned()),
+            _ => return Err("has decimal commas that cannot be distinguished from column separators".to_owned()),
         }
         if cells.len() != self.columns.count {
-            return Err("does not have as many columns as the others should".to_owned());
+            return Err("has the wrong number of columns".to_owned());
         }
         let read = |at: usize| Number::read(&cells[at], self.style);
         let time = self.columns.time.map(|at| match read(at) {
             Some(time) if time.is_rounded() => {
-                Err(format!("has a time that a spreadsheet has rounded ({})", cells[at]))
+                Err(format!("has a timestamp that was rounded by a spreadsheet ({})", cells[at]))
             }
             Some(time) => Ok(time),
-            None => Err(format!("has no time in {}, as in 1700000000000.5", self.time_unit)),
+            None => Err(format!("has no valid timestamp (expected {}, such as 1700000000000.5)", self.time_unit)),
         });
         let latency = read(self.columns.latency);
-        Ok((time.transpose()?, latency.ok_or_else(|| format!("has no latency in {}, as in 2.5", self.latency_unit))?))
+        Ok((
+            time.transpose()?,
+            latency.ok_or_else(|| format!("has no valid latency (expected {}, such as 2.5)", self.latency_unit))?,
+        ))
     }
 
     fn find_commas(&mut self, rows: &[Vec<String>]) {
@@ -292,19 +295,20 @@ impl Form {
             };
             if first == last && numbers.len() >= 20 {
                 return Err(format!(
-                    "has the same time in every line ({first}), as a program writes it that knows no larger numbers"
+                    "every line has the same timestamp ({first}), probably because of an overflow in the program that \
+                     wrote the file"
                 ));
             }
             if named_time.is_none() && !is_possible(self.time_unit) {
                 return Err(format!(
-                    "has {:.0} operations a second, more than a script can do; if they are right, write what its columns are \
-                     above the first line, as in {}",
+                    "{:.0} operations per second is implausibly high for a shell script\n\
+                     hint: if the timestamps are correct, add a header line with the units, as in {}",
                     ops_per_s(self.time_unit),
                     self.as_header(self.time_unit, self.time_unit)
                 ));
             }
             if self.time_unit != named_time.unwrap_or(Unit::Milliseconds) {
-                notes.push(format!("{name}: its times are taken for {}, because of their size", self.time_unit));
+                notes.push(format!("{name}: assuming timestamps are in {}, based on their magnitude", self.time_unit));
             }
         }
 
@@ -324,13 +328,14 @@ impl Form {
             [unit] => unit,
             _ => {
                 return Err(format!(
-                    "has latencies of some {median}, of which the unit cannot be told; write it above the first line, as in {}",
+                    "cannot determine the unit of the latencies (median: {median})\n\
+                     hint: add a header line with the units, as in {}",
                     self.as_header(self.time_unit, Unit::Milliseconds)
                 ));
             }
         };
         if self.latency_unit != named_latency.unwrap_or(Unit::Milliseconds) {
-            notes.push(format!("{name}: its latencies are taken for {}, because of their size", self.latency_unit));
+            notes.push(format!("{name}: assuming latencies are in {}, based on their magnitude", self.latency_unit));
         }
         Ok(())
     }
@@ -363,9 +368,10 @@ impl Form {
         self.is_end = is_end;
         let what = if is_end { "end_ms" } else { "start_ms" };
         let why =
-            if told.is_none() && !is_end { ", because that puts its lines in the order of their ends" } else { "" };
-        let header = if self.header.is_some() { "does not say which time it has" } else { "has no header" };
-        notes.push(format!("{name}: {header}; its first column is taken for {what}{why}"));
+            if told.is_none() && !is_end { ", because the lines are then ordered by completion time" } else { "" };
+        let header =
+            if self.header.is_some() { "the header does not specify start or end times" } else { "has no header" };
+        notes.push(format!("{name}: {header}; assuming the first column is {what}{why}"));
     }
 }
 

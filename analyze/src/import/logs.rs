@@ -48,7 +48,7 @@ impl<'a> Unusable<'a> {
     /// Adds an invalid line.
     pub(super) fn push(&mut self, line: usize, problem: &str) -> Result<()> {
         if !self.is_lenient {
-            let problem = format!("line {line} {problem}; mend it, or leave such lines out with --lenient");
+            let problem = format!("line {line} {problem}\nhint: fix the line, or use --lenient to skip invalid lines");
             return Err(Error::import(self.path, problem));
         }
         self.count += 1;
@@ -62,7 +62,7 @@ impl<'a> Unusable<'a> {
         let lines = if self.count == 1 { "line" } else { "lines" };
         let more = if self.count > self.named.len() { "; ..." } else { "" };
         (self.count > 0)
-            .then(|| format!("{}: {} {lines} left out: {}{more}", name(self.path), self.count, self.named.join("; ")))
+            .then(|| format!("{}: skipped {} {lines}: {}{more}", name(self.path), self.count, self.named.join("; ")))
     }
 }
 
@@ -90,13 +90,17 @@ pub(super) fn latency(path: &Path, is_end: Option<bool>, is_lenient: bool) -> Re
         match form.answer(&line.text) {
             Ok(answer) => {
                 if !line.is_ended {
-                    notes.push(format!("{}: line {} has no line end: it may be cut short", name(path), line.number));
+                    notes.push(format!(
+                        "{}: line {} has no trailing newline and may be truncated",
+                        name(path),
+                        line.number
+                    ));
                 }
                 answers.push(answer);
             }
             // The script was killed while it wrote the line.
             Err(_) if !line.is_ended => {
-                notes.push(format!("{}: line {} is cut short and left out", name(path), line.number));
+                notes.push(format!("{}: skipped line {}, which is truncated", name(path), line.number));
             }
             Err(problem) => unusable.push(line.number, &problem)?,
         }
@@ -105,7 +109,10 @@ pub(super) fn latency(path: &Path, is_end: Option<bool>, is_lenient: bool) -> Re
     answers.sort_unstable();
     let doubled = answers.windows(2).filter(|pair| pair[0] == pair[1]).count();
     if doubled > 0 && form.is_timed() && answers.len() / doubled < DOUBLED_SHARE {
-        notes.push(format!("{}: {doubled} lines are the same as another one; each is an operation", name(path)));
+        notes.push(format!(
+            "{}: found duplicate lines ({doubled}); each is imported as a separate operation",
+            name(path)
+        ));
     }
     Ok(Latencies { answers, time_unit: form.is_timed().then_some(form.time_unit), notes })
 }
@@ -127,9 +134,9 @@ pub(super) fn anomalies(path: &Path, unit: Unit, is_lenient: bool, notes: &mut V
         match failure {
             Some(failure) => rows.push(failure),
             None if !line.is_ended => {
-                notes.push(format!("{}: line {} is cut short and left out", name(path), line.number));
+                notes.push(format!("{}: skipped line {}, which is truncated", name(path), line.number));
             }
-            None => unusable.push(line.number, "is not as in 1700000000000.5,PUT_FAILED")?,
+            None => unusable.push(line.number, "is malformed (expected a line such as 1700000000000.5,PUT_FAILED)")?,
         }
     }
     notes.extend(unusable.note());
@@ -173,7 +180,8 @@ mod tests {
         let dir = tempfile::tempdir().expect("a folder");
         let path = dir.path().join("latency.log");
         fs::write(&path, text).expect("a file");
-        latency(&path, None, is_lenient).map_err(|error| error.to_string())
+        latency(&path, None, is_lenient)
+            .map_err(|error| error.to_string().replace(&*path.to_string_lossy(), "latency.log"))
     }
 
     #[test]
@@ -196,10 +204,8 @@ mod tests {
         ] {
             assert_eq!(latency_of(text, false).expect(text).answers, expected, "{text:?}");
         }
-        for text in ["time,took\n1,2\n", "GET /index.html 200\nGET /a 200\n", "2024-08-17 14:15:03 12\n"] {
-            let error = latency_of(text, false).unwrap_err();
-            assert!(error.contains("line 1 is no header that is known"), "{error}");
-        }
+        let texts = ["time,took\n1,2\n", "GET /index.html 200\nGET /a 200\n", "2024-08-17 14:15:03 12\n"];
+        insta::assert_snapshot!(texts.map(|text| latency_of(text, false).unwrap_err()).join("\n"), @"");
     }
 
     /// A log of puts, some 25 a second, that take 8.5 ms and more.
@@ -216,26 +222,25 @@ mod tests {
             let digits = ms.to_string();
             [&digits[..1], &digits[1..4], &digits[4..7], &digits[7..10], &digits[10..]].join(".")
         };
-        for (text, said) in [
-            (log(|end, took| format!("{end};{}", comma(took))), "decimal commas"),
-            (log(|end, took| format!("{end},{}", comma(took))), "decimal commas"),
-            (log(|end, took| format!("{}.0;{took}", end)), "no header"),
-            (log(|end, took| format!("{};{}", grouped(end), comma(took))), "decimal commas"),
-            (log(|end, took| format!("{:e},{took:e}", end as f64)), "no header"),
-            (log(|end, took| format!("{},{}", end as f64 / 1e3, took / 1e3)), "taken for seconds"),
-            (log(|end, took| format!("{},{took}", end as f64 / 1e3)), "times are taken for seconds"),
-            (log(|end, took| format!("{},{}", end * 1000, took * 1e3)), "taken for microseconds"),
-            (
-                "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", took / 1e3)),
-                "latencies are taken for seconds",
-            ),
+        let mut notes = Vec::new();
+        for text in [
+            log(|end, took| format!("{end};{}", comma(took))),
+            log(|end, took| format!("{end},{}", comma(took))),
+            log(|end, took| format!("{}.0;{took}", end)),
+            log(|end, took| format!("{};{}", grouped(end), comma(took))),
+            log(|end, took| format!("{:e},{took:e}", end as f64)),
+            log(|end, took| format!("{},{}", end as f64 / 1e3, took / 1e3)),
+            log(|end, took| format!("{},{took}", end as f64 / 1e3)),
+            log(|end, took| format!("{},{}", end * 1000, took * 1e3)),
+            "end_ms,latency_ms\n".to_owned() + &log(|end, took| format!("{end},{}", took / 1e3)),
         ] {
             let found = latency_of(&text, false).unwrap_or_else(|error| panic!("{error}\n{}", &text[..80]));
             let differ = |(one, other): (&Answer, &Answer)| (one.start_ns - other.start_ns).abs() > 1000;
             assert!(!plain.answers.iter().zip(&found.answers).any(differ), "{}", &text[..80]);
             assert_eq!(found.answers.len(), 100);
-            assert!(found.notes.iter().any(|note| note.contains(said)), "{:?}", found.notes);
+            notes.push(found.notes.join("\n"));
         }
+        insta::assert_snapshot!(notes.join("\n\n"));
     }
 
     #[test]
@@ -247,13 +252,11 @@ mod tests {
         let header = header.trim_end_matches('`');
         assert_eq!(latency_of(&format!("{header}\n{fast}"), false).unwrap().answers.len(), 100);
         let error = latency_of(&log(|_, took| format!("2147483647,{took}")), true).unwrap_err();
-        assert!(error.contains("the same time in every line (2147483647)"), "{error}");
+        insta::assert_snapshot!(error, @"");
         let rounded = log(|_, took| format!("1.72E+12,{took}"));
-        for is_lenient in [false, true] {
-            let error = latency_of(&rounded, is_lenient).unwrap_err();
-            assert!(error.contains("line 1 has a time that a spreadsheet has rounded"), "{error}");
-            assert!(!error.contains("--lenient"), "{error}");
-        }
+        let error = latency_of(&rounded, false).unwrap_err();
+        assert_eq!(latency_of(&rounded, true).unwrap_err(), error);
+        insta::assert_snapshot!(error, @"");
     }
 
     #[test]
@@ -265,18 +268,18 @@ mod tests {
         let ends: String = rows.iter().map(|(start, took)| format!("{},{took}\n", start + took)).collect();
         let [starts, ends] = [starts, ends].map(|text| latency_of(&text, false).unwrap());
         assert_eq!(starts.answers, ends.answers);
-        assert!(starts.notes[0].contains("taken for start_ms, because"), "{:?}", starts.notes);
+        insta::assert_snapshot!(starts.notes[0], @"");
     }
 
     #[test]
     fn lines_that_cannot_be_read_are_named_or_counted() {
         let text = "end_ms,latency_ms\n100,2\n100,x\n1e5,2\n100\n100,2,3\n300,1\n";
         let error = latency_of(text, false).unwrap_err();
-        assert!(error.contains("latency.log: line 3 has no latency") && error.contains("--lenient"), "{error}");
+        insta::assert_snapshot!(error, @"");
         let parsed = latency_of(text, true).expect("lenient");
         assert_eq!(parsed.answers.len(), 2);
         assert_eq!(parsed.notes.len(), 1);
-        assert!(parsed.notes[0].contains("4 lines left out: line 3 has no latency"), "{}", parsed.notes[0]);
+        insta::assert_snapshot!(parsed.notes[0], @"");
     }
 
     #[test]
@@ -284,7 +287,7 @@ mod tests {
         let parsed = latency_of("end_ms,latency_ms\n300,1\n100,2\n300,1\n", false).expect("lines");
         let ends: Vec<_> = parsed.answers.iter().map(|answer| answer.end_ns / NS_PER_MS).collect();
         assert_eq!(ends, [100, 300, 300]);
-        assert!(parsed.notes[0].contains("1 lines are the same"), "{:?}", parsed.notes);
+        insta::assert_snapshot!(parsed.notes[0], @"");
     }
 
     #[test]

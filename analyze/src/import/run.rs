@@ -46,8 +46,7 @@ pub(super) struct Older {
 
 pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Older> {
     let Some(log) = source.file("latency.log").or_else(|| source.file("latencies_ms.log")) else {
-        let problem =
-            "has no latency.log, so there are no operations to import; counts by second and averages are none";
+        let problem = "latency.log is missing; per-second counts and averages alone cannot be imported";
         return Err(Error::import(&source.dir, problem));
     };
     let texts = Texts {
@@ -62,8 +61,8 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     let Latencies { mut answers, time_unit, notes: of_log } = logs::latency(&log, is_end, options.is_lenient)?;
     notes.extend(of_log);
     if is_end == Some(false) {
-        let note =
-            "latency.log: has failed puts among the others, which the script for slow leaders does not tell apart";
+        let note = "latency.log: may include failed puts, because the slow-leader script does not distinguish them from \
+             successful ones";
         notes.push(note.to_owned());
     }
     if time_unit.is_none() {
@@ -78,14 +77,18 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     let last_due_ns = answers.last().map(|answer| answer.start_ns).into_iter().chain(failed()).max();
     let last_ns = answers.iter().map(|answer| answer.end_ns).chain(failed()).max();
     let (Some(first_ns), Some(last_due_ns), Some(last_ns)) = (first_ns, last_due_ns, last_ns) else {
-        return Err(Error::import(log, "holds no operation, and neither does anomaly.log"));
+        return Err(Error::import(log, "no operations found in this file or in anomaly.log"));
     };
     if last_ns.saturating_sub(first_ns) > RUN_NS_MAX {
-        return Err(Error::import(log, "holds times of more than a year: those of two clocks, or of another unit"));
+        return Err(Error::import(
+            log,
+            "the timestamps span more than a year\nhint: check that all lines use the same clock and unit",
+        ));
     }
     let zero_ns = zero(first_ns, metadata, &mut notes);
     if failures.iter().any(|failure| failure.kind != Kind::Put) {
-        let note = "anomaly.log: names other kinds than puts; all acknowledged operations are taken for puts";
+        let note =
+            "anomaly.log: contains operations other than puts, but all acknowledged operations are imported as puts";
         notes.push(note.to_owned());
     }
     let (end_ns, duration_ms) = end(last_due_ns - zero_ns, last_ns - zero_ns, &texts);
@@ -131,7 +134,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
     let target = target.filter(|key| *key == "target" || metadata.is_of_script());
     let target = target.and_then(|key| member(key, metadata, &cluster, &mut notes));
     let missing = RunFolder::OLDER.iter().filter(|name| source.file(name).is_none());
-    let missing = missing.map(|name| format!("{name}: was not there"));
+    let missing = missing.map(|name| format!("{name}: file not found"));
     let manifest = Manifest {
         format_version: BASE_FORMAT_VERSION,
         tool_version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -210,7 +213,9 @@ fn failures(
     let mut rows = logs::anomalies(&path, unit, options.is_lenient, notes)?;
     if time_unit.is_none() && !answers.is_empty() && !rows.is_empty() {
         let count = rows.len();
-        notes.push(format!("anomaly.log: {count} failures left out, because when the others ended is not known"));
+        notes.push(format!(
+            "anomaly.log: skipped {count} failures, because the latency log has no timestamps to align them with"
+        ));
         return Ok(Vec::new());
     }
     let last_ns = answers.iter().map(|answer| answer.end_ns).max();
@@ -218,7 +223,10 @@ fn failures(
         let run = first.start_ns.saturating_sub(FAILURE_SLACK_NS)..=last_ns.saturating_add(FAILURE_SLACK_NS);
         let mut outside = Unusable::new(&path, options.is_lenient);
         for failure in rows.iter().filter(|failure| !run.contains(&failure.end_ns)) {
-            outside.push(failure.line, "lies outside of the time of latency.log, so it is of another clock or run")?;
+            outside.push(
+                failure.line,
+                "is outside the time range of latency.log, so it comes from another clock or run",
+            )?;
         }
         notes.extend(outside.note());
         rows.retain(|failure| run.contains(&failure.end_ns));
@@ -233,10 +241,10 @@ fn spread(answers: &mut [Answer], texts: &Texts, log: &Path) -> String {
     let elapsed_ns = texts.number("elapsed_ms").map(|ms| ms * 1e6).or_else(|| Some(count as f64 * 1e9 / rate?));
     let longest_ns = answers.iter().map(|answer| answer.end_ns).max().unwrap_or(0);
     let (elapsed_ns, how) = match elapsed_ns.filter(|ns| *ns < RUN_NS_MAX as f64) {
-        Some(ns) => ((ns as i64).max(longest_ns), "the time that the run took"),
+        Some(ns) => ((ns as i64).max(longest_ns), "the duration of the run"),
         None => (
             answers.iter().map(|answer| answer.end_ns).fold(0, i64::saturating_add),
-            "the sum of them, as if there was one client",
+            "the sum of their latencies, as if there were one client",
         ),
     };
     for (at, answer) in (0..).zip(answers.iter_mut()) {
@@ -246,7 +254,7 @@ fn spread(answers: &mut [Answer], texts: &Texts, log: &Path) -> String {
     }
     answers.sort_unstable();
     let name = name(log);
-    format!("{name}: says how long operations took and not when they were; they are spread evenly over {how}")
+    format!("{name}: has latencies but no timestamps; the operations are spread evenly over {how}")
 }
 
 /// Returns the run's time 0 on the clock of `latency.log`: the start in `metadata.txt`, else that of the first
@@ -263,7 +271,8 @@ fn zero(first_ns: i64, metadata: &Pairs, notes: &mut Vec<String>) -> i64 {
         return started_ns;
     }
     notes.push(format!(
-        "metadata.txt: started {:.1} s from the first operation by another clock; time 0 is the first operation's start",
+        "metadata.txt: the start time is {:.1} s away from the first operation, which suggests a different clock; \
+         using the first operation as the start of the run",
         in_seconds(first_ns.saturating_sub(started_ns))
     ));
     first_ns
@@ -363,7 +372,7 @@ fn faults(
         target: -1,
         asked_ns,
         asked_clear_ns: window.clear_ns,
-        evidence: "imported: no older file shows whether the fault was in force".to_owned(),
+        evidence: "imported: the original files do not show whether the fault was active".to_owned(),
         ..FaultEvent::default()
     });
     (Some(spec), event.into_iter().collect())
@@ -403,7 +412,7 @@ fn member(key: &str, metadata: &Pairs, cluster: &Cluster, notes: &mut Vec<String
     let name = metadata.get(key)?;
     let found = cluster.members.iter().position(|member| member.name == name);
     if found.is_none() && !["leader", "follower", "all"].contains(&name) {
-        notes.push(format!("metadata.txt: {key}={name}; which of the members that is, is not known"));
+        notes.push(format!("metadata.txt: {key}={name} does not match any known member"));
     }
     found
 }

@@ -80,7 +80,10 @@ impl Source {
             let cannot_read = |error: io::Error| Error::import(&path, format!("cannot be read: {error}"));
             let bytes = path.metadata().map_err(cannot_read)?.len();
             if bytes > LOG_BYTES_MAX {
-                let problem = format!("is larger than 1 GiB ({} MB): split it", bytes / 1_000_000);
+                let problem = format!(
+                    "the file exceeds the size limit of 1 GiB ({} MB)\nhint: split it into smaller files",
+                    bytes / 1_000_000
+                );
                 return Err(Error::import(&path, problem));
             }
             let (bytes, sha256) = bundle::checksum(&path).map_err(cannot_read)?;

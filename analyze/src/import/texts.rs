@@ -47,7 +47,7 @@ impl Pairs {
         let mut lines = Lines::open(path)?;
         while let Some(line) = lines.next()? {
             if line.number > LINES_MAX {
-                let problem = format!("has more than {LINES_MAX} lines, and is no file of the scripts");
+                let problem = format!("has more than {LINES_MAX} lines, too many for a metadata or summary file");
                 return Err(Error::import(path, problem));
             }
             let Some((key, value)) = line.text.split_once(['=', ':']) else {
@@ -63,16 +63,18 @@ impl Pairs {
             }
             let known = pairs.values.entry(key.to_owned()).or_insert_with(|| value.to_owned()).clone();
             if !is_the_same(&known, value) {
-                pairs.notes.push(format!("{name}: says both {known} and {value} for {typed}; the first one counts"));
+                pairs
+                    .notes
+                    .push(format!("{name}: conflicting values for {typed} ({known} and {value}); using the first"));
             }
         }
         if !unknown.is_empty() {
             let keys = unknown.join(", ");
-            pairs.notes.push(format!("{name}: not used, because recordings have no such thing: {keys}"));
+            pairs.notes.push(format!("{name}: ignored unknown keys: {keys}"));
         }
         if !without_value.is_empty() {
             let (line, have) = if without_value.len() == 1 { ("line", "has") } else { ("lines", "have") };
-            pairs.notes.push(format!("{name}: {line} {} {have} no key and value", without_value.join(", ")));
+            pairs.notes.push(format!("{name}: {line} {} {have} no key=value pair", without_value.join(", ")));
         }
         Ok(pairs)
     }
@@ -327,10 +329,7 @@ mod tests {
         let found =
             pairs("p50_ms=52\nregion=eu-west\nhello\nLatency median (p50)       : 500 ms\nThroughput : 97 ops/sec\n");
         assert_eq!((found.number("p50_ms"), found.number("throughput_ops_per_s")), (Some(52.0), Some(97.0)));
-        let notes = found.notes.join("\n");
-        for said in ["both 52 and 500 ms for latency median", "no such thing: region", "line 3 has no key and value"] {
-            assert!(notes.contains(said), "{notes}");
-        }
+        insta::assert_snapshot!(found.notes.join("\n"), @"");
         assert_eq!(pairs("p50_ms=52.4\np50=52\ninject_at=2.5s\n").notes, [""; 0]);
     }
 

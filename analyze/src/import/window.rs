@@ -40,8 +40,8 @@ impl Window {
             at_ns = at_ns.map(|at_ns| at_ns.saturating_add(FOLLOWER_SCRIPT_LATER_NS));
             window.note = at_ns.map(|at_ns| {
                 format!(
-                    "metadata.txt: the script sleeps for a second before it counts to inject_at_s, and then starts a container: its \
-                     fault is taken to begin at {:.1} s, and may have a little later",
+                    "metadata.txt: assuming the fault started at {:.1} s, because the script waits one second longer \
+                     than inject_at_s; starting its container may have delayed the fault slightly more",
                     in_seconds(at_ns)
                 )
             });
@@ -52,9 +52,10 @@ impl Window {
             Some(at_ns) if (0..end_ns).contains(&at_ns) => Some(at_ns),
             Some(_) => {
                 window.is_too_late = is_of_script;
-                let what = if is_of_script { "there was no fault" } else { "when the fault was is not known" };
+                let what =
+                    if is_of_script { "assuming no fault was injected" } else { "the time of the fault is unknown" };
                 let inject_at = metadata.get("inject_at").unwrap_or_default();
-                window.note = Some(format!("metadata.txt: inject_at={inject_at} is outside of the run; {what}"));
+                window.note = Some(format!("metadata.txt: inject_at={inject_at} is outside the run; {what}"));
                 None
             }
             None => is_full.then_some(0).or(stated_ns.filter(|_| is_timed)),

@@ -60,7 +60,9 @@ impl Run {
         let ops = |(at, line): (usize, Result<String>)| {
             let line = line?;
             let ops = line.split_once(',').and_then(|(_, ops)| ops.parse().ok());
-            ops.ok_or_else(|| Error::unreadable(&path)(format!("line {} is not as in 0,100: {line:?}", at + 1)))
+            ops.ok_or_else(|| {
+                Error::unreadable(&path)(format!("line {} is not in the format second,ops: {line:?}", at + 1))
+            })
         };
         let throughput = lines(&path)?;
         Ok(OlderFiles {
@@ -88,7 +90,7 @@ fn read_line(file: &mut impl BufRead, path: &Path) -> Result<Option<String>> {
     const LINE_BYTES_MAX: usize = 4096;
     let line = file.take(LINE_BYTES_MAX as u64).lines().next().transpose().map_err(Error::unreadable(path))?;
     if line.as_ref().is_some_and(|line| line.len() == LINE_BYTES_MAX) {
-        return Err(Error::unreadable(path)(format!("has a line of {LINE_BYTES_MAX} bytes or more")));
+        return Err(Error::unreadable(path)(format!("a line is too long ({LINE_BYTES_MAX} bytes or more)")));
     }
     Ok(line)
 }

@@ -38,9 +38,9 @@ pub(crate) fn note<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Option<Str
     let named = imported[..imported.len().min(NAMED_MAX)].join(", ");
     (!imported.is_empty()).then(|| {
         format!(
-            "imported from older files: {named}{more}. When their operations were due is not known: response time is \
-             service time there, and waiting before sending cannot be seen (coordinated omission). Edges of faults are \
-             as asked, not measured, with half a second of guard on both sides; whether the leader changed is not known"
+            "imported from older files: {named}{more}. These runs have no request schedule, so response time equals \
+             service time and excludes any wait before sending (coordinated omission). Fault times are as requested, \
+             not measured, with a 0.5 s margin on each side. Leader changes are unknown"
         )
     })
 }

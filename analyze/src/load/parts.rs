@@ -77,7 +77,7 @@ impl Made {
     pub(super) fn notes(&self) -> impl Iterator<Item = String> {
         self.second.iter().map(|((sweep, part), count)| {
             let runs = if *count == 1 { "1 run is".to_owned() } else { format!("{count} runs are") };
-            format!("part {part} of {sweep} was made twice: {runs} left out")
+            format!("part {part} of sweep {sweep} was recorded twice: {runs} left out")
         })
     }
 }
@@ -101,7 +101,9 @@ pub fn other_etcds<'a>(listed: impl IntoIterator<Item = &'a Listed>) -> Vec<Stri
         let etcds = etcds.iter().map(in_words).collect::<Vec<_>>().join("; ");
         // One label shows it.
         notes.entry(sweep).or_insert_with(|| {
-            format!("the parts of {sweep} were made with different clusters, so their runs are not pooled: {etcds}")
+            format!(
+                "the parts of sweep {sweep} were recorded on different clusters, so their runs are not pooled: {etcds}"
+            )
         });
     }
     notes.into_values().collect()
@@ -167,6 +169,6 @@ mod tests {
         let counts =
             |(folder, manifest): &(RunFolder, Manifest)| !runs.is_second(folder, manifest.sweep.as_ref().unwrap());
         assert_eq!(written.iter().map(counts).collect::<Vec<_>>(), made.map(|run| run.3));
-        assert_eq!(runs.notes().collect::<Vec<_>>(), ["part 1/1 of s was made twice: 4 runs are left out"]);
+        assert_eq!(runs.notes().collect::<Vec<_>>(), ["part 1/1 of sweep s was recorded twice: 4 runs are left out"]);
     }
 }

@@ -41,8 +41,10 @@ impl FromStr for Pattern {
     fn from_str(text: &str) -> std::result::Result<Self, String> {
         let never = text.chars().find(|c| !(c.is_ascii_alphanumeric() || "_-+=,.*?".contains(*c)));
         match never {
-            Some(c) => Err(format!("no label holds {c:?}; use letters, digits, _ - + = , . and the wildcards * and ?")),
-            None if text.is_empty() => Err("is empty; leave it out to take every run".to_owned()),
+            Some(c) => Err(format!(
+                "labels cannot contain {c:?}\nhint: use letters, digits, _ - + = , . and the wildcards * and ?"
+            )),
+            None if text.is_empty() => Err("the pattern is empty\nhint: omit it to select all runs".to_owned()),
             None => Ok(Self { glob: WildMatch::new(text), text: text.to_owned() }),
         }
     }
@@ -51,22 +53,26 @@ impl FromStr for Pattern {
 /// Selects runs.
 #[derive(Debug, Clone, PartialEq, Args)]
 pub struct Selection {
-    /// Folder with the run folders; or one run folder, or a bundle
+    /// Results folder, run folder or bundle to read
     #[arg(long, value_name = "DIR", default_value = run_folder::DEFAULT_RESULTS_DIR)]
     pub dir: PathBuf,
     /// Names of run folders; empty for all runs.
     #[arg(skip)]
     pub names: BTreeSet<String>,
-    /// Select only runs whose label matches, as in 'loss*_mid'; can be given several times
+    /// Select runs by label, such as 'loss*_mid'
+    ///
+    /// Supports the wildcards * and ?. Can be repeated.
     #[arg(long = "pattern", value_name = "GLOB")]
     pub patterns: Vec<Pattern>,
-    /// Select only runs of this sweep: its id, or `latest`
+    /// Select the runs of one sweep: its id, or `latest`
     #[arg(long, value_name = "ID")]
     pub sweep: Option<SweepChoice>,
     /// Include failed runs whose files are complete
     #[arg(long)]
     pub include_failed: bool,
-    /// Only operations of this kind, such as get, lease or watch [default: all kinds of --mix]
+    /// Select one operation kind, such as get, lease or watch
+    ///
+    /// By default, all kinds in the run's --mix are included.
     #[arg(long = "of", value_name = "KIND", value_parser = parse_kind)]
     pub of_kind: Option<Kind>,
 }
@@ -77,7 +83,7 @@ pub struct Selection {
 /// The kinds that there are.
 pub fn parse_kind(text: &str) -> std::result::Result<Kind, String> {
     let known = || Kind::ALL.iter().map(|kind| kind.as_str()).collect::<Vec<_>>().join(", ");
-    Kind::named(text).ok_or_else(|| format!("is no kind of operation; there are {}", known()))
+    Kind::named(text).ok_or_else(|| format!("unknown operation kind\nhint: use one of {}", known()))
 }
 
 impl Selection {
@@ -151,7 +157,8 @@ pub fn find(selection: &Selection) -> Result<Vec<RunFolder>> {
         return Err(Error::nothing(
             OptionName::Dir
                 + format!(
-                    " {}: no such folder; name the folder that `recorder` wrote to, or a bundle of `analyze bundle`",
+                    " {}: no such folder\n\
+                     hint: specify the folder that `recorder` wrote to, or a file created by `analyze bundle`",
                     dir.display()
                 ),
         ));
@@ -165,7 +172,7 @@ pub fn find(selection: &Selection) -> Result<Vec<RunFolder>> {
         return Err(Error::nothing(
             OptionName::Dir
                 + format!(
-                    " {}: holds no run; record one with `recorder slow-follower` or name another folder",
+                    " {}: no runs found\nhint: record one with `recorder slow-follower`, or specify another folder",
                     dir.display()
                 ),
         ));
@@ -206,11 +213,11 @@ fn of_sweep(folders: Vec<RunFolder>, choice: &SweepChoice, dir: &Path) -> Result
     };
     let Some(&wanted) = wanted else {
         let advice = if ids.is_empty() {
-            Message::from("none of them belongs to a sweep; leave ") + OptionName::Sweep + " out"
+            Message::from("none of these runs belongs to a sweep, so omit ") + OptionName::Sweep
         } else {
-            format!("the sweeps are {}", ids.into_iter().cloned().collect::<Vec<_>>().join(", ")).into()
+            format!("available sweeps: {}", ids.into_iter().cloned().collect::<Vec<_>>().join(", ")).into()
         };
-        let problem = format!(" {typed}: no such sweep among the runs that match in {}; ", dir.display());
+        let problem = format!(" {typed}: no such sweep among the matching runs in {}\nhint: ", dir.display());
         return Err(Error::nothing(OptionName::Sweep + problem + advice));
     };
     let is_wanted =
@@ -267,11 +274,12 @@ pub fn no_match(origin: Message, pattern: &Pattern, mut labels: Vec<&str>, dir: 
     let count = labels.len();
     sort_by_likeness(&mut labels, &pattern.as_str().replace(['*', '?'], ""));
     labels.truncate(NEAR_MISSES);
-    let more = if count > labels.len() { format!(" (of {count}; see `analyze list`)") } else { String::new() };
+    let more =
+        if count > labels.len() { format!(" ({count} labels in total; see `analyze list`)") } else { String::new() };
     Error::nothing(
         origin
             + format!(
-                " {:?} matches no label in {}; the nearest are {}{more}",
+                " {:?} matches no label in {}\nhint: the closest labels are {}{more}",
                 pattern.as_str(),
                 dir.display(),
                 labels.join(", ")

@@ -101,7 +101,7 @@ impl FromStr for Condition {
     fn from_str(sql: &str) -> Result<Self, String> {
         let (mut tree, names) = syntax::parse(sql, |parser| parser.parse_expr())?;
         if !names.tables.is_empty() {
-            return Err("cannot read other tables; use `analyze query`".to_owned());
+            return Err("a condition cannot read other tables\nhint: use `analyze query`".to_owned());
         }
         let mut schema = Recorded::Operations.schema();
         schema.merge(factors::schema());
@@ -119,13 +119,17 @@ impl FromStr for Condition {
             .map(|predicate| correct(predicate, &schema))
             .map_err(|error| syntax::first_paragraph(&error))?;
         if !is_row_wise(&predicate, &schema) {
-            return Err("must depend on one operation at a time; for aggregates use `analyze query`".to_owned());
+            return Err(
+                "a condition can only refer to one operation at a time\nhint: use `analyze query` for aggregates"
+                    .to_owned(),
+            );
         }
         // Evaluating it on a row of nulls finds wrong types before any run is read.
         let result = DataFrame::full_null(&schema, 1).lazy().select([predicate.clone()]).collect();
         match result.map_err(|error| syntax::first_paragraph(&error))?.columns() {
             [column] if column.dtype().is_bool() => Ok(Self { sql: sql.to_owned(), predicate }),
-            _ => Err("is not true or false; compare it with a value, as in outcome = 'ok'".to_owned()),
+            _ => Err("the condition is not a boolean expression\nhint: compare it with a value, as in outcome = 'ok'"
+                .to_owned()),
         }
     }
 }

@@ -71,7 +71,7 @@ pub(super) fn keys(select: &Select, aliases: &Aliases) -> PolarsResult<Vec<Expr>
     for key in written {
         let has_subtotals =
             !modifiers.is_empty() || matches!(key, Expr::Rollup(_) | Expr::Cube(_) | Expr::GroupingSets(_));
-        polars_ensure!(!has_subtotals, SQLInterface: "ROLLUP, CUBE and GROUPING SETS are not supported; combine queries with UNION ALL");
+        polars_ensure!(!has_subtotals, SQLInterface: "ROLLUP, CUBE and GROUPING SETS are not supported\nhint: combine queries with UNION ALL");
         let key = match key.to_string().parse::<usize>().map(|position| items.get(position.wrapping_sub(1))) {
             Ok(Some(&item)) => item.clone(),
             Ok(None) => polars_bail!(SQLSyntax: "GROUP BY {key}: there is no such column"),
@@ -129,7 +129,8 @@ pub(super) fn split(select: &mut Select, keys: Vec<Expr>, aliases: &Aliases, has
             return Ok(None);
         }
         let resolved = outer_aliases.resolve(expr.clone())?;
-        polars_ensure!(!contains(&resolved, is_ungrouped), SQLSyntax: "{expr} must be in GROUP BY or inside an aggregate; to keep all rows, write OVER () after each aggregate");
+        polars_ensure!(!contains(&resolved, is_ungrouped), SQLSyntax: "{expr} must be in GROUP BY or inside an aggregate\n\
+             hint: to keep all rows, write OVER () after each aggregate");
         Ok(Some(resolved))
     })?;
 

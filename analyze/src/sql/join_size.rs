@@ -68,8 +68,9 @@ impl Join {
             let count = pairs * self.matching_share(inputs)?;
             polars_ensure!(
                 count * row_bytes <= memory,
-                SQLInterface: "a join would have about {:.0} million rows and need {:.0} GB, but the memory is {:.0} GB; join on more \
-                    keys, such as run and second, or filter or group the tables first", count / 1e6, count * row_bytes / 1e9, memory / 1e9
+                SQLInterface: "a join would produce about {:.0} million rows and need {:.0} GB, but the memory limit is \
+                    {:.0} GB\nhint: join on more keys, such as run and second, or filter or group the tables first",
+                count / 1e6, count * row_bytes / 1e9, memory / 1e9
             );
         }
         Ok(())

@@ -16,8 +16,8 @@ pub(super) fn rewrite(select: &mut Select) -> PolarsResult<()> {
             Right(constraint) | RightOuter(constraint) | FullOuter(constraint) => {
                 polars_ensure!(
                     !uses_merged_key(&written, constraint)?,
-                    SQLInterface: "RIGHT and FULL JOIN with USING or NATURAL are not supported; write ON a.run = b.run, \
-                        and select COALESCE(a.run, b.run)"
+                    SQLInterface: "RIGHT and FULL JOIN with USING or NATURAL are not supported\n\
+                         hint: write ON a.run = b.run, and select COALESCE(a.run, b.run)"
                 );
                 can_filter_later = false;
                 constraint
@@ -37,7 +37,7 @@ pub(super) fn rewrite(select: &mut Select) -> PolarsResult<()> {
             } else if let Some(equation) = key_equation(&expression(&format!("({term}) = true"))?, joined) {
                 keys.push(equation);
             } else {
-                polars_bail!(SQLInterface: "an outer, semi or anti join can compare two tables only with =, not as in {term}");
+                polars_bail!(SQLInterface: "unsupported join condition {term}: an outer, semi or anti join can compare two tables only with =");
             }
         }
         match keys.into_iter().reduce(and) {

@@ -50,7 +50,7 @@ impl Query {
                 !known.contains(&table.value.as_str()) && !self.names.defined_tables.contains(&table.value)
             });
         let Some(unknown) = unknown else { return Ok(()) };
-        let advice = format!("the tables are {}", known.join(", "));
+        let advice = format!("available tables: {}", known.join(", "));
         Err(Error::Sql(syntax::unknown_name(&self.sql, "table", unknown, &known, &advice)))
     }
 
@@ -108,16 +108,16 @@ impl Query {
         }
         let advice = match root_cause(error) {
             PolarsError::Duplicate(_) => {
-                return Error::Sql("two columns of a result have the same name; name them with AS".to_owned());
+                return Error::Sql("two result columns have the same name\nhint: rename them with AS".to_owned());
             }
             PolarsError::SQLInterface(_) | PolarsError::SQLSyntax(_) => "queries use the SQL dialect of polars",
             _ if self.uses_column("member") && known.contains(&"member_name") => {
-                "member is an index, and member_name is text"
+                "member is a numeric index; use member_name to compare with a name"
             }
-            _ => "`analyze columns` describes the columns",
+            _ => "run `analyze columns` to list the columns",
         };
         Error::Sql(format!(
-            "{}; {advice}. To run it in DuckDB:\n{}",
+            "{}\nhint: {advice}\nhint: to run the query in DuckDB instead:\n{}",
             syntax::first_paragraph(error),
             self.duckdb_commands(&names, selection)
         ))
@@ -160,7 +160,7 @@ fn with_plain_types(frame: &DataFrame) -> Result<DataFrame> {
             dtype if dtype.is_nested() => {
                 let name = column.name();
                 return Err(Error::Sql(format!(
-                    "column {name} has several values in a row; join them with STRING_AGG"
+                    "column {name} has several values per row\nhint: combine them with STRING_AGG"
                 )));
             }
             _ => DataType::String,

@@ -20,11 +20,17 @@ pub const OPERATIONS: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
     "label", "text", "in SQL only: the run's label";
     "phase", "text", "in SQL only: warm_up, before, during, after or edge, as in summary; all in a run without a fault";
-    "second", "s", "in SQL only: second in which it ended, as in throughput; null if due in the warm-up or ended after the workload";
-    "response_ms", "ms", "in SQL only: end - intended, whatever the outcome; summary's percentiles are over outcome = 'ok'";
-    "service_ms", "ms", "in SQL only: end - start; null for unsent ones";
-    "member_name", "text", "in SQL only: name of the member that it was sent to (endpoint); null where that is not known";
-    "role", "text", "in SQL only: slow if a fault of the run hit that member, else healthy; then leader or follower, if the leader was known when it was due";
+    "second", "s",
+        "in SQL only: second in which the operation finished, as in throughput; null if it was due in the warm-up or \
+         finished after the workload";
+    "response_ms", "ms",
+        "in SQL only: response time (end - intended) for any outcome; the percentiles in summary use only outcome = \
+         'ok'";
+    "service_ms", "ms", "in SQL only: service time (end - start); null for unsent operations";
+    "member_name", "text", "in SQL only: name of the member that the request was sent to (endpoint); null if unknown";
+    "role", "text",
+        "in SQL only: slow if a fault in the run affected the member, otherwise healthy; followed by leader or \
+         follower if the leader was known when the operation was due";
 };
 
 /// The derived columns of `samples`.
@@ -39,7 +45,7 @@ pub const SAMPLES: &[Documented] = documented! {
 pub const FAULTS: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
     "label", "text", "in SQL only: the run's label";
-    "member_name", "text", "in SQL only: name of the member that was hit (target)";
+    "member_name", "text", "in SQL only: name of the affected member (target)";
 };
 
 /// The derived columns of `app`.
@@ -47,7 +53,8 @@ pub const APP: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
     "label", "text", "in SQL only: the run's label";
     "phase", "text", "in SQL only: before, during or after, as in analyze app; all in a run without a fault; warm_up for requests only";
-    "response_ms", "ms", "in SQL only: end - intended, whatever the outcome; 0 for other kinds than requests";
+    "response_ms", "ms",
+        "in SQL only: response time (end - intended) for any outcome; 0 for rows that are not requests";
 };
 
 /// The first and the last sample of the leader also stand for this much time outside of them.

@@ -262,7 +262,7 @@ pub(super) fn rewrite_expression(expr: &mut Expr) -> PolarsResult<()> {
         }
         _ => return Ok(()),
     };
-    polars_ensure!(sql.len() <= SQL_BYTES_MAX, SQLInterface: "too many nested remainders (%)");
+    polars_ensure!(sql.len() <= SQL_BYTES_MAX, SQLInterface: "too many nested modulo operations (%)");
     *expr = expression(&sql)?;
     Ok(())
 }

@@ -22,7 +22,7 @@ pub(super) fn parse<T: Visit>(
     rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
 ) -> Result<(T, Names), String> {
     if sql.len() > SQL_BYTES_MAX {
-        return Err(format!("is {} bytes long; shorten it to {SQL_BYTES_MAX} or fewer", sql.len()));
+        return Err(format!("the text is too long ({} bytes; the limit is {SQL_BYTES_MAX})", sql.len()));
     }
     let options = ParserOptions::new().with_trailing_commas(true);
     let mut names = Names::default();
@@ -39,7 +39,7 @@ pub(super) fn parse<T: Visit>(
             while parser.consume_token(&Token::SemiColon) {}
             match parser.peek_token() {
                 next if next.token == Token::EOF => Ok(tree),
-                next => parser.expected("the end", next),
+                next => parser.expected("end of input", next),
             }
         },
     );
@@ -60,7 +60,10 @@ fn normalise(token: &mut Token) {
 }
 
 fn too_deep() -> String {
-    format!("is nested more than {DEPTH_MAX} levels deep; simplify it, as with IN (...) in place of many ORs")
+    format!(
+        "expressions are nested more than {DEPTH_MAX} levels deep\n\
+         hint: simplify them, for example by using IN (...) instead of many ORs"
+    )
 }
 
 fn syntax_error(sql: &str, error: ParserError) -> String {
@@ -71,7 +74,8 @@ fn syntax_error(sql: &str, error: ParserError) -> String {
         Some((problem, Location::new(line.parse().ok()?, column.parse().ok()?)))
     });
     let (problem, location) = located.unwrap_or_else(|| (&message, end(sql)));
-    point_at(sql, location, "syntax error", &problem.replace("Expected:", "expected").replace("found:", "found"))
+    let problem = problem.replace("Expected:", "expected").replace("found:", "found");
+    point_at(sql, location, "syntax error", &format!(": {problem}"))
 }
 
 fn end(sql: &str) -> Location {
@@ -81,7 +85,7 @@ fn end(sql: &str) -> Location {
 }
 
 /// Formats a problem with its position, followed by the line of `sql` and a caret below that position.
-fn point_at(sql: &str, location: Location, problem: &str, advice: &str) -> String {
+fn point_at(sql: &str, location: Location, problem: &str, detail: &str) -> String {
     const CONTEXT_CHARS: usize = 60;
     let Location { line, column } = location;
     let text = sql.lines().nth(line.saturating_sub(1) as usize).unwrap_or_default();
@@ -89,15 +93,16 @@ fn point_at(sql: &str, location: Location, problem: &str, advice: &str) -> Strin
     let skipped = offset.saturating_sub(CONTEXT_CHARS);
     let excerpt: String = text.chars().skip(skipped).take(2 * CONTEXT_CHARS).collect();
     let excerpt = excerpt.replace(char::is_control, " ");
-    format!("{problem} at line {line}, column {column}: {advice}\n  {excerpt}\n  {}^", " ".repeat(offset - skipped))
+    format!("{problem} at line {line}, column {column}{detail}\n  {excerpt}\n  {}^", " ".repeat(offset - skipped))
 }
 
 /// Describes a name that is not among the known ones, and suggests the nearest. `noun` is `column` or `table`.
 pub(super) fn unknown_name(sql: &str, noun: &str, name: &Ident, known: &[&str], advice: &str) -> String {
     let mut known = known.to_vec();
     sort_by_likeness(&mut known, &name.value.to_lowercase());
-    let nearest = known.first().map(|nearest| format!("the nearest is {nearest}; ")).unwrap_or_default();
-    point_at(sql, name.span.start, &format!("unknown {noun} {name}"), &format!("{nearest}{advice}"))
+    let nearest = known.first().map(|nearest| format!("\nhint: the closest match is {nearest}")).unwrap_or_default();
+    let problem = point_at(sql, name.span.start, &format!("unknown {noun} {name}"), "");
+    format!("{problem}{nearest}\nhint: {advice}")
 }
 
 /// The names that a query or a condition uses and defines.
@@ -130,7 +135,7 @@ impl Names {
             .columns
             .iter()
             .find(|column| !known.contains(&column.value.as_str()) && self.spelling(&column.value).is_none())?;
-        let advice = format!("text needs single quotes; `analyze columns` describes {tables}");
+        let advice = format!("put strings in single quotes; run `analyze columns` to list the columns of {tables}");
         Some(unknown_name(sql, "column", unknown, known, &advice))
     }
 
@@ -203,5 +208,5 @@ impl Visitor for Names {
 /// Returns the sentence of an error of polars, without the plan that it prints below.
 pub(super) fn first_paragraph(error: &PolarsError) -> String {
     let message = error.to_string();
-    message.split("\n\n").next().unwrap_or_default().trim().replace('\n', " ")
+    message.split("\n\n").next().unwrap_or_default().trim().replace('\n', " ").replace(" hint: ", "\nhint: ")
 }

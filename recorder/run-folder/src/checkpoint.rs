@@ -73,7 +73,7 @@ impl Checkpoint {
         }
         ParquetMetaDataWriter::new(&mut bytes, &self.metadata)
             .finish()
-            .map_err(Error::parquet(&path, "cannot make the checkpoint"))?;
+            .map_err(Error::parquet(&path, "cannot create the checkpoint"))?;
         bytes.extend_from_slice(&Checksum::of(&bytes).to_le_bytes());
         let new = unfinished(folder);
         fs::write(&new, bytes).map_err(Error::io(&new, "cannot write the checkpoint"))?;

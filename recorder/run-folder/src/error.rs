@@ -27,7 +27,7 @@ pub enum Error {
         problem: String,
     },
     /// The folder was written by a newer Laggard.
-    #[error("{}: format version {found} is newer than this program's {known}; update Laggard to read it", path.display())]
+    #[error("{}: format version {found} is not supported (this program reads up to version {known})\nhint: update Laggard", path.display())]
     NewerFormat {
         /// The manifest.
         path: PathBuf,
@@ -37,19 +37,22 @@ pub enum Error {
         known: u32,
     },
     /// `recover` was called for a run whose recorder is still running.
-    #[error("{}: its recorder is still running; wait for it or stop it, then run `recorder recover` again", path.display())]
+    #[error("{}: the run is still being recorded\n\
+         hint: wait for the recorder to exit or stop it, then run `recorder recover` again", path.display())]
     StillRecording {
         /// The run folder.
         path: PathBuf,
     },
     /// Another sweep records into the same results folder.
-    #[error("{}: another sweep is under way in this folder; wait for it, or name another one with --dir", path.display())]
+    #[error("{}: another sweep is running in this folder\n\
+         hint: wait for it to finish, or use --dir to choose another folder", path.display())]
     SweepUnderWay {
         /// The results folder.
         path: PathBuf,
     },
     /// Another recorder makes the same part of a sweep.
-    #[error("{}: part {part} of this sweep is under way in this folder; wait for it, or make another part", path.display())]
+    #[error("{}: part {part} of this sweep is already running in this folder\n\
+         hint: wait for it to finish, or use --part to run another part", path.display())]
     PartUnderWay {
         /// The results folder.
         path: PathBuf,
@@ -57,7 +60,7 @@ pub enum Error {
         part: crate::Part,
     },
     /// `recover` was called for a complete run.
-    #[error("{}: nothing to recover, the run is {status}", path.display())]
+    #[error("{}: nothing to recover (run status: {})", path.display(), crate::message::one_line(status))]
     NothingToRecover {
         /// The run folder.
         path: PathBuf,

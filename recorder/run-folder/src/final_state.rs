@@ -42,6 +42,6 @@ pub fn write(folder: &RunFolder, keys: &[FinalKey]) -> crate::Result<u64> {
     let mut table = TableWriter::create(new.clone())?;
     table.push(keys)?;
     let rows = table.finish()?;
-    std::fs::rename(&new, &path).map_err(Error::io(&path, "cannot put the table in place"))?;
+    std::fs::rename(&new, &path).map_err(Error::io(&path, "cannot move the table into place"))?;
     Ok(rows)
 }

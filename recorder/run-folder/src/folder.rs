@@ -30,7 +30,7 @@ impl RunFolder {
     /// As [`Self::create`], with a stamp that no other part of a sweep has, so that the folders of all parts can be put
     /// together.
     pub fn create_in_part(results: &Path, label: &Label, now: DateTime<Utc>, part: Part) -> Result<Self> {
-        fs::create_dir_all(results).map_err(Error::io(results, "cannot make the results folder"))?;
+        fs::create_dir_all(results).map_err(Error::io(results, "cannot create the results folder"))?;
         let mut time = now;
         loop {
             time = part.next_second(time);
@@ -44,10 +44,11 @@ impl RunFolder {
                     remove_if_stale(&reservation);
                     continue;
                 }
-                Err(error) => return Err(Error::io(results, "cannot write into the results folder")(error)),
+                Err(error) => return Err(Error::io(results, "cannot write to the results folder")(error)),
             }
             let made = Self::make_unless_taken(results, &stamp, label);
-            fs::remove_file(&reservation).map_err(Error::io(&reservation, "cannot remove the reservation"))?;
+            fs::remove_file(&reservation)
+                .map_err(Error::io(&reservation, "cannot release the reserved folder name"))?;
             if let Some(folder) = made? {
                 return Ok(folder);
             }
@@ -59,7 +60,7 @@ impl RunFolder {
             return Ok(None);
         }
         let dir = results.join(format!("{stamp}_{label}"));
-        fs::create_dir(&dir).map_err(Error::io(&dir, "cannot make the run folder"))?;
+        fs::create_dir(&dir).map_err(Error::io(&dir, "cannot create the run folder"))?;
         Ok(Some(Self { dir, stamp: stamp.to_owned(), label: label.clone() }))
     }
 
@@ -69,7 +70,7 @@ impl RunFolder {
         let dir = fs::canonicalize(dir).map_err(Error::io(dir, "cannot open the run folder"))?;
         let name = dir.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let Some((stamp, label)) = split_name(name) else {
-            return Err(Error::corrupt(&dir, "is not a run folder: its name is not <YYYYMMDD_HHMMSS>_<LABEL>"));
+            return Err(Error::corrupt(&dir, "is not a run folder: its name does not match <YYYYMMDD_HHMMSS>_<LABEL>"));
         };
         let stamp = stamp.to_owned();
         Ok(Self { dir, stamp, label })
@@ -104,7 +105,7 @@ impl RunFolder {
                 .is_ok_and(|time| time.elapsed().is_ok_and(|age| age < NEW));
             if !is_new && journal.try_lock().is_ok() && !run.manifest_json().exists() {
                 fs::remove_dir_all(&run.dir)
-                    .map_err(Error::io(&run.dir, "cannot remove the folder of a killed recorder"))?;
+                    .map_err(Error::io(&run.dir, "cannot remove the folder left behind by a killed recorder"))?;
             }
         }
         Ok(())

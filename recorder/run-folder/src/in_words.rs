@@ -5,15 +5,15 @@ use crate::spec::{LeaseKind, LockKind, OnTimeout, TimeoutSpec, WatchKind, Worklo
 /// Describes what a workload has besides the operations of its mix, as in `, 30 leases, 6 watchers`; empty if it has nothing.
 pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
     let leases = workload.leases.map(|leases| format!("{} leases", leases.count));
-    let lock = workload.lock.map(|lock| format!("{} candidates for a lock", lock.candidates));
+    let lock = workload.lock.map(|lock| format!("{} lock candidates", lock.candidates));
     let watchers = (workload.watchers > 0).then(|| format!("{} watchers", workload.watchers));
     let on_timeout = workload.on_timeout.map(|TimeoutSpec { then, after_ms }| {
         let then = match then {
-            OnTimeout::Retry => "again",
-            OnTimeout::NextMember => "to the next member",
-            OnTimeout::Hedge => "to the next member too",
+            OnTimeout::Retry => "retried",
+            OnTimeout::NextMember => "retried on the next member",
+            OnTimeout::Hedge => "also sent to the next member",
         };
-        format!("sent {then} after {}", ms_as_typed(after_ms))
+        format!("{then} after {}", ms_as_typed(after_ms))
     });
     let app = workload.app.as_ref().map(|app| format!("application {}", app.name));
     [on_timeout, leases, lock, watchers, app].into_iter().flatten().map(|words| format!(", {words}")).collect()
@@ -23,13 +23,17 @@ pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
 pub fn imitation_caveat(workload: &WorkloadSpec) -> Option<&'static str> {
     let has_node_leases = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
     match workload.lock.map(|lock| lock.kind) {
-        Some(LockKind::Patroni) => Some("a lost lock is a demotion, not always a failover; --app patroni runs Patroni"),
-        Some(LockKind::Kubernetes) => {
-            Some("with external etcd, real controllers lose their lock more often; see --app kubernetes-external")
+        Some(LockKind::Patroni) => {
+            Some("a lost lock means a demotion, but not always a failover; use --app patroni to run Patroni itself")
         }
-        _ if has_node_leases || workload.watch_kind == WatchKind::Kubernetes => {
-            Some("only etcd's load, without an API server's cache and timeouts; --app kubernetes runs one")
-        }
+        Some(LockKind::Kubernetes) => Some(
+            "with external etcd, real controllers lose their lock more often; use --app kubernetes-external to \
+                 run them",
+        ),
+        _ if has_node_leases || workload.watch_kind == WatchKind::Kubernetes => Some(
+            "covers only the load on etcd, not the API server's cache and timeouts; use --app kubernetes to run a \
+                 real one",
+        ),
         _ => None,
     }
 }

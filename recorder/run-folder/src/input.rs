@@ -15,5 +15,5 @@ pub fn read_text(path: &Path, limit_mib: u64) -> io::Result<String> {
             return String::from_utf8(bytes).map_err(|error| io::Error::new(ErrorKind::InvalidData, error));
         }
     }
-    Err(io::Error::new(ErrorKind::FileTooLarge, format!("larger than the limit of {limit_mib} MiB")))
+    Err(io::Error::new(ErrorKind::FileTooLarge, format!("the file exceeds the size limit of {limit_mib} MiB")))
 }

@@ -41,7 +41,7 @@ impl Appender {
             .append(true)
             .create_new(true)
             .open(&path)
-            .map_err(Error::io(&path, "cannot make the journal"))?;
+            .map_err(Error::io(&path, "cannot create the journal"))?;
         Ok(Self { path, file, len_bytes: 0 })
     }
 
@@ -59,7 +59,7 @@ impl Appender {
 
     /// Empties the file in place, which keeps its lock.
     fn clear(&mut self) -> Result<()> {
-        self.file.set_len(0).map_err(Error::io(&self.path, "cannot empty the journal"))?;
+        self.file.set_len(0).map_err(Error::io(&self.path, "cannot truncate the journal"))?;
         self.len_bytes = 0;
         Ok(())
     }

@@ -52,7 +52,7 @@ static ALL: [KnownFault; 10] = [
     KnownFault {
         since: [3, 0, 0],
         fixed: &[[3, 4, 38], [3, 5, 23], [3, 6, 5]],
-        what: "the renewal of a lease can succeed although the lease was revoked",
+        what: "a lease renewal can succeed even though the lease was revoked",
         source: "https://github.com/etcd-io/etcd/pull/20616",
         shows_in: |spec| has_etcd_leases(spec) && spec.faults().any(has_effect),
     },
@@ -74,7 +74,7 @@ static ALL: [KnownFault; 10] = [
     KnownFault {
         since: [3, 0, 0],
         fixed: &[[3, 4, 31], [3, 5, 13]],
-        what: "slow watchers can lose events at a compaction",
+        what: "slow watchers can lose events during a compaction",
         source: "https://github.com/etcd-io/etcd/pull/17612",
         shows_in: |spec| spec.workload.watchers > 0 && may_compact(spec),
     },
@@ -95,7 +95,7 @@ static ALL: [KnownFault; 10] = [
     KnownFault {
         since: [3, 4, 0],
         fixed: &[[3, 5, 28], [3, 6, 6]],
-        what: "a follower cannot promote a learner in a cluster with users",
+        what: "a follower cannot promote a learner when authentication is enabled",
         source: "https://github.com/etcd-io/etcd/pull/21494",
         // `replace` avoids it by asking the leader.
         shows_in: |_| false,

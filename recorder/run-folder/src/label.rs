@@ -18,13 +18,13 @@ impl Label {
     pub fn new(label: impl Into<String>) -> Result<Self> {
         let label = label.into();
         let problem = if label.is_empty() {
-            "is empty; name the run, as in loss20_mid"
+            "is empty\nhint: use a name such as loss20_mid"
         } else if label.len() > LABEL_CHARS_MAX {
             "is longer than 80 characters"
         } else if !label.chars().all(Self::may_hold) {
-            "may hold only letters, digits and _ - + = , . because it becomes part of a folder name"
+            "may contain only letters, digits and _ - + = , . because it becomes part of a folder name"
         } else if !label.starts_with(|c: char| c.is_ascii_alphanumeric()) {
-            "must begin with a letter or a digit"
+            "must start with a letter or a digit"
         } else if label.ends_with('.') {
             "must not end with a dot"
         } else {

@@ -382,7 +382,7 @@ pub(crate) fn read_json<T: DeserializeOwned>(path: &Path, limit_mib: u64) -> Res
         format_version: u32,
     }
     let text = input::read_text(path, limit_mib).map_err(Error::io(path, "cannot read the manifest"))?;
-    let broken = |error: serde_json::Error| Error::corrupt(path, format!("is not a manifest: {error}"));
+    let broken = |error: serde_json::Error| Error::corrupt(path, format!("invalid manifest: {error}"));
     let version: Version = serde_json::from_str(&text).map_err(broken)?;
     if version.format_version > FORMAT_VERSION {
         return Err(Error::NewerFormat {

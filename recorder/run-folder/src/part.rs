@@ -46,7 +46,7 @@ impl FromStr for Part {
             // Kubernetes counts from 0, without a way to add 1.
             Some((0, of)) if (1..=PARTS_MAX).contains(&of) => Ok(Self { number: of, of }),
             Some((number, of)) if (1..=of).contains(&number) && of <= PARTS_MAX => Ok(Self { number, of }),
-            _ => Err(format!("is no part such as 3/10, the third of ten; there are at most {PARTS_MAX}")),
+            _ => Err(format!("expected K/N, such as 3/10 for the third of ten parts (at most {PARTS_MAX} parts)")),
         }
     }
 }

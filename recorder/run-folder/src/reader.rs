@@ -157,7 +157,7 @@ fn check_rows(
     if found == expected {
         return Ok(());
     }
-    Err(damaged(folder, path, format!("has {found} rows where the manifest says {expected}")))
+    Err(damaged(folder, path, format!("has {found} rows, but the manifest lists {expected}")))
 }
 
 fn row_count<R: ChunkReader>(table: &ParquetRecordBatchReaderBuilder<R>) -> u64 {
@@ -207,10 +207,10 @@ fn checked<Row: TableRow, R: ChunkReader + 'static>(
     file: R,
 ) -> Result<ParquetRecordBatchReaderBuilder<R>> {
     let table = ParquetRecordBatchReaderBuilder::try_new(file)
-        .map_err(|error| damaged(folder, path, format!("is cut short or damaged ({error})")))?;
+        .map_err(|error| damaged(folder, path, format!("is truncated or damaged ({error})")))?;
     match missing_column(table.schema(), &Row::schema()) {
         None => Ok(table),
-        Some(column) => Err(damaged(folder, path, format!("has no column {column} of the right type"))),
+        Some(column) => Err(damaged(folder, path, format!("has no column {column} of the expected type"))),
     }
 }
 
@@ -229,7 +229,7 @@ pub(crate) fn damaged(folder: &RunFolder, path: &Path, problem: String) -> Error
     let next_step = if folder.operations_journal().exists() {
         format!("run `recorder recover {}`", crate::shell::quoted(&folder.dir().to_string_lossy()))
     } else {
-        "its journal is gone, record the run again".to_owned()
+        "there is no journal to recover it from, so record the run again".to_owned()
     };
-    Error::corrupt(path, format!("{problem}; {next_step}"))
+    Error::corrupt(path, format!("{problem}\nhint: {next_step}"))
 }

@@ -44,7 +44,8 @@ pub(crate) fn recover_in_groups(folder: &RunFolder, group_rows: usize) -> Result
     if !folder.manifest_json().exists() {
         return Err(Error::corrupt(
             folder.dir(),
-            "has no manifest: its recorder was killed before anything was recorded; the folder can be removed",
+            "has no manifest: the recorder was killed before it recorded anything\n\
+             hint: you can delete this folder",
         ));
     }
     // Read after the lock is taken: a recorder that was about to finish has done so.
@@ -91,12 +92,11 @@ fn rebuild(folder: &RunFolder, manifest: &mut Manifest, journal: Option<&File>, 
         many => format!("{many} operations recovered"),
     };
     let mut reason = match &manifest.status {
-        Status::Failed { reason, .. } => format!("{reason}; {operations}"),
-        _ => format!("the recorder was killed; {operations}, at most the last second before its end is missing"),
+        Status::Failed { reason, .. } => format!("{}; {operations}", crate::message::one_line(reason)),
+        _ => format!("the recorder was killed; {operations}, at most the last second is missing"),
     };
     if found.dropped_bytes > 0 {
-        reason +=
-            &format!("; {} bytes at the ends of the journals were no whole rows and are lost", found.dropped_bytes);
+        reason += &format!("; discarded {} bytes of incomplete rows at the end of the journals", found.dropped_bytes);
     }
     manifest.rows = rows;
     set_clock(manifest, &found, modified);
@@ -185,8 +185,7 @@ fn set_clock(manifest: &mut Manifest, found: &Found, modified: Option<SystemTime
         let modified_unix_ns = i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX);
         clock.origin_unix_ns = modified_unix_ns.saturating_sub(last_end_ns);
         manifest.warnings.push(
-            "the wall-clock time of time 0 was not recorded; it was estimated from the journal's modification time"
-                .into(),
+            "the run's start time was not recorded; it was estimated from the journal's modification time".into(),
         );
     }
     clock.workload_end_ns = last_end_ns.max(0);

@@ -373,13 +373,13 @@ pub struct Load {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum Pacing {
-    /// Each worker's next operation is due when its last one has ended.
+    /// Each worker sends its next request when the previous one finishes.
     Closed,
-    /// --operations spread evenly over --duration; the schedule never waits for answers.
+    /// Spread --operations evenly over --duration, without waiting for responses.
     Even,
-    /// --rate operations a second at equal distances; the schedule never waits for answers.
+    /// Send --rate operations per second at fixed intervals, without waiting for responses.
     Constant,
-    /// --rate operations a second on average, at exponentially distributed distances.
+    /// Send --rate operations per second on average, at exponentially distributed intervals.
     Poisson,
 }
 
@@ -387,12 +387,12 @@ pub enum Pacing {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum KeyDistribution {
-    /// Each key with the same probability.
+    /// All keys are equally likely.
     #[default]
     Uniform,
-    /// One key after the other.
+    /// Keys are used in order.
     Sequential,
-    /// Few keys most of the time (exponent 0.99).
+    /// A few hot keys get most requests (exponent 0.99).
     Zipfian,
 }
 

@@ -80,7 +80,7 @@ impl Source {
         for column in columns {
             let Ok(place) = there.index_of(column) else {
                 let names: Vec<&str> = there.fields().iter().map(|field| field.name().as_str()).collect();
-                return Err(Error::corrupt(&path, format!("has no column {column}; there are {}", names.join(", "))));
+                return Err(Error::corrupt(&path, format!("has no column {column} (available: {})", names.join(", "))));
             };
             places.push(place);
         }

@@ -193,11 +193,11 @@ impl SweepManifest {
         let dir = results.join(SWEEPS);
         let entries = match fs::read_dir(&dir) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-            entries => entries.map_err(Error::io(&dir, "cannot read the sweeps"))?,
+            entries => entries.map_err(Error::io(&dir, "cannot list the sweeps"))?,
         };
         let mut ids = Vec::new();
         for entry in entries {
-            let name = entry.map_err(Error::io(&dir, "cannot read the sweeps"))?.file_name();
+            let name = entry.map_err(Error::io(&dir, "cannot list the sweeps"))?.file_name();
             let id = name.to_str().and_then(|name| name.strip_suffix(".json"));
             ids.extend(id.filter(|id| folder::split_name(id).is_some()).map(str::to_owned));
         }
@@ -228,7 +228,10 @@ impl SweepManifest {
         if manifest.id == id {
             return Ok(manifest);
         }
-        Err(Error::corrupt(&path, format!("is the manifest of the sweep {:?}, give it back its name", manifest.id)))
+        Err(Error::corrupt(
+            &path,
+            format!("the file name does not match the sweep id {0:?}\nhint: rename the file to {0}.json", manifest.id),
+        ))
     }
 
     /// Returns the folder for superseded attempts.
@@ -243,8 +246,8 @@ impl SweepManifest {
         for attempt in made_again.filter(|attempt| attempt.status != Status::Finished) {
             let (from, to) = (results.join(&attempt.run), aside.join(&attempt.run));
             if from.is_dir() && attempt.status != Status::Running {
-                fs::create_dir_all(&aside).map_err(Error::io(&aside, "cannot be made"))?;
-                fs::rename(&from, &to).map_err(Error::io(&from, "cannot be set aside"))?;
+                fs::create_dir_all(&aside).map_err(Error::io(&aside, "cannot create the folder"))?;
+                fs::rename(&from, &to).map_err(Error::io(&from, "cannot move the superseded run"))?;
             }
         }
         Ok(())
@@ -319,9 +322,9 @@ impl SweepLock {
     /// Locks `results`, and creates the folder of its sweeps if it is missing.
     pub fn take(results: &Path) -> Result<Self> {
         let dir = results.join(SWEEPS);
-        fs::create_dir_all(&dir).map_err(Error::io(&dir, "cannot make the folder of the sweeps"))?;
+        fs::create_dir_all(&dir).map_err(Error::io(&dir, "cannot create the sweeps folder"))?;
         // The folder itself is locked, so no lock file remains and no link is followed.
-        let folder = File::open(&dir).map_err(Error::io(&dir, "cannot be opened"))?;
+        let folder = File::open(&dir).map_err(Error::io(&dir, "cannot open the sweeps folder"))?;
         lock::lock(&folder, &dir, Error::SweepUnderWay { path: results.to_path_buf() })?;
         Ok(Self { _locked: folder, file: None })
     }
@@ -329,9 +332,9 @@ impl SweepLock {
     /// Locks one part of a sweep, as the others may be made in the same folder at the same time.
     pub fn take_part(results: &Path, id: &str, part: Part) -> Result<Self> {
         let dir = results.join(SWEEPS);
-        fs::create_dir_all(&dir).map_err(Error::io(&dir, "cannot make the folder of the sweeps"))?;
+        fs::create_dir_all(&dir).map_err(Error::io(&dir, "cannot create the sweeps folder"))?;
         let path = dir.join(format!("{id}.{}-of-{}.lock", part.number, part.of));
-        let file = File::create(&path).map_err(Error::io(&path, "cannot be made"))?;
+        let file = File::create(&path).map_err(Error::io(&path, "cannot create the lock file"))?;
         lock::lock(&file, &path, Error::PartUnderWay { path: results.to_path_buf(), part })?;
         Ok(Self { _locked: file, file: Some(path) })
     }

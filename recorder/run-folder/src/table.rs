@@ -117,7 +117,7 @@ impl<Row: Table> TableWriter<Row> {
     /// As [`TableWriter::create`], with row groups of `group_rows`, at least one, which tests make small.
     pub(crate) fn create_in_groups(path: PathBuf, group_rows: usize) -> Result<Self> {
         let group_rows = group_rows.max(1);
-        let file = File::create(&path).map_err(Error::io(&path, "cannot make the table"))?;
+        let file = File::create(&path).map_err(Error::io(&path, "cannot create the table"))?;
         let file = ChecksummedFile::new(file);
         // Without Arrow's schema in the metadata, readers take the column types from Parquet's: plain strings.
         let options =
@@ -178,7 +178,7 @@ impl<Row: Table> TableWriter<Row> {
     pub(crate) fn finish(mut self) -> Result<u64> {
         self.encode()?;
         let file = self.file.into_inner().map_err(Error::parquet(&self.path, WRITE))?;
-        file.sync_all().map_err(Error::io(&self.path, "cannot write the table to the disk"))?;
+        file.sync_all().map_err(Error::io(&self.path, "cannot flush the table to disk"))?;
         Ok(self.rows)
     }
 }

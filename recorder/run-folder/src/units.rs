@@ -104,13 +104,13 @@ impl Unit {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum ParseError {
     /// The text does not start with a number.
-    #[error("a number is missing")]
+    #[error("expected a number")]
     MissingNumber,
     /// The digits and signs do not form a finite number.
     #[error("{0:?} is not a number")]
     InvalidNumber(String),
     /// The unit is unknown, or measures something else.
-    #[error("the unit {0:?} does not fit here")]
+    #[error("the unit {0:?} is not valid here")]
     InvalidUnit(String),
 }
 

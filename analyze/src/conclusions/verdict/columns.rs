@@ -93,23 +93,27 @@ impl table_row::Cells for Option<Pooled> {
 
 const EFFECT_COLUMNS: &[Documented] = documented! {
     "{effect}_ratio", "factor",
-        "under the fault, by before or by the baselines; of p99 null where too few operations support it";
-    "{effect}_ratio_low", "factor", "lower end of its 95 % interval";
-    "{effect}_ratio_high", "factor", "upper end";
-    "{effect}_within_noise", "yes/no", "whether it is within the noise floor";
-    "{effect}_significant", "yes/no", "as in delta; null where it was not tested";
+        "value during the fault divided by the value before it or in the baselines; null for p99 if there are too few \
+         operations";
+    "{effect}_ratio_low", "factor", "lower bound of the ratio's 95 % interval";
+    "{effect}_ratio_high", "factor", "upper bound of the ratio's 95 % interval";
+    "{effect}_within_noise", "yes/no", "whether the ratio is within the noise floor";
+    "{effect}_significant", "yes/no", "whether the change is significant, as in `analyze delta`; null if not tested";
 };
 
 /// The columns of a recovery; those of latencies have their name before it.
 const TIME_COLUMNS: &[Documented] = documented! {
-    "recovery_s", "s", "of throughput, as in recovery; null where the fault did not end, or no recovery was seen";
-    "recovery_lower_bound_s", "s", "how long recovery certainly took, where none was seen";
-    "recovered", "count", "runs that recovered";
-    "recovery_runs", "count", "runs that could have";
-    "{latency}_recovery_s", "s", "of a latency likewise";
-    "{latency}_recovery_lower_bound_s", "s", "how long that certainly took, where none was seen";
-    "{latency}_recovered", "count", "runs in which it recovered";
-    "{latency}_recovery_runs", "count", "runs in which it could have";
+    "recovery_s", "s",
+        "time until throughput recovered, as in `analyze recovery`; null if the fault did not end or no recovery was \
+         observed";
+    "recovery_lower_bound_s", "s", "lower bound on the recovery time, if no recovery was observed";
+    "recovered", "count", "runs in which throughput recovered";
+    "recovery_runs", "count", "runs in which throughput recovery could be evaluated";
+    "{latency}_recovery_s", "s",
+        "time until the latency recovered; null if the fault did not end or no recovery was observed";
+    "{latency}_recovery_lower_bound_s", "s", "lower bound on the latency's recovery time, if no recovery was observed";
+    "{latency}_recovered", "count", "runs in which the latency recovered";
+    "{latency}_recovery_runs", "count", "runs in which latency recovery could be evaluated";
 };
 
 /// Returns the p value of Fisher's exact test, which compares unacknowledged operations with the reference.

@@ -29,41 +29,49 @@ table_row! {
         run: Option<String>;
         label: String;
         factors: Factors;
-        sentence: String, "text", "every listed finding in one line, the most harmful first; of a sweep its headline and how its experiments fared";
-        kind: Option<String>, "text", "kind of operation that stands for the runs: all, or the only one";
-        compared: Option<Compared>, "text", "as in delta; null where there is nothing to compare with";
-        runs: u64, "count", "runs of the row; of a sweep those with a fault whose effect is asked for";
+        sentence: String, "text",
+            "all listed findings on one line, the most harmful first; for a sweep, its headline and a summary of its \
+             experiments";
+        kind: Option<String>, "text", "operation kind that the row covers: all, or the only kind in the workload";
+        compared: Option<Compared>, "text",
+            "what the runs are compared with, as in `analyze delta`; null if there is no reference";
+        runs: u64, "count", "number of runs in the row; for a sweep, only experiments (no baselines or controls)";
         throughput: Effect;
         response_p50: Effect;
         response_p99: Effect;
-        interval: Option<IntervalKind>, "text", "between-run or within-run; null where there are no intervals";
-        not_ok_share: Option<f64>, "share", "operations not acknowledged under the fault, of those due";
-        not_ok_share_reference: Option<f64>, "share", "the same in what it is compared with";
+        interval: Option<IntervalKind>, "text", "between-run or within-run; null if there are no intervals";
+        not_ok_share: Option<f64>, "share", "share of the operations due during the fault that were not acknowledged";
+        not_ok_share_reference: Option<f64>, "share", "share of operations not acknowledged in the reference";
         not_ok_p: Option<f64>, "number",
-            "p value that no larger share was lost: Fisher's exact test, one-sided";
+            "p-value for an increase in the share of unacknowledged operations (one-sided Fisher's exact test)";
         has_effect: Option<bool>, "yes/no",
-            "whether harm was found, or throughput or a latency is beyond the noise floor (without one: its whole interval beyond 1 and a \
-             hundredth); false does not mean unchanged, see --findings; null where there is no floor to tell by";
-        baselines: Option<u64>, "count", "baselines that it is compared with; null where it is compared with itself";
-        clients: Option<String>, "text", "where the clients were";
+            "whether harm was found, or throughput or a latency is beyond the noise floor (without a floor: its whole \
+             interval is more than 1 % away from 1); false does not mean unchanged, see --findings; null if \
+             undecidable without a noise floor";
+        baselines: Option<u64>, "count",
+            "number of baselines used as the reference; null if the run is compared with itself";
+        clients: Option<String>, "text", "which members the clients were connected to";
         leader_changes: u64;
         leaderless_s: Option<f64>, "s",
-            "time in the whole run in which no majority reported a leader in time; of several runs the longest";
-        fsync_raised: u64, "count", "runs in which fsync was raised";
-        fsync_judged: u64, "count", "runs in which that could be judged";
+            "total time during which no majority reported a leader in time; for several runs, the longest";
+        fsync_raised: u64, "count", "runs with elevated fsync latency";
+        fsync_judged: u64, "count", "runs in which fsync latency could be evaluated";
         recovery: Option<Pooled>;
         response_p50_recovery: Option<Pooled>;
         response_p99_recovery: Option<Pooled>;
         longest_gap_s: Option<f64>, "s",
-            "longest time without an acknowledged write, from the fault's beginning on";
-        client_saturated: u64, "count", "runs in which the generator, not the cluster, was the limit";
+            "longest time without an acknowledged write after the fault started";
+        client_saturated: u64, "count", "runs in which the load generator, not the cluster, was the bottleneck";
         headline: Option<String>, "text",
             "the fault, and its worst findings during and after it; for a sweep, the headline of its worst experiment";
-        leases_lost: Option<u64>, "count", "leases that were lost, each counted once; null of runs without leases";
-        lock_lost: Option<u64>, "count", "how often a holder lost the lock; null of runs without candidates";
-        lock_free_s: Option<f64>, "s", "time after time 0 in which no candidate had the lock, of all runs together; null likewise";
-        watch_late_s: Option<f64>, "s", "longest time from when a client knew of a write until a watcher was told of it; null of runs without watchers";
-        watch_missed: Option<u64>, "count", "writes that some watcher was never told of, counted for each watcher; null likewise";
+        leases_lost: Option<u64>, "count", "leases that were lost, each counted once; null without leases";
+        lock_lost: Option<u64>, "count", "number of times a holder lost the lock; null without lock candidates";
+        lock_free_s: Option<f64>, "s",
+            "time after time 0 during which no candidate held the lock, summed over runs; null without lock candidates";
+        watch_late_s: Option<f64>, "s",
+            "longest delay between a client learning of a write and a watcher receiving it; null without watchers";
+        watch_missed: Option<u64>, "count",
+            "writes that a watcher never received, counted per watcher; null without watchers";
     }
 }
 
@@ -163,11 +171,14 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
         let runs = counted(group.len(), "run");
         lines.push((
             "client saturated",
-            format!("in {saturated} of {runs} the load generator, not the cluster, was the limit"),
+            format!("the load generator, not the cluster, was the bottleneck in {saturated} of {runs}"),
         ));
     }
     if first.factors.fault.is_none() && has_effects {
-        lines.push(("no fault", "the middle third is compared with the first, which shows the noise".to_owned()));
+        lines.push((
+            "no fault",
+            "the middle third of the run is compared with the first third to show the noise".to_owned(),
+        ));
     } else if first.listed.manifest.imported.is_some() && !has_effects && first.factors.fault.is_some() {
         lines.push((
             "time of the fault",

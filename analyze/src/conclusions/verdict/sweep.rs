@@ -18,22 +18,23 @@ table_row! {
     pub struct SweepVerdictRow {
         sweep: Option<String>;
         sentence: String;
-        labels: u64, "count", "labels with a fault whose effect is asked for; of a sweep, as those below";
+        labels: u64, "count",
+            "number of experiment labels (no baselines or controls); this and the following columns describe a sweep";
         runs: u64;
-        beyond_noise: u64, "count", "labels of these with an effect beyond the noise floor";
-        significant: u64, "count", "labels of these with a significant effect";
+        beyond_noise: u64, "count", "experiment labels with an effect beyond the noise floor";
+        significant: u64, "count", "experiment labels with a significant effect";
         not_comparable: u64, "count",
-            "labels of which it cannot be told: nothing to compare them with, or no noise floor";
+            "labels that cannot be evaluated because they have no reference or no noise floor";
         worst: Option<String>, "text",
-            "the one of these with the most harmful finding; null where none has any";
-        worst_response_p99_ratio: Option<f64>, "factor", "its ratio of the 99th percentile";
-        worst_throughput_ratio: Option<f64>, "factor", "its ratio of throughput";
-        controls: u64, "count", "labels of controls";
-        controls_with_effect: u64, "count", "labels of controls that show an effect, which they must not";
-        controls_cannot_tell: u64, "count", "labels of controls of which that cannot be told";
-        leader_changed: u64, "count", "labels in which the leader changed in some run";
+            "the experiment label with the most harmful finding; null if no harm was found";
+        worst_response_p99_ratio: Option<f64>, "factor", "p99 response time ratio of the worst label";
+        worst_throughput_ratio: Option<f64>, "factor", "throughput ratio of the worst label";
+        controls: u64, "count", "number of control labels";
+        controls_with_effect: u64, "count", "control labels that show an effect; should be 0";
+        controls_cannot_tell: u64, "count", "control labels with an inconclusive result";
+        leader_changed: u64, "count", "labels with a leader change in at least one run";
         not_recovered: u64, "count",
-            "labels of which some run was not seen to recover, by throughput or by a latency";
+            "labels with at least one run in which throughput or a latency was not observed to recover";
         headline: String;
     }
 }
@@ -57,7 +58,7 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
     let mut headline = headline(first, total);
     let missing = analysis.missing().iter().filter(|run| run.is_selected && run.sweep == *sweep).count();
     if missing > 0 {
-        headline += &format!(" The results lack {}.", counted(missing, "run"));
+        headline += &format!(" The sweep is missing {}.", counted(missing, "run"));
     }
     let sentences = [headline.clone(), tally(&experiments), control_sentence(&controls, has_other_controls)];
     SweepVerdictRow {
@@ -100,16 +101,21 @@ fn count(verdicts: &[&Verdict], is_wanted: fn(&VerdictRow) -> bool) -> u64 {
 /// Returns the headline of a sweep, given its most harmful experiment.
 fn headline(first: Option<&Verdict>, experiments: u64) -> String {
     match first {
-        None => "No run has a fault whose effect is asked for.".to_owned(),
+        None => "There are no fault experiments among the selected runs.".to_owned(),
         Some(only) if experiments == 1 => only.headline().to_owned(),
         Some(worst) if worst.harm().is_some() => {
             format!("The worst of {experiments} experiments is {}. {}", worst.row.label, worst.headline())
         }
         Some(first) if first.findings.iter().any(Finding::is_suspect) => {
-            format!("None of {experiments} experiments shows certain harm. {}: {}", first.row.label, first.headline())
+            format!(
+                "None of the {experiments} experiments shows conclusive harm. {}: {}",
+                first.row.label,
+                first.headline()
+            )
         }
         Some(_) => format!(
-            "No harm was found in any of {experiments} experiments; their verdicts say what cannot be ruled out."
+            "No harm was found in any of the {experiments} experiments; see their verdicts for what cannot be ruled \
+             out."
         ),
     }
 }
@@ -123,7 +129,7 @@ fn tally(experiments: &[&Verdict]) -> String {
         (2, 0) => "Harm was found in both experiments.".to_owned(),
         (all, 0) => format!("Harm was found in all {all} experiments."),
         (some, _) => format!(
-            "Harm was found in {}; it was not shown in {}.",
+            "Harm was found in {}; none was detected in {}.",
             counted(some, "experiment"),
             enumerate(&others, NAMED_MAX)
         ),
@@ -134,9 +140,9 @@ fn control_sentence(controls: &[&Verdict], has_others: bool) -> String {
     let harmed = labels(controls, |verdict| verdict.harm().is_some());
     match labels(controls, |_| true).len() {
         0 if has_others => "The controls are not among the selected runs.".to_owned(),
-        0 => "There is no control.".to_owned(),
+        0 => "There is no control run.".to_owned(),
         _ if !harmed.is_empty() => {
-            format!("Harm was also found in the control {}, which must show none.", enumerate(&harmed, NAMED_MAX))
+            format!("Harm was also found in the control {}, which should show none.", enumerate(&harmed, NAMED_MAX))
         }
         1 => "No harm was found in the control.".to_owned(),
         all => format!("No harm was found in the {all} controls."),

@@ -12,7 +12,7 @@ pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Rea
     let summary = run.results.app.as_ref().ok_or("not measured: the run has no application")?;
     let totals = summary.totals(phase);
     let requests = &totals.requests;
-    let no_election = "not measured: the application defines no election";
+    let no_election = "not measured: the application defines no leader election";
     let no_requests = "not measured: the application had no requests";
     let (value, why_open) = match metric {
         AppMetric::Exits => (totals.exits as f64, None),
@@ -21,20 +21,22 @@ pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Rea
             let why = if summary.spec.events.is_empty() {
                 "the application defines no events"
             } else {
-                "a program printed nothing"
+                "one of the application's programs produced no log output"
             };
             let events = totals.events.ok_or_else(|| format!("not measured: {why}"))?;
             (events as f64, None)
         }
         AppMetric::Failovers => (totals.failovers.ok_or(no_election)? as f64, None),
         AppMetric::Inactive => {
-            let why_open = totals.ends_inactive.then(|| "no copy was active when the recording ended".to_owned());
+            let why_open = totals
+                .ends_inactive
+                .then(|| "no copy of the application was active when the recording ended".to_owned());
             (seconds(totals.inactive_ns.ok_or(no_election)?), why_open)
         }
         AppMetric::Overlap => {
-            let why_open = totals
-                .ends_overlapping
-                .then(|| "a copy had not reported stepping down when the recording ended".to_owned());
+            let why_open = totals.ends_overlapping.then(|| {
+                "a copy of the application had not reported stepping down when the recording ended".to_owned()
+            });
             (seconds(totals.overlap_ns.ok_or(no_election)?), why_open)
         }
         AppMetric::Failed => {

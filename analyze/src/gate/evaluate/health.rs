@@ -97,7 +97,7 @@ fn span_ns(run: &RunAnalysis, phase: Phase) -> Reading<Range<i64>> {
         _ => 0..0,
     };
     if span_ns.is_empty() {
-        return Err(format!("the run has no phase {:?}", phase.as_str()));
+        return Err(format!("the run has no {:?} phase", phase.as_str()));
     }
     Ok(span_ns)
 }
@@ -131,14 +131,14 @@ fn slowest_member(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, 
     let members = run.info.members.iter().zip(histograms).map(|(member, histogram)| {
         let sampled = histogram.calls(&span_ns).and_then(|sampled| Some((sampled.p99_bounds_ms()?, sampled)));
         match sampled {
-            None => Bounds::at_least(0.0, format!("no {calls} of {member} were measured{when}")),
+            None => Bounds::at_least(0.0, format!("no {calls} were measured on {member}{when}")),
             Some(((low, _), sampled)) if sampled.are_few() => {
-                Bounds::at_least(low, format!("{member} completed few {calls}{when} ({})", sampled.count()))
+                Bounds::at_least(low, format!("{member} completed too few {calls}{when} ({})", sampled.count()))
             }
             Some(((low, _), _))
                 if !histogram.covers(&span_ns) || run.gaps.unsampled.overlaps(span_ns.start, span_ns.end) =>
             {
-                Bounds::at_least(low, format!("{member} did not report all the time{when}"))
+                Bounds::at_least(low, format!("the metrics of {member} have gaps{when}"))
             }
             Some(((low, high), _)) => {
                 Bounds { low, high, origin: Some(format!("{member} was the slowest{when}")), why_open: None }
@@ -190,7 +190,7 @@ fn baseline(metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Rea
     }
     let (values, doubt) = read_each(&baselines, |baseline| measure(baseline, metric, Phase::All))?;
     let (low, high) = geometric_mean(values.iter().map(|bounds| (bounds.low, bounds.high)));
-    doubt.map_or(Ok(Bounds { low, high, origin: None, why_open: None }), |why| Err(format!("of the baselines, {why}")))
+    doubt.map_or(Ok(Bounds { low, high, origin: None, why_open: None }), |why| Err(format!("baselines: {why}")))
 }
 
 /// Completes `row` with the worst run of `group`.
@@ -212,7 +212,10 @@ pub(super) fn judge(
         .expect("`read_each` fails without values");
     let doubt = match verdict {
         Verdict::Fail => None,
-        _ if rule.is_sure => Some("the worst repeat has no interval; set sure = false for this rule".to_owned()),
+        _ if rule.is_sure => Some(
+            "this metric uses the worst repeat, which has no confidence interval; set sure = false for this rule"
+                .to_owned(),
+        ),
         _ => unjudged,
     };
     let verdict = if doubt.is_some() { Verdict::CannotTell } else { verdict };

@@ -13,7 +13,7 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
     let op = rule.condition.op;
     let Limit::Number(limit) = rule.condition.limit else { return Err("nothing to compare with".to_owned()) };
     if group[0].factors.fault.is_none() {
-        return Err("no fault, and so no recovery".to_owned());
+        return Err("the run has no fault to recover from".to_owned());
     }
     let (runs, doubt) = read_each(group, |run| Ok((run.name(), read(&rule.condition.quantity, metric, run)?)))?;
     let times: Vec<RecoveryTime> = runs.iter().map(|(_, time)| *time).collect();
@@ -28,8 +28,12 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
     };
     // A time that was not observed to its end keeps any lower limit that it has already reached.
     let unseen = open.first().filter(|_| group.len() > 1 && op.is_upper()).map(|first| {
-        let what = if matches!(metric, Throughput | P50 | P99) { "never recovered" } else { "not seen to end" };
-        format!("{} of {} {what}: {first}", open.len(), group.len())
+        let what = if matches!(metric, Throughput | P50 | P99) {
+            "never recovered"
+        } else {
+            "had not ended when recording stopped"
+        };
+        format!("{} of {} runs {what}: {first}", open.len(), group.len())
     });
     Ok(Pooled {
         value: match value.expect("`read_each` fails without values") {
@@ -39,7 +43,7 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
         limit: (limit, limit),
         interval: interval.zip(Some(IntervalKind::BetweenRun)),
         doubt: doubt.or(unseen),
-        why_inexact: "it was not seen to end".to_owned(),
+        why_inexact: "the recording ended too early".to_owned(),
     })
 }
 
@@ -59,7 +63,7 @@ fn read(quantity: &Quantity, metric: RecoveryMetric, run: &RunAnalysis) -> Readi
         Unavailable => censor(row.levels.unavailable_s, is_gap_open),
         OpsLost => censor(row.levels.ops_lost, row.recovery.is_some_and(|time| time.s().is_none())),
     };
-    value.ok_or_else(|| row.why.map_or_else(|| format!("no {}", quantity.column), str::to_owned))
+    value.ok_or_else(|| row.why.map_or_else(|| format!("{} was not measured", quantity.column), str::to_owned))
 }
 
 fn censor(value: Option<f64>, is_lower_bound: bool) -> Option<RecoveryTime> {

@@ -31,7 +31,7 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
     // A geometric mean with a zero would say that all throughput is lost.
     let lost = rows.iter().filter(|row| row.ops_per_s == Some(0.0)).count();
     if metric == Metric::Throughput && (1..rows.len()).contains(&lost) {
-        return Err(format!("{lost} of {} runs acknowledged nothing", rows.len()));
+        return Err(format!("{lost} of {} runs had no acknowledged operations", rows.len()));
     }
 
     let value = pool_ranges(metric, std::slice::from_ref(&rows));
@@ -66,7 +66,7 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
         limit,
         interval,
         doubt,
-        why_inexact: format!("{} of {due} were not acknowledged{place}", due - ok),
+        why_inexact: format!("{} of {due} operations were not acknowledged{place}", due - ok),
     })
 }
 
@@ -74,19 +74,19 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
 fn find_row<'a>(quantity: &Quantity, metric: Metric, phase: Phase, run: &'a RunAnalysis) -> Reading<&'a SummaryRow> {
     let name = phase.as_str();
     if phase != Phase::All && run.factors.fault.is_none() {
-        return Err(format!("no fault, and so no {name}"));
+        return Err(format!("the run has no fault, so it has no {name:?} phase"));
     }
     let summary = &run.results.summary;
     let kind = quantity.kind.filter(|&kind| kind != ALL_KINDS).unwrap_or(summary.main_kind());
     let operations = if quantity.kind.is_none() { "operations".to_owned() } else { format!("{kind} operations") };
-    summary.get(kind, Phase::All).ok_or_else(|| format!("no {operations}"))?;
-    let row = summary.get(kind, phase).ok_or_else(|| format!("no {name}: no such part in this run"))?;
-    let when = if phase == Phase::All { String::new() } else { format!(" {name}") };
+    summary.get(kind, Phase::All).ok_or_else(|| format!("the run has no {operations}"))?;
+    let row = summary.get(kind, phase).ok_or_else(|| format!("the run has no {name:?} phase"))?;
+    let when = if phase == Phase::All { String::new() } else { format!(" {name} the fault") };
     match row.count {
         _ if row.value(metric).is_some() => Ok(row),
         0 => Err(format!("no {operations} were due{when}")),
-        _ if metric == Metric::Throughput => Err(format!("the length of the part {name} is not known")),
-        due => Err(format!("none of {due} {operations} was acknowledged{when}")),
+        _ if metric == Metric::Throughput => Err(format!("the duration of the {name:?} phase is unknown")),
+        due => Err(format!("none of the {due} {operations} were acknowledged{when}")),
     }
 }
 

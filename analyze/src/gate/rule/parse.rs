@@ -112,7 +112,9 @@ impl FromStr for Condition {
     fn from_str(text: &str) -> Result<Self, String> {
         let found = Op::ALL.into_iter().filter_map(|op| Some((text.find(op.as_str())?, op))).min_by_key(|(at, _)| *at);
         let Some((at, op)) = found else {
-            return Err("has no <=, <, >=, > or ==; expected a rule such as during.put.p99 <= 3 * before".to_owned());
+            return Err("missing comparison operator (<=, <, >=, > or ==)\n\
+                 hint: write a rule such as during.put.p99 <= 3 * before"
+                .to_owned());
         };
         let (quantity, limit) = (text[..at].trim(), text[at + op.as_str().len()..].trim());
         let (quantity, names_phase) = parse_quantity(quantity)?;
@@ -125,7 +127,7 @@ impl FromStr for Condition {
         if let (Limit::Relative { to, .. }, false) = (limit, has_reference) {
             let examples = quantity.unit.examples();
             return Err(format!(
-                "compares {} with {}, which has none; expected {examples}",
+                "{} cannot be compared with {:?}\nhint: use an absolute limit such as {examples}",
                 quantity.column,
                 to.as_str()
             ));
@@ -133,12 +135,16 @@ impl FromStr for Condition {
         if let Limit::Relative { to: Reference::Phase(phase), .. } = limit {
             if !names_phase {
                 return Err(format!(
-                    "does not say what is compared with {0}; expected a phase in front, as in during.p99 <= 3 * {0}",
+                    "a comparison with {0:?} needs a phase on the left side\n\
+                     hint: write a rule such as during.p99 <= 3 * {0}",
                     phase.as_str()
                 ));
             }
             if quantity.phase == phase {
-                return Err(format!("compares {0} with {0}; expected two different phases", phase.as_str()));
+                return Err(format!(
+                    "the phase {:?} is compared with itself\nhint: use two different phases",
+                    phase.as_str()
+                ));
             }
         }
         Ok(Self { quantity, op, limit })
@@ -162,17 +168,17 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
     if let Some(part) = parts.next() {
         let known = || PHASES.into_iter().map(Phase::as_str).chain(kinds()).chain(TIMES);
         return Err(match known().any(|known| known == part) {
-            true => format!("has {part:?} in the wrong place; expected PHASE.KIND.TIME.METRIC, each once"),
-            false => unknown("a phase, a kind of operation or a time", part, known()),
+            true => format!("{part:?} is repeated or out of order\nhint: use the order PHASE.KIND.TIME.METRIC"),
+            false => unknown("phase, operation kind or latency type", part, known()),
         });
     }
     let phase_or_all = phase.unwrap_or(Phase::All);
     if let Some(name) = LATENCIES.into_iter().find(|known| names(metric, known, Unit::Ms)) {
         let time = time.filter(|time| *time != DELAY).unwrap_or("response");
         if (time, name) == ("response_due", "mean") {
-            return Err(
-                "asks for a mean over operations some of which have no answer; expected a percentile".to_owned()
-            );
+            return Err("response_due has no mean, because it includes operations without a response\n\
+                 hint: use a percentile such as response_due.p99"
+                .to_owned());
         }
         let column = format!("{time}_{name}_ms");
         let source = Source::Summary(Metric::from_column(&column).expect("the summary has every latency"));
@@ -180,12 +186,15 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
         return Ok((quantity, phase.is_some()));
     }
     let known = METRICS.into_iter().find(|(name, _, _, unit)| names(metric, name, *unit));
-    let Some((name, source, column, unit)) = known else { return Err(unknown("a metric", metric, metrics())) };
+    let Some((name, source, column, unit)) = known else { return Err(unknown("metric", metric, metrics())) };
     if let Some(time) = time {
-        return Err(format!("has {time:?} before {name}, which is no latency; expected PHASE.KIND.{name}"));
+        return Err(format!("{time:?} applies only to latencies, not to {name}\nhint: use {name} or KIND.{name}"));
     }
     if let (Some(phase), Source::Recovery(_)) = (phase, source) {
-        return Err(format!("has {:?} before {name}, which is of no phase; expected KIND.{name}", phase.as_str()));
+        return Err(format!(
+            "{name} does not take a phase, found {:?}\nhint: use {name} or KIND.{name}",
+            phase.as_str()
+        ));
     }
     Ok((Quantity { source, column: column.to_owned(), unit, phase: phase_or_all, kind }, phase.is_some()))
 }
@@ -199,20 +208,25 @@ fn parse_health(parts: &[&str], phase: Option<Phase>) -> Result<Option<Quantity>
         }
         let expected = if metric.has_phases() { format!("{name} or PHASE.{name}") } else { name.to_owned() };
         if let Some(part) = prefix.first() {
-            return Err(format!("has {part:?} before {name}; expected {expected}"));
+            return Err(format!("unexpected {part:?} before {name}\nhint: use {expected}"));
         }
         let phase = phase.unwrap_or(Phase::All);
         if phase != Phase::All && !metric.has_phases() {
-            return Err(format!("has {:?} before {name}, which covers the whole run; expected {name}", phase.as_str()));
+            return Err(format!(
+                "{name} covers the whole run and does not take a phase\nhint: remove \"{}.\"",
+                phase.as_str()
+            ));
         }
         let column = format!("{name}{}", unit.suffix());
         return Ok(Some(Quantity { source: Source::Health(metric), column, unit, phase, kind: None }));
     }
     match parts {
-        [disk @ ("fsync" | "commit"), ..] => Err(format!("has {:?}; expected {disk}.p99", parts.join("."))),
+        [disk @ ("fsync" | "commit"), ..] => {
+            Err(format!("unknown disk metric {:?}\nhint: use {disk}.p99", parts.join(".")))
+        }
         ["app", ..] => {
             let known = HEALTH_METRICS.into_iter().filter(|(_, metric, _)| matches!(metric, HealthMetric::App(_)));
-            Err(unknown("a metric of an application", &parts.join("."), known.map(|(name, ..)| name)))
+            Err(unknown("application metric", &parts.join("."), known.map(|(name, ..)| name)))
         }
         _ => Ok(None),
     }
@@ -233,12 +247,12 @@ fn parse_limit(text: &str, quantity: &Quantity) -> Result<Limit, String> {
     match (factor, reference) {
         (Some(factor), Some(to)) => match factor.parse::<f64>() {
             Ok(factor) if factor > 0.0 && factor.is_finite() => Ok(Limit::Relative { factor, to }),
-            _ => Err(format!("has {factor:?} as a factor; expected a number above 0, as in 3 * {}", to.as_str())),
+            _ => Err(format!("invalid factor {factor:?}\nhint: use a number above 0, as in 3 * {}", to.as_str())),
         },
         (None, Some(to)) => Ok(Limit::Relative { factor: 1.0, to }),
         (Some(_), None) => {
             let known = PHASES.into_iter().map(Phase::as_str).chain(["baseline"]);
-            Err(unknown("something to compare with", rest, known))
+            Err(unknown("reference", rest, known))
         }
         (None, None) => parse_number(text, quantity).map(Limit::Number),
     }
@@ -248,23 +262,23 @@ fn parse_number(text: &str, quantity: &Quantity) -> Result<f64, String> {
     let unit_of = quantity.unit;
     let expected = || {
         let (examples, name) = (unit_of.examples(), unit_of.as_str());
-        format!("expected {examples} (without a unit: {name}), or a factor as in 3 * before")
+        format!("use a limit such as {examples} (default unit: {name}), or a factor such as 3 * before")
     };
     let value = units::parse_in(text, unit_of.limit_unit()).map_err(|error| match error {
         ParseError::MissingNumber => {
             let near = near(text, PHASES.into_iter().map(Phase::as_str).chain(["baseline"]));
-            format!("has {text:?} as its limit; {}{near}", expected())
+            format!("invalid limit {text:?}{near}\nhint: {}", expected())
         }
-        ParseError::InvalidNumber(number) => format!("has {number:?} as a number; {}", expected()),
+        ParseError::InvalidNumber(number) => format!("invalid number {number:?}\nhint: {}", expected()),
         ParseError::InvalidUnit(unit) => {
-            format!("has a limit in {unit:?}, which does not fit {}; {}", quantity.column, expected())
+            format!("the unit {unit:?} is not valid for {}\nhint: {}", quantity.column, expected())
         }
     })?;
     if value < 0.0 {
-        return Err(format!("has a limit below 0; {}", expected()));
+        return Err(format!("the limit must not be negative\nhint: {}", expected()));
     }
     if unit_of == Unit::Share && value > 1.0 {
-        return Err(format!("has a limit above 1, and so above every share; expected {}", unit_of.examples()));
+        return Err(format!("the limit must not exceed 1 (100%)\nhint: use a limit such as {}", unit_of.examples()));
     }
     Ok(value)
 }
@@ -278,7 +292,7 @@ fn unknown(what: &str, typed: &str, known: impl IntoIterator<Item = &'static str
         }
     }
     let near = near(typed, all.iter().copied());
-    format!("has {typed:?}, which is not {what}; expected one of {}{near}", all.join(", "))
+    format!("unknown {what} {typed:?}{near}\nhint: use one of {}", all.join(", "))
 }
 
 /// Returns a question that suggests the closest known name, where one is close enough.
@@ -388,7 +402,7 @@ mod tests {
             Ok(Limit::Number(number) | Limit::Relative { factor: number, .. }) => {
                 assert!(number >= 0.0 && number.is_finite(), "{text}");
             }
-            Err(problem) => assert!(problem.contains("; expected "), "{text}: {problem}"),
+            Err(problem) => assert!(problem.contains("\nhint: "), "{text}: {problem}"),
         }
     }
 
@@ -440,44 +454,43 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_said_with_what_was_expected() {
-        for (text, expected) in [
-            ("p99 50", "has no <=, <, >=, > or =="),
-            ("leader_changes = 0", "has no <=, <, >=, > or =="),
-            ("leader_change <= 0", "did you mean leader_changes?"),
-            ("put.leader_changes <= 0", "\"put\" before leader_changes; expected leader_changes or PHASE."),
-            ("leader_changes <= 1s", "does not fit leader_changes; expected 0 or 3"),
-            ("during.leader_changes <= before", "compares leader_changes with before, which has none"),
-            ("during.leases_lost == 0", "covers the whole run; expected leases_lost"),
-            ("app.exit <= 0", "did you mean app.exits?"),
-            ("app.during.exits <= 0", "not a metric of an application; expected one of app.exits, "),
-            ("during.app.exits <= before", "compares app.exits with before, which has none"),
-            ("fsync.p50 < 10ms", "\"fsync.p50\"; expected fsync.p99"),
-            ("fsync.p99 <= 3 * before", "expected a phase in front"),
-            ("p98 <= 1", "\"p98\", which is not a metric; expected one of p50, p90"),
-            ("throughputt >= 1", "did you mean throughput?"),
-            ("durin.p99 <= 1", "did you mean during?"),
-            ("put.during.p99 <= 1", "\"during\" in the wrong place; expected PHASE.KIND.TIME.METRIC"),
-            ("put.put.p99 <= 1", "in the wrong place"),
-            ("service.ops_per_s > 1", "\"service\" before ops_per_s, which is no latency"),
-            ("response_due.mean <= 1", "expected a percentile"),
-            ("p99 <= 5%", "in \"%\", which does not fit response_p99_ms; expected 50ms"),
-            ("p99 <= soon", "\"soon\" as its limit; expected 50ms"),
-            ("p99 <= befor", "did you mean before?"),
-            ("p99 <= -1", "below 0"),
-            ("after.recovery <= 5s", "\"after\" before recovery, which is of no phase"),
-            ("recovery <= 2 * before", "compares recovery_s with before, which has none; expected 5s"),
-            ("recovry <= 5s", "did you mean recovery?"),
-            ("p99 <= 1.2.3", "\"1.2.3\" as a number"),
-            ("p99 <=", "\"\" as its limit"),
-            ("error_rate <= 5", "above every share"),
-            ("during.p99 <= 0 * before", "\"0\" as a factor"),
-            ("during.p99 <= 3 * befour", "did you mean before?"),
-            ("p99 <= 3 * before", "expected a phase in front, as in during.p99 <= 3 * before"),
-            ("before.p99 <= 3 * before", "two different phases"),
-        ] {
-            let problem = text.parse::<Condition>().expect_err(text);
-            assert!(problem.contains(expected), "{text}: {problem}");
-        }
+    fn invalid_rules_are_explained() {
+        let texts = [
+            "p99 50",
+            "leader_changes = 0",
+            "leader_change <= 0",
+            "put.leader_changes <= 0",
+            "leader_changes <= 1s",
+            "during.leader_changes <= before",
+            "during.leases_lost == 0",
+            "app.exit <= 0",
+            "app.during.exits <= 0",
+            "during.app.exits <= before",
+            "fsync.p50 < 10ms",
+            "fsync.p99 <= 3 * before",
+            "p98 <= 1",
+            "throughputt >= 1",
+            "durin.p99 <= 1",
+            "put.during.p99 <= 1",
+            "put.put.p99 <= 1",
+            "service.ops_per_s > 1",
+            "response_due.mean <= 1",
+            "p99 <= 5%",
+            "p99 <= soon",
+            "p99 <= befor",
+            "p99 <= -1",
+            "after.recovery <= 5s",
+            "recovery <= 2 * before",
+            "recovry <= 5s",
+            "p99 <= 1.2.3",
+            "p99 <=",
+            "error_rate <= 5",
+            "during.p99 <= 0 * before",
+            "during.p99 <= 3 * befour",
+            "p99 <= 3 * before",
+            "before.p99 <= 3 * before",
+        ];
+        let errors = texts.map(|text| format!("{text:?}: {}", text.parse::<Condition>().expect_err(text)));
+        insta::assert_snapshot!(errors.join("\n"));
     }
 }

@@ -24,7 +24,7 @@ impl LinesJournal {
         let mut lines = Vec::new();
         for row in rows {
             serde_json::to_writer(&mut lines, row)
-                .map_err(|error| Error::io(&self.0.path, "cannot put a row into the journal")(error.into()))?;
+                .map_err(|error| Error::io(&self.0.path, "cannot write a row to the journal")(error.into()))?;
             lines.push(b'\n');
         }
         self.0.append(&lines)

@@ -98,7 +98,8 @@ impl OperationsJournal {
 
     /// Returns a share of the run's lock that can outlive the journal.
     pub fn lock(&self) -> Result<RunLock> {
-        let journal = self.file.file.try_clone().map_err(Error::io(&self.file.path, "cannot share the lock"))?;
+        let journal =
+            self.file.file.try_clone().map_err(Error::io(&self.file.path, "cannot duplicate the file lock"))?;
         Ok(RunLock { _journal: journal })
     }
 }
@@ -137,7 +138,7 @@ impl JournalReader {
             return Err(Error::NewerFormat { path, found: number(8), known: FORMAT_VERSION });
         }
         if number(12) as usize != ROW_BYTES {
-            return Err(Error::corrupt(&path, "has rows of an unknown width; it cannot be recovered"));
+            return Err(Error::corrupt(&path, "has an unsupported row size; it cannot be recovered"));
         }
         if bytes(&header, HEADER_CHECKSUM_AT) != Checksum::of(&header[..HEADER_CHECKSUM_AT]).to_le_bytes() {
             return Err(Error::corrupt(&path, "has a damaged header; it cannot be recovered"));

@@ -24,7 +24,10 @@ pub(super) fn rebuild(folder: &RunFolder, journal: Option<&File>, group_rows: us
     let path = folder.operations_parquet();
     let Some(journal) = journal else {
         if folder.operations_checkpoint().exists() && reader::rows::<Operation>(folder, &path).is_err() {
-            return Err(Error::corrupt(folder.operations_journal(), "is missing; what was in it cannot be recovered"));
+            return Err(Error::corrupt(
+                folder.operations_journal(),
+                "is missing, so its operations cannot be recovered",
+            ));
         }
         return keep_or_make_empty::<Operation>(folder, &path);
     };
@@ -105,14 +108,13 @@ impl Head {
         let lost = |problem| Err(Error::corrupt(folder.operations_journal(), problem));
         match tail.base {
             Some(base) if base > self.rows => lost(format!(
-                "begins after {base} operations and the checkpoint knows only of {}; those between are missing and the \
-                 run cannot be recovered",
+                "the run cannot be recovered because operations are missing: the journal starts after {base} \
+                 operations, but the checkpoint covers only {}",
                 self.rows
             )),
             // The journal is emptied only after a checkpoint, and only a row group makes a table longer than its start.
             None if self.batches.is_none() && has_row_groups(&folder.operations_parquet()) => lost(
-                "is empty and the checkpoint is missing, though operations were written; they cannot be recovered"
-                    .to_owned(),
+                "is empty and the checkpoint is missing, so the recorded operations cannot be recovered".to_owned(),
             ),
             _ => Ok(()),
         }
@@ -140,7 +142,7 @@ fn write(folder: &RunFolder, head: Head, tail: &Tail, group_rows: usize, found: 
         push(&operations)?;
     }
     if head_rows != head.rows {
-        return Err(damaged(&path, &format!("{head_rows} rows where the checkpoint says {}", head.rows)));
+        return Err(damaged(&path, &format!("found {head_rows} rows, but the checkpoint lists {}", head.rows)));
     }
     let mut journal = open_journal(folder, tail.journal)?;
     // The recorder was killed after it had written the checkpoint and before it had emptied the journal.

@@ -207,7 +207,7 @@ impl TryFrom<String> for Time {
         let quantity = Quantity::parse_non_negative(&text).filter(|quantity| !quantity.is_bare());
         match quantity.and_then(|quantity| quantity.number_in(Unit::MICROSECOND)).map(|us| us / 1e3) {
             Some(ms) if (0.0..=Self::MAX_MS).contains(&ms) => Ok(Self { ms: ms.ceil() as u32 }),
-            _ => Err(format!("{text:?} is not a time from 0s to 1h, such as \"500ms\" or \"1m30s\"")),
+            _ => Err(format!("invalid duration {text:?}: expected 0s to 1h, such as \"500ms\" or \"1m30s\"")),
         }
     }
 }

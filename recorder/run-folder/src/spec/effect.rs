@@ -14,51 +14,51 @@ use super::etcd::Version;
 pub enum FaultKind {
     /// No fault
     None,
-    /// Hold each packet
+    /// Delay each packet
     Delay,
     /// Drop packets at random
     Loss,
-    /// Drop packets in bursts (Gilbert-Elliott): a link that turns bad and good
+    /// Drop packets in bursts (Gilbert-Elliott model)
     Gemodel,
-    /// Let packets out no faster than this
+    /// Limit the bandwidth
     Rate,
     /// Drop every packet: the member is cut off
     Partition,
     /// Send packets twice; netem only
     Duplicate,
-    /// Let some packets overtake others
+    /// Deliver some packets out of order
     Reorder,
-    /// Flip a bit in packets, so that they are dropped where they arrive; netem only
+    /// Flip a bit in packets, so that the receiver drops them; netem only
     Corrupt,
-    /// Hold the member's process still
+    /// Freeze the member's process
     Pause,
-    /// Kill the member's process and start it again at the end of the window
+    /// Kill the member's process and restart it when the fault ends
     Kill,
-    /// Let the member's process have no more CPU time than this, in percent of one CPU
+    /// Limit the member's CPU time to a percentage of one CPU
     Cpu,
-    /// Hold the member's fsync and fdatasync calls, as a slow disk does
+    /// Delay the member's fsync and fdatasync calls, like a slow disk
     Fsync,
-    /// Hand each packet to the mechanism, which passes it on at once: what the mechanism itself costs
+    /// Pass packets through the fault mechanism unchanged, to measure its overhead
     Pass,
-    /// Match and count each packet and leave it alone: all machinery at work, nothing slow (a control)
+    /// Match and count packets without affecting them (a control)
     Null,
-    /// Maintenance: have the member write its database anew without free pages
+    /// Maintenance: defragment the member's database
     Defrag,
-    /// Maintenance: have the cluster delete the history of all keys, asked through the member
+    /// Maintenance: compact the history of all keys, by sending the request to the member
     Compact,
-    /// Maintenance: take a backup through the member
+    /// Maintenance: take a snapshot backup from the member
     Snapshot,
     /// Maintenance: make the member the leader
     MoveLeader,
-    /// Maintenance: shut the member down cleanly and start it again with its data
+    /// Maintenance: shut the member down cleanly and restart it with its data
     Restart,
-    /// Maintenance: as restart, with another version of etcd (3.7)
+    /// Maintenance: restart the member with another etcd version, such as 3.7
     Upgrade,
-    /// Maintenance: remove the member, and add a new one in its place, which copies the data
+    /// Maintenance: replace the member with a new one, which copies the data
     Replace,
-    /// Load: this many further clients send puts to the member, each one after the other
+    /// Load: extra clients send back-to-back puts to the member
     WriteBurst,
-    /// Load: this many further clients read up to 32 MiB of keys from the member, again and again
+    /// Load: extra clients repeatedly read up to 32 MiB of keys from the member
     ReadBurst,
 }
 
@@ -323,12 +323,12 @@ impl std::fmt::Display for Effect {
 #[serde(rename_all = "lowercase")]
 #[strum(serialize_all = "lowercase")]
 pub enum Distribution {
-    /// Each deviation up to the jitter with the same probability.
+    /// All deviations up to the jitter are equally likely.
     #[default]
     Uniform,
     /// Normal, with the jitter as its standard deviation.
     Normal,
-    /// Pareto with exponent 3: a few packets come very late.
+    /// Pareto with exponent 3: a few packets arrive very late.
     Pareto,
     /// A quarter normal, three quarters Pareto.
     #[value(name = "paretonormal")]

@@ -120,7 +120,7 @@ impl std::str::FromStr for Version {
         match numbers.collect::<Option<Vec<u16>>>().as_deref() {
             Some([major, minor]) => Ok(Self { major: *major, minor: *minor, patch: None }),
             Some([major, minor, patch]) => Ok(Self { major: *major, minor: *minor, patch: Some(*patch) }),
-            _ => Err(format!("{text:?} is no version of etcd, as 3.7 or 3.7.4 are")),
+            _ => Err(format!("invalid etcd version {text:?}: expected a version such as 3.7 or 3.7.4")),
         }
     }
 }

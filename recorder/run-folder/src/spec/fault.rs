@@ -212,11 +212,11 @@ impl Peer {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum Scope {
-    /// Every packet.
+    /// All traffic.
     All,
-    /// Between members.
+    /// Traffic between members.
     Peers,
-    /// Between clients and the member.
+    /// Traffic between clients and the member.
     Clients,
 }
 
@@ -224,11 +224,11 @@ pub enum Scope {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum Direction {
-    /// What the target sends.
+    /// Packets that the target sends.
     Egress,
-    /// What the target receives.
+    /// Packets that the target receives.
     Ingress,
-    /// Both ways.
+    /// Both directions.
     Both,
 }
 
@@ -237,17 +237,17 @@ pub enum Direction {
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Mechanism {
-    /// The user-space queue shaper: works on every kernel, with netem's meaning of delay and loss.
+    /// The user-space queue shaper: works on every kernel, and treats delay and loss as netem does.
     Queue,
     /// The kernel's netem, on the target's own link.
     Netem,
     /// Signals to the member's process (pause, kill, cpu).
     Signals,
-    /// A control group's quota (cpu); needs root.
+    /// A cgroup quota (cpu); needs root.
     Cgroup,
-    /// System calls held by a supervisor (fsync).
+    /// System calls delayed by a supervisor (fsync).
     Seccomp,
-    /// What the Docker engine does to a container (pause, cpu).
+    /// The Docker engine's container controls (pause, cpu).
     Engine,
     /// Requests to etcd, and restarts (maintenance).
     Request,

@@ -21,10 +21,10 @@ pub struct LeaseSpec {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum LeaseKind {
-    /// A lease of etcd
+    /// A native etcd lease
     #[default]
     Etcd,
-    /// A key that is updated unless another client changed it, as Kubernetes stores its Lease objects
+    /// A key updated by compare-and-swap, like a Kubernetes Lease object
     Kubernetes,
 }
 
@@ -57,7 +57,7 @@ pub enum LockKind {
     Etcd,
     /// One key that the holder updates, as in client-go
     Kubernetes,
-    /// One key on the holder's lease, as in Patroni
+    /// One key attached to the holder's lease, as in Patroni
     Patroni,
 }
 
@@ -68,7 +68,7 @@ pub enum WatchKind {
     /// Moves to the next member after an error
     #[default]
     Etcd,
-    /// As an API server: requires a leader, and stays with its member unless --attach is balanced
+    /// Like an API server: requires a leader, and stays with its member unless --attach is balanced
     Kubernetes,
 }
 
@@ -91,10 +91,10 @@ pub struct TimeoutSpec {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "snake_case")]
 pub enum OnTimeout {
-    /// Give the request up, and send it again to the same member
+    /// Cancel the request and retry on the same member
     Retry,
-    /// Give the request up, and send it to the next member
+    /// Cancel the request and retry on the next member
     NextMember,
-    /// Send it to the next member too, and take the first answer
+    /// Also send the request to the next member, and use the first response
     Hedge,
 }

@@ -94,7 +94,7 @@ impl Killed {
         let error = recover(&self.folder).unwrap_err();
         assert!(matches!(error, Error::Corrupt { .. }), "{error}");
         assert!(matches!(self.folder.manifest().unwrap().status, Status::Running));
-        error.to_string()
+        error.to_string().replace(&*self.folder.dir().to_string_lossy(), "RUN")
     }
 }
 
@@ -218,9 +218,9 @@ fn rows_that_are_missing_are_never_passed_over() {
     let older = Killed::after(GROUP_ROWS);
     let gap = Killed::after(2 * GROUP_ROWS + 5);
     fs::copy(older.folder.operations_checkpoint(), gap.folder.operations_checkpoint()).unwrap();
-    assert!(gap.problem().contains("begins after 20000 operations and the checkpoint knows only of 10000"));
+    insta::assert_snapshot!(gap.problem(), @"");
     fs::remove_file(gap.folder.operations_checkpoint()).unwrap();
-    assert!(gap.problem().contains("begins after 20000 operations and the checkpoint knows only of 0"));
+    insta::assert_snapshot!(gap.problem(), @"");
     fs::write(gap.folder.operations_journal(), "").unwrap();
     assert!(gap.problem().contains("is empty and the checkpoint is missing"));
 

@@ -46,8 +46,9 @@ fn rows_and_columns_must_be_those_of_the_manifest_and_the_schema() {
     let folder = synthetic::write_run(results.path(), &lossy_shape(100), Default::default()).unwrap();
     let mut manifest = folder.manifest().unwrap();
     manifest.rows.operations += 1;
-    let error = reader::check(&folder, &manifest).unwrap_err().to_string();
-    assert!(error.contains("rows where the manifest says"), "{error}");
+    let error = reader::check(&folder, &manifest).unwrap_err();
+    let Error::Corrupt { problem, .. } = error else { panic!("{error}") };
+    insta::assert_snapshot!(problem, @"");
     fs::copy(folder.faults_parquet(), folder.operations_parquet()).unwrap();
     assert!(message_of(&folder).contains("has no column op_id"));
 }

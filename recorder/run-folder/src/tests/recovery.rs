@@ -62,9 +62,7 @@ fn a_recovered_run_equals_a_finished_one() {
     let recovery = recover(&runs.killed).unwrap();
     runs.check();
     let rows = recovery.rows.operations;
-    let reason = format!(
-        "the recorder was killed; {rows} operations recovered, at most the last second before its end is missing"
-    );
+    let reason = format!("the recorder was killed; {rows} operations recovered, at most the last second is missing");
     assert_eq!(recovery.reason, reason);
     assert_eq!(recovery.dropped_bytes, 0);
     let manifest = runs.killed.manifest().unwrap();
@@ -126,8 +124,7 @@ fn a_run_that_is_whole_is_left_alone() {
     let runs = Killed::new();
     let before = fs::read(runs.finished.manifest_json()).unwrap();
     let error = recover(&runs.finished).unwrap_err();
-    assert!(matches!(error, Error::NothingToRecover { .. }), "{error}");
-    assert!(error.to_string().ends_with("nothing to recover, the run is finished"), "{error}");
+    assert!(matches!(&error, Error::NothingToRecover { status, .. } if status == "finished"), "{error}");
     assert_eq!(fs::read(runs.finished.manifest_json()).unwrap(), before);
     recover(&runs.killed).unwrap();
     assert!(matches!(recover(&runs.killed).unwrap_err(), Error::NothingToRecover { .. }));

@@ -56,9 +56,8 @@ fn columns_stand_in_the_order_of_the_file() {
     let whole = operation::to_batch(&operations[10..20]);
     assert_eq!(batch.column(1), whole.column_by_name("end_ns").unwrap());
     let unknown = Source::open(&folder, RecordedTable::Operations, &["latency".to_owned()], 0..1).unwrap_err();
-    assert!(
-        matches!(&unknown, Error::Corrupt { problem, .. } if problem.contains("has no column latency; there are op_id"))
-    );
+    let Error::Corrupt { problem, .. } = unknown else { panic!("{unknown}") };
+    insta::assert_snapshot!(problem, @"");
 }
 
 #[test]
