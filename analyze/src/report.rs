@@ -1,7 +1,7 @@
 //! Writes the report: one HTML page with all results of some runs, for reading offline and for printing.
 //!
 //! A page has a part for each sweep, so that everything that was selected is shown. A part is a list of sections in
-//! reading order ([`sections::OF_A_PART`]). A section makes tables and plots from the part's data and describes them;
+//! reading order ([`sections::render`]). A section makes tables and plots from the part's data and describes them;
 //! this module reads no files. The page needs no other files: style and figures are embedded, and it has no script.
 //!
 //! Recorded text (labels, commands, warnings) is untrusted: it is escaped where it is written, and invalid characters
@@ -55,11 +55,11 @@ impl Part {
 
     /// Describes the part, for titles of pictures.
     fn subject(&self) -> String {
-        self.sweep.as_ref().map_or_else(|| "runs outside of sweeps".to_owned(), |sweep| format!("sweep {sweep}"))
+        self.sweep.as_ref().map_or_else(|| "individual runs".to_owned(), |sweep| format!("sweep {sweep}"))
     }
 }
 
-/// A section of the page.
+/// A rendered section of the page.
 struct Section {
     /// Its anchor, which the table of contents links to.
     anchor: &'static str,

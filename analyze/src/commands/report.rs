@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use run_folder::message::one_line;
 use run_folder::{RunFolder, SweepManifest};
 
 use super::plot;
@@ -12,19 +13,23 @@ use crate::model::{Analysis, Need, Needs};
 use crate::report::{self, Part, Tables};
 use crate::tables::KindDetail;
 use crate::tables::recovery::Rule;
-use crate::{Error, Messages, Result};
+use crate::{Messages, Result};
 
 /// Text below the options in `--help`.
 pub(super) const HELP: &str = "\
-The page opens with the answer: one sentence, one plot and one table. Then follow the experiment in words, tables, plots, every run with its evidence and warnings, how each number was \
-computed, and a glossary. Runs of several sweeps get a part for each sweep; choose one with --sweep. It needs no \
-network and has no script; printed, everything that is folded is unfolded.";
+The report opens with a summary: one sentence, one plot and one table. The other sections are Findings, Latency and \
+throughput, Detection and recovery, Setup and runs, and Method. Each sweep is reported separately; use --sweep to \
+select one.
+
+The report is one HTML file that works offline and has no scripts. Collapsed details are expanded when you print it.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Report {
     #[command(flatten)]
     runs: Selection,
-    /// File to write; default: in DIR/reports/, named after the sweep or the patterns
+    /// HTML file to write
+    ///
+    /// Default: a file in DIR/reports/, named after the sweep or the patterns.
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
 }
@@ -48,7 +53,7 @@ impl Report {
 /// page.
 ///
 /// # Errors
-/// [`Error::Nothing`] when no run is valid, and errors of making tables and figures.
+/// [`crate::Error::Nothing`] when no run is valid, and errors of making tables and figures.
 pub fn page(selection: &Selection, messages: &mut Messages) -> Result<String> {
     page_of(load::find(selection)?, selection, messages)
 }
@@ -70,8 +75,8 @@ pub(super) fn page_of(found: Vec<RunFolder>, selection: &Selection, messages: &m
         subject: subject(selection, &parts),
         command: command(selection),
         parts,
-        left_out: messages.notes[left_out..].iter().map(ToString::to_string).collect(),
-        unreadable: messages.errors[unreadable..].iter().map(Error::to_string).collect(),
+        left_out: messages.notes[left_out..].iter().map(|note| one_line(&note.to_string())).collect(),
+        unreadable: messages.errors[unreadable..].iter().map(|error| one_line(&error.to_string())).collect(),
     })
 }
 
@@ -92,10 +97,10 @@ fn subject(selection: &Selection, parts: &[Part]) -> String {
     let sweeps: Vec<&str> = parts.iter().filter_map(|part| part.sweep.as_deref()).collect();
     let labels = selection.labels().map_or(String::new(), |labels| format!(", {labels}"));
     match (sweeps.as_slice(), parts.len() > sweeps.len()) {
-        ([], _) => format!("runs outside of sweeps{labels}"),
+        ([], _) => format!("individual runs{labels}"),
         ([sweep], false) => format!("sweep {sweep}{labels}"),
         (sweeps, false) => format!("sweeps {}{labels}", sweeps.join(", ")),
-        (sweeps, true) => format!("sweeps {}, and runs outside of sweeps{labels}", sweeps.join(", ")),
+        (sweeps, true) => format!("sweeps {}, and individual runs{labels}", sweeps.join(", ")),
     }
 }
 

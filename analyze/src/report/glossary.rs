@@ -5,31 +5,27 @@ use maud::{Markup, html};
 const WORDS: &[(&str, &str)] = &[
     (
         "operation",
-        "One request of a client: a put, a linearizable or serializable get, a compare-and-swap transaction, or a delete. \
-         Each one that became due has a row of its own, whatever became of it.",
+        "One client request, such as a put, get, transaction or delete. Every scheduled operation is recorded, \
+         whatever its outcome.",
     ),
-    (
-        "due, intended start",
-        "When an operation should have been sent. In an open loop a schedule says so, which never waits for answers.",
-    ),
-    ("service time", "From the sending of an operation to its answer: what the cluster needed."),
+    ("due, intended start", "The time at which an operation was scheduled to be sent."),
+    ("service time", "Time from sending a request to receiving its response."),
     (
         "response time",
-        "From when an operation was due to its answer: what a client who wanted it then had to wait. It contains the wait of \
-         an operation that could not be sent in time, so that a slow phase cannot hide by being asked less (“coordinated \
-         omission”).",
+        "Time from an operation's scheduled start to its response. It includes any wait before the request could be \
+         sent, which avoids coordinated omission.",
     ),
     (
         "open loop, closed loop",
-        "In an open loop operations become due at a given rate, as from many independent users. In a closed loop each \
-         worker's next operation is due when its last one has ended, so that a slow cluster is asked less.",
+        "An open loop schedules operations at a set rate, regardless of responses. In a closed loop, each worker \
+         waits for a response before its next request, so a slow cluster gets fewer requests.",
     ),
     (
         "outcome",
-        "ok: acknowledged. failed: certainly not done. unknown: no answer in time, it may have been done. unsent: given up \
-         before it was sent.",
+        "ok: acknowledged. failed: definitely not applied. unknown: not acknowledged, but may have been applied. \
+         unsent: abandoned before it was sent.",
     ),
-    ("throughput", "Acknowledged operations per second of the phase in which they were due."),
+    ("throughput", "Acknowledged operations per second, counted in the phase in which they were scheduled."),
     (
         "quantile, percentile, p50, p99",
         "p99 is the 99th percentile: 99 % of the operations took no longer. p50 is the median. High percentiles are where \
@@ -37,57 +33,54 @@ const WORDS: &[(&str, &str)] = &[
     ),
     (
         "leader, follower",
-        "Of an etcd cluster's members one leads: every write goes through it, and counts when a majority of the members \
-         have it. The others follow.",
+        "Every write goes through one member, the leader, and is committed once a majority has stored it. The other \
+         voting members are followers.",
     ),
-    ("term, election", "A term is the time of one leader; it ends when a majority elects another one."),
+    ("term, election", "Each election starts a new Raft term, which has at most one leader."),
     (
         "fault",
-        "What is done to the target's packets within a window of time: they are delayed, lost, or slowed to a rate. That it \
-         worked is measured in each run (see its evidence).",
+        "A problem injected for a set time, such as network delay, packet loss, a slow disk or a paused process. Each \
+         run lists the evidence that its fault took effect.",
     ),
-    ("target", "The member that the fault hits: the leader or a follower when the fault began."),
+    ("target", "The member that the fault is injected into."),
     (
         "before, during, after",
-        "The phases of a run, cut at the measured edges of the fault. A run whose fault lasts all the time has only a during.",
+        "The phases of a run, split at the measured start and end of the fault. If the fault lasts the whole run, \
+         there is only a during phase.",
     ),
-    ("label, repeat", "Runs of one label ask for the same experiment; each is a repeat."),
-    ("family", "Labels that differ in the fault's value alone, as in delay10_mid and delay100_mid."),
-    ("sweep", "Runs that were planned together and recorded one after the other, in shuffled order."),
+    ("label, repeat", "A label names an experiment. Runs with the same label are its repeats."),
+    ("family", "Labels that differ only in fault strength, such as delay10_mid and delay100_mid."),
+    ("sweep", "The runs of one plan, recorded in shuffled order."),
     (
         "baseline",
-        "A run without a fault, recorded between the others: what runs without a before are compared with, and what shows \
-         how much the machine varies by itself.",
+        "A run without a fault. It shows normal variation, and is the reference for runs that have no before phase.",
     ),
     (
         "control, null fault",
-        "A run whose fault must show nothing. With a null fault everything is at work, and packets are left alone.",
+        "A control is a run whose fault should have no effect. A null fault sets up fault injection but leaves \
+         packets unchanged.",
     ),
-    ("ratio", "A number under the fault divided by the one that it is compared with. 1 is no effect."),
+    ("ratio", "A value during or after the fault divided by its reference value. 1 means no effect."),
     (
         "95 % interval, between-run, within-run",
-        "Where the true value probably lies: intervals made this way contain it 95 times in 100. Between-run: from what \
-         repeats differ by. Within-run: from one run alone, which cannot tell what the next one would show.",
+        "A 95 % confidence interval. A between-run interval is based on the variation between repeats. A within-run \
+         interval is based on one run, and does not predict the next.",
     ),
     (
         "noise floor",
-        "The largest ratio among runs that should show none. Smaller effects are greyed and marked with ~: they may be the \
-         machine's mood.",
+        "The largest ratio seen in baselines and null faults. Smaller effects may be noise; they are grey and marked \
+         ~.",
     ),
-    (
-        "significant",
-        "An effect that chance alone would show in fewer than one of twenty sweeps like this one, and that is larger than the \
-         noise floor. Marked with *.",
-    ),
+    ("significant", "Larger than the noise floor, with p < 0.05 after correction for multiple tests. Marked *."),
     (
         "guard band, edge",
-        "A few milliseconds around the beginning and the end of a fault in which it is not known what an operation met. Such \
-         operations belong to the phase edge, and to no other.",
+        "A short period around the start and end of a fault, in which it is unknown whether an operation was \
+         affected. Such operations are counted in a separate phase, edge.",
     ),
     (
         "censored",
-        "Known only as a bound: an operation without an answer took at least its deadline, a run that did not get back to \
-         normal needed at least the time that was left.",
+        "Known only as a lower bound, such as the latency of a request that timed out, or the recovery time of a run \
+         that ended before it recovered.",
     ),
 ];
 

@@ -2,6 +2,9 @@
 //! differ.
 
 use maud::{Markup, html};
+use run_folder::phases::GUARD_NS;
+
+use crate::tables::causes::RATIO_LEAST;
 
 const PHASES: &str = include_str!("../../../recorder/run-folder/src/phases.rs");
 const QUANTILES: &str = include_str!("../../stats/src/lib.rs");
@@ -10,19 +13,19 @@ const INTERVALS: &str = include_str!("../../stats/src/intervals.rs");
 /// Titles in the order in which numbers are made, each with a source file and the declarations whose documentation is
 /// shown; without any it is the file's own.
 const METHODS: &[(&str, &str, &[&str])] = &[
-    ("Findings: changed, unchanged, or cannot be told", include_str!("../../findings/src/assessment.rs"), &[]),
+    ("Findings: changed, unchanged, or cannot tell", include_str!("../../findings/src/assessment.rs"), &[]),
     ("Phases", PHASES, &[]),
-    ("The fault's window", PHASES, &["pub fn derive("]),
+    ("Fault window", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),
     (
-        "Percentiles where some operations got no answer",
+        "Percentiles when some operations got no response",
         include_str!("../../stats/src/sorted.rs"),
         &["pub fn censored_quantile("],
     ),
     ("Effects, their intervals, and the noise floor", include_str!("../effects/delta.rs"), &[]),
     ("Intervals between runs: Student's t", INTERVALS, &["pub fn student("]),
     ("Intervals against baselines: Welch's t", INTERVALS, &["pub fn welch("]),
-    ("Many tests: Holm's correction", INTERVALS, &["pub fn holm("]),
+    ("Multiple tests: Holm's correction", INTERVALS, &["pub fn holm("]),
     ("Intervals within one run: the block bootstrap", include_str!("../../stats/src/bootstrap.rs"), &[]),
     ("Intervals within one run: all numbers of a phase", include_str!("../../stats/src/bootstrap/phase.rs"), &[]),
     ("Intervals within one run: differences and ratios", INTERVALS, &["pub fn less("]),
@@ -30,10 +33,10 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("The danger zone", include_str!("../effects/severity/crossings.rs"), &[]),
     ("Recovery and availability", include_str!("../tables/recovery.rs"), &[]),
     ("Detection", include_str!("../tables/detection.rs"), &[]),
-    ("What members showed", include_str!("../tables/causes.rs"), &[]),
-    ("Checks, and what they guarantee", include_str!("../check.rs"), &[]),
+    ("Member metrics", include_str!("../tables/causes.rs"), &[]),
+    ("Consistency checks", include_str!("../check.rs"), &[]),
     ("Leader changes", include_str!("../../../recorder/run-folder/src/leaders.rs"), &["pub fn changes("]),
-    ("What is compared with what", include_str!("../load/factors.rs"), &["pub cohort:", "pub condition:"]),
+    ("Which runs are compared", include_str!("../load/factors.rs"), &["pub cohort:", "pub condition:"]),
 ];
 
 /// Every method with its documentation.
@@ -41,9 +44,15 @@ pub(super) fn all() -> Markup {
     html! { dl .methods {
         @for (title, source, items) in METHODS {
             dt { (title) }
-            dd { (rendered(&documentation(source, items))) }
+            dd { (rendered(&with_constants(&documentation(source, items)))) }
         }
     } }
+}
+
+/// Replaces links to constants with their values, which readers of the report cannot look up.
+fn with_constants(docs: &str) -> String {
+    docs.replace("[`GUARD_NS`]", &format!("{} ms", GUARD_NS / 1_000_000))
+        .replace("[`RATIO_LEAST`]", &RATIO_LEAST.to_string())
 }
 
 fn documentation(source: &str, items: &[&str]) -> String {

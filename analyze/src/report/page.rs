@@ -3,7 +3,7 @@
 use maud::{Markup, PreEscaped, html};
 
 use super::figures::Numbers;
-use super::sections::{OF_A_PART, appendix};
+use super::sections::{self, appendix};
 use super::{Report, Section};
 use crate::Result;
 
@@ -28,15 +28,12 @@ pub(crate) fn html(report: &Report) -> Result<String> {
     let mut parts = Vec::new();
     for (at, part) in report.parts.iter().enumerate() {
         let prefix = if several { format!("part{}-", at + 1) } else { String::new() };
-        let title = part.sweep.as_ref().map_or("Runs outside of sweeps".to_owned(), |sweep| format!("Sweep {sweep}"));
-        let mut sections = Vec::new();
-        for &(anchor, title, make) in OF_A_PART {
-            sections.extend(make(part, &numbers)?.map(|content| Section { anchor, title, content }));
-        }
+        let title = part.sweep.as_ref().map_or("Individual runs".to_owned(), |sweep| format!("Sweep {sweep}"));
+        let sections = sections::render(part, &numbers, &prefix)?;
         parts.push(Written { title, prefix, sections });
     }
-    let last = [appendix::methods(), appendix::glossary(), appendix::again(report)];
-    let last: Vec<Section> = appendix::left_out(report).into_iter().chain(last).collect();
+
+    let last: Vec<Section> = appendix::left_out(report).into_iter().chain([appendix::method(report)]).collect();
     let title = format!("Laggard: {}", report.subject);
     let page = html! {
         (PreEscaped("<!DOCTYPE html>"))

@@ -27,6 +27,10 @@ fn named<'a>(page: &'a Document<'_>, name: &'static str) -> impl Iterator<Item =
     page.descendants().filter(move |node| node.tag_name().name() == name)
 }
 
+fn by_id<'a>(page: &'a Document<'_>, id: &str) -> Option<Node<'a, 'a>> {
+    page.descendants().find(|node| node.attribute("id") == Some(id))
+}
+
 fn text(node: Node<'_, '_>) -> String {
     node.descendants().filter(Node::is_text).filter_map(|node| node.text()).collect()
 }
@@ -80,19 +84,17 @@ fn every_section_is_there_in_reading_order() {
     let (_, page, _) = report(results.path(), &["--sweep", "latest"]);
     let tree = parsed(&page);
     let anchors: Vec<&str> = named(&tree, "h2").filter_map(|node| node.attribute("id")).collect();
-    let mut rest = anchors.iter();
-    for expected in SECTIONS {
-        assert!(rest.any(|anchor| *anchor == expected), "{expected} is missing or out of order in {anchors:?}");
-    }
+    assert_eq!(anchors, ["short", "verdicts", "performance", "recovery", "experiment", "methods"]);
     let linked: Vec<&str> = named(&tree, "nav")
         .flat_map(|nav| nav.descendants())
         .filter_map(|node| node.attribute("href")?.strip_prefix('#'))
         .collect();
     assert_eq!(linked, anchors, "the table of contents has them all");
-    for figure in
-        ["What faults changed", "Before, during and after", "Throughput", "Latency", "Distribution of response time"]
-    {
-        assert!(named(&tree, "title").any(|title| text(title) == figure), "no figure {figure:?}");
+    for anchor in ["effects", "severity", "latency", "throughput", "levels", "distribution", "members"] {
+        assert!(by_id(&tree, anchor).expect(anchor).descendants().any(|node| node.has_tag_name("figure")), "{anchor}");
+    }
+    for anchor in ["checks", "detection", "causes", "runs", "glossary", "again"] {
+        assert!(by_id(&tree, anchor).is_some(), "{anchor}");
     }
     for run in RunFolder::list(results.path()).expect("runs") {
         let id = format!("run-{}", run.name());
@@ -100,26 +102,17 @@ fn every_section_is_there_in_reading_order() {
     }
 }
 
-const SECTIONS: [&str; 18] = [
-    "short",
-    "verdicts",
-    "experiment",
-    "effects",
-    "severity",
-    "detection",
-    "recovery",
-    "causes",
-    "checks",
-    "levels",
-    "throughput",
-    "latency",
-    "distribution",
-    "members",
-    "runs",
-    "methods",
-    "glossary",
-    "again",
-];
+#[test]
+fn omits_fault_topics_without_a_fault() {
+    let results = tempfile::tempdir().expect("a folder");
+    plant(results.path(), "baseline", &slow_middle(), false, |_| {});
+    let (_, page, _) = report(results.path(), &[]);
+    let tree = parsed(&page);
+    for anchor in ["severity", "recovery", "detection", "causes"] {
+        assert!(by_id(&tree, anchor).is_none(), "{anchor}");
+    }
+    assert!(by_id(&tree, "latency").is_some());
+}
 
 #[test]
 fn numbers_are_those_of_the_tables() {
@@ -129,8 +122,8 @@ fn numbers_are_those_of_the_tables() {
     let tree = parsed(&page);
     let (_, json, _) = analyze_in(results.path(), &["delta", "--format", "json"]);
     let rows: Vec<serde_json::Value> = serde_json::from_str(&json).expect("JSON");
-    let table =
-        named(&tree, "table").find(|table| table.attribute("aria-labelledby") == Some("table-2")).expect("a table");
+    let effects = by_id(&tree, "effects").expect("the effects");
+    let table = effects.descendants().find(|node| node.has_tag_name("table")).expect("a table");
     let shown: Vec<Vec<String>> = table
         .descendants()
         .filter(|node| node.has_tag_name("tr"))
@@ -219,7 +212,7 @@ fn sweeps_have_parts_of_their_own() {
     for anchor in ["part1-effects", "part2-effects", "methods"] {
         assert!(tree.descendants().any(|node| node.attribute("id") == Some(anchor)), "no {anchor}");
     }
-    assert_eq!(named(&tree, "svg").count(), 22, "ten figures of each sweep, the first at two widths");
+    assert_eq!(named(&tree, "svg").count(), 20, "nine figures of each sweep, the first at two widths; no severity");
 }
 
 #[test]

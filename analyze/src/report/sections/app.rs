@@ -17,7 +17,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let points = app::severity::rows(&part.analysis)?;
     let severity =
         (!points.is_empty()).then(|| plots::app::severity::draw_svg(&points, &part.subject())).transpose()?;
-    let severity = severity.map(|svg| numbers.figure(&svg, "The application's outcome at each value of the fault."));
+    let severity = severity.map(|svg| numbers.figure(&svg, "Application outcome at each fault strength."));
     let mut timelines = Vec::new();
     for run in part.runs() {
         let (Some(app), Some(rows)) = (&run.results.app, &run.results.app_rows) else { continue };
@@ -26,14 +26,14 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     }
     Ok(Some(html! {
         p {
-            "Real programs used the cluster. Their requests are the recorder's probes and the operations that they reported; \
-             one has failed if it did not succeed, or was too slow. The sections below are about the recorder's own requests to \
-             etcd. To draw any run: " code { "analyze plot --kind app --pattern LABEL" } "."
+            "Application requests are the recorder's probes and the operations that the application reported. A \
+             request counts as failed if it did not succeed or was too slow. The sections below cover the recorder's \
+             own requests to etcd. To plot any run, use " code { "analyze plot --kind app --pattern LABEL" } "."
         }
         @if let Some(figure) = severity { (figure) }
         @for (run, figure) in &timelines {
             details open=[(timelines.len() == 1).then_some("open")] { summary { (run) } (figure) }
         }
-        (numbers.table(&text::app::table(&rows), "The application by label: repeats pooled."))
+        (numbers.table(&text::app::table(&rows), "Application results by label, with repeats pooled."))
     }))
 }

@@ -21,19 +21,19 @@ pub(super) fn section(part: &Part, _: &Numbers) -> Result<Option<Markup>> {
             @if let Some(plan) = &part.plan { (sweep(part, plan)) }
             (recorded(part))
             (cluster(part))
-            (fact("Machine", &values(part, |run| known(run, "host", || machine(run)))))
+            (fact("Host", &values(part, |run| known(run, "host", || machine(run)))))
             (conditions(part))
             (fact("Workload", &values(part, |run| runs::workload_in_words(&run.listed.manifest.spec.workload))))
             (fact("Keys and values", &values(part, |run| known(run, "spec.workload.keys", || keys(&run.listed.manifest.spec.workload)))))
-            (fact("Length", &values(part, |run| known(run, "spec.workload.deadline_ms", || length(&run.listed.manifest.spec.workload)))))
+            (fact("Duration", &values(part, |run| known(run, "spec.workload.deadline_ms", || length(&run.listed.manifest.spec.workload)))))
             (fact("Faults", &faults(part)))
-            (fact("How faults were made", &mechanisms(part)))
+            (fact("Fault injection", &mechanisms(part)))
             (fact("Recorded by", &values(part, recorder)))
         }
         @if let Some(plan) = &part.plan { @if !plan.plan.is_empty() {
-            details { summary { "The plan, as it was written" } pre { (plan.plan) } }
+            details { summary { "Sweep plan" } pre { (plan.plan) } }
         } }
-        details { summary { "The members' command line" } pre { (flags(part)) } }
+        details { summary { "etcd command line" } pre { (flags(part)) } }
     }))
 }
 
@@ -55,12 +55,12 @@ fn values(part: &Part, of: impl Fn(&RunAnalysis) -> String) -> Vec<String> {
 
 /// A text from a field of the manifest, where that is known: of runs that were imported it may not be.
 fn known(run: &RunAnalysis, field: &str, text: impl FnOnce() -> String) -> String {
-    if run.listed.manifest.knows(field) { text() } else { "not known".to_owned() }
+    if run.listed.manifest.knows(field) { text() } else { "unknown".to_owned() }
 }
 
 fn recorder(run: &RunAnalysis) -> String {
     match run.listed.manifest.imported {
-        Some(_) => "older scripts, whose files were imported".to_owned(),
+        Some(_) => "the older scripts (imported)".to_owned(),
         None => format!("recorder {}", run.listed.manifest.tool_version),
     }
 }
@@ -76,19 +76,19 @@ fn sweep(part: &Part, plan: &SweepManifest) -> Markup {
     asked.extend(plan.asked.repeat.map(|repeat| format!("--repeat {repeat}")));
     asked.extend(plan.asked.seed.map(|seed| format!("--seed {seed}")));
     let mut words = vec![
-        format!("{} of the plan {}", plan.id, plan.name),
+        format!("{} (plan {})", plan.id, plan.name),
         format!(
-            "{finished} of {} finished, in an order shuffled from seed {}; each repeated {}",
+            "{finished} of {} finished, shuffled with seed {}; {} of each experiment",
             counted(plan.runs.len(), "planned run"),
             plan.seed,
-            counted(plan.repeat as usize, "time")
+            counted(plan.repeat as usize, "repeat")
         ),
     ];
     if finished != part.runs().count() {
         words.push(format!("{} of them shown here", part.runs().count()));
     }
     if !asked.is_empty() {
-        words.push(format!("asked for in place of what the plan says: {}", asked.join(" ")));
+        words.push(format!("options that override the plan: {}", asked.join(" ")));
     }
     fact("Sweep", &words)
 }
@@ -105,13 +105,13 @@ fn cluster(part: &Part) -> Markup {
         let cluster = &run.listed.manifest.cluster;
         let members: Vec<&str> = cluster.members.iter().map(|member| member.name.as_str()).collect();
         let how = match run.listed.manifest.spec.cluster.backend {
-            Backend::Sandbox => "processes in network namespaces of their own (sandbox)",
+            Backend::Sandbox => "processes in separate network namespaces (sandbox)",
             Backend::Docker => "containers",
-            Backend::Endpoints => "an external cluster, known by its addresses",
-            Backend::Hosts => "processes on hosts of their own",
+            Backend::Endpoints => "an external cluster",
+            Backend::Hosts => "processes on remote hosts",
         };
         let kept = match (cluster.adopted, cluster.earlier_runs) {
-            (true, _) => ", a cluster that was up before",
+            (true, _) => ", already running",
             (false, 0) => ", a fresh cluster for each run",
             (false, _) => ", shared by several runs",
         };
@@ -127,10 +127,10 @@ fn cluster(part: &Part) -> Markup {
         (fact("etcd", &values(part, |run| {
             known(run, "cluster.etcd_version", || format!("version {}", run.listed.manifest.cluster.etcd_version))
         })))
-        (fact("Members' data on", &values(part, |run| {
+        (fact("Data file system", &values(part, |run| {
             match run.listed.manifest.cluster.data_file_system.as_str() {
-                "" => "not known".to_owned(),
-                "tmpfs" => "tmpfs: writes to disk cost nothing here".to_owned(),
+                "" => "unknown".to_owned(),
+                "tmpfs" => "tmpfs (in memory, so no disk latency)".to_owned(),
                 other => other.to_owned(),
             }
         })))
@@ -150,24 +150,24 @@ fn conditions(part: &Part) -> Markup {
     let generators = || part.runs().filter_map(|run| run.listed.manifest.generator.as_ref());
     let mut words = Vec::new();
     words.extend(range(hosts().flat_map(|host| host.load_average), "load average (1 minute)"));
-    words.extend(range(hosts().map(|host| host.steal_percent), "% of CPU time taken by other machines (steal)"));
+    words.extend(range(hosts().map(|host| host.steal_percent), "% CPU steal"));
     words.extend(range(
         generators().map(|generator| generator.own_lag_p99_us.unwrap_or(generator.lag_p99_us) / 1e3),
-        "ms late in the 99th percentile: the recorder's own lag",
+        "ms recorder send lag (p99)",
     ));
-    words.extend(range(generators().filter_map(|generator| generator.busy_percent), "% busy: the recorder's threads"));
+    words.extend(range(generators().filter_map(|generator| generator.busy_percent), "% recorder thread utilization"));
     let saturated = generators().filter(|generator| generator.client_saturated.is_some()).count();
     words.extend((generators().next().is_some()).then(|| match saturated {
-        0 => "in no run were the clients the limit".to_owned(),
-        _ => format!("in {} the clients, not the cluster, were the limit", counted(saturated, "run")),
+        0 => "the clients were not the bottleneck in any run".to_owned(),
+        _ => format!("the clients, not the cluster, were the bottleneck in {}", counted(saturated, "run")),
     }));
-    fact("Conditions", &words)
+    fact("Host load", &words)
 }
 
 fn keys(workload: &WorkloadSpec) -> String {
     let how = match workload.key_distribution {
-        KeyDistribution::Uniform => "each as likely",
-        KeyDistribution::Sequential => "one after the other",
+        KeyDistribution::Uniform => "uniformly distributed",
+        KeyDistribution::Sequential => "used in sequence",
         KeyDistribution::Zipfian => "Zipf-distributed (0.99)",
     };
     format!(
@@ -183,7 +183,7 @@ fn length(workload: &WorkloadSpec) -> String {
     words.extend(workload.duration_ms.map(duration));
     words.extend(workload.operations.map(|operations| counted(operations as usize, "operation")));
     format!(
-        "{} after a warm-up of {}; an operation is given up {} after it was due",
+        "{} after a warm-up of {}; operations time out {} after their scheduled start",
         words.join(", "),
         duration(workload.warm_up_ms),
         duration(workload.deadline_ms)
@@ -214,8 +214,8 @@ fn faults(part: &Part) -> Vec<String> {
 fn planned_window(fault: &FaultSpec) -> String {
     match (fault.at_ms, fault.for_ms) {
         (at_ms, None) if fault.effect.is_maintenance() => format!("at {}", duration(at_ms)),
-        (0, None) => "all the time".to_owned(),
-        (at_ms, None) => format!("from {} on", duration(at_ms)),
+        (0, None) => "for the whole run".to_owned(),
+        (at_ms, None) => format!("from {} to the end", duration(at_ms)),
         (at_ms, Some(for_ms)) => format!("from {} to {}", duration(at_ms), duration(at_ms + for_ms)),
     }
 }
@@ -224,9 +224,7 @@ fn mechanisms(part: &Part) -> Vec<String> {
     let used: BTreeSet<&str> =
         part.runs().flat_map(|run| &run.listed.faults).map(|fault| fault.mechanism.as_str()).collect();
     let words = |mechanism: &str| match mechanism {
-        "queue" => {
-            "queue shaper: packets wait in user space (iptables NFQUEUE) for as long as the fault holds".to_owned()
-        }
+        "queue" => "queue shaper: packets are delayed or dropped in user space (iptables NFQUEUE)".to_owned(),
         "netem" => "the kernel's netem".to_owned(),
         other => other.to_owned(),
     };
@@ -242,7 +240,7 @@ fn flags(part: &Part) -> String {
     let mut text = format!("etcd {}", shared.join(" \\\n     "));
     let names: Vec<&str> = differing.iter().map(|flag| flag.split('=').next().unwrap_or(flag)).collect();
     if !names.is_empty() {
-        text += &format!("\n\n(different from run to run: {})", names.join(", "));
+        text += &format!("\n\n(flags that vary between runs: {})", names.join(", "));
     }
     text
 }

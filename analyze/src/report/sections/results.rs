@@ -23,7 +23,7 @@ pub(super) fn verdicts(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     let verdicts = &part.tables.verdicts;
     Ok((!verdicts.is_empty()).then(|| html! {
         @if !part.tables.variants.is_empty() {
-            (numbers.table(&text::etcd::table(&part.tables.variants), "Versions and flags of etcd under the same fault."))
+            (numbers.table(&text::etcd::table(&part.tables.variants), "etcd versions and flags compared under the same fault."))
         }
         dl .verdicts { @for verdict in verdicts { div {
             dt { (verdict.title()) }
@@ -38,10 +38,17 @@ pub(super) fn list(verdict: &verdict::Verdict) -> Markup {
     html! { dl .facts { @for (title, text) in &verdict.lines { div { dt { (title) } dd { (text) } } } } }
 }
 
+fn has_faults(part: &Part) -> bool {
+    part.runs().any(|run| run.factors.fault.is_some())
+}
+
 pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let labels = &part.tables.effects;
     if labels.is_empty() {
-        return Ok(None);
+        return Ok(has_faults(part).then(|| html! {
+            p { "Not measured: this needs operations during the fault, and a baseline or a period before the fault." }
+            @for note in &part.tables.notes { p .aside { (note) } }
+        }));
     }
     let mut table = text::delta::by_label(labels, false)?;
     part.tables.notes.iter().for_each(|note| table.note(note));
@@ -49,35 +56,37 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &part.subject())?;
     Ok(Some(html! {
         p {
-            "Each number under (and after) the fault, divided by the same number before it; where the fault lasts all the \
-             time, by the baselines that were recorded in between. 1 is no effect. Grey numbers with a ~ lie within the noise \
-             floor: runs that should show nothing showed as much. Bold ones with a * are significant."
+            "Each ratio is the value during (or after) the fault divided by the value before it, or by the baseline \
+             if the fault lasts the whole run. A ratio of 1 means no effect. Ratios marked ~ are within the noise \
+             floor: runs without a real fault varied as much. Ratios marked * are significant."
         }
-        (numbers.figure(
-            &svg,
-            "Ratios by label; grey bands are the noise floor.",
-        ))
-        (numbers.table(&table, "Effects by label: repeats pooled."))
+        (numbers.figure(&svg, "Ratios by label; grey bands are the noise floor."))
+        details { summary { "Table of ratios" } (numbers.table(&table, "Ratios by label, with repeats pooled.")) }
     }))
 }
 
 pub(super) fn severity(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let tables = &part.tables;
-    if tables.severity.is_empty() {
+    // With one strength of each fault, this would repeat the effects.
+    if tables
+        .crossings
+        .iter()
+        .all(|row| row.values < 2 && row.nothing_acknowledged.is_empty() && row.may_lose_more.is_empty())
+    {
         return Ok(None);
     }
     let (begins, certain) = crossings::USUAL_PERCENT;
     let svg = plots::severity::draw_svg(&tables.severity, &tables.crossings, &tables.effects_by_run, &part.subject())?;
-    let caption = format!("The danger zone: values of the fault at which {begins} % and {certain} % are lost.");
+    let caption = format!("Danger zone: fault strengths that cause a {begins} % and a {certain} % performance loss.");
     Ok(Some(html! {
         p {
-            "Lost is what the fault took: half the throughput, or twice the time, is 50 %. The danger zone begins at the value of \
-             the fault at which " (begins) " % are lost, and is certain at " (certain) " %."
+            "A performance loss of 50 % means half the throughput or twice the latency. The danger zone is the range of \
+             fault strengths over which the loss grows from " (begins) " % to " (certain) " %."
         }
-        (numbers.figure(&svg, "Performance lost at each value of the fault."))
-        (numbers.table(&text::severity::crossings(&tables.crossings, false)?, &caption))
-        details { summary { "What is lost at each value" }
-            (numbers.table(&text::severity::table(&tables.severity, false)?, "What is lost at each value of a fault."))
+        (numbers.figure(&svg, "Performance loss at each fault strength."))
+        details { summary { "Tables of the danger zone and performance loss" }
+            (numbers.table(&text::severity::crossings(&tables.crossings, false)?, &caption))
+            (numbers.table(&text::severity::table(&tables.severity, false)?, "Performance loss at each fault strength."))
         }
     }))
 }
@@ -85,16 +94,21 @@ pub(super) fn severity(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
 pub(super) fn detection(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let detected: Vec<DetectionRow> = part.runs().filter_map(|run| run.results.detection.clone()).collect();
     let by_run = text::detection::table(&detected, false)?;
-    Ok((!detected.is_empty()).then(|| html! {
-        p {
-            "From the injection of a fault to when its clients felt it, to the first thing that a member itself noticed, to an \
-             election, and to throughput as it was before. Where a member noticed nothing, the cluster could not have raised an alert."
+    Ok((has_faults(part) && !detected.is_empty()).then(|| {
+        html! {
+            p {
+                "Time from fault injection until clients slowed down, a member's log or counters showed a problem, an \
+                 election started, and throughput recovered."
+            }
+            (numbers.table(&by_run, "Detection times by run."))
         }
-        (numbers.table(&by_run, "Detection, run by run."))
     }))
 }
 
 pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
+    if !has_faults(part) {
+        return Ok(None);
+    }
     let rule = Rule::default();
     let rows: Vec<_> = part.runs().flat_map(|run| run.results.recovery.clone()).collect();
     let mut runs = PlottedRun::all(&part.analysis, |run| (run.recovery_curve.clone(), run.recovery.clone()));
@@ -105,19 +119,14 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     let by_run = text::recovery::by_run(&rows, false, &rule)?;
     Ok(Some(html! {
         p {
-            "Back to normal is throughput: the first moment after the fault's end from which on " (rule.share_percent) " % of what \
-             was acknowledged before was held for " (rule.hold_s) " s. What was not seen to come back is no number: it took longer \
-             than was recorded."
-        }
-        @if let Some(svg) = svg {
-            (numbers.figure(
-                &svg,
-                "Throughput and backlog around the end of the fault.",
-            ))
+            "Recovery time runs from the removal of the fault until throughput returns to " (rule.share_percent)
+            " % of its earlier level and stays there for " (rule.hold_s) " s. A time marked > is a lower bound: the \
+             recording ended first. For all columns, see " code { "analyze recovery --help" } "."
         }
         (numbers.table(&by_label, "Recovery and availability by label."))
-        details { summary { "Recovery of each run" }
-            (numbers.table(&by_run, "Recovery and availability, run by run."))
+        details .topic { summary { "Recovery of each run" }
+            @if let Some(svg) = svg { (numbers.figure(&svg, "Throughput and backlog around the end of the fault.")) }
+            (numbers.table(&by_run, "Recovery and availability by run."))
         }
     }))
 }
@@ -125,13 +134,15 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
 pub(super) fn causes(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let rows: Vec<_> = part.runs().flat_map(|run| run.results.causes.clone()).collect();
     let table = text::causes::table(&rows, false)?;
-    Ok((!rows.is_empty()).then(|| html! {
-        p {
-            "What else changed with the fault, as the members said of themselves: disks, links, how far they were behind, \
-             elections, CPU. Something that is raised need not be a cause."
-        }
-        details { summary { "What members' samples show in each run" }
-            (numbers.table(&table, "What is raised under the fault, beside what is normal."))
+    Ok(has_faults(part).then(|| html! {
+        @if rows.is_empty() {
+            p { "Not measured: these runs have no member metrics to compare." }
+        } @else {
+            p {
+                "Disk latency, network latency, replication lag, elections and CPU use, compared with the period before \
+                 the fault or with the baselines. A raised metric is not necessarily a cause."
+            }
+            (numbers.table(&table, "Metrics that rose during the fault, and fsync latency."))
         }
     }))
 }
@@ -141,17 +152,19 @@ pub(super) fn checks(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
         part.runs().flat_map(|run| check::rows(run.name(), &run.listed.label, &run.results.checks)).collect();
     let bad: Vec<CheckRow> = checks.iter().filter(|row| row.result == Verdict::Violated).cloned().collect();
     let undecided = checks.iter().filter(|row| row.result == Verdict::NotCheckable).count();
-    Ok((!checks.is_empty()).then(|| html! {
-        p {
-            "The rows themselves were checked, run by run: that none is missing, that revisions and terms never go back in real \
-             time, that reads and comparisons saw the newest write, that every acknowledged write is there at the end, and that \
-             members counted what clients counted. "
-            @if bad.is_empty() { b { "Nothing is violated" } } @else { b { (counted(bad.len(), "check")) " violated" } }
-            " among " (counted(checks.len(), "check")) " of " (counted(part.runs().count(), "run"))
-            @if undecided > 0 { "; " (undecided) " could not be told" } "."
+    Ok((!checks.is_empty()).then(|| {
+        html! {
+            p {
+                @if bad.is_empty() { b { "No check failed" } } @else { b { (counted(bad.len(), "check")) " failed" } }
+                " out of " (checks.len()) " in " (counted(part.runs().count(), "run"))
+                @if undecided > 0 { "; " (undecided) " could not be checked with the recorded data" } "."
+            }
+            @if !bad.is_empty() { (numbers.table(&text::check::table(&bad, false), "Failed checks.")) }
+            details { summary { "All checks" }
+                (numbers.table(&by_check(&checks), "Number of runs with each result."))
+                p { "For the results of each run, use " code { "analyze check" } "." }
+            }
         }
-        @if !bad.is_empty() { (numbers.table(&text::check::table(&bad, false), "What is violated.")) }
-        (numbers.table(&by_check(&checks), "Checks: in how many runs each held. Run by run: analyze check."))
     }))
 }
 
@@ -182,13 +195,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let table = text::delta::by_run(by_run, false)?;
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))
-        p {
-            "Both sides of each comparison, run by run. Every run's percentiles by kind of operation and phase stand with \
-             its evidence, below."
-        }
-        details { summary { "Levels of each run" }
-            (numbers.table(&table, "Levels: from what, to what, and their ratio."))
-        }
+        (numbers.table(&table, "Reference value, measured value and ratio for each run."))
     }))
 }
 
@@ -196,7 +203,7 @@ pub(super) fn throughput(part: &Part, numbers: &Numbers) -> Result<Option<Markup
     let runs = PlottedRun::all(&part.analysis, |run| run.throughput.clone());
     let across = plots::combine_repeats(&runs, throughput::across);
     let svg = plots::throughput::draw_svg(&runs, &across, &part.subject())?;
-    Ok(Some(numbers.figure(&svg, "Operations acknowledged in each second; late responses make a peak after a dip.")))
+    Ok(Some(numbers.figure(&svg, "Operations acknowledged per second; late responses cause a peak after a dip.")))
 }
 
 pub(super) fn latency(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
@@ -223,14 +230,16 @@ pub(super) fn members(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         let caption = format!("Members and clients of {}.", run.listed.run);
         figures.push((&run.listed.run, numbers.figure(&svg, &caption)));
     }
-    Ok((!figures.is_empty()).then(|| html! {
-        p {
-            "What the members themselves tell each second: who led as each of them saw it, how long its disk and its peers took, how \
-             far its log was behind. One run of each label with a fault; of any other: "
-            code { "analyze plot --kind members --pattern LABEL" } "."
-        }
-        @for (run, figure) in &figures {
-            details { summary { (run) } (figure) }
+    Ok((!figures.is_empty()).then(|| {
+        html! {
+            p {
+                "Each member's view of the leader, its disk and peer latency, and its replication lag, for one run of \
+                 each experiment (up to 16). To plot other runs, use "
+                code { "analyze plot --kind members --pattern LABEL" } "."
+            }
+            @for (run, figure) in &figures {
+                details { summary { (run) } (figure) }
+            }
         }
     }))
 }

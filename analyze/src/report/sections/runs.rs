@@ -23,11 +23,11 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let details = part.runs().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
     Ok(Some(html! {
         p {
-            "Times are seconds after a run's time 0, which is the end of its warm-up. Counts and percentiles by kind of \
-             operation and phase: latencies in milliseconds, over acknowledged operations; “of due” over all that were due, ≥ \
-             (>=) where no answer came."
+            "Times are seconds since the end of the warm-up (time 0). Latencies are in milliseconds and cover \
+             acknowledged operations, unless the column covers all operations that were due. There, >= marks a lower \
+             bound, because some operations got no response."
         }
-        (numbers.table(&table, "The runs: fault, target, and measured window."))
+        (numbers.table(&table, "Fault, target and measured fault window of each run."))
         div .runs { @for run in details { (run) } }
     }))
 }
@@ -64,27 +64,27 @@ fn evidence(run: &RunAnalysis) -> Markup {
         }
         dl .facts {
             @if let Some(place) = &manifest.sweep {
-                (fact("Place", &format!("{}, number {} of the sweep, repeat {}", place.role.as_str(), place.number, place.repeat)))
+                (fact("Role in sweep", &format!("{}, run {}, repeat {}", place.role.as_str(), place.number, place.repeat)))
             }
             (fact("Time 0", &time(manifest.clock.origin_unix_ns)))
             (fact("Measured", &measured(run)))
             (fact("Workload", &runs::workload_in_words(&manifest.spec.workload)))
             @if let Some(imported) = &manifest.imported {
                 (fact("Imported", &format!("from {}, files {}", imported.source, imported.files.join(", "))))
-                (fact("Not known", &imported.unknown.join(", ")))
+                (fact("Unknown", &imported.unknown.join(", ")))
             }
             @if manifest.knows("spec.seed") { (fact("Seed", &manifest.spec.seed.to_string())) }
-            @if let Some(original) = &manifest.reproduces { (fact("Repeats", original)) }
+            @if let Some(original) = &manifest.reproduces { (fact("Reproduces", original)) }
             @if manifest.knows("leaders") { (fact("Leader", &leaders(run))) }
             @if let Some(generator) = &manifest.generator {
                 (fact("Recorder", &format!(
-                    "{:.1} operations answered per second; late by {:.2} ms in the median, {:.2} ms in the 99th percentile, {:.1} ms at most",
+                    "{:.1} responses per second; send lag: median {:.2} ms, p99 {:.2} ms, max {:.1} ms",
                     generator.achieved_rate_per_s, generator.lag_p50_us / 1e3, generator.lag_p99_us / 1e3, generator.lag_max_us / 1e3
                 )))
             }
             @if let Some(why) = runs::client_saturated(manifest) { (fact("Client saturated", why)) }
             @if manifest.knows("host") {
-                (fact("Machine", &format!(
+                (fact("Host", &format!(
                     "load average {:.2} at the start, {:.2} at the end; steal {:.2} %",
                     manifest.host.load_average[0], manifest.host.load_average[1], manifest.host.steal_percent
                 )))
@@ -95,7 +95,7 @@ fn evidence(run: &RunAnalysis) -> Markup {
                 counted(manifest.rows.faults as usize, "fault"),
                 counted(manifest.rows.samples as usize, "sample")
             )))
-            @if run.listed.faults.is_empty() { (fact("Fault", if manifest.knows("spec.fault") { "none" } else { "not known" })) }
+            @if run.listed.faults.is_empty() { (fact("Fault", if manifest.knows("spec.fault") { "none" } else { "unknown" })) }
         }
         @for fault in &run.listed.faults { (fault_row(fault, manifest)) }
     }
@@ -145,14 +145,14 @@ fn fault_row(fault: &FaultEvent, manifest: &Manifest) -> Markup {
                 "Fault on " (member(fault.target)) @if !fault.role.is_empty() { " (" (fault.role) ")" }
             }
             dl .facts {
-                (fact("Asked", &asked_of(fault)))
+                (fact("Requested", &asked_of(fault)))
                 @if let Some(peer) = fault.peer { (fact("Only the link to", &member(peer))) }
                 @if !fault.mechanism.is_empty() { (fact("Mechanism", &fault.mechanism)) }
-                @if manifest.imported.is_none() { (fact("In force", &edges(fault))) }
+                @if manifest.imported.is_none() { (fact("Active", &edges(fault))) }
                 (fact("Confirmed", match fault.confirmed {
                     Some(true) => "yes",
                     Some(false) => "no",
-                    None => "not judged",
+                    None => "unknown",
                 }))
                 @if !fault.evidence.is_empty() { (fact("Evidence", &fault.evidence)) }
                 @if let Some(probes) = probes(fault) { (fact("TCP connects", &probes)) }
@@ -197,22 +197,22 @@ fn edges(fault: &FaultEvent) -> String {
     let s = |ns: i64| ns as f64 / 1e9;
     let late = |measured_ns: i64, asked_ns: i64| format!("{:+.1} ms", (measured_ns - asked_ns) as f64 / 1e6);
     let Some(applied_ns) = fault.applied_ns else { return "never".to_owned() };
-    let mut words = format!("from {:.4} s ({} of what was asked)", s(applied_ns), late(applied_ns, fault.asked_ns));
+    let mut words = format!("from {:.4} s ({} from schedule)", s(applied_ns), late(applied_ns, fault.asked_ns));
     if let Some(confirmed_ns) = fault.confirmed_ns {
-        words += &format!(", first seen at {:.3} s", s(confirmed_ns));
+        words += &format!(", confirmed at {:.3} s", s(confirmed_ns));
     }
     match (fault.cleared_ns, fault.asked_clear_ns) {
         (Some(cleared_ns), Some(asked_ns)) => {
-            words += &format!("; to {:.4} s ({} of what was asked)", s(cleared_ns), late(cleared_ns, asked_ns));
+            words += &format!("; to {:.4} s ({} from schedule)", s(cleared_ns), late(cleared_ns, asked_ns));
         }
         (Some(cleared_ns), None) => words += &format!("; to {:.4} s", s(cleared_ns)),
-        (None, _) => words += "; never seen to end",
+        (None, _) => words += "; removal not recorded",
     }
     if let Some(drained_ns) = fault.drained_ns.filter(|&drained_ns| Some(drained_ns) > fault.cleared_ns) {
-        words += &format!(", what was held had left at {:.3} s", s(drained_ns));
+        words += &format!(", queue drained at {:.3} s", s(drained_ns));
     }
     if let Some(gone_ns) = fault.clear_confirmed_ns {
-        words += &format!(", seen to be gone at {:.3} s", s(gone_ns));
+        words += &format!(", removal confirmed at {:.3} s", s(gone_ns));
     }
     words
 }
@@ -223,12 +223,12 @@ fn probes(fault: &FaultEvent) -> Option<String> {
         ("before", ms(fault.probe_before_us)),
         ("during", ms(fault.probe_during_us)),
         ("after", ms(fault.probe_after_us)),
-        ("on an untouched link during", ms(fault.probe_untouched_us)),
+        ("on an unaffected link during the fault", ms(fault.probe_untouched_us)),
     ];
     let known: Vec<String> = parts.into_iter().filter_map(|(when, time)| Some(format!("{} {when}", time?))).collect();
-    let attempts = fault.probe_count.map(|count| {
-        format!("{count} attempts during, {} without an answer in time", fault.probe_timeouts.unwrap_or(0))
-    });
+    let attempts = fault
+        .probe_count
+        .map(|count| format!("{count} attempts during the fault, {} timed out", fault.probe_timeouts.unwrap_or(0)));
     let known = (!known.is_empty()).then(|| format!("median {}", known.join(", ")));
     let all: Vec<String> = known.into_iter().chain(attempts).collect();
     (!all.is_empty()).then(|| all.join("; "))
@@ -238,20 +238,20 @@ fn packets(fault: &FaultEvent) -> Option<String> {
     let count = |count: i64| grouped(u64::try_from(count).unwrap_or(0));
     let mut parts = Vec::new();
     parts.extend(fault.packets_matched.map(|packets| format!("{} matched", count(packets))));
-    parts.extend(fault.packets_received.map(|packets| format!("{} went through it", count(packets))));
+    parts.extend(fault.packets_received.map(|packets| format!("{} reached the shaper", count(packets))));
     if let Some(dropped) = fault.packets_dropped {
         let share = fault.packets_received.filter(|&all| all > 0 && dropped > 0);
         let share = share.map_or(String::new(), |all| format!(" ({:.2} %)", dropped as f64 / all as f64 * 100.0));
-        parts.push(format!("{}{share} dropped on purpose", count(dropped)));
+        parts.push(format!("{}{share} dropped by the fault", count(dropped)));
     }
     parts.extend(fault.packets_overflowed.map(|packets| format!("{} lost to a full queue", count(packets))));
-    parts.extend(fault.bytes_passed.map(|bytes| format!("{} bytes passed on", count(bytes))));
-    parts.extend(fault.backlog_max.map(|packets| format!("at most {} waiting", count(packets))));
+    parts.extend(fault.bytes_passed.map(|bytes| format!("{} bytes forwarded", count(bytes))));
+    parts.extend(fault.backlog_max.map(|packets| format!("at most {} queued", count(packets))));
     if fault.calls_held.is_none() {
         parts.extend(held(fault));
     }
     if let (Some(low), Some(high)) = (fault.loss_low_percent, fault.loss_high_percent) {
-        parts.push(format!("probability of a drop {low:.2} to {high:.2} % (99.9 % Wilson interval)"));
+        parts.push(format!("drop probability {low:.2} to {high:.2} % (99.9 % Wilson interval)"));
     }
     (!parts.is_empty()).then(|| parts.join(", "))
 }
@@ -260,7 +260,7 @@ fn packets(fault: &FaultEvent) -> Option<String> {
 fn held(fault: &FaultEvent) -> Option<String> {
     let ms = |us: f64| format!("{:.2} ms", us / 1e3);
     let most = fault.hold_max_us.map_or(String::new(), |us| format!(", {} at most", ms(us)));
-    fault.hold_mean_us.map(|us| format!("held {} on average{most}", ms(us)))
+    fault.hold_mean_us.map(|us| format!("delayed by {} on average{most}", ms(us)))
 }
 
 /// What the member's process did under a fault that is on itself.
@@ -268,13 +268,13 @@ fn process(fault: &FaultEvent) -> Option<String> {
     let mut parts = Vec::new();
     if let Some(calls) = fault.calls_held {
         let calls = grouped(u64::try_from(calls).unwrap_or(0));
-        parts.push(format!("{calls} calls of fsync and fdatasync {}", held(fault).unwrap_or("held".to_owned())));
+        parts.push(format!("{calls} fsync and fdatasync calls {}", held(fault).unwrap_or("delayed".to_owned())));
     }
     if let Some(used) = fault.cpu_used_percent {
         let before = fault.cpu_before_percent.map_or(String::new(), |percent| format!(", {percent:.1} % before"));
         parts.push(format!("used {used:.1} % of one CPU{before}"));
     }
-    parts.extend(fault.held_still_us.map(|us| format!("kept from the CPU for {:.3} s", us / 1e6)));
-    parts.extend(fault.answered_ns.map(|ns| format!("answered again at {:.3} s", ns as f64 / 1e9)));
+    parts.extend(fault.held_still_us.map(|us| format!("paused or throttled for {:.3} s", us / 1e6)));
+    parts.extend(fault.answered_ns.map(|ns| format!("responded again at {:.3} s", ns as f64 / 1e9)));
     (!parts.is_empty()).then(|| parts.join("; "))
 }

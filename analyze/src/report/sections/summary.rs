@@ -43,7 +43,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     Ok(Some(html! {
         p .answer { (headline) }
         @if let Some((svgs, caption)) = plot(part, &verdicts)? { (numbers.responsive_figure(&svgs, &caption)) }
-        (numbers.table(&table(part, &verdicts), "Response time in milliseconds, the worst first."))
+        (numbers.table(&table(part, &verdicts), "Response time in milliseconds, worst first."))
         @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }
         (size(part))
     }))
@@ -154,7 +154,7 @@ fn size(part: &Part) -> Markup {
         (Role::Experiment, "with a fault"),
         (Role::Control, "control"),
         (Role::Baseline, "baseline"),
-        (Role::Capacity, "of the capacity"),
+        (Role::Capacity, "to measure capacity"),
     ];
     let roles: Vec<String> = roles
         .into_iter()
@@ -171,9 +171,9 @@ fn size(part: &Part) -> Markup {
     html! {
         p {
             (counted(part.runs().count(), "run")) " (" (roles.join(", ")) "), "
-            (grouped(operations)) " operations recorded one by one, " (format!("{:.1}", seconds / 60.0)) " minutes measured. "
-            @if changed > 0 { "The leader changed in " (counted(changed, "run")) "; these are judged apart. " }
-            @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings, see the evidence." }
+            (grouped(operations)) " operations, " (format!("{:.1}", seconds / 60.0)) " minutes measured. "
+            @if changed > 0 { "The leader changed in " (counted(changed, "run")) "; such runs are analyzed separately. " }
+            @if warned > 0 { (counted(warned, "run")) @if warned == 1 { " has" } @else { " have" } " warnings; see “Setup and runs”." }
         }
     }
 }
