@@ -22,7 +22,7 @@ pub(crate) fn choice<T: ValueEnum>(py: Python<'_>, argument: &str, name: &str) -
     T::from_str(name, false).map_err(|_| {
         let known = T::value_variants().iter().filter_map(T::to_possible_value);
         let known: Vec<String> = known.map(|value| format!("{:?}", value.get_name())).collect();
-        invalid(py, argument, name, &format!("takes one of {}", known.join(", ")))
+        invalid(py, argument, name, &format!("expected one of {}", known.join(", ")))
     })
 }
 

@@ -8,6 +8,7 @@ use std::any::Any;
 use analyze::{Error, Message, Messages, OptionName};
 use pyo3::exceptions::PyRuntimeError;
 use pyo3::prelude::*;
+use run_folder::message::one_line;
 
 /// A failure: the name of its class in `laggard.errors`, and its message.
 #[derive(Debug)]
@@ -39,7 +40,9 @@ impl Failure {
             return failure;
         }
         let class = messages.errors.first().map_or(failure.class, class_of);
-        Self { class, message: format!("{}: {}", failure.message, reasons.join("; ")) }
+        let (problem, hints) =
+            failure.message.split_at(failure.message.find("\nhint: ").unwrap_or(failure.message.len()));
+        Self { class, message: format!("{problem}: {}{hints}", one_line(&reasons.join("; "))) }
     }
 }
 
@@ -77,9 +80,14 @@ pub(crate) fn named(py: Python<'_>, class: &str, message: String) -> PyErr {
 /// Creates the exception for a bug.
 pub(crate) fn internal(py: Python<'_>, panic: &(dyn Any + Send)) -> PyErr {
     let said = panic.downcast_ref::<&str>().copied().map(str::to_owned);
-    let said =
-        said.or_else(|| panic.downcast_ref::<String>().cloned()).unwrap_or_else(|| "it did not say why".to_owned());
-    named(py, "InternalError", format!("a bug in laggard: {said}; please report it with the traceback"))
+    let said = said
+        .or_else(|| panic.downcast_ref::<String>().cloned())
+        .unwrap_or_else(|| "panic without a message".to_owned());
+    named(
+        py,
+        "InternalError",
+        format!("internal error in laggard: {said}\nhint: this is a bug; please report it with the traceback"),
+    )
 }
 
 /// Returns the argument that corresponds to an option of the command line.
@@ -95,7 +103,7 @@ fn argument(option: OptionName) -> &'static str {
         OptionName::Margin => "margin",
         OptionName::Metric => "metric",
         OptionName::Pattern => "pattern",
-        OptionName::Rule => "the argument rules",
+        OptionName::Rule => "the rules argument",
         OptionName::Scale => "scale",
         OptionName::Share => "share",
         OptionName::Sweep => "sweep",

@@ -65,7 +65,7 @@ impl Rows {
                 return Err(errors::named(
                     py,
                     "ArgumentError",
-                    format!("{table}: no such table; there are operations, faults, samples, final_state and app"),
+                    format!("unknown table {table:?}\nhint: use operations, faults, samples, final_state or app"),
                 ));
             }
         };
@@ -74,7 +74,7 @@ impl Rows {
             let whole = Source::open(&folder, table, &[], 0..0)?;
             let there: Vec<String> = whole.schema().fields().iter().map(|field| field.name().clone()).collect();
             if let Some(unknown) = columns.iter().find(|column| !there.contains(column)) {
-                let message = format!("column {unknown:?}: is not in the table; there are {}", there.join(", "));
+                let message = format!("unknown column {unknown:?}\nhint: the columns are {}", there.join(", "));
                 return Err(Failure { class: "ArgumentError", message });
             }
             Ok(Source::open(&folder, table, &columns, start..stop.unwrap_or(u64::MAX))?)

@@ -38,14 +38,16 @@ pub(crate) fn apart<T: Send + 'static, E: Into<Failure> + Send + 'static>(
         // If the caller has returned already, the result is dropped here.
         let _ = done.send(result);
     });
-    thread.map_err(|error| errors::internal(py, &format!("no thread can be started: {error}")))?;
+    thread.map_err(|error| errors::internal(py, &format!("cannot start a worker thread: {error}")))?;
     loop {
         let received = py.detach(|| result.lock().unwrap_or_else(PoisonError::into_inner).recv_timeout(LISTENS_EVERY));
         match received {
             Ok(Ok(result)) => return result.map_err(|failure| errors::raised(py, failure.into())),
             Ok(Err(panic)) => return Err(errors::internal(py, &*panic)),
             Err(RecvTimeoutError::Timeout) => {}
-            Err(RecvTimeoutError::Disconnected) => return Err(errors::internal(py, &"the work was lost")),
+            Err(RecvTimeoutError::Disconnected) => {
+                return Err(errors::internal(py, &"the worker thread exited without a result"));
+            }
         }
         if let Err(interrupted) = py.check_signals() {
             interruption.interrupt();
@@ -73,7 +75,7 @@ pub(crate) fn not_forked(py: Python<'_>) -> PyResult<()> {
     if PROCESS.get().is_none_or(|process| *process == std::process::id()) {
         return Ok(());
     }
-    let message = "this process was forked from one that uses laggard, whose threads are not here; start processes by \
-                   multiprocessing.get_context(\"spawn\")";
+    let message = "laggard cannot be used in a forked process, because its threads do not survive a fork\n\
+         hint: start processes with multiprocessing.get_context(\"spawn\")";
     Err(errors::named(py, "ForkedProcessError", message.to_owned()))
 }

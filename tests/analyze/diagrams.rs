@@ -113,7 +113,7 @@ fn a_recorded_election_is_told_as_the_answers_have_it() {
     says(timeline, &format!("{end}, term {last}"));
     says(states, &format!("--> leader first sample: {old}"));
     for sentence in
-        ["Before the fault, 0.00 s to ", "During the fault, ", "After the fault, ", "behind by ", " acknowledged, "]
+        ["Before the fault, 0.00 s to ", "During the fault, ", "After the fault, ", "lag: median ", " acknowledged, "]
     {
         says(replication, sentence);
     }
@@ -126,7 +126,7 @@ fn a_run_without_an_election_says_so() {
     let leader = recorded.manifest.member_name(recorded.manifest.leaders.start.expect("a leader"));
     for text in &texts(&place, &recorded.folder.name())[2..] {
         says(text, &format!("No election: {leader}"));
-        says(text, "led all the time");
+        says(text, "was the leader throughout");
     }
 }
 

@@ -15,23 +15,28 @@ use crate::tables::{replication, runs, writes};
 use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
-Of a run is drawn what its samples show, with its own times: members are asked ten times a second which member is the \
-leader, and how far they are. A leader counts while a majority names it. Messages and votes are not recorded.
+Without --run, the diagram shows textbook Raft. With --run, it shows the leader and log position that each member \
+reported during that run, sampled ten times a second by default. A member counts as the leader while a majority \
+reports it as the leader. Raft messages and votes are not recorded.
 
-mermaid: paste it between ```mermaid and ``` into Markdown. graphviz: `dot -Tsvg`.";
+Paste Mermaid output into a ```mermaid block in Markdown. Render Graphviz output with `dot -Tsvg`.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Diagram {
     /// What to draw
     #[arg(long = "type", value_name = "TYPE", value_parser = EnumValueParser::<SubjectArg>::new().try_map(subject))]
     subject: Subject,
-    /// Language of the diagram; default: mermaid, and svg where --output ends in .svg
+    /// Output format
+    ///
+    /// Default: svg if --output ends in .svg, otherwise mermaid.
     #[arg(long, value_enum)]
     format: Option<Language>,
-    /// The run to draw: a run folder, its name within --dir, or BUNDLE:NAME; without it the textbook's diagram is drawn
+    /// Draw this run instead of textbook Raft
+    ///
+    /// A run folder, the name of a run in --dir, or BUNDLE:NAME.
     #[arg(long, value_name = "RUN")]
     run: Option<String>,
-    /// Folder with the run folders, or a bundle
+    /// Results folder or bundle
     #[arg(long, value_name = "DIR", default_value = run_folder::DEFAULT_RESULTS_DIR)]
     dir: PathBuf,
     /// Accept a failed run if its files are complete
@@ -46,11 +51,11 @@ pub(crate) struct Diagram {
 enum SubjectArg {
     /// The roles of members and the transitions between them
     StateMachine,
-    /// The path of a write to a majority and back; for a run also how far members were behind
+    /// How a write is replicated; for a run, also each member's lag
     LogReplication,
-    /// From the loss of a leader to the next one
+    /// The steps from losing a leader to electing the next
     LeaderElection,
-    /// Terms, leaders and the times without one
+    /// Terms, leaders and periods without a leader
     Timeline,
     /// The current state of a cluster, as an older script drew it: `recorder status` shows that
     #[value(hide = true)]
@@ -63,21 +68,20 @@ fn subject(typed: SubjectArg) -> Result<Subject, &'static str> {
         SubjectArg::LogReplication => Ok(Subject::LogReplication),
         SubjectArg::LeaderElection => Ok(Subject::LeaderElection),
         SubjectArg::Timeline => Ok(Subject::Timeline),
-        SubjectArg::ClusterStatus => {
-            Err("a cluster as it is now is drawn by `recorder status --format ascii`, or with --watch again and again")
-        }
+        SubjectArg::ClusterStatus => Err("analyze cannot draw a running cluster\n\
+                 hint: use `recorder status --format ascii`; add --watch to keep it updated"),
     }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum Language {
-    /// mermaid's language, as GitHub shows it
+    /// Mermaid, which GitHub renders
     Mermaid,
-    /// Graphviz' language, for `dot`
+    /// Graphviz DOT
     Graphviz,
     /// Text, about 96 columns wide
     Ascii,
-    /// A picture; only for a timeline
+    /// An SVG image; only for --type timeline
     Svg,
 }
 
@@ -90,14 +94,15 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     let language = asked.format.unwrap_or(if picture.is_some() { Language::Svg } else { Language::Mermaid });
     if language == Language::Svg && asked.subject != Subject::Timeline {
         return Err(Error::usage(format!(
-            "--format svg: only a timeline is drawn as a picture here; write a {} with --format graphviz and have \
-             `dot -Tsvg` draw it",
+            "SVG output is only available for --type timeline, not {}\n\
+             hint: use --format graphviz and pipe the output to `dot -Tsvg`",
             asked.subject.as_str()
         )));
     }
     if let Some(file) = picture.filter(|_| language != Language::Svg) {
         return Err(Error::usage(format!(
-            "--output {}: what --format asks for is text, not a picture; leave --format out, or choose another name",
+            "--output {} is an SVG file, but --format selects a text format\n\
+             hint: omit --format, or use another file extension",
             file.display()
         )));
     }
@@ -111,7 +116,8 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     let text = written(&drawing, language)?;
     if language == Language::Mermaid && text.chars().count() > MERMAID_CHARS_MAX {
         messages.note(format!(
-            "this run has more than mermaid draws ({MERMAID_CHARS_MAX} characters, its maxTextSize); take --format graphviz"
+            "the diagram exceeds Mermaid's limit of {MERMAID_CHARS_MAX} characters (maxTextSize); use --format \
+             graphviz"
         ));
     }
     output::write_bytes(text.as_bytes(), &Destination::new(asked.output.clone()))
@@ -125,7 +131,7 @@ fn written(drawing: &Drawing, language: Language) -> Result<String> {
         (Language::Svg, Form::Timeline(timeline)) => {
             plots::timeline::draw_svg(&drawing.title, &drawing.notes, timeline)
         }
-        (Language::Svg, _) => Err(Error::Plot("only timelines are drawn as pictures".to_owned())),
+        (Language::Svg, _) => Err(Error::Plot("SVG output is only available for timelines".to_owned())),
     }
 }
 

@@ -39,8 +39,8 @@ const STEPS_MAX: usize = 250;
 /// Interval between two status requests to a member.
 const SAMPLING_NS: i64 = 100_000_000;
 
-const SAMPLED: &str = "Members were asked ten times a second: what lasted less than 0.1 s may be missing. Terms are those of \
-                       the last entry that a member had applied.";
+const SAMPLED: &str = "Members are sampled every 0.1 s by default; shorter events may be missing. A member's term is the term of its \
+     last applied entry.";
 
 /// The drawing of a subject.
 pub(crate) fn drawing(subject: Subject, run: &Recorded) -> Drawing {
@@ -67,7 +67,7 @@ fn length(ns: i64) -> String {
 }
 
 fn term(term: Option<u64>) -> String {
-    term.map_or("term not known".to_owned(), |term| format!("term {term}"))
+    term.map_or("term unknown".to_owned(), |term| format!("term {term}"))
 }
 
 /// Items in a list, of which the last ones are only counted where there are many.
@@ -93,9 +93,9 @@ impl Recorded {
 
     /// Sentences that every drawing has.
     fn notes(&self) -> Vec<String> {
-        let mut notes = vec![format!("Times are seconds after the run's time 0. Fault: {}.", self.fault)];
+        let mut notes = vec![format!("Times are seconds since the end of the warm-up. Fault: {}.", self.fault)];
         match self.leadership.recorded_ns {
-            None => notes.push("No member was ever sampled: nothing is known of its leaders and terms.".to_owned()),
+            None => notes.push("No member was sampled, so leaders and terms are unknown.".to_owned()),
             Some(_) => notes.push(SAMPLED.to_owned()),
         }
         let unknown = self.leadership.unknown_ns.iter().filter(|(_, to_ns)| *to_ns > 0);
@@ -117,7 +117,7 @@ impl Recorded {
     fn leader_and_term(&self, period: &LeaderPeriod) -> String {
         match period.term {
             Some(term) => format!("{} in term {term}", self.leader_name(period.leader)),
-            None => format!("{} (term not known)", self.leader_name(period.leader)),
+            None => format!("{} (term unknown)", self.leader_name(period.leader)),
         }
     }
 
@@ -137,9 +137,9 @@ impl Recorded {
                 *number += 1;
                 format!("Election {number}: {old}, then {}", self.leader_and_term(&new))
             }
-            (Outcome::FoundAgain, _) => format!("No election: {old} was lost and found again"),
-            _ if change.old.is_none() => "No leader from the start to the end".to_owned(),
-            _ => format!("No leader to the end: {old} was lost"),
+            (Outcome::FoundAgain, _) => format!("No election: {old} was lost, then recognized as leader again"),
+            _ if change.old.is_none() => "No leader during the whole run".to_owned(),
+            _ => format!("{old} was lost, and no new leader was seen before the run ended"),
         }
     }
 
@@ -154,14 +154,14 @@ impl Recorded {
         let leaderless = match change.leaderless_ns {
             Some((from_ns, to_ns)) if to_ns - from_ns >= SAMPLING_NS => {
                 format!(
-                    "No majority named a leader from {} to {}: {}.",
+                    "No leader had a majority from {} to {} ({}).",
                     time(from_ns),
                     time(to_ns),
                     length(to_ns - from_ns)
                 )
             }
-            _ if !self.is_measured(change) => "The time without a leader is not known.".to_owned(),
-            _ => "The time in which no majority named a leader is shorter than the samples can show, 0.1 s.".to_owned(),
+            _ if !self.is_measured(change) => "The time without a leader is unknown.".to_owned(),
+            _ => "Any time without a leader was too short to measure (under 0.1 s).".to_owned(),
         };
         // It may have happened at any time since the answers before the first that shows it.
         let from_ns = change.first_sign_ns.saturating_sub(SAMPLING_NS);
@@ -169,7 +169,7 @@ impl Recorded {
         let gap = match self.writes.longest_gap(from_ns, to_ns) {
             Some((from_ns, to_ns)) => {
                 let length_s = seconds(to_ns - from_ns);
-                format!(" No write was acknowledged from {} to {}: {length_s:.2} s.", time(from_ns), time(to_ns))
+                format!(" No write was acknowledged from {} to {} ({length_s:.2} s).", time(from_ns), time(to_ns))
             }
             None => String::new(),
         };
@@ -183,20 +183,23 @@ impl Recorded {
             words += &match new.from_ns {
                 at_ns if (window.from_ns..window.to_ns).contains(&at_ns) => {
                     format!(
-                        " The new leader came {:.2} s after the fault came into force.",
+                        " The new leader took over {:.2} s after the fault was injected.",
                         seconds(at_ns - window.from_ns)
                     )
                 }
                 at_ns if at_ns >= window.to_ns && window.to_ns < self.facts.phases.end_ns() => {
-                    format!(" The new leader came {:.2} s after the fault was lifted.", seconds(at_ns - window.to_ns))
+                    format!(
+                        " The new leader took over {:.2} s after the fault was removed.",
+                        seconds(at_ns - window.to_ns)
+                    )
                 }
                 _ => String::new(),
             };
         }
         match change.terms_between() {
             0 => {}
-            1 => words += " In one term between the two no leader was seen.",
-            terms => words += &format!(" In {terms} terms between the two no leader was seen."),
+            1 => words += " No leader was seen in one intermediate term.",
+            terms => words += &format!(" No leader was seen in {terms} intermediate terms."),
         }
         words + &self.end_of_leadership(change)
     }
@@ -209,12 +212,12 @@ impl Recorded {
         match (change.gave_up, change.denied_ns()) {
             (_, Some((from_ns, to_ns))) if to_ns - from_ns >= SAMPLING_NS => {
                 let gap = length(to_ns - from_ns);
-                format!(" {name} led no more from {} on: no leader was seen for {gap}.", time(from_ns))
+                format!(" {name} stopped leading at {}; no leader was seen for {gap}.", time(from_ns))
             }
-            (Some((at_ns, ReportedLeader::Silent)), _) => format!(" {name} did not answer from {} on.", time(at_ns)),
-            (Some((at_ns, _)), _) => format!(" {name} took itself for the leader until {}.", time(at_ns)),
+            (Some((at_ns, ReportedLeader::Silent)), _) => format!(" {name} stopped responding at {}.", time(at_ns)),
+            (Some((at_ns, _)), _) => format!(" {name} reported itself as leader until {}.", time(at_ns)),
             (None, _) if is_same => String::new(),
-            (None, _) => format!(" {name} took itself for the leader to the end."),
+            (None, _) => format!(" {name} reported itself as leader until the run ended."),
         }
     }
 
@@ -228,14 +231,14 @@ impl Recorded {
             && (!self.leadership.is_measured(0, i64::MAX)
                 || self.leadership.unsampled.overlaps(0, self.facts.phases.end_ns()))
         {
-            return Some("Whether there was an election is not known.".to_owned());
+            return Some("It is unknown whether an election took place.".to_owned());
         }
         Some(match self.leadership.leader_periods.first() {
             None => "No leader was seen in this run.".to_owned(),
             Some(only) if changes.is_empty() => {
-                format!("No election: {} led all the time that was recorded.", self.leader_and_term(only))
+                format!("No election: {} was the leader throughout the recording.", self.leader_and_term(only))
             }
-            Some(only) => format!("No election: {} was the only leader that was seen.", self.leader_and_term(only)),
+            Some(only) => format!("No election: {} was the only leader seen.", self.leader_and_term(only)),
         })
     }
 }

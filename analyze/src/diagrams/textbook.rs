@@ -30,7 +30,7 @@ const SKETCH: &str = r"
        +---> |          | <------------------------------------ |           |
  heartbeat,  +----------+   leader of this or a higher term,    +-----------+
  or votes:         ^        or any message of a higher term           |
- timer anew        |                                                  | votes of a
+ resets timer      |                                                  | votes of a
                    |                                                  | majority
                    |                                                  v
                    |           any message of a higher term     +-----------+
@@ -46,20 +46,21 @@ fn state_machine() -> Drawing {
     Drawing {
         title: "The states of a Raft member".to_owned(),
         notes: vec![
-            "A message of a lower term is refused, in every state. What is marked etcd is not in the textbook."
+            "Messages from a lower term are rejected in every state. Items marked etcd are extensions to textbook \
+             Raft."
                 .to_owned(),
         ],
         form: Form::States(States {
             states: vec![
-                state("follower", "answers; votes once in a term", false),
-                state("candidate", "asks all others for their votes", false),
+                state("follower", "responds to requests; votes once per term", false),
+                state("candidate", "requests votes from all other members", false),
                 state("leader", "sends AppendEntries and heartbeats", false),
-                state("pre-candidate", "asks whether it would win; the term stays", true),
+                state("pre-candidate", "checks whether it would win; term unchanged", true),
                 state("learner", "receives the log, has no vote", true),
             ],
             transitions: vec![
-                raft(None, FOLLOWER, &["starts, or starts again"]),
-                raft(Some(FOLLOWER), FOLLOWER, &["hears its leader or votes: timer anew"]),
+                raft(None, FOLLOWER, &["starts or restarts"]),
+                raft(Some(FOLLOWER), FOLLOWER, &["gets a heartbeat or votes: resets its timer"]),
                 raft(Some(FOLLOWER), CANDIDATE, &["election timeout: term + 1, votes for itself"]),
                 raft(
                     Some(CANDIDATE),
@@ -70,20 +71,20 @@ fn state_machine() -> Drawing {
                 raft(
                     Some(CANDIDATE),
                     FOLLOWER,
-                    &["a leader of its term or a higher one", "any message of a higher term"],
+                    &["finds a leader of the same or a higher term", "any message of a higher term"],
                 ),
                 raft(Some(LEADER), FOLLOWER, &["any message of a higher term"]),
                 etcd(Some(FOLLOWER), PRE_CANDIDATE, &["election timeout with pre-vote (the default since 3.5)"]),
                 etcd(Some(PRE_CANDIDATE), CANDIDATE, &["would win: term + 1"]),
-                etcd(Some(PRE_CANDIDATE), PRE_CANDIDATE, &["election timeout: asks again"]),
-                etcd(Some(PRE_CANDIDATE), FOLLOWER, &["a leader, a higher term, or a majority refuses"]),
+                etcd(Some(PRE_CANDIDATE), PRE_CANDIDATE, &["election timeout: retries"]),
+                etcd(Some(PRE_CANDIDATE), FOLLOWER, &["finds a leader or a higher term, or a majority refuses"]),
                 etcd(Some(CANDIDATE), PRE_CANDIDATE, &["timeout with pre-vote"]),
                 etcd(Some(CANDIDATE), FOLLOWER, &["a majority refuses"]),
                 etcd(Some(FOLLOWER), CANDIDATE, &["TimeoutNow: the leader hands over"]),
                 etcd(
                     Some(LEADER),
                     FOLLOWER,
-                    &["no majority heard of for an election timeout (check-quorum); the term stays"],
+                    &["no contact with a majority for an election timeout (check-quorum); term unchanged"],
                 ),
                 etcd(None, LEARNER, &["added as a learner"]),
                 etcd(Some(LEARNER), FOLLOWER, &["promoted, once it has most of the leader's log"]),
@@ -121,26 +122,26 @@ fn log_replication() -> Drawing {
     let (client, leader, a, b) = (0, 1, 2, 3);
     let steps = vec![
         part("The entry is replicated"),
-        message(client, leader, "put (etcd: a follower that is asked passes it on)"),
-        note(leader, leader, "appends entry i of its term to its log (etcd: its own disk is written while it sends)"),
-        message(leader, a, "AppendEntries: entry i, index and term of the one before, commit index"),
+        message(client, leader, "put (etcd: followers forward it to the leader)"),
+        note(leader, leader, "appends entry i to its log (etcd: writes to disk and sends in parallel)"),
+        message(leader, a, "AppendEntries: entry i, previous index and term, commit index"),
         message(leader, b, "AppendEntries: the same"),
-        note(a, a, "entry before i is the same: appends i, on disk"),
+        note(a, a, "previous entry matches: writes i to disk"),
         answer(a, leader, "has entries up to i"),
-        part("It is committed, applied and answered"),
-        note(leader, leader, "two of three have i, a majority, and i is of its own term: i is committed"),
+        part("It is committed, applied and acknowledged"),
+        note(leader, leader, "a majority (2 of 3) has i, and i is from the current term: i is committed"),
         note(leader, leader, "applies i to its key-value store"),
-        answer(leader, client, "answer: done, revision"),
-        note(b, b, "slower: appends i, on disk"),
+        answer(leader, client, "response: OK, revision"),
+        note(b, b, "slower: writes i to disk"),
         answer(b, leader, "has entries up to i; the write did not wait for it"),
-        part("Followers learn of it with the next message"),
+        part("Followers learn of the commit with the next message"),
         message(leader, a, "AppendEntries or heartbeat: commit index i"),
         message(leader, b, "AppendEntries or heartbeat: commit index i"),
         note(a, b, "apply i to their key-value stores"),
-        part("Where logs differ"),
-        message(leader, b, "AppendEntries: entry i, index and term of the one before"),
-        answer(b, leader, "refused: another or no entry there"),
-        message(leader, b, "AppendEntries from further back: replaces what differs"),
+        part("If the logs differ"),
+        message(leader, b, "AppendEntries: entry i, previous index and term"),
+        answer(b, leader, "rejected: previous entry is missing or different"),
+        message(leader, b, "AppendEntries from an earlier index: replaces conflicting entries"),
     ];
     Drawing {
         title: "A write in Raft, with three members".to_owned(),
@@ -159,29 +160,25 @@ fn leader_election() -> Drawing {
         message(old, a, "heartbeat, term 1"),
         message(old, b, "heartbeat, term 1"),
         note(old, old, "fails, or is cut off"),
-        note(a, a, "election timeout, random: nothing heard of a leader (etcd: 1 to 2 times --election-timeout)"),
+        note(a, a, "no heartbeat within the randomized election timeout (etcd: 1 to 2 times --election-timeout)"),
         part("etcd with pre-vote (the default since 3.5): would it win?"),
         message(a, b, "PreVote for term 2, its last index and term"),
-        answer(b, a, "would vote: has not heard of a leader for an election timeout either"),
+        answer(b, a, "pre-vote granted: also had no heartbeat for an election timeout"),
         part("Term 2: the election"),
-        note(a, a, "candidate: term 2, votes for itself, on disk"),
+        note(a, a, "candidate: term 2, votes for itself, persists the vote"),
         lost(a, old, "RequestVote"),
         message(a, b, "RequestVote: term 2, its last index and term"),
-        note(b, b, "no vote given in term 2, and that log is not behind its own: votes, on disk"),
+        note(b, b, "has not voted in term 2, and A's log is up to date: persists its vote"),
         answer(b, a, "vote for A in term 2"),
         note(a, a, "two votes of three, a majority: leader of term 2"),
         message(a, b, "AppendEntries: an empty entry of term 2; from now on heartbeats"),
-        note(b, b, "follows A; its election timer starts anew with each message"),
-        note(
-            old,
-            b,
-            "had no candidate got a majority (split vote): an election in term 3, after another random timeout",
-        ),
+        note(b, b, "follows A; each message resets its election timer"),
+        note(old, b, "if no candidate wins a majority (split vote), term 3 starts after another random timeout"),
         part("The old leader comes back"),
         message(old, a, "heartbeat, term 1"),
-        answer(a, old, "refused: term 2"),
-        note(old, old, "a higher term: follower"),
-        message(a, old, "AppendEntries, term 2: what it lacks"),
+        answer(a, old, "rejected: term 2"),
+        note(old, old, "sees a higher term: becomes a follower"),
+        message(a, old, "AppendEntries, term 2: the missing entries"),
     ];
     Drawing {
         title: "A leader election in Raft, with three members".to_owned(),
@@ -203,13 +200,13 @@ fn timeline() -> Drawing {
             .collect(),
     };
     Drawing {
-        title: "Terms in Raft: one leader at most in each".to_owned(),
+        title: "Raft terms: at most one leader per term".to_owned(),
         notes: [
-            "Made-up times, with etcd's default timeouts: a heartbeat each 0.1 s, an election after 1 to 2 s without one.",
+            "Example times with etcd's defaults: a heartbeat every 0.1 s, and an election after 1 to 2 s without one.",
             "Term 1: A is the first to time out, and B and C vote for it. At 6.0 s A fails.",
             "Term 2: B and C time out at nearly the same time and vote for themselves. Neither gets two of three votes.",
             "Term 3: B times out first, and C votes for it. The cluster had no leader for 3.0 s.",
-            "At 12.0 s A is back, meets the higher term, and follows.",
+            "At 12.0 s A returns, sees the higher term, and becomes a follower.",
         ]
         .map(str::to_owned)
         .into(),

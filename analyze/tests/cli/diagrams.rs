@@ -39,21 +39,23 @@ fn a_timeline_is_a_picture_too_and_nothing_else_is() {
     let svg = fs::read_to_string(&file).expect("the picture");
     let document = roxmltree::Document::parse(&svg).expect("well-formed XML");
     let texts: Vec<_> = document.descendants().filter_map(|node| node.text()).map(str::trim).collect();
-    for expected in ["Terms in Raft: one leader at most in each", "term 3: B leads", "seconds", "election: B, term 3"] {
+    for expected in ["Raft terms: at most one leader per term", "term 3: B leads", "seconds", "election: B, term 3"] {
         assert!(texts.contains(&expected), "no {expected:?} in {texts:?}");
     }
     let (code, out, _) = diagram(&["--type", "timeline", "--format", "svg"]);
     assert_eq!((code, out), (0, svg));
 
+    let mut errors = String::new();
     for name in &TYPES[..3] {
         let (code, out, err) = diagram(&["--type", name, "--format", "svg"]);
         assert_eq!((code, out.as_str()), (2, ""));
-        assert!(err.contains(name) && err.contains("--format svg") && err.contains("dot -Tsvg"), "{err}");
-        let (code, _, err) = diagram(&["--type", name, "--output", path]);
-        assert!(code == 2 && err.contains("dot -Tsvg"), "{err}");
+        errors += &err;
+        assert_eq!(diagram(&["--type", name, "--output", path]), (code, out, err));
     }
     let (code, _, err) = diagram(&["--type", "timeline", "--format", "ascii", "--output", path]);
-    assert!(code == 2 && err.contains("terms.svg"), "{err}");
+    assert_eq!(code, 2);
+    errors += &err.replace(path, "terms.svg");
+    assert_snapshot!("svg_errors", errors);
 }
 
 #[test]
@@ -71,7 +73,7 @@ fn a_run_is_found_by_its_name_or_its_folder_and_else_the_nearest_are_named() {
 
     let (code, out, err) = analyze_in(results.path(), &["diagram", "--type", "timeline", "--run", "delay20"]);
     assert_eq!((code, out.as_str()), (3, ""));
-    assert!(err.contains("the nearest are 20270115_080000_delay20_mid"), "{err}");
+    assert_snapshot!("unknown_run", err.replace(results.path().to_str().expect("a path"), "DIR"));
 }
 
 #[test]

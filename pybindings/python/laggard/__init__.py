@@ -1,4 +1,4 @@
-"""Recordings of slow members in etcd clusters, and every table and plot of them.
+"""Load, analyze and plot recordings of etcd clusters with slow members.
 
     >>> import laggard
     >>> runs = laggard.open("etcd_bench_results", pattern="loss*_mid")
@@ -6,8 +6,7 @@
     >>> runs["loss20_mid"].operations(columns=["intended_ns", "end_ns"]).to_polars()
     >>> runs.plot("throughput")
 
-Tables are those of `analyze`, under the same names, with the same columns and the same numbers. Long calls do not hold Python's lock,
-and can be interrupted.
+Tables have the same names, columns and values as in `analyze`. Long calls release the GIL and can be interrupted.
 """
 
 from __future__ import annotations
@@ -31,19 +30,19 @@ __version__: str = _core.VERSION
 
 
 def columns(table: str | None = None) -> Table:
-    """What the columns of a table mean, and in which unit they are; of every table without a name.
+    """Describes the columns of a table and their units; by default, of all tables.
 
     Raises:
-        ArgumentError: There is no such table; the message has the names.
+        ArgumentError: The table is unknown; the message lists the valid names.
     """
     return Table("columns", _core.columns(table))
 
 
 def report(runs: Runs | Run, path: str | os.PathLike[str] = "report.html") -> Path:
-    """Writes all results of some runs into one self-contained HTML file, and returns its path.
+    """Writes a report of the runs to one self-contained HTML file, and returns its path.
 
     Raises:
-        NoRunsError: No run can be reported on.
+        NoRunsError: None of the runs is usable.
         OutputError: The file cannot be written.
     """
     return write_report(runs, path)

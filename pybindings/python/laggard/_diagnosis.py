@@ -36,10 +36,10 @@ class Diagnosis:
 
 
 def diagnose(paths: str | os.PathLike[str] | Iterable[str | os.PathLike[str]]) -> Diagnosis:
-    """Names the member and the cause of a slow cluster from files or folders with its logs and metrics.
+    """Finds the slow member and the likely cause, given files or folders with a cluster's logs and metrics.
 
     Raises:
-        ArgumentError: A path cannot be read, or the input has nothing of etcd, or is of several clusters.
+        ArgumentError: A path cannot be read, or the input has no etcd logs or metrics, or mixes several clusters.
     """
     named = [paths] if isinstance(paths, (str, os.PathLike)) else list(paths)
     text, findings, svg, html, notes = _core.diagnose([os.fspath(path) for path in named])

@@ -14,10 +14,10 @@ __all__ = ["Plot"]
 
 
 class Plot:
-    """A picture, shown by Jupyter as it is.
+    """A plot that Jupyter displays inline.
 
-    ``svg`` is the picture's text; its ``<desc>`` has the numbers. ``data`` has the tables that it draws, by name; the first is the
-    main one. ``notes`` says what is to be kept in mind, such as runs in which the clients were the limit.
+    ``svg`` is the SVG source; its ``<desc>`` has the numbers. ``data`` has the tables that it draws, by name; the first is the
+    main one. ``notes`` lists caveats, such as runs in which the clients were the bottleneck.
     """
 
     __slots__ = ("data", "kind", "notes", "svg")
@@ -29,7 +29,7 @@ class Plot:
         self.data: dict[str, Table] = {name: Table(name, rows) for name, rows in picture.tables}
 
     def save(self, path: str | os.PathLike[str]) -> Path:
-        """Writes the picture into an SVG file and returns its path.
+        """Writes the plot to an SVG file and returns its path.
 
         Raises:
             OutputError: The file cannot be written.
@@ -60,7 +60,7 @@ def write_text(path: str | os.PathLike[str], text: str) -> Path:
         new.chmod(0o666 & ~umask)
         new.replace(place)
     except (OSError, ValueError) as problem:
-        raise OutputError(f"{place}: cannot be written: {problem}; choose another place") from problem
+        raise OutputError(f"cannot write {place}: {problem}\nhint: use a path in an existing, writable folder") from problem
     finally:
         if new is not None:
             new.unlink(missing_ok=True)

@@ -1,4 +1,4 @@
-"""Opens runs and chooses among them."""
+"""Opens and filters runs."""
 
 from __future__ import annotations
 
@@ -36,25 +36,25 @@ def open(  # noqa: A001
     """Opens recorded runs.
 
     Args:
-        path: A results folder, one run folder, or a bundle of ``analyze bundle``.
-        pattern: Globs over labels, as ``"loss*_mid"``; a run is taken when one of them matches. None takes every run.
+        path: A results folder, one run folder, or a bundle from ``analyze bundle``.
+        pattern: Label globs, such as ``"loss*_mid"``; selects runs that match any of them. Default: all runs.
         sweep: The id of a sweep, or ``"latest"``.
         include_failed: Whether to include failed runs whose files are complete.
-        of: The kind of operation that tables and plots are about, as ``"lease"`` or ``"watch"``; None takes all that clients sent.
+        of: The kind of operation to analyze, such as ``"lease"`` or ``"watch"``. Default: all client requests.
 
     Returns:
-        The runs, oldest first. Those that are left out are in ``left_out``, and warned of.
+        The runs, oldest first. Skipped runs cause a warning and are listed in ``left_out``.
 
     Raises:
         FolderNotFoundError: There is no such folder or file.
         PatternError: No label can match the pattern.
-        NoRunsError: Nothing matches; the message has the nearest labels.
-        UnfinishedRunError, FailedRunError, NewerFormatError, UnreadableRunError: No run can be used, the first one for this reason.
-        BundleError: The file is no bundle, or not whole.
+        NoRunsError: Nothing matches; the message suggests similar labels.
+        UnfinishedRunError, FailedRunError, NewerFormatError, UnreadableRunError: No run is usable; this is the first run's error.
+        BundleError: The file is not a bundle, or is incomplete.
     """
     if not Path(path).exists():
         missing = FolderNotFoundError(
-            f"{path}: no such folder; name the folder that `recorder` wrote to, a run folder, or a bundle"
+            f"{path} does not exist\nhint: pass the results folder that `recorder` wrote to, a run folder, or a bundle"
         )
         missing.errno, missing.filename = errno.ENOENT, str(path)
         raise missing
@@ -64,7 +64,7 @@ def open(  # noqa: A001
     if not found:
         if left_out:
             raise getattr(errors, error_class)(left_out[0])
-        raise NoRunsError(f"{path}: no run matches")
+        raise NoRunsError(f"no matching runs in {path}")
     for message in left_out:
         warnings.warn(message, LaggardWarning, stacklevel=2)
     return Runs(source, [Run(run, source) for run in found], patterns, left_out)
@@ -90,8 +90,8 @@ class Run(Tables):
     """One recorded run.
 
     Attributes:
-        name: Name of its folder, which is its identity.
-        label: Its label, as ``loss20_mid``; repeats share it.
+        name: The name of its folder, which identifies the run.
+        label: Its label, such as ``loss20_mid``; repeats share it.
         path: Its folder.
     """
 
@@ -116,7 +116,7 @@ class Run(Tables):
 
     @property
     def manifest(self) -> dict[str, Any]:
-        """What the run is and where it was made: `manifest.json`, a copy of it."""
+        """A copy of `manifest.json`: the run's settings, cluster and host."""
         manifest: dict[str, Any] = json.loads(self._text)
         return manifest
 
@@ -128,61 +128,61 @@ class Run(Tables):
 
     @property
     def faults(self) -> Table:
-        """One row for each fault: asked and measured edges (ns after time 0), parameters, evidence.
+        """One row for each fault: scheduled and measured start and end (ns after time 0), parameters, evidence.
 
         Raises:
-            UnreadableRunError: The file is damaged or gone.
+            UnreadableRunError: The file is damaged or missing.
         """
         return self._recorded("faults", None, None)
 
     def operations(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
-        """One row for each operation that was due, also failed and unsent ones, in the order in which they ended.
+        """One row for each scheduled operation, including failed and unsent ones, in order of completion.
 
         Times are nanoseconds after time 0, the end of the warm-up.
 
         Args:
-            columns: Which columns; None takes all of them. They come in the order of the file.
-            rows: Which rows, as ``slice(0, 1_000_000)``; no others are decoded.
+            columns: The columns to read, returned in file order. Default: all.
+            rows: The rows to read, such as ``slice(0, 1_000_000)``. Only these are decoded.
 
         Raises:
-            ArgumentError: There is no such column, or no such rows.
-            UnreadableRunError: The file is damaged or gone.
+            ArgumentError: A column is unknown, or ``rows`` is invalid.
+            UnreadableRunError: The file is damaged or missing.
         """
         return self._recorded("operations", columns, rows)
 
     def samples(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
         """One row for each sampled value: ``time_ns`` (after time 0), ``member`` (index), ``metric``, ``label``, ``value`` in the metric's unit.
 
-        Second by second, as `analyze samples` has them: :meth:`member_samples`.
+        For per-second values as in `analyze samples`, use :meth:`member_samples`.
 
         Raises:
-            ArgumentError: There is no such column, or no such rows.
-            UnreadableRunError: The file is damaged or gone.
+            ArgumentError: A column is unknown, or ``rows`` is invalid.
+            UnreadableRunError: The file is damaged or missing.
         """
         return self._recorded("samples", columns, rows)
 
     def app(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
         """One row for each request to the run's application, and for each exit, restart, event and change of the active copy.
 
-        By phase, as `analyze app` has them: :meth:`app_summary`.
+        For a summary by phase as in `analyze app`, use :meth:`app_summary`.
 
         Args:
             columns, rows: As in :meth:`operations`.
 
         Raises:
             NoRunsError: The run has no application.
-            ArgumentError: There is no such column, or no such rows.
-            UnreadableRunError: The file is damaged or gone.
+            ArgumentError: A column is unknown, or ``rows`` is invalid.
+            UnreadableRunError: The file is damaged or missing.
         """
         if "app" not in self.manifest["rows"]:
-            raise NoRunsError(f"run {self.name} has no application; record one with `recorder run --app`")
+            raise NoRunsError(f"run {self.name} has no application\nhint: record one with `recorder run --app`")
         return self._recorded("app", columns, rows)
 
     def final_state(self) -> Table:
-        """One row for each key that was there at the end of the run; older recordings have none.
+        """One row for each key that existed at the end of the run. Older recordings lack this table.
 
         Raises:
-            UnreadableRunError: There is none.
+            UnreadableRunError: The final state was not recorded, or cannot be read.
         """
         return self._recorded("final_state", None, None)
 
@@ -207,7 +207,7 @@ def _run_again(source: _Source, name: str) -> Run:
     """The same run in another process."""
     found, _, _ = _core.Selection(source.folder, {name}, [], None, source.include_failed, source.of).find()
     if not found:
-        raise NoRunsError(f"{source.path}: the run {name} is not there any more")
+        raise NoRunsError(f"run {name} is no longer in {source.path}")
     return Run(found[0], source)
 
 
@@ -223,14 +223,14 @@ def _bounds(rows: slice | None) -> tuple[int, int | None]:
             return min(start, most), None if stop is None else min(stop, most)
     except (AttributeError, TypeError):
         pass
-    raise ArgumentError(f"rows={rows!r}: takes a slice of rows from the front, without a step, as slice(0, 1_000_000)")
+    raise ArgumentError(f"rows={rows!r}: expected a slice with 0 <= start <= stop and no step, such as slice(0, 1_000_000)")
 
 
 class Runs(Tables, Sequence["Run"]):
     """Recorded runs, oldest first.
 
-    ``runs[0]`` is a run, ``runs[:3]`` are runs, ``runs["loss20_mid"]`` is the run with this label or name. ``left_out`` says what
-    was left out when they were opened, and why.
+    ``runs[0]`` is a run, ``runs[:3]`` are runs, ``runs["loss20_mid"]`` is the run with this label or name. ``left_out`` lists the
+    runs that :func:`open` skipped, with the reasons.
     """
 
     __slots__ = ("_source", "_patterns", "_runs", "left_out")
@@ -246,14 +246,14 @@ class Runs(Tables, Sequence["Run"]):
 
     def _selected(self) -> _core.Selection:
         if not self._runs:
-            raise NoRunsError("there are no runs among these to make a table of")
+            raise NoRunsError("this selection contains no runs")
         source, names = self._source, {run.name for run in self}
         return _core.Selection(source.folder, names, list(self._patterns), None, source.include_failed, source.of)
 
     def _name(self) -> str:
         if self._patterns:
             return f"labels {', '.join(self._patterns)}"
-        return f"{len(self)} runs of {self._source.path}"
+        return f"{len(self)} runs in {self._source.path}"
 
     def _of(self, runs: Sequence[Run]) -> Runs:
         """Some of these runs."""
@@ -261,12 +261,12 @@ class Runs(Tables, Sequence["Run"]):
 
     @property
     def folder(self) -> Path:
-        """The results folder; of a bundle, where it is unpacked as long as these runs are there."""
+        """The results folder. For a bundle, a temporary folder that exists as long as these runs are in use."""
         return self._source.folder
 
     @property
     def labels(self) -> builtins.list[str]:
-        """The labels, each once, in alphabetical order."""
+        """The distinct labels in alphabetical order."""
         return sorted({run.label for run in self._runs})
 
     def __len__(self) -> int:
@@ -280,12 +280,12 @@ class Runs(Tables, Sequence["Run"]):
     @overload
     def __getitem__(self, index: slice) -> Runs: ...
     def __getitem__(self, index: int | str | slice) -> Run | Runs:
-        """The run at a place, or with a label or name; or the runs of a slice.
+        """Returns one run by index, label or name, or several runs by slice.
 
         Raises:
-            IndexError: There are not so many runs.
-            NoRunsError: No run has this label; the message has the nearest ones.
-            AmbiguousLabelError: Several have it, as repeats do.
+            IndexError: The index is out of range.
+            NoRunsError: No run has this label; the message suggests similar ones.
+            AmbiguousLabelError: Several runs have this label.
         """
         if isinstance(index, slice):
             return self._of(self._runs[index])
@@ -296,11 +296,11 @@ class Runs(Tables, Sequence["Run"]):
             return found[0]
         if found:
             raise AmbiguousLabelError(
-                f"{len(found)} runs have the label {index}; take all with runs.filter(label={index!r}), or one by its name, as "
+                f"{len(found)} runs have the label {index}\nhint: select all with runs.filter(label={index!r}), or one with "
                 f"runs[{found[0].name!r}]"
             )
         near = difflib.get_close_matches(index, self.labels, n=3, cutoff=0.3) or self.labels[:3] or ["none"]
-        raise NoRunsError(f"no run has the label or the name {index!r}; the nearest labels are {', '.join(near)}")
+        raise NoRunsError(f"no run has the label or name {index!r}\nhint: the closest labels are {', '.join(near)}")
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Runs) and self._runs == other._runs
@@ -314,18 +314,18 @@ class Runs(Tables, Sequence["Run"]):
         /,
         **fields: object,
     ) -> Runs:
-        """The runs for which something holds.
+        """Returns the runs that match all conditions.
 
         Args:
-            condition: A function of a run, or fields of the manifest with what they must be, as
-                ``{"spec.fault.target": "leader"}``. What a field must be is a value, several of them in a list, tuple or set, or a
-                function of it.
-            fields: The same with ``__`` for the dots, as ``spec__fault__target="leader"``; ``label`` takes globs, as :func:`open` does.
+            condition: A predicate that takes a run, or a mapping from manifest fields to required values, such as
+                ``{"spec.fault.target": "leader"}``. Instead of a value, you can pass a list, tuple or set of alternatives, or a
+                predicate.
+            fields: The same with ``__`` for dots, such as ``spec__fault__target="leader"``; ``label`` takes globs, as :func:`open` does.
 
         Raises:
-            UnknownFieldError: No run has such a field; the message has the nearest ones.
+            UnknownFieldError: No run has such a field; the message suggests similar ones.
             PatternError: No label can match.
-            NoRunsError: It holds for no run.
+            NoRunsError: No run matches.
         """
         wanted: dict[str, object] = {name.replace("__", "."): value for name, value in fields.items()}
         chosen: Sequence[Run] = self._runs
@@ -338,12 +338,12 @@ class Runs(Tables, Sequence["Run"]):
             if field not in known:
                 near = difflib.get_close_matches(field, sorted(known), n=4, cutoff=0.4)
                 raise UnknownFieldError(
-                    f"no manifest has a field {field}" + (f"; the nearest are {', '.join(near)}" if near else "")
+                    f"unknown manifest field {field}" + (f"\nhint: the closest fields are {', '.join(near)}" if near else "")
                 )
         conditions = {field: self._condition(field, value) for field, value in wanted.items()}
         found = [run for run in chosen if all(holds(run._by_field().get(field)) for field, holds in conditions.items())]
         if not found:
-            raise NoRunsError(f"that holds for none of the {len(self)} runs; their labels are {', '.join(self.labels)}")
+            raise NoRunsError(f"no run matches the filter\nhint: the available labels are {', '.join(self.labels)}")
         return self._of(found)
 
     def _condition(self, field: str, wanted: object) -> Callable[[object], bool]:
@@ -359,16 +359,16 @@ class Runs(Tables, Sequence["Run"]):
         return lambda value: bool(value == wanted)
 
     def report(self, path: _StrPath) -> Path:
-        """Writes everything about these runs into one HTML file; see :func:`laggard.report`."""
+        """Writes a report of these runs to one HTML file; see :func:`laggard.report`."""
         return write_report(self, path)
 
     def __repr__(self) -> str:
         runs = "1 run" if len(self) == 1 else f"{len(self)} runs"
-        return f"<laggard.Runs: {runs} of {self._source.path}, labels {', '.join(self.labels)}>"
+        return f"<laggard.Runs: {runs} in {self._source.path}, labels {', '.join(self.labels)}>"
 
     def _repr_html_(self) -> str:
         left_out = "".join(f"<li>{escape(message)}</li>" for message in self.left_out)
-        return self.list()._repr_html_() + (f"<p>Left out:</p><ul>{left_out}</ul>" if left_out else "")
+        return self.list()._repr_html_() + (f"<p>Skipped:</p><ul>{left_out}</ul>" if left_out else "")
 
 
 def _flattened(fields: Mapping[str, Any], before: str = "") -> Iterator[tuple[str, Any]]:

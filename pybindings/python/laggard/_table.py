@@ -1,4 +1,4 @@
-"""Tables: rows that every dataframe library takes without copying them."""
+"""Tables that dataframe libraries can read without copying."""
 
 from __future__ import annotations
 
@@ -23,11 +23,10 @@ class Table:
     """A table of recorded or computed rows.
 
     It has the Arrow PyCapsule interface, so that ``pyarrow.table(table)``, ``polars.DataFrame(table)``,
-    ``pandas.DataFrame.from_arrow(table)`` (pandas 3) and DuckDB take it as it is. Column names end in their unit; missing values
-    are null, never zero and never NaN. What the columns mean: :func:`laggard.columns`.
+    ``pandas.DataFrame.from_arrow(table)`` (pandas 3) and DuckDB accept it directly. Column names end in their unit; missing values
+    are null, never zero and never NaN. :func:`laggard.columns` describes the columns.
 
-    Recorded tables (``Run.operations()`` and the like) are decoded when they are read, batch after batch, and anew each
-    time: the table itself holds no rows.
+    Recorded tables (``Run.operations()`` and the like) are decoded in batches on every read; the table itself holds no rows.
     """
 
     __slots__ = ("_rows", "name")
@@ -52,12 +51,12 @@ class Table:
 
     @property
     def notes(self) -> list[str]:
-        """What is to be said beside the rows: what they leave out, and a comparison's verdict over all of them."""
+        """Notes on the table: what was omitted and, for a comparison, the overall verdict."""
         return self._rows.notes if isinstance(self._rows, _core.Answer) else []
 
     @property
     def verdict(self) -> str | None:
-        """Of :meth:`Runs.gate` and :meth:`Runs.check`: ``pass``, ``fail`` or ``cannot tell``; None of other tables."""
+        """For :meth:`Runs.gate` and :meth:`Runs.check`: ``pass``, ``fail`` or ``cannot tell``; None for other tables."""
         if self.name not in ("gate", "check") or not isinstance(self._rows, _core.Answer):
             return None
         said = {None: "pass", 4: "fail", 5: "cannot tell"}[self._rows.verdict]
@@ -81,7 +80,7 @@ class Table:
         return table
 
     def batches(self) -> Iterator[pyarrow.RecordBatch]:
-        """The rows in parts, as ``pyarrow.RecordBatch``es: of recorded tables some 260,000 rows at a time, which is all that is held.
+        """Yields ``pyarrow.RecordBatch``es. Recorded tables keep only one batch (about 260,000 rows) in memory.
 
         Raises:
             MissingDependencyError: pyarrow is not installed.
@@ -93,10 +92,10 @@ class Table:
     def to_pandas(self, **options: Any) -> pandas.DataFrame:
         """The rows as a ``pandas.DataFrame``, with pandas 2 and 3.
 
-        Whole numbers that may be missing are floats with NaN, as pandas has them.
+        Integer columns with missing values become floats with NaN, as usual in pandas.
 
         Args:
-            options: Those of ``pyarrow.Table.to_pandas``; ``split_blocks=True, self_destruct=True`` needs no second copy.
+            options: Passed to ``pyarrow.Table.to_pandas``; ``split_blocks=True, self_destruct=True`` avoids a second copy.
 
         Raises:
             MissingDependencyError: pandas or pyarrow is not installed.
@@ -113,7 +112,7 @@ class Table:
         """The rows as a ``polars.DataFrame``.
 
         Raises:
-            MissingDependencyError: polars or pyarrow is not installed; without pyarrow there is ``polars.DataFrame(table)``.
+            MissingDependencyError: polars or pyarrow is not installed; without pyarrow, use ``polars.DataFrame(table)``.
             UnreadableRunError: Recorded rows are damaged.
         """
         frame: polars.DataFrame = _needed("polars", "to_polars").from_arrow(self.to_arrow())
@@ -151,5 +150,5 @@ def _needed(package: str, method: str) -> Any:
     try:
         module: ModuleType = importlib.import_module(package)
     except ImportError as missing:
-        raise MissingDependencyError(f"{method}() needs {package}; install it with: pip install {package}") from missing
+        raise MissingDependencyError(f"{method}() needs {package}\nhint: run `pip install {package}`") from missing
     return module

@@ -27,7 +27,7 @@ def words(name: str, given: str | Iterable[str] | None) -> list[str]:
         return []
     found = [given] if isinstance(given, str) else list(given)
     if not found:
-        raise ArgumentError(f"{name}=[]: has nothing in it; leave it out, or give None, to take everything")
+        raise ArgumentError(f"{name}=[]: the list is empty\nhint: omit the argument to use the default")
     return found
 
 
@@ -46,10 +46,10 @@ def _table(name: str, answer: _core.Answer) -> Table:
 
 
 class Tables:
-    """Every table of `analyze`, of one run or of several: the same names, columns and numbers.
+    """The tables of `analyze` for one or more runs, with the same names, columns and values.
 
-    What the columns mean, and in which unit they are: :func:`laggard.columns`. Baselines and null faults beside the runs are used
-    for what runs are compared with, as on the command line.
+    :func:`laggard.columns` describes the columns and their units. Baselines and null faults in the same results folder are used
+    as references, as on the command line.
     """
 
     __slots__ = ()
@@ -61,10 +61,10 @@ class Tables:
         raise NotImplementedError
 
     def list(self) -> Table:
-        """One row for each run: fault, target, measured window (s after time 0), role, and what to keep in mind.
+        """One row for each run: fault, target, measured window (s after time 0), role, and caveats.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
         return _table("list", _core.list_runs(self._selected()))
@@ -76,25 +76,25 @@ class Tables:
         ``response_due_*_ms`` is over all operations that were due. Percentiles are nearest-rank.
 
         Args:
-            by: Keys to group by, as ``"member"``, ``"label,role"`` or ``["label", "role"]``: ``member``, ``role``, ``kind``,
+            by: Keys to group by, such as ``"member"``, ``"label,role"`` or ``["label", "role"]``: ``member``, ``role``, ``kind``,
                 ``phase``, ``outcome``, ``error``, ``worker``, ``run``, ``label``, or a column of ``laggard.columns("factors")``.
-            where: An SQL condition that operations must meet, as ``"kind = 'put'"``; see ``laggard.columns("operations")``.
+            where: An SQL condition that operations must meet, such as ``"kind = 'put'"``; see ``laggard.columns("operations")``.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
         return _table("summary", _core.summary(self._selected(), _keys(by), where))
 
     def throughput(self, by: _Keys = "run", *, where: str | None = None) -> Table:
-        """Operations in each second after time 0, by outcome; with ``by="member"`` one row for each second and member asked.
+        """Operations in each second after time 0, by outcome; with ``by="member"`` one row for each second and member.
 
         Args:
             by, where: As in :meth:`summary`.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
@@ -107,22 +107,22 @@ class Tables:
             by, where: As in :meth:`summary`.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
         return _table("cdf", _core.cdf(self._selected(), _keys(by), where))
 
     def delta(self, by: _Keys = "label", *, where: str | None = None) -> Table:
-        """Effects of faults: differences and ratios to before, or to baselines, with 95 % intervals.
+        """Effects of faults: differences and ratios relative to the time before the fault or to baselines, with 95 % intervals.
 
         Args:
-            by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` has each run by itself (block bootstrap within it, from
-                which nothing is called significant). Other keys of :meth:`summary` divide these rows.
+            by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` keeps runs separate (within-run block bootstrap,
+                never marked significant). Other keys of :meth:`summary` subdivide these rows.
             where: As in :meth:`summary`.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
@@ -137,21 +137,21 @@ class Tables:
 
         Raises:
             ArgumentError: The SQL is invalid, or names an unknown table or column.
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
         return _table("query", _core.query(self._selected(), sql))
 
     def recovery(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
-        """How runs recovered after their faults; a run without an observed recovery is censored and has no number.
+        """How runs recovered after their faults; the recovery time is null if no recovery was observed.
 
         Args:
             by: ``"label"`` or ``"run"``.
-            hold_s: Seconds for which the level before must be held.
-            share: Percent of the throughput before that is enough.
+            hold_s: Seconds for which throughput must stay at the recovered level.
+            share: Percentage of the pre-fault throughput that counts as recovered.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
@@ -165,15 +165,15 @@ class Tables:
         begins: float = 10.0,
         certain: float = 50.0,
     ) -> Table:
-        """Performance lost at each value of a fault; with ``crossings`` the danger zone: from which value how much is lost.
+        """Performance loss at each fault strength; with ``crossings``, the strengths at which the loss reaches the thresholds.
 
         Args:
-            metric: ``ops_per_s``, or a time as ``response_p99_ms``; None takes throughput, p50 and p99 of response time.
+            metric: ``ops_per_s``, or a latency such as ``response_p99_ms``. Default: throughput, p50 and p99 of response time.
             crossings: Whether to return crossings instead of points.
-            begins, certain: Percent lost where the danger zone begins, and where it is certain.
+            begins, certain: The lower and upper thresholds of the danger zone, in percent of performance lost.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
@@ -181,23 +181,23 @@ class Tables:
         return _table(name, _core.severity(self._selected(), words("metric", metric), crossings, begins, certain))
 
     def etcd(self, *, findings: bool = False) -> Table:
-        """Versions and flags of etcd under the same fault: which is worse, in what, and how certainly.
+        """Compares etcd versions and flags under the same fault: which is worse, in which metric, and with what confidence.
 
         Args:
             findings: Whether to return one row for each finding of each pair of variants instead.
 
         Raises:
-            NoRunsError: No runs with a fault differ in nothing but etcd.
+            NoRunsError: No runs with the same fault differ only in etcd version or flags.
             UnreadableRunError: All runs are damaged.
         """
         return _table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings)))
 
     def detection(self) -> Table:
-        """When faults were felt and noticed: seconds from the injection to the clients' breach, the first sign at a member, an
-        election and the recovery.
+        """Detection times: seconds from fault injection until clients slowed down, a member showed the first symptom, an
+        election started, and throughput recovered.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
         return _table("detection", _core.detection(self._selected()))
@@ -206,16 +206,16 @@ class Tables:
         """Effect of a slow member on clients, by the location of the fault and of the clients: one row per placement.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
         return _table("placement", _core.placement(self._selected()))
 
     def causes(self) -> Table:
-        """What the members' samples show under a fault (fsync, peers, replication), and whether it is raised.
+        """Member metrics during a fault (fsync, peer latency, replication lag), and whether each one rose.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
         return _table("causes", _core.causes(self._selected()))
@@ -237,7 +237,7 @@ class Tables:
         """Effect of the faults in one sentence per ``"run"``, ``"label"`` or ``"sweep"``, with its numbers.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
@@ -247,7 +247,7 @@ class Tables:
         """The findings behind ``verdict`` of each ``"run"`` or ``"label"``, one per row, the most harmful first.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
@@ -257,31 +257,31 @@ class Tables:
         """The members' samples by second, as in `analyze samples`: one row per second, member and metric.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
         return _table("member_samples", _core.samples(self._selected(), words("metric", metric)))
 
     def check(self) -> Table:
-        """Whether the cluster's answers are consistent, and whether recordings are complete; see ``Table.verdict``.
+        """Whether the cluster's responses are consistent, and whether recordings are complete; see ``Table.verdict``.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
         return _table("check", _core.check(self._selected()))
 
     def gate(self, rules: str | Iterable[str] = (), *, file: _StrPath | None = None) -> Table:
-        """Checks the runs against rules, as ``"during.put.p99 <= 3 * before"``; see ``Table.verdict``.
+        """Checks the runs against rules, such as ``"during.put.p99 <= 3 * before"``; see ``Table.verdict``.
 
         Args:
-            rules: Rules as typed.
-            file: A rules file beside them.
+            rules: One or more rules, in the syntax of `analyze gate --rule`.
+            file: A file with additional rules.
 
         Raises:
-            ArgumentError: A rule that cannot be meant, or none at all.
-            NoRunsError: No run can be judged.
+            ArgumentError: A rule is invalid, or no rule was given.
+            NoRunsError: No run can be evaluated.
         """
         return _table("gate", _core.gate(self._selected(), [rules] if isinstance(rules, str) else list(rules), file))
 
@@ -291,14 +291,14 @@ class Tables:
         """Whether other runs (B) agree with these (A): ratios of their effects, with 95 % intervals and verdicts.
 
         Args:
-            other: Runs of any folder.
-            metric: For sets of runs: ``ops_per_s``, a time as ``response_p99_ms``, or ``not_ok_share``; None takes throughput, p50 and p99
-                of response time, and what was not acknowledged.
+            other: The runs to compare with; they may be in another folder.
+            metric: For sets of runs: ``ops_per_s``, a latency such as ``response_p99_ms``, or ``not_ok_share``. Default: throughput, p50 and p99
+                of response time, and the share of unacknowledged operations.
             margin: The largest ratio that counts as the same.
             findings: Whether to return one row for each finding of B against A instead.
 
         Raises:
-            NoRunsError: No run has the data for this; the message has the reasons.
+            NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
@@ -306,22 +306,22 @@ class Tables:
         return _table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
     def plot(self, kind: str | None = None, *, scale: str | None = None, by: _Keys = None, where: str | None = None) -> Plot:
-        """Draws a picture.
+        """Draws a plot.
 
         Args:
             kind: ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``, ``severity``, ``placement``,
-                ``timeouts``, ``app-severity``, or ``members`` or ``app``, which are of one run.
+                ``timeouts``, ``app-severity``, or ``members`` or ``app``, which need a single run.
                 By default throughput, and for runs at a fixed rate also their median and p99.
-            scale: Of a ``cdf``: ``"nines"`` or ``"linear"``.
+            scale: For a ``cdf``: ``"nines"`` or ``"linear"``.
             by, where: As in :meth:`summary`, with a line for each group; for ``throughput``, ``latency``, ``cdf`` and ``delta``.
 
         Raises:
-            ArgumentError: No such kind, a kind of one run for several, an invalid grouping, or too many lines.
-            NoRunsError: No run has what is drawn.
+            ArgumentError: The kind is unknown or needs a single run, the grouping is invalid, or there are too many lines.
+            NoRunsError: No run has data for this plot.
         """
         if kind in ("members", "app") and isinstance(self, Sized) and len(self) != 1:
             raise ArgumentError(
-                f"plot({kind!r}) draws one run, and these are {len(self)}; choose one, as in runs[0].plot({kind!r})"
+                f"plot({kind!r}) draws one run, but {len(self)} are selected\nhint: select one, as in runs[0].plot({kind!r})"
             )
         pictures, notes, unreadable = _core.draw(self._selected(), kind, scale, _keys(by), where)
         for message in unreadable:

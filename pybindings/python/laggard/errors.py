@@ -1,4 +1,4 @@
-"""What can go wrong. Every exception is a :class:`LaggardError`, and its message says what to do next."""
+"""Exceptions and warnings. Every exception is a :class:`LaggardError`."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ __all__ = [
 
 
 class LaggardError(Exception):
-    """Any failure of this package."""
+    """Base class of this package's exceptions."""
 
 
 class FolderNotFoundError(LaggardError, FileNotFoundError):
@@ -44,7 +44,7 @@ class NoRunsError(LaggardError, LookupError):
 
 
 class AmbiguousLabelError(LaggardError, LookupError):
-    """Several runs have the label: repeats share one."""
+    """The label matches several runs, such as repeats of one experiment."""
 
 
 class PatternError(LaggardError, ValueError):
@@ -64,11 +64,11 @@ class UnknownFieldError(LaggardError, KeyError):
 
 
 class UnfinishedRunError(LaggardError):
-    """The run is under way, or its recorder was killed."""
+    """The run is still being recorded, or its recorder was killed."""
 
 
 class FailedRunError(LaggardError):
-    """The run failed; its recording is not to be trusted."""
+    """The run failed, so its recording may be unreliable."""
 
 
 class NewerFormatError(LaggardError):
@@ -80,7 +80,7 @@ class UnreadableRunError(LaggardError, OSError):
 
 
 class BundleError(LaggardError, OSError):
-    """A bundle cannot be opened: it is none, or not whole."""
+    """The file is not a bundle, or is incomplete."""
 
 
 class OutputError(LaggardError, OSError):
@@ -88,12 +88,12 @@ class OutputError(LaggardError, OSError):
 
 
 class MissingDependencyError(LaggardError, ImportError):
-    """A package that was asked for is not installed."""
+    """An optional dependency is not installed."""
 
 
 class InternalError(LaggardError, RuntimeError):
-    """A bug."""
+    """A bug in laggard."""
 
 
 class LaggardWarning(UserWarning):
-    """What a table leaves out, and why."""
+    """A run was skipped; the message explains why."""

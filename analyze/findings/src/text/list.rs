@@ -195,8 +195,9 @@ pub fn notes<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<&'stati
 fn notes_of(finding: &Finding) -> [Option<&'static str>; 2] {
     let is_cut_off = finding.quantity.quantile().is_some() && finding.level.as_ref().is_some_and(Level::is_lower_bound);
     [
-        is_cut_off.then_some("at least: requests that failed count with the time that they waited"),
+        is_cut_off
+            .then_some("\"at least\" marks a lower bound: failed requests are counted with the time until they failed"),
         (finding.answer.certainty() == Some(Certainty::WithinRun))
-            .then_some("intervals of a single run hold for that run; the next one may lie outside"),
+            .then_some("an interval from a single run describes only that run; a repeat may fall outside it"),
     ]
 }

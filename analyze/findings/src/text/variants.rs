@@ -36,7 +36,7 @@ pub fn variants_headline(pairs: &[Variants]) -> String {
         names.sort_unstable();
         names.dedup();
         let open = open_questions(pairs.iter().flat_map(|pair| &pair.findings));
-        let open = if open.is_empty() { open } else { format!(", but one in {open} cannot be ruled out") };
+        let open = if open.is_empty() { open } else { format!(", but a difference in {open} cannot be ruled out") };
         sentences.push(format!("No difference was found between {}{open}.", enumerate(&names, 4)));
     }
     let suspect =

@@ -12,9 +12,9 @@ impl Recorded {
         // Everything that happened, in order of time; at the same time, what the cluster did comes before its members.
         let mut steps: Vec<(i64, u8, Vec<Step>)> = Vec::new();
         if let Some(Window { from_ns, to_ns }) = self.facts.phases.window() {
-            steps.push((from_ns, 1, vec![over_all(format!("{}: the fault is in force", time(from_ns)))]));
+            steps.push((from_ns, 1, vec![over_all(format!("{}: fault injected", time(from_ns)))]));
             if to_ns < self.facts.phases.end_ns() {
-                steps.push((to_ns, 1, vec![over_all(format!("{}: the fault is lifted", time(to_ns)))]));
+                steps.push((to_ns, 1, vec![over_all(format!("{}: fault removed", time(to_ns)))]));
             }
         }
         let mut number = 0;
@@ -34,8 +34,8 @@ impl Recorded {
                     ReportedLeader::Follows(leader) => {
                         format!("follows {}, {}", self.leader_name(leader), term(period.term))
                     }
-                    ReportedLeader::Leaderless => "knows of no leader".to_owned(),
-                    ReportedLeader::Silent => "does not answer".to_owned(),
+                    ReportedLeader::Leaderless => "reports no leader".to_owned(),
+                    ReportedLeader::Silent => "does not respond".to_owned(),
                 };
                 let note = format!("{}: {said}", time(period.from_ns));
                 steps.push((
@@ -56,11 +56,10 @@ impl Recorded {
         let mut steps: Vec<Step> = begin.into_iter().chain(steps.into_iter().flat_map(|(_, _, steps)| steps)).collect();
         if let Some(more) = steps.len().checked_sub(STEPS_MAX).filter(|&more| more > 0) {
             steps.truncate(STEPS_MAX);
-            steps.push(over_all(format!("{more} more of these are left out; the timeline has them all")));
+            steps.push(over_all(format!("{more} more steps omitted; use --type timeline to see the whole run")));
         }
         let mut notes = self.notes();
-        notes
-            .push("Members were asked which member is the leader; messages between them were not recorded.".to_owned());
+        notes.push("Based on the leader that each member reported; Raft messages were not recorded.".to_owned());
         Drawing {
             title: self.title("Leader elections"),
             notes,

@@ -28,13 +28,13 @@ impl Recorded {
                 .map(|lag| format!("{} led in {} of {} samples", self.name(lag.member), lag.led, lag.samples))
                 .collect();
             if !shared.is_empty() {
-                let text = format!("drawn: {}, who led longest; {}", self.name(leader), listed(&shared, LISTED));
+                let text = format!("showing {}, which led longest; {}", self.name(leader), listed(&shared, LISTED));
                 steps.push(Step::Note { first: 0, last: members, text });
             }
             let written = self.writes.by_phase.iter().find(|written| written.phase == phase);
             let due = written.map_or(0, |written| written.due);
             let request = match at {
-                0 => format!("{due} writes, by way of the member asked"),
+                0 => format!("{due} writes, direct or forwarded"),
                 _ => format!("{due} writes"),
             };
             steps.push(Step::Message { from: 0, to: actor(leader), text: request, line: Line::Solid });
@@ -44,7 +44,7 @@ impl Recorded {
                 steps.push(Step::Note { first: to, last: to, text: lag_in_words(lag) });
             }
             let majority = members / 2 + 1;
-            let text = format!("committed once {majority} of {members} have it; which of them was not recorded");
+            let text = format!("committed once any {majority} of {members} members have it");
             steps.push(Step::Note { first: actor(leader), last: actor(leader), text });
             let answer = written.map_or("nothing acknowledged".to_owned(), acknowledged_in_words);
             steps.push(Step::Message { from: actor(leader), to: 0, text: answer, line: Line::Dashed });
@@ -52,8 +52,8 @@ impl Recorded {
         let mut notes = self.notes();
         notes.push(format!("Workload: {}.", self.workload));
         notes.push(
-            "Behind: entries that the leader knew to be committed and the member did not, against the leader's index \
-             interpolated to the same time; and how long before the leader had been there."
+            "Lag is how far a member's commit index was behind the leader's at the same moment (interpolated), in \
+             entries and in time."
                 .to_owned(),
         );
         Drawing {
@@ -88,7 +88,7 @@ fn lag_in_words(lag: &Lag) -> String {
         return "never sampled".to_owned();
     }
     let mut words = match (lag.entries, lag.behind_us) {
-        (None, _) => "lag not known".to_owned(),
+        (None, _) => "lag unknown".to_owned(),
         (Some((0, 0)), _) => "never behind".to_owned(),
         (Some((p50, max)), behind) => {
             let of = |entries: i64, us: Option<i64>| {
@@ -97,24 +97,24 @@ fn lag_in_words(lag: &Lag) -> String {
                 format!("{entries} {noun}{time}")
             };
             let (p50_us, max_us) = behind.unzip();
-            format!("behind by {} in the median, {} at most", of(p50, p50_us), of(max, max_us))
+            format!("lag: median {}, max {}", of(p50, p50_us), of(max, max_us))
         }
     };
     if let Some(unapplied) = lag.unapplied_max.filter(|&unapplied| unapplied > 0) {
-        words += &format!("; {unapplied} committed and not applied at most");
+        words += &format!("; up to {unapplied} committed but not yet applied");
     }
     if lag.led > 0 {
         words += &format!("; led in {} of {} samples", lag.led, lag.samples);
     }
     if lag.unanswered > 0 {
-        words += &format!("; no answer to {} of {} requests", lag.unanswered, lag.samples);
+        words += &format!("; no response to {} of {} status requests", lag.unanswered, lag.samples);
     }
     words
 }
 
 fn acknowledged_in_words(written: &Written) -> String {
     match written.service_p50_ns {
-        Some(p50_ns) => format!("{} acknowledged, {:.1} ms in the median", written.acknowledged, p50_ns as f64 / 1e6),
+        Some(p50_ns) => format!("{} acknowledged, median {:.1} ms", written.acknowledged, p50_ns as f64 / 1e6),
         None => "none acknowledged".to_owned(),
     }
 }

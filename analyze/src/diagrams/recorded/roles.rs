@@ -9,10 +9,10 @@ const ROLES: [Role; 4] = [Role::Follower, Role::Leaderless, Role::Leader, Role::
 /// A role's name, and how samples show it.
 fn words(role: Role) -> (&'static str, &'static str) {
     match role {
-        Role::Follower => ("follower", "names another member the leader"),
-        Role::Leaderless => ("no leader", "names none: a candidate, or a follower without a leader"),
-        Role::Leader => ("leader", "names itself the leader"),
-        Role::Silent => ("no answer", "does not answer in time"),
+        Role::Follower => ("follower", "reports another member as leader"),
+        Role::Leaderless => ("no leader", "a candidate, or a follower without a leader"),
+        Role::Leader => ("leader", "reports itself as leader"),
+        Role::Silent => ("no response", "does not respond in time"),
     }
 }
 
@@ -45,7 +45,7 @@ impl Recorded {
                 }
             }
         }
-        Drawing { title: self.title("Roles of the members"), notes: self.notes(), form: Form::States(drawn) }
+        Drawing { title: self.title("Member roles"), notes: self.notes(), form: Form::States(drawn) }
     }
 
     fn members(&self) -> impl Iterator<Item = (&str, &[RolePeriod])> {
@@ -64,7 +64,7 @@ impl Recorded {
             match spans.len() {
                 0 => {}
                 1 => lines.push(format!("{member}: {}", spans[0])),
-                _ => lines.push(format!("{member}: {} ({} in all)", listed(&spans, LISTED), length(whole_ns))),
+                _ => lines.push(format!("{member}: {} ({} in total)", listed(&spans, LISTED), length(whole_ns))),
             }
         }
         State { name: name.to_owned(), lines, is_extra: false }

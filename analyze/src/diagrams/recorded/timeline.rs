@@ -30,7 +30,7 @@ impl Recorded {
                     ReportedLeader::Leads => (Kind::Leads, format!("leads, {}", term(period.term))),
                     ReportedLeader::Follows(leader) => (Kind::Follows, format!("follows {}", self.leader_name(leader))),
                     ReportedLeader::Leaderless => (Kind::Leaderless, "no leader".to_owned()),
-                    ReportedLeader::Silent => (Kind::Silent, "no answer".to_owned()),
+                    ReportedLeader::Silent => (Kind::Silent, "no response".to_owned()),
                 };
                 span((period.from_ns, period.to_ns), kind, text)
             };
@@ -63,10 +63,10 @@ impl Recorded {
                 windows: windows.into_iter().collect(),
                 marks,
                 legend: vec![
-                    (Kind::Leads, "names itself the leader; cluster: a majority names one"),
-                    (Kind::Follows, "names another the leader"),
-                    (Kind::Leaderless, "names none"),
-                    (Kind::Silent, "does not answer"),
+                    (Kind::Leads, "leader (cluster row: reported by a majority)"),
+                    (Kind::Follows, "follower"),
+                    (Kind::Leaderless, "no leader"),
+                    (Kind::Silent, "no response"),
                 ],
             }),
         }
