@@ -34,43 +34,43 @@ pub struct DocumentedTable {
 pub(crate) fn other_tables() -> Vec<DocumentedTable> {
     vec![
         DocumentedTable::new("compare", "analyze compare",
-            "one row a kind, part and metric that both runs have",
+            "one row per kind, phase and metric present in both runs",
             &[compare::COLUMNS_OF_RUNS]),
-        DocumentedTable::new("compare-sets", "analyze compare, of sets of runs",
-            "one row a label, kind, part and metric that both sets have",
+        DocumentedTable::new("compare-sets", "analyze compare, for sets of runs",
+            "one row per label, kind, phase and metric present in both sets",
             &[&compare::CompareRow::describe()]),
         DocumentedTable::new("latency", "analyze plot --kind latency --format csv",
-            "one row a run and bin of time, an operation in the bin in which it was due",
+            "one row per run and time bin; an operation counts in the bin in which it was due",
             &[&latency::LatencyRow::describe()]).with(&[("{time}", &["response", "service"])]),
         DocumentedTable::new("phases", "analyze plot --kind phases --format csv",
-            "one row a label, kind, phase, time and quantile; labels in which the leader changed apart",
+            "one row per label, kind, phase, latency type and quantile; runs with a leader change have separate rows",
             &[&levels::LevelRow::describe()]),
         DocumentedTable::new("timeouts", "analyze plot --kind timeouts --format csv",
-            "one row a pair of etcd's timeouts, fault and sweep",
+            "one row per pair of etcd timeouts, fault and sweep",
             &[&timeouts::TimeoutsRow::describe()]),
         DocumentedTable::new("app-severity", "analyze plot --kind app-severity --format csv",
-            "one row an application, fault, target and value of the fault",
+            "one row per application, fault, target and fault strength",
             &[&app::severity::AppSeverityRow::describe()]),
         DocumentedTable::new("columns", "analyze columns",
-            "one row a column of a table",
+            "one row per column of a table",
             &[&ColumnRow::describe()]),
         DocumentedTable::new("groups", "analyze summary, throughput, cdf or delta with --by",
-            "the rows of that table, with a column for each key: one of these, or a column of factors",
+            "the command's usual rows, plus a column for each key: one of these, or a column of the factors table",
             &[grouped::COLUMNS]),
         DocumentedTable::new("operations", "operations.parquet of a run folder",
-            "one row an operation that was due, also failed, timed-out and never-sent ones",
+            "one row per scheduled operation, including failed, timed-out and unsent ones",
             &[files::OPERATIONS, sql::recorded::OPERATIONS]),
         DocumentedTable::new("faults", "faults.parquet of a run folder",
-            "one row a fault and member that it was to hit, and another each time that it moved with the leadership",
+            "one row per fault and target member, plus one each time the fault moved to follow a leader change",
             &[files::FAULTS, sql::recorded::FAULTS]),
         DocumentedTable::new("samples.parquet", "samples.parquet of a run folder",
-            "one row a measured value; the table samples of SQL",
+            "one row per measured value; in SQL this table is samples",
             &[files::SAMPLES, sql::recorded::SAMPLES]),
         DocumentedTable::new("app.parquet", "app.parquet of a run folder",
-            "one row a request to the application, or something that happened to it; the table app of SQL",
+            "one row per application request or event; in SQL this table is app",
             &[files::APP, sql::recorded::APP]),
         DocumentedTable::new("final_state", "final_state.parquet of a run folder",
-            "one row a key that was there at the end",
+            "one row per key that existed at the end of the run",
             &[files::FINAL_STATE]),
     ]
 }
@@ -106,11 +106,12 @@ impl DocumentedTable {
 table_row! {
     struct ColumnRow {
         table: &'static str, "text", "name of the table";
-        from: &'static str, "text", "where it comes from, as one types it";
-        row: &'static str, "text", "what a row of it is";
+        from: &'static str, "text", "command or file that the table comes from";
+        row: &'static str, "text", "what each row of the table represents";
         column: String, "text", "name of the column";
-        unit: &'static str, "text", "its unit, or count, share (0 to 1), factor, number, text, yes/no, UTC";
-        meaning: &'static str, "text", "what its values mean, and when they are null";
+        unit: &'static str, "text",
+            "unit or type of the column: a unit, count, share (0 to 1), factor, number, text, yes/no or UTC";
+        meaning: &'static str, "text", "what the column's values mean, and when they are null";
     }
 }
 
@@ -161,9 +162,10 @@ pub fn text(tables: &[&DocumentedTable]) -> TextTable {
 
 /// Returns the documentation as the page `docs/columns.md`.
 pub fn markdown(tables: &[&DocumentedTable]) -> String {
-    let mut page = "# Columns\n\nMade by `analyze columns --format markdown` from the declarations of the rows. Missing values are null \
-                    (empty in CSV), never zero and never NaN.\n"
-        .to_owned();
+    let mut page =
+        "# Columns\n\nGenerated by `analyze columns --format markdown`. Missing values are null (empty in CSV), never \
+         zero and never NaN.\n"
+            .to_owned();
     for table in tables {
         page += &format!("\n## {}\n\n`{}`: {}.\n\n", table.name, table.from, table.row);
         let cells = |column: Documented| [column.name, column.unit, column.meaning].map(str::to_owned).into();

@@ -23,16 +23,19 @@ pub use pool::{Pool, PooledRun, cell_text};
 /// Which operations a table is about, and how it groups them.
 #[derive(Debug, Clone, Default, PartialEq, Args)]
 pub struct Grouping {
-    /// Group by these keys, several with commas:
+    /// Group by these comma-separated keys, such as member or role
+    ///
     /// - member: the member that the request was sent to
     /// - role: slow or healthy, leader or follower
-    /// - kind, phase, outcome, error, worker: as in `analyze columns operations`
-    /// - run: keep runs apart
+    /// - kind, phase, outcome, error, worker: see `analyze columns operations`
+    /// - run: show each run separately
     /// - label: pool repeats
     /// - value, load and other factors of the plan: see `analyze columns factors`
     #[arg(long, value_name = "KEYS", value_delimiter = ',', verbatim_doc_comment)]
     pub by: Vec<Key>,
-    /// Use only operations that meet an SQL condition, as in "member = 'etcd1' AND kind = 'put'" (see `analyze columns operations`)
+    /// Use only operations that match this SQL condition
+    ///
+    /// For example, "member = 'etcd1' AND kind = 'put'". See `analyze columns operations` for the columns.
     #[arg(long = "where", value_name = "SQL", allow_hyphen_values = true)]
     pub condition: Option<Condition>,
 }

@@ -26,7 +26,7 @@ pub enum Format {
     Table,
     /// An array of objects; missing values are null
     Json,
-    /// With a header; missing values are empty
+    /// CSV with a header row; missing values are empty
     Csv,
     /// Apache Parquet
     Parquet,
@@ -54,7 +54,7 @@ impl Destination {
 /// [`Error::Output`] when it cannot be written, [`Error::Usage`] for Parquet onto a terminal.
 pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Destination) -> Result<()> {
     if format == Format::Parquet && *to == Destination::Stdout && io::stdout().is_terminal() {
-        return Err(Error::usage("--format parquet is not text; name a file with --output"));
+        return Err(Error::usage("cannot write binary Parquet data to a terminal\nhint: use --output FILE"));
     }
     let mut bytes = Vec::new();
     match format {

@@ -54,7 +54,7 @@ pub(crate) const NS_PER_S: i64 = 1_000_000_000;
 pub(crate) fn outcomes(operations: &DataFrame) -> PolarsResult<Vec<Outcome>> {
     codes(operations.column("outcome")?.str()?, |text| {
         Outcome::ALL.iter().copied().find(|outcome| outcome.as_str() == text).ok_or_else(
-            || polars_err!(ComputeError: "outcome {text:?} is not one that this program knows; update Laggard"),
+            || polars_err!(ComputeError: "unrecognized outcome {text:?} in the recording\nhint: update Laggard"),
         )
     })
 }

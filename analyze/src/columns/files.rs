@@ -3,111 +3,118 @@
 use crate::tables::table_row::{Documented, documented};
 
 pub(super) const OPERATIONS: &[Documented] = documented! {
-    "op_id", "number", "number in order of becoming due, from 0, without gaps";
-    "worker", "number", "worker that carried it out; of kinds that are not of the mix the lease, candidate or watcher";
-    "kind", "text", "put, get, get_serializable, txn (compare-and-swap), delete, list; not of the mix: lease (a renewal), lock (a change of its holder), watch (an event), put_attempt and the like (one of several attempts)";
-    "intended_ns", "ns", "when it was due, after time 0; negative in the warm-up";
-    "start_ns", "ns", "when it was sent; null for unsent ones";
-    "end_ns", "ns", "when its answer came or it was given up";
-    "outcome", "text", "ok; failed (certainly not done); unknown (may have been done); unsent";
-    "error", "text", "why it was not acknowledged; null when it was";
-    "endpoint", "number", "member asked, as an index into the manifest's members";
-    "member", "number", "member that answered, likewise; null without an answer";
-    "raft_term", "number", "Raft term in the answer";
-    "revision", "number", "store revision in the answer";
+    "op_id", "number", "sequence number in scheduled order, from 0, without gaps";
+    "worker", "number",
+        "worker that ran the operation; for leases, locks and watches, the number of the lease, candidate or watcher";
+    "kind", "text",
+        "put, get, get_serializable, txn (compare-and-swap), delete, list; outside the request mix: lease (a \
+         renewal), lock (a change of holder), watch (an event), put_attempt etc. (one of several attempts)";
+    "intended_ns", "ns", "when the operation was scheduled to start, relative to time 0; negative in the warm-up";
+    "start_ns", "ns", "when the request was sent; null if it never was";
+    "end_ns", "ns", "when the response arrived or the operation was abandoned";
+    "outcome", "text", "ok, failed (definitely not applied), unknown (may have been applied) or unsent";
+    "error", "text", "why the operation was not acknowledged; null on success";
+    "endpoint", "number", "member that the request was sent to, as an index into the manifest's members";
+    "member", "number", "member that responded, as an index into the manifest's members; null without a response";
+    "raft_term", "number", "Raft term in the response";
+    "revision", "number", "store revision in the response";
     "key", "number", "index of the key";
-    "seen_mod_revision", "number", "revision of the key's last change as a read saw it, 0 when the key was absent";
-    "txn_succeeded", "yes/no", "whether a transaction's comparison held";
-    "value_bytes", "bytes", "bytes of value written or read";
+    "seen_mod_revision", "number", "the key's mod revision as seen by a read; 0 if the key did not exist";
+    "txn_succeeded", "yes/no", "whether the transaction's comparison succeeded";
+    "value_bytes", "bytes", "size of the value written or read";
 };
 
 pub(super) const FAULTS: &[Documented] = documented! {
     "fault_id", "number", "number of the row, from 0";
     "number", "number",
-        "number of the fault in the run's spec, from 0; null in folders of older recorders, whose runs have one";
+        "index of the fault in the run's spec, from 0; null in older recordings, which have only one fault";
     "kind", "text", "kind of fault, named as in recorder run --fault";
     "shape", "text",
-        "how the strength goes over the window: step, ramp:TIME or pulse:ON/OFF; null in older folders, likewise";
-    "delay_us", "us", "mean delay asked for; of delay, reorder and fsync";
-    "jitter_us", "us", "jitter asked for";
-    "distribution", "text", "distribution of the jitter asked for: uniform, normal, pareto or paretonormal";
-    "loss_percent", "percent", "loss asked for; of gemodel what it comes to in the long run";
-    "packets_percent", "percent", "share of packets asked for; of duplicate, reorder and corrupt";
-    "cpu_percent", "percent", "CPU time asked for, 100 being one CPU; of cpu";
-    "rate_bit_per_s", "bit/s", "rate asked for";
-    "target_asked", "text", "target as asked: leader, follower, all, all-but-leader, used or a member's name";
+        "how the strength varies over time: step, ramp:TIME or pulse:ON/OFF; null in older recordings";
+    "delay_us", "us", "requested mean delay, for delay, reorder and fsync faults";
+    "jitter_us", "us", "requested jitter";
+    "distribution", "text", "requested jitter distribution: uniform, normal, pareto or paretonormal";
+    "loss_percent", "percent", "requested packet loss; for gemodel, the long-run average";
+    "packets_percent", "percent", "requested share of packets, for duplicate, reorder and corrupt faults";
+    "cpu_percent", "percent", "requested CPU limit (100 is one CPU), for cpu faults";
+    "rate_bit_per_s", "bit/s", "requested bandwidth limit";
+    "target_asked", "text", "requested target: leader, follower, all, all-but-leader, used or a member's name";
     "target", "number", "member that was hit, as an index into the manifest's members";
-    "role", "text", "role of that member at injection: leader or follower; empty where the leader was not known";
-    "scope", "text", "all, peers or clients; empty of faults that are not on packets";
+    "role", "text", "role of that member at injection: leader or follower; empty if the leader was unknown";
+    "scope", "text", "all, peers or clients; empty for non-network faults";
     "peer", "number",
-        "the only other member whose traffic with the target was hit, as an index; null when all of it was";
-    "direction", "text", "egress, ingress or both; empty of faults that are not on packets";
+        "index of the peer, if the fault affected only the target's traffic with that peer; otherwise null";
+    "direction", "text", "egress, ingress or both; empty for non-network faults";
     "mechanism", "text", "queue, netem, signals, cgroup, seccomp or engine";
-    "commands", "text", "the exact rules or commands, one a line";
-    "asked_ns", "ns", "start of the window as asked, after time 0";
-    "asked_clear_ns", "ns", "end of the window as asked; null while it is to last to an end that is not known yet";
-    "applied_ns", "ns", "when the fault was in force; null when it never was";
-    "confirmed_ns", "ns", "when the evidence first showed it";
-    "cleared_ns", "ns", "when it was no longer in force";
-    "drained_ns", "ns", "when the last packet that netem still held had left; null of other mechanisms";
-    "clear_confirmed_ns", "ns", "when the evidence first showed that it was gone";
+    "commands", "text", "the exact rules or commands, one per line";
+    "asked_ns", "ns", "requested start of the fault, relative to time 0";
+    "asked_clear_ns", "ns", "requested end of the fault; null while the end time is not yet known";
+    "applied_ns", "ns", "when the fault was injected; null if it never was";
+    "confirmed_ns", "ns", "when a measurement first confirmed the fault";
+    "cleared_ns", "ns", "when the fault was removed";
+    "drained_ns", "ns", "when netem released the last delayed packet; null for other mechanisms";
+    "clear_confirmed_ns", "ns", "when a measurement first confirmed that the fault was gone";
     "confirmed", "yes/no",
-        "whether the evidence shows that the fault did what was asked; null when that was not judged";
-    "evidence", "text", "the judgement in a sentence";
-    "probe_before_us", "us", "median TCP connect time across the faulted link before the window";
-    "probe_during_us", "us", "the same during the window";
-    "probe_after_us", "us", "the same after it";
-    "probe_untouched_us", "us", "median TCP connect time across an untouched link during the window";
-    "probe_count", "count", "connect attempts across the faulted link during the window";
-    "probe_timeouts", "count", "those without an answer in time";
+        "whether measurements confirm that the fault worked as requested; null if not checked";
+    "evidence", "text", "one-sentence summary of the evidence for the fault";
+    "probe_before_us", "us", "median TCP connect time across the faulted link before the fault";
+    "probe_during_us", "us", "median TCP connect time across the faulted link during the fault";
+    "probe_after_us", "us", "median TCP connect time across the faulted link after the fault";
+    "probe_untouched_us", "us", "median TCP connect time across an unaffected link during the fault";
+    "probe_count", "count", "connect attempts across the faulted link during the fault";
+    "probe_timeouts", "count", "connect attempts that timed out";
     "etcd_bytes", "bytes",
-        "what the member's own TCP connections carried in the window, in the fault's scope and direction; of faults on packets";
-    "etcd_rtt_before_us", "us", "smoothed round-trip time of those connections before the window, the median byte's";
-    "etcd_rtt_during_us", "us", "the same at its end";
+        "traffic on the member's TCP connections during a network fault, in the fault's scope and direction";
+    "etcd_rtt_before_us", "us",
+        "smoothed round-trip time of the member's connections before the fault (median, weighted by bytes)";
+    "etcd_rtt_during_us", "us", "smoothed round-trip time of the member's connections at the end of the fault";
     "bytes_matched", "bytes", "bytes of the packets that the rule matched, headers and probes included";
-    "packets_matched", "count", "packets that the rule matched, by the kernel's counter";
+    "packets_matched", "count", "packets that the rule matched, according to the kernel's counter";
     "packets_received", "count", "packets that reached the queue shaper, or that netem passed on or dropped";
     "packets_dropped", "count", "packets that were dropped on purpose";
     "packets_overflowed", "count", "packets that were dropped because the queue was full, which fails the run";
     "bytes_passed", "bytes", "bytes that the netem qdisc passed on";
     "backlog_max", "count",
-        "largest number of packets seen waiting: in the netem qdisc, or by the queue shaper under a rate";
-    "hold_mean_us", "us", "mean time that the queue shaper held a packet, or the supervisor a call";
-    "hold_max_us", "us", "longest time that it held one";
+        "most packets seen queued in the netem qdisc, or in the queue shaper under a rate limit";
+    "hold_mean_us", "us",
+        "mean time by which the queue shaper delayed a packet, or the supervisor delayed an fsync call";
+    "hold_max_us", "us", "longest delay of a packet or fsync call";
     "loss_low_percent", "percent", "lower end of the 99.9 % Wilson interval of the drop probability";
-    "loss_high_percent", "percent", "upper end";
-    "calls_held", "count", "fsync and fdatasync calls that were held to their full time; of fsync";
-    "cpu_used_percent", "percent", "CPU time that the member used in the window, 100 being one CPU; of pause and cpu";
-    "cpu_before_percent", "percent", "the same before the window";
+    "loss_high_percent", "percent", "upper end of the 99.9 % Wilson interval of the drop probability";
+    "calls_held", "count", "fsync and fdatasync calls that received the full delay, for fsync faults";
+    "cpu_used_percent", "percent", "the member's CPU usage during the fault (100 is one CPU), for pause and cpu faults";
+    "cpu_before_percent", "percent", "the member's CPU usage before the fault";
     "held_still_us", "us",
-        "time in the window for which the member was kept from the CPU; throttled time counts for each CPU; of pause and cpu";
-    "answered_ns", "ns", "when a killed member answered again";
+        "time the member was paused or throttled (throttled time is summed over CPUs), for pause and cpu faults";
+    "answered_ns", "ns", "when a killed member responded again";
     "clock_error_us", "us",
-        "bound of the error of applied_ns and cleared_ns where another host's clock measured them; guard bands are wider by it";
+        "maximum error of applied_ns and cleared_ns if measured on another host's clock; guard bands are widened by \
+         this amount";
 };
 
 pub(super) const SAMPLES: &[Documented] = documented! {
-    "time_ns", "ns", "when, after time 0";
+    "time_ns", "ns", "time of the sample, relative to time 0";
     "member", "number", "member, as an index into the manifest's members; null for the recorder and the host";
     "metric", "text", "what was measured; metrics of a member's /metrics page keep etcd's own names";
-    "label", "text", "etcd's labels where the metric has them, as in le=0.001";
+    "label", "text", "the metric's labels, if any, such as le=0.001";
     "value", "number", "the value, in the metric's own unit";
 };
 
 pub(super) const APP: &[Documented] = documented! {
-    "kind", "text", "requests: probe, or operation (reported by a program); else event, exit, restart, active or inactive";
-    "name", "text", "name of the probe, operation or event; for other kinds, of the program";
+    "kind", "text",
+        "probe or operation (reported by a program) for requests; otherwise event, exit, restart, active or inactive";
+    "name", "text", "name of the probe, operation or event; for other kinds, the program's name";
     "program", "text", "the program that reported it; null for probes";
     "copy", "number", "number of the program's or probe's copy, from 0";
     "intended_ns", "ns", "when the probe was due, the operation began, or the event was seen, after time 0";
     "end_ns", "ns", "when the request ended; for other kinds, equal to intended_ns";
-    "outcome", "text", "ok, failed, timed_out, unsent or interrupted; null for other kinds than requests";
+    "outcome", "text", "ok, failed, timed_out, unsent or interrupted; null if the row is not a request";
     "detail", "text", "why a request failed, or how a program exited";
 };
 
 pub(super) const FINAL_STATE: &[Documented] = documented! {
     "key", "number", "index of the key";
-    "create_revision", "number", "revision at which it was last created";
-    "mod_revision", "number", "revision of its last modification";
-    "version", "count", "writes since its last creation, which counts too";
+    "create_revision", "number", "revision at which the key was last created";
+    "mod_revision", "number", "revision at which the key was last modified";
+    "version", "count", "writes to the key since it was last created, including the creation";
 };

@@ -13,17 +13,19 @@ use crate::tables::table_row::Cells;
 use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-Requests are the recorder's probes and the operations that programs reported. One has failed if it did not succeed, or took \
-longer than the application's too-slow. It belongs to the phase in which it was due, or to `during` if it was in flight when \
-the fault began. Exits, restarts, events and failovers of the warm-up count as `before`.
+Requests are the recorder's probes and the operations that the application's programs reported. A request counts as \
+failed if it did not succeed or exceeded the application's too-slow limit. It belongs to the phase in which it was \
+due, or to `during` if it was in flight when the fault started. Exits, restarts, events and failovers in the warm-up \
+count as `before`. p50 and p99 cover successful requests; max covers all requests.
 
-A failover is a copy that becomes active in place of another one. Failovers and inactive time are measured only if the \
-application defines an election.";
+A failover is one copy of the application taking over from another. `inactive` is the time with no active copy, and \
+`overlap` the time in which several copies claimed to be active. These are measured only if the application defines an \
+election. When runs are pooled, counts are summed and the longest inactive and overlap times are shown.";
 
 /// The options of `analyze app`.
 #[derive(Debug, Default, Args)]
 pub struct App {
-    /// What a row stands for
+    /// Show one row per label or per run
     #[arg(long, value_enum, default_value_t)]
     pub by: AppBy,
 }
@@ -31,10 +33,10 @@ pub struct App {
 /// What a row of `analyze app` stands for.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum AppBy {
-    /// A label: its repeats pooled
+    /// One row per label, with its repeats pooled
     #[default]
     Label,
-    /// A run
+    /// One row per run
     Run,
 }
 
@@ -43,7 +45,8 @@ impl Query for App {
         vec![DocumentedTable::new(
             "app",
             "analyze app",
-            "one row a label (with --by run a run), name and phase; the table app_summary of SQL, whose app is app.parquet",
+            "one row per label (or run, with --by run), name and phase; in SQL this table is app_summary, and app is \
+             app.parquet",
             &[&app::AppSummaryRow::describe()],
         )]
     }
@@ -67,10 +70,12 @@ pub(super) fn select_with_app(selection: &Selection, messages: &mut Messages) ->
     let selected = runs.len();
     runs.retain(Run::has_app);
     if runs.is_empty() {
-        return Err(Error::nothing("no selected run has an application; record one with `recorder run --app`"));
+        return Err(Error::nothing(
+            "none of the selected runs has an application\nhint: record one with `recorder run --app APP`",
+        ));
     }
     if runs.len() < selected {
-        messages.note(format!("left out {} without an application", counted(selected - runs.len(), "run")));
+        messages.note(format!("skipped {} without an application", counted(selected - runs.len(), "run")));
     }
 
     Ok(runs)

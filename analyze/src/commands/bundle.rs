@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 
 use clap::Args;
+use run_folder::message::one_line;
+use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
 
 use crate::bundle::{self, Parts, Reason};
@@ -12,35 +14,39 @@ use crate::output::{self, Destination};
 use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
-A bundle is one file with recordings, the plan of their sweep, machines and versions, a report, and a SHA-256 of each. The \
-runs that the chosen ones are compared with (baselines, controls, the original of a repeated run) come along, so that \
-every number is the same when it is opened. Unfinished runs are left out and named, failed ones too without \
---include-failed. The same runs make the same bytes.
+A bundle is a single file that contains runs, their sweep's plan, machine and version details, a report, and a SHA-256 \
+checksum of each file. The runs needed for comparison (baselines, controls, the original of a reproduction) are \
+included, so the bundle yields the same numbers. Unfinished runs are skipped and listed, as are failed runs unless you \
+use --include-failed. The same runs always produce an identical file.
 
-Every command takes it in the place of a folder, as in `analyze delta --dir FILE`, and a run in it as FILE:RUN. It is \
-verified first and unpacked to a temporary folder ($TMPDIR), which goes with the command. Without Laggard: \
-`zstd -d < FILE | tar x`, then `sha256sum -c SHA256SUMS` in laggard-bundle/. To have `recorder reproduce` repeat a run of \
-it, open it so first.
+You can use a bundle in place of a results folder (`analyze delta --dir FILE`), and refer to a run in it as FILE:RUN. \
+It is verified and unpacked to a temporary folder in $TMPDIR, which is deleted when the command exits. To unpack it \
+yourself, run `zstd -d < FILE | tar x`, then `sha256sum -c SHA256SUMS` in laggard-bundle/. Unpack it before you use \
+`recorder reproduce` on one of its runs.
 
-What it tells of you: kernel, CPU model, cores, memory and load of the machine; etcd's version, flags (with the folder \
-of its data) and the members' addresses; container image and engine; the plan's text; iptables and tc commands. No host \
-name, user name, environment variable or etcd value. Checksums tell damage, not who wrote a bundle: publish the SHA-256 \
-that is printed.";
+A bundle reveals the machine's kernel, CPU model, cores, memory and load; etcd's version, flags (including the data \
+directory) and member addresses; the container image and engine; the plan; and the iptables and tc commands. It \
+contains no host names, user names, environment variables or etcd values. The checksums detect corruption but do not \
+prove who wrote the bundle, so publish the printed SHA-256 as well.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Bundle {
-    /// Runs to pack, by name within --dir or as folders; default: those that --pattern and --sweep select
+    /// Runs to pack: run folders, or run names in --dir
+    ///
+    /// By default, all runs selected by --pattern and --sweep are packed.
     #[arg(value_name = "RUN", conflicts_with_all = ["patterns", "sweep"])]
     names: Vec<String>,
     #[command(flatten)]
     runs: Selection,
-    /// The bundle to write, as in paper.tar.zst
+    /// Bundle file to write, such as paper.tar.zst
     #[arg(long, short, value_name = "FILE", required_unless_present = "verify")]
     output: Option<PathBuf>,
     /// Replace an existing file
     #[arg(long)]
     force: bool,
-    /// Leave out the report, which is half of a small bundle and can be made again
+    /// Omit the HTML report
+    ///
+    /// The report takes up half of a small bundle, and `analyze report` can regenerate it.
     #[arg(long)]
     no_report: bool,
     /// Verify this bundle instead of writing one
@@ -60,7 +66,7 @@ impl Bundle {
             let verified = bundle::verify(file)?;
             let contents = &verified.contents;
             text += &format!(
-                "{}: whole: {}, {} files, {} bytes unpacked; bundle version {}, written by analyze {}\n",
+                "{}: intact: {}, {} files, {} bytes unpacked; bundle version {}, written by analyze {}\n",
                 file.display(),
                 runs(contents.runs.len()),
                 contents.files.len(),
@@ -74,7 +80,7 @@ impl Bundle {
             messages.note_all(written.contents.left_out.iter().map(|what| format!("left out {what}")));
             let compared = written.contents.runs.iter().filter(|run| run.reason == Reason::Compared).count();
             messages.note(format!(
-                "{} ({compared} of them to compare with), {} bytes, sha256 {}",
+                "bundled {} ({compared} included for comparison), {} bytes, sha256 {}",
                 runs(written.contents.runs.len()),
                 written.size_bytes,
                 written.sha256
@@ -89,8 +95,10 @@ impl Bundle {
         let dir = &self.runs.dir;
         if dir.is_file() {
             return Err(Error::usage(format!(
-                "--dir {}: is a file; what goes into a bundle is taken from a folder: open it first, with `zstd -d | tar x`",
-                dir.display()
+                "--dir {} is a file, but runs can only be bundled from a folder\n\
+                 hint: if it is a bundle, unpack it first with `zstd -d < {} | tar x`",
+                dir.display(),
+                quoted(&dir.to_string_lossy())
             )));
         }
         let found = match &self.names[..] {
@@ -108,7 +116,10 @@ impl Bundle {
         if opened.is_empty() {
             messages.notes.append(&mut of_opening.notes);
             let found = runs(found.len());
-            return Err(Error::nothing(format!("nothing to bundle: none of the {found} that match is whole")));
+            return Err(Error::nothing(format!(
+                "nothing to bundle: {found} matched, but none is complete\n\
+                 hint: use `analyze list` to see the status of each run"
+            )));
         }
         let is_out = |folder: &&RunFolder| !opened.iter().any(|run| run.folder.name() == folder.name());
         let mut left_out: Vec<String> =
@@ -116,7 +127,7 @@ impl Bundle {
         let companions = load::companions(selection, &opened, messages)?;
         let report = if self.no_report { None } else { page(selection, &opened, messages)? };
         if report.is_none() {
-            let why = if self.no_report { "asked for without" } else { "none of the runs is one to report on" };
+            let why = if self.no_report { "--no-report was used" } else { "none of the runs can be used in a report" };
             left_out.push(format!("report.html: {why}"));
         }
         let mut runs: Vec<_> = opened.iter().map(|run| (run.folder.clone(), Reason::Selected)).collect();
@@ -141,7 +152,8 @@ fn results_of(runs: &[RunFolder]) -> Result<PathBuf> {
     match runs.iter().find(|run| parent(run) != results) {
         None => Ok(results),
         Some(other) => Err(Error::usage(format!(
-            "{}: lies in another folder than {}; the runs of a bundle come from one results folder",
+            "cannot bundle runs from different results folders: {} is not in {}\n\
+             hint: create one bundle per results folder",
             other.dir().display(),
             results.display()
         ))),
@@ -160,7 +172,7 @@ fn original(run: &RunFolder) -> Option<RunFolder> {
 fn reason(folder: &RunFolder) -> String {
     match folder.manifest().map(|manifest| manifest.status) {
         Ok(Status::Running) => "unfinished".to_owned(),
-        Ok(Status::Failed { reason, .. }) => format!("failed: {reason}"),
+        Ok(Status::Failed { reason, .. }) => format!("failed: {}", one_line(&reason)),
         Ok(Status::Finished) => "its tables cannot be read".to_owned(),
         Err(_) => "its manifest cannot be read".to_owned(),
     }

@@ -11,18 +11,24 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-raised: at least twice what it was before the fault (where the fault lasts all the time: what it was in the baselines), \
-more than the largest such ratio in baselines and null faults, and by more than a trifle, which --format csv has as `least`. \
-For a disk without a fault, that is 10 ms for fsync and 25 ms for commits, etcd's limits for a healthy disk. \
-Quantiles of fsync, backend commit and peer round trip come from etcd's histograms, whose buckets double: two values \
-within one bucket are told apart by interpolation only. A stalled disk completes fewer than 20 calls under the fault; its value is then \
-the slowest of them, as a lower bound (>=), and is either raised or not judged. A call that is in progress when the fault \
-ends counts as under the fault.";
+`from` is the value before the fault, or in the baselines if the fault lasts the whole run. `to` is the value during \
+or after the fault. `noise` is the largest ratio seen in baselines and controls.
+
+A metric is `raised` if it at least doubled, its ratio exceeds the noise, and the increase exceeds a minimum (the \
+column `least` in --format csv). For a disk without a fault, the minimum is 10 ms for fsync and 25 ms for commits, \
+which are etcd's limits for a healthy disk.
+
+Percentiles of fsync, backend commit and peer round-trip time are interpolated from etcd's histograms, whose buckets \
+double in size, so differences within a bucket are only estimates. A disk counts as stalled if it completes fewer than \
+20 calls during the fault. Its slowest call is then shown as a lower bound (>=), which is either raised or not judged. \
+A call still in progress when the fault ends counts as during the fault.";
 
 /// The options of `analyze causes`.
 #[derive(Debug, Default, Args)]
 pub struct Causes {
-    /// Show also normal values, and every column; the other formats always have them all
+    /// Show all rows and columns, including normal values
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
@@ -32,7 +38,7 @@ impl Query for Causes {
         vec![DocumentedTable::new(
             "causes",
             "analyze causes",
-            "one row a run, member and sampled metric",
+            "one row per run, member and sampled metric",
             &[&CausesRow::describe()],
         )]
     }

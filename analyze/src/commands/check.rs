@@ -15,29 +15,32 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, conclusions, text};
 
 pub(super) const HELP: &str = "\
-etcd promises that operations occur in a total order that is consistent with real time, and numbers that order: the revision. \
-Checked is whether the recorded answers can have come from it: real-time order of revisions and terms, revisions of writes, \
-what reads and comparisons saw of their keys, where it was written, and the final state. When all of that holds, the \
-acknowledged linearizable operations are linearizable, with the revisions as the order. Also checked is the recording itself: \
-rows, older files, and members' sampled counters. `--format json` has each guarantee in words.
+etcd guarantees that operations occur in a total order that is consistent with real time, and numbers that order with \
+revisions. This command checks the recorded responses against that guarantee: the real-time order of revisions and \
+terms, the revisions of writes, the key revisions that reads and comparisons saw, and the final state. If all checks \
+pass, the acknowledged linearizable operations are linearizable in revision order. The command also checks the \
+recording itself: its rows, the files in the older scripts' format, and the members' sampled counters. Use --wide to \
+see what each check guarantees.
 
-Serializable reads may be stale; of them is asked that they saw a state that was, and that one member does not go back. \
-Values are not recorded, and an operation whose outcome is unknown may have been done or not.
+Serializable reads may be stale, but they must return a state that once existed, and reads from one member must not go \
+back in time. Values are not recorded. An operation with an unknown outcome may or may not have been applied.
 
-A check is `not applicable` where a run has nothing of its kind, as without reads, and `not checkable` where it cannot be \
-told, as in folders of older recorders.";
+A check is `not applicable` if the run has nothing for it to check, such as no reads. It is `not checkable` if the \
+necessary data is missing, as in runs from older recorder versions.";
 
 /// The options of `analyze check`.
 #[derive(Debug, Default, Args)]
 pub struct Check {
-    /// Show guarantees and details in the table; the other formats always have them
+    /// Show each check's guarantee and details
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
 
 impl Query for Check {
     fn describe() -> Vec<DocumentedTable> {
-        vec![DocumentedTable::new("check", "analyze check", "one row a run and check", &[&CheckRow::describe()])]
+        vec![DocumentedTable::new("check", "analyze check", "one row per run and check", &[&CheckRow::describe()])]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
@@ -60,7 +63,7 @@ impl Query for Check {
         let known: BTreeSet<_> = manifests
             .flat_map(|manifest| known_faults::describe_for_run(&manifest.cluster.etcd_version, &manifest.spec))
             .collect();
-        known.iter().for_each(|known| text.note(&format!("known of {known}")));
+        known.iter().for_each(|known| text.note(&format!("known issue in {known}")));
         Ok(Answer::new(CheckRow::frame(&rows)?, text))
     }
 }

@@ -12,13 +12,17 @@ use crate::{Error, Result};
 
 #[derive(Debug, Args)]
 pub(crate) struct Columns {
-    /// A table, as in summary or delta, or a file of run folders, as in operations; without it all of them
+    /// Table to describe, such as summary or operations
+    ///
+    /// Accepts a command's table or a file in a run folder. By default, all tables are described.
     #[arg(value_name = "TABLE")]
     table: Option<String>,
-    /// Format of the list; names with placeholders are written out in json, csv and parquet
+    /// Output format
+    ///
+    /// In json, csv and parquet, placeholders in column names are expanded.
     #[arg(long, value_enum, default_value = "table")]
     format: ColumnsFormat,
-    /// File to write instead of standard output
+    /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
 }
@@ -29,11 +33,11 @@ enum ColumnsFormat {
     Table,
     /// An array of objects
     Json,
-    /// With a header
+    /// CSV with a header row
     Csv,
     /// Apache Parquet
     Parquet,
-    /// A page in Markdown
+    /// A Markdown page
     Markdown,
 }
 
@@ -71,7 +75,7 @@ fn find_tables(name: Option<&str>) -> Result<Vec<&'static DocumentedTable>> {
     }
     let mut near: Vec<&str> = TABLES.iter().map(|table| table.name).collect();
     sort_by_likeness(&mut near, name);
-    Err(Error::usage(format!("{name}: no such table; the tables are {}", near.join(", "))))
+    Err(Error::usage(format!("unknown table {name:?}\nhint: use one of {}", near.join(", "))))
 }
 
 #[cfg(test)]

@@ -27,35 +27,48 @@ use crate::{Error, Message, Messages, OptionName, Result, plots, text};
 use side::Resolved;
 
 pub(super) const HELP: &str = "\
-A and B are each the first of these that there is: a run (its folder, its name within --dir, or BUNDLE:NAME); a results folder or a bundle, with \
-all its runs; a sweep (its manifest sweeps/ID.json, the file of its plan, its id, or `latest`); a pattern of labels within --dir, as in \
-'loss*_mid'. Where a name could be two of these, the choice is said on standard error.
+A and B can each be any of the following. The first match is used, and a note is printed if the name is ambiguous.
+  - a run: its folder, its name in --dir, or BUNDLE:NAME
+  - a results folder or a bundle, with all its runs
+  - a sweep: its manifest (sweeps/ID.json), its plan file, its id, or `latest`
+  - a pattern that matches labels in --dir, such as 'loss*_mid'
 
-The first sentence says which side is worse in anything that was recorded, by the rules of `analyze etcd`. It compares the \
-values under the fault themselves, so a slower machine makes its side worse; the table compares effects, which allow for that.
+The first sentence of the output states which side is worse in any recorded quantity, using the rules of `analyze \
+etcd`. It compares absolute values during the fault, so a slower machine makes its side worse. The table compares \
+effects, which compensates for that.
 
-Effects (during and after the fault relative to before, of full runs relative to the baselines of their own set; the level itself \
-where there is nothing to relate it to) are put in relation. agree: the whole 95 % interval of that ratio lies within the margin; \
-differ: wholly outside; cannot tell: neither. Of two runs a larger noise floor widens the margin; of two sets it does not, and what is \
-outside of the margin but within the floor cannot be told. The exit code does not depend on the verdict.
+An effect is the value during or after the fault divided by the value before it. If the fault lasts the whole run, the \
+baselines of the same set are used instead. With no reference (`compared` is `all` or `during`), the effect is the \
+absolute value in ops/s or ms. For not_ok_share, the effects, B - A and the margin are differences in percentage \
+points.
 
-Of two runs the intervals are within-run: a block bootstrap in time. They do not contain what runs differ by from one to the next.
+The verdict depends on the 95 % interval of B/A, and does not affect the exit code:
+  agree        the interval is entirely between 1/margin and margin
+  differ       the interval is entirely outside that range
+  cannot tell  neither
 
-Of two sets, labels of the same name are compared; where none is in both, labels with the same value of their fault, if each \
-set is one family; or the two labels, if each set has one. Intervals are Welch's t over the runs of both. Where a label has one \
-run in a set, its within-run interval takes the place, which is marked. Runs in which the leader changed are compared with such only, and so are runs of \
-other workloads, clusters or faults, where both sets have some. Where all runs of one set acknowledged nothing, and those of the other did, they differ; where \
-only some did not, it cannot be told.";
+For two runs, the margin is widened to the noise floor if that is larger. The intervals come from a block bootstrap \
+within each run, and exclude run-to-run variation.
+
+For two sets, labels are matched by name. If the sets share no label, they are matched by fault strength if each set \
+is one family, or directly if each set has one label. Intervals use Welch's t on the logarithms, over the runs of both \
+sets. A label with a single run uses its within-run interval, marked `w`. A ratio outside the margin but within the \
+noise floor is `cannot tell`. Runs with a leader change are compared only with each other. Runs are also matched by \
+workload, cluster and fault if both sets have such runs. If no run of one set had a successful operation but the other \
+set's runs did, the verdict is `differ`; if only some runs had none, it is `cannot tell`.";
 
 #[derive(Debug, Args)]
 pub(crate) struct CompareArgs {
-    /// The original side: a run, a results folder, a sweep, or a pattern of labels
+    /// First side: a run, results folder, sweep or label pattern
     #[arg(value_name = "A")]
     a: String,
-    /// The other side; without it A must be a run that repeats another one, which is found beside it
+    /// Second side, to compare with A
+    ///
+    /// If omitted, A must be a run from `recorder reproduce`. It is compared with its original, which must be in the
+    /// same results folder.
     #[arg(value_name = "B")]
     b: Option<String>,
-    /// Folder with the run folders, or a bundle
+    /// Results folder or bundle to read
     #[arg(long, value_name = "DIR", default_value = run_folder::DEFAULT_RESULTS_DIR)]
     dir: PathBuf,
     /// Include failed runs whose files are complete
@@ -70,17 +83,21 @@ pub(crate) struct CompareArgs {
 /// The options of `analyze compare`.
 #[derive(Debug, Args)]
 pub struct Compare {
-    /// Largest ratio of two effects that counts as the same, at least 1; of two runs a larger noise floor takes its place. Of
-    /// not_ok_share it is always one percentage point
+    /// Largest ratio of two effects that counts as equal
+    ///
+    /// Must be at least 1. When two runs are compared, the noise floor is used if it is larger. For not_ok_share, the
+    /// margin is always one percentage point.
     #[arg(long, value_name = "FACTOR", default_value_t = Self::default().margin)]
     pub margin: f64,
-    /// The metric to compare sets by, as its column in `analyze delta` is named; can be given several times
+    /// Metric to compare sets by (repeatable)
+    ///
+    /// Use the column names of `analyze delta`.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
     pub metrics: Vec<String>,
-    /// Print one row for each finding of B against A instead
+    /// List the findings of B against A, one per row
     #[arg(long)]
     pub findings: bool,
-    /// Also draw the comparison into this SVG file
+    /// Also plot the comparison to this SVG file
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
 }
@@ -101,7 +118,8 @@ impl CompareArgs {
             (None, Some(repeat)) => (Resolved::of_run(original_of(repeat)?, self.include_failed), first),
             (None, None) => {
                 return Err(Error::usage(format!(
-                    "{}: is no run that repeats another; name what to compare it with as a second argument",
+                    "nothing to compare {} with\n\
+                     hint: add a second argument; it is optional only for a run from `recorder reproduce`",
                     first.name
                 )));
             }
@@ -123,7 +141,7 @@ impl Compare {
             return Err(Error::invalid_value(
                 OptionName::Margin,
                 self.margin,
-                "is no factor of at least 1, as in 1.25",
+                "expected a factor of at least 1, such as 1.25",
             ));
         }
         find_metrics(&self.metrics, &METRICS)
@@ -180,7 +198,7 @@ impl Compare {
 
     fn load_set(&self, side: &str, (name, selection): (String, Selection), messages: &mut Messages) -> Result<Set> {
         match Analysis::load(&selection, &self.needs(), messages) {
-            Err(Error::Nothing(problem)) => Err(Error::nothing(Message::from(format!("{side}, {name}: ")) + problem)),
+            Err(Error::Nothing(problem)) => Err(Error::nothing(Message::from(format!("{side} ({name}): ")) + problem)),
             loaded => Ok(Set { name, analysis: loaded? }),
         }
     }
@@ -192,7 +210,7 @@ impl Compare {
         }
         let sentences = conclusion.sentences();
         answer.text.leads.splice(..0, [sentences.clone(), conclusion.lines(), vec![String::new()]].concat());
-        answer.text.hint("every finding of B against A: --findings");
+        answer.text.hint("use --findings to list all findings, or --format csv for all numbers");
         answer.beside.extend(sentences);
         Ok(answer)
     }
@@ -221,8 +239,8 @@ impl Compare {
         }
         if !has_effects && self.plot.is_some() {
             return Err(Error::nothing(
-                "--plot: there are no effects to draw, because the leader changed in the runs of one side only; leave \
-                 --plot out to see what differs",
+                "no effects to plot, because the leader changed in the runs of only one side\n\
+                 hint: omit --plot to see what differs",
             ));
         }
         if has_effects {
@@ -236,7 +254,9 @@ impl Compare {
             let more = shared.count();
             let more = if more > 0 { format!(" and {more} more") } else { String::new() };
             let first = &first.listed.run;
-            messages.note(format!("both sides have {first}{more}: that a run agrees with itself says nothing"));
+            messages.note(format!(
+                "both sides include {first}{more}; comparing a run with itself overstates their agreement"
+            ));
         }
         let [listed_a, listed_b]: [Vec<Listed>; 2] =
             runs.each_ref().map(|runs| runs.iter().map(|run| run.listed.clone()).collect());
@@ -277,9 +297,9 @@ fn nothing_in_common(a: &Set, b: &Set) -> String {
         format!("{}{more}", labels.join(", "))
     };
     format!(
-        "A and B have nothing in common that could be compared: A, {}, has {}; B, {}, has {}; labels are matched by name, or \
-         by the value of their fault where each side is one family; mid runs are compared with mid ones only, and runs in \
-         which the leader changed with such runs only",
+        "A and B have no comparable runs: A ({}) has {}; B ({}) has {}\n\
+         hint: select runs with the same labels or fault strengths; mid-run faults are compared only with each other, \
+         as are runs with a leader change",
         a.name,
         labels(a),
         b.name,
@@ -291,14 +311,16 @@ fn nothing_in_common(a: &Set, b: &Set) -> String {
 fn original_of(repeat: &RunFolder) -> Result<RunFolder> {
     let Some(original) = repeat.manifest()?.reproduces else {
         return Err(Error::usage(format!(
-            "{}: repeats no other run; name the run to compare it with as a second argument",
+            "nothing to compare {} with: it is not a reproduction of another run\n\
+             hint: pass the other run as a second argument",
             repeat.name()
         )));
     };
     let beside = repeat.dir().parent().unwrap_or(Path::new(".")).join(&original);
     if !beside.is_dir() {
         return Err(Error::nothing(format!(
-            "{} repeats {original}, which is not beside it; name its folder as the first of two arguments",
+            "{} is a reproduction of {original}, which is not in the same results folder\n\
+             hint: pass both run folders as arguments, the original first",
             repeat.name()
         )));
     }

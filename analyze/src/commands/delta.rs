@@ -11,19 +11,26 @@ use crate::tables::table_row::Cells;
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-A run with a part before its fault is compared with that part. A run whose fault lasts all the time is compared with \
-the baselines of its sweep (outside of sweeps: runs without a fault) that have the same workload and cluster; they are \
-found in --dir also when --pattern does not name them. Repeats of a label are pooled: geometric mean of the runs' \
-ratios, 95 % t interval on their logarithm (against baselines Welch's, with their variation in it). With one run the interval \
-is within-run, a block bootstrap in time, and shown in parentheses: the next run may lie outside of it. Runs in which the \
-leader changed are pooled apart.
+Each ratio is the value during (or after) the fault divided by the value before it. If the fault lasts the whole run, \
+the run is compared with the baselines of its sweep that have the same workload and cluster. Outside a sweep, runs \
+without a fault serve as baselines. Baselines are taken from --dir even if --pattern does not match them.
 
-The noise floor is the largest ratio among runs that should show none: baselines between their own thirds and against \
-each other, and null faults. Ratios within it are marked with ~. Significant ones are marked with *: p < 0.05 after Holm's correction \
-over a sweep's experiments, and outside of the noise floor.
+Repeats of a label are pooled: the ratio is their geometric mean, with a 95 % t interval on the logarithms. Against \
+baselines, Welch's interval is used, which includes their variation. Runs with a leader change are pooled separately. \
+A single run gets a within-run interval from a block bootstrap, shown in parentheses; another run may fall outside it.
 
-A row is a label, with its repeats pooled; with --by run it is a run. Other keys divide these rows: each group is \
-compared with the same group before the fault, or in the baselines.";
+The noise floor is the largest ratio among runs that should show no effect: controls, baselines compared with each \
+other, and the thirds of each baseline.
+
+Each row is a label, or a run with --by run. Other --by keys split the rows into groups, and each group is compared \
+with the same group before the fault or in the baselines.
+
+Columns and marks:
+  not ok  share of the scheduled operations that were not acknowledged
+  ldr     number of leader changes
+  ~       within the noise floor
+  *       significant: outside the noise floor, and p < 0.05 after Holm's correction
+          over the sweep's experiments";
 
 /// The options of `analyze delta`.
 #[derive(Debug, Default, Args)]
@@ -31,7 +38,9 @@ pub struct Delta {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
-    /// Show every column in the table; the other formats always have them all
+    /// Show all columns
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
@@ -42,7 +51,7 @@ impl Query for Delta {
             DocumentedTable::new(
                 "delta",
                 "analyze delta",
-                "one row a label (with --by run a run), kind and comparison",
+                "one row per label (or run, with --by run), kind and comparison",
                 &[&delta::DeltaRow::describe()],
             )
             .with(&[("{metric}", &delta::METRICS)]),

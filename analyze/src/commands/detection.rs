@@ -11,19 +11,22 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-All times count from the fault's injection. Clients felt a fault when more than half of the operations of one kind that asked \
-one member were slower than the 95th percentile of those before it (or failed), for 0.3 s at least and for longer than at any \
-time before it. A member noticed it when its log, or a counter of its /metrics page, showed more of a sign within a second than \
-within any second before. Both are looked for until 1 s after the fault's end.
+All times are measured from the injection of the fault. Clients count as affected once more than half of the \
+operations of one kind sent to one member fail or are slower than their p95 before the fault. This must last at least \
+0.3 s, and longer than it ever did before the fault. A member has noticed the fault once a warning sign appears in its \
+log or /metrics counters more often in one second than in any second before the fault. Both searches stop 1 s after \
+the fault ends. `recovered` is when throughput returned to its earlier level.
 
-Signs in logs are dated by the lines' own timestamps; counters are read once a second by default, so that what only they show may be \
-a second late. External clusters have no logs here. Runs without a fault are taken as if there had been one in \
-their middle third: what they show are false alarms.";
+Signs in logs use the timestamps of the log lines. Counters are read once per second by default, so their signs may be \
+up to a second late. Logs are not recorded for external clusters. Runs without a fault are evaluated as if they had \
+one in their middle third, so anything detected in them is a false alarm.";
 
 /// The options of `analyze detection`.
 #[derive(Debug, Default, Args)]
 pub struct Detection {
-    /// Show every column in the table; the other formats always have them all
+    /// Show all columns
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
@@ -34,7 +37,7 @@ impl Query for Detection {
             DocumentedTable::new(
                 "detection",
                 "analyze detection",
-                "one row a run; times count from the fault's injection, with several faults from that of the first",
+                "one row per run; times are measured from the injection of the first fault",
                 &[&DetectionRow::describe()],
             )
             .with(&[("{sign}", &crate::tables::detection::SIGNS)]),

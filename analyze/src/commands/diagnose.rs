@@ -10,45 +10,42 @@ use crate::output::{self, Destination};
 use crate::{Error, Messages, Result, interruption, plots, report, text};
 
 pub(super) const HELP: &str = "\
-Reads logs of etcd 3.3 to 3.7 with any prefix or JSON envelope, saved /metrics pages, raw samples from Prometheus, \
-etcdctl's output and clients' errors. Files may be in tar or zip archives, and compressed with gzip, xz or zstd. It \
-contacts nothing. Its output has no keys, values, user names or tokens.
-
-Examples:
-  analyze diagnose etcd.log
-  journalctl -u k3s | analyze diagnose -
-  recorder collect --endpoints node1,node2,node3 --output incident && analyze diagnose incident --html incident.html
+Reads logs of etcd 3.3 to 3.7 with any prefix or JSON envelope, saved /metrics pages, raw Prometheus samples, etcdctl \
+output and client errors. Files may be in tar or zip archives, and compressed with gzip, xz or zstd. The command makes \
+no network connections. Its output contains no keys, values, user names or tokens.
 
 Exit codes:
-  0  done, also if the answer is \"cannot tell\"
+  0  success, even if the diagnosis is \"cannot tell\"
   1  the result could not be written
-  2  the command line is wrong, a path cannot be read, or the input is too large or of several clusters
-  3  the input has no log lines, metrics or status of etcd";
+  2  invalid arguments, an unreadable path, or input that is too large or from several clusters
+  3  the input contains no etcd log lines, metrics or status";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 enum DiagnosisFormat {
-    /// Findings with their evidence, and what was read
+    /// Findings with their evidence, and a summary of the input
     #[value(alias = "table")]
     Text,
-    /// An array with one object for each finding; what was read goes to standard error
+    /// An array with one object per finding; the input summary goes to standard error
     Json,
 }
 
 #[derive(Debug, Args)]
 pub(crate) struct Diagnose {
-    /// Logs and metrics of one cluster: files, folders, or - for standard input
+    /// Log and metrics files or folders, or - for standard input
+    ///
+    /// All input must come from the same cluster.
     #[arg(value_name = "PATH", required = true)]
     paths: Vec<PathBuf>,
-    /// Format of the findings
+    /// Output format
     #[arg(long, value_enum, default_value = "text")]
     format: DiagnosisFormat,
-    /// File to write instead of standard output
+    /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Also draw a timeline with one lane for each member
+    /// Also draw a timeline of each member to this SVG file
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
-    /// Also write the findings and the timeline as one page
+    /// Also write the findings and timeline to this HTML file
     #[arg(long, value_name = "FILE")]
     html: Option<PathBuf>,
 }
@@ -115,10 +112,15 @@ impl Diagnose {
             let Some(path) = path else { continue };
             if taken.contains(&resolve(path)) {
                 let path = path.display();
-                return Err(Error::usage(format!("{option} {path}: is an input or another output; name a new file")));
+                return Err(Error::usage(format!(
+                    "{option} {path} would overwrite an input or another output\nhint: choose a different file name"
+                )));
             }
             run_folder::output::check(path).map_err(|error| {
-                Error::usage(format!("{option} {}: cannot be written: {error}; name another file", path.display()))
+                Error::usage(format!(
+                    "cannot write {option} {}: {error}\nhint: choose a different path",
+                    path.display()
+                ))
             })?;
             taken.push(resolve(path));
         }

@@ -13,15 +13,18 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-It takes runs that differ in nothing but etcd, as those of a sweep whose plan has an [[etcd]] block, and compares the variants in \
-everything that was recorded: wrong answers, catch-up, locks, leases, watches, failures, latency and elections. The rules are those \
-of `analyze verdict`; counted events differ only with three or more repeats. Times in the table are medians over the repeats; \
-those that were not seen rank last.";
+Uses runs that differ only in etcd's version or flags, such as a sweep whose plan has an [[etcd]] block. The variants \
+are compared on everything recorded: incorrect responses, catch-up, locks, leases, watches, failures, latency and \
+elections. The rules are the same as in `analyze verdict`. A difference in event counts needs at least three repeats.
+
+Times in the table are medians over the repeats; runs that did not recover rank last. `back to normal` is measured \
+from the end of the fault (see `analyze recovery --help`). Members are back to normal when none lags behind the \
+leader.";
 
 /// The options of `analyze etcd`.
 #[derive(Debug, Default, Args)]
 pub struct Etcd {
-    /// Print one row for each finding of each pair of variants instead
+    /// List the findings for each pair of variants, one per row
     #[arg(long)]
     pub findings: bool,
     /// What counts as recovered.
@@ -32,7 +35,7 @@ pub struct Etcd {
 impl Query for Etcd {
     fn describe() -> Vec<DocumentedTable> {
         vec![
-            DocumentedTable::new("etcd", "analyze etcd", "one row a fault and etcd", &[&EtcdRow::describe()])
+            DocumentedTable::new("etcd", "analyze etcd", "one row per fault and etcd variant", &[&EtcdRow::describe()])
                 .with(&[("{time}", &["recovery", "member_caught_up"])]),
         ]
     }
@@ -42,8 +45,8 @@ impl Query for Etcd {
         let experiments = etcd::experiments(&analysis)?;
         if experiments.is_empty() {
             return Err(Error::nothing(
-                "no runs with a fault differ in nothing but etcd; record a sweep whose plan has an [[etcd]] block with several \
-                 versions or flags, as `recorder sweep --preset versions`",
+                "nothing to compare: found no runs with a fault that differ only in etcd's version or flags\n\
+                 hint: run `recorder sweep --preset versions`, or a plan with several variants in an [[etcd]] block",
             ));
         }
         if self.findings {

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
 use run_folder::RunFolder;
+use run_folder::message::one_line;
 
 use super::{Answer, CANNOT_TELL, FAILED, Query};
 use crate::columns::DocumentedTable;
@@ -27,17 +28,18 @@ A rule is QUANTITY OP LIMIT:
   QUANTITY  [PHASE.][KIND.][TIME.]METRIC, or [PHASE.]HEALTH, or [PHASE.]app.APP
     PHASE   before, during, after (the fault), all; default all
     KIND    put, get, get_serializable, txn, delete, list, all; default all of these;
-            lease, lock, watch, and put_attempt and the like, which are in no total
-    TIME    response, service, response_due; default response; of watch also delay
+            lease, lock, watch, put_attempt etc. are not included in all
+    TIME    response, service, response_due; default response; for watch also delay
     METRIC  p50 p90 p95 p99 p99_9 mean max (ms), ops_per_s or throughput,
-            count ok failed (of lease and lock: lost) unknown unsent, not_ok_share or error_rate;
-            of no PHASE and no TIME, see `analyze recovery`:
+            count ok failed (for lease and lock: lost) unknown unsent,
+            not_ok_share or error_rate;
+            without PHASE or TIME, see `analyze recovery`:
             recovery, first_write, backlog_drained, member.caught_up, response_p50_recovery,
             response_p99_recovery, longest_gap, unavailable (s), ops_lost
     HEALTH  leader_changes, elections, leaderless_s;
-            fsync.p99, commit.p99 (ms): of the slowest member; without a PHASE the higher of
-            the whole run and the time under the fault; only these two take a FACTOR;
-            of no PHASE, see `analyze verdict`:
+            fsync.p99, commit.p99 (ms) on the slowest member; without PHASE, the higher of
+            the whole run and the fault window; only these two take a FACTOR;
+            without PHASE, see `analyze verdict`:
             leases_lost, lock_lost, lock_free_s, watch_late_s, watch_missed
     APP     see `analyze app`: exits, restarts, events, failovers, inactive_s,
             overlap_s (time in which several copies claimed to be active),
@@ -49,28 +51,34 @@ A rule is QUANTITY OP LIMIT:
 
 A rules file is TOML, with at most 1 MiB and 1000 rules. Keys above the first rule are defaults:
 
-  of = \"run\"              # each run by itself (the default), or \"label\": its repeats pooled
-                           # (longest_gap, unavailable, ops_lost, HEALTH, APP: the worst of them)
+  of = \"run\"              # check each run (default), or \"label\" to pool repeats
+                          # (longest_gap, unavailable, ops_lost, HEALTH, APP: the worst repeat)
   [[rule]]
   rule = \"during.put.p99 <= 3 * before\"
   name = \"puts stay usable\"
-  runs = \"delay*_mid\"     # labels, or a list of them; without it, rules about what a fault did
-                          # are about runs with a fault that are no controls, others about all
-  sure = true             # the whole 95 % interval over repeats has to keep the limit
+  runs = \"delay*_mid\"     # label pattern or list; by default, rules on a fault's effect
+                          # apply to runs with a fault (except controls), others to all runs
+  sure = true             # the whole 95 % interval over repeats must meet the limit
 
-pass: the limit is kept. fail: it is not. cannot tell: there is no value (no such part or operation, nothing \
-acknowledged, no baseline, no application, no run, a run that is absent, failed or cut off, a member or leader that was not sampled), \
-only a lower bound that does not decide, a limit inside the bucket of etcd's histogram that holds the p99, a latency \
-that depends on unacknowledged requests (they rank above all others), a label of which some run cannot be judged or was not seen to end, or, with `sure`, an \
-interval around the limit. The exit code says which: 0, 4 or 5.";
+The verdict is `pass` (exit code 0) if the limit is met and `fail` (4) if it is not. It is `cannot tell` (5) if:
+  - there is no such run, phase, operation, baseline or application
+  - no operation was acknowledged, or a member or the leader was not sampled
+  - a run is missing, failed or was cut short
+  - the value is only a lower bound that does not settle the rule
+  - the limit and the p99 fall in the same bucket of etcd's histogram
+  - a latency depends on unacknowledged requests, which rank as the slowest
+  - a run of the label cannot be evaluated, or its recording ended too early
+  - `sure` is set and the interval contains the limit";
 
 /// The rules of `analyze gate`.
 #[derive(Debug, Default, Args)]
 pub struct Gate {
-    /// Rules file; without one at least one --rule is needed
+    /// Rules file; required unless --rule is used
     #[arg(value_name = "RULES.toml")]
     pub file: Option<PathBuf>,
-    /// A rule, as in 'put.p99_ms <= 50'; can be given several times, instead of a file or in addition to it
+    /// Rule to check, such as 'put.p99_ms <= 50' (repeatable)
+    ///
+    /// Can be used with or without a rules file.
     #[arg(long = "rule", value_name = "RULE")]
     pub rules: Vec<Rule>,
 }
@@ -81,13 +89,15 @@ pub(crate) struct GateArgs {
     gate: Gate,
     #[command(flatten)]
     runs: Selection,
-    /// Format of the verdicts
+    /// Output format
     #[arg(long, value_enum, default_value = "table")]
     format: GateFormat,
-    /// File to write instead of standard output
+    /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Also write the verdicts as Markdown to this file, as in "$GITHUB_STEP_SUMMARY"
+    /// Also write the verdicts as Markdown to this file
+    ///
+    /// In GitHub Actions, use "$GITHUB_STEP_SUMMARY".
     #[arg(long, value_name = "FILE")]
     markdown: Option<PathBuf>,
     /// Also write the verdicts as JUnit XML to this file
@@ -101,7 +111,7 @@ enum GateFormat {
     Table,
     /// An array of objects; missing values are null
     Json,
-    /// With a header; missing values are empty
+    /// CSV with a header row; missing values are empty
     Csv,
     /// Apache Parquet
     Parquet,
@@ -140,9 +150,10 @@ fn write_report(format: GateFormat, judged: Result<&[GateRow], &Error>, to: &Des
         (GateFormat::Junit, Ok(rows)) => text::gate::junit(rows),
         (GateFormat::Junit, Err(error)) => text::gate::junit_error(&error.to_string()),
         (_, Ok(rows)) => Ok(text::gate::markdown(rows)),
-        (_, Err(error)) => {
-            Ok(format!("### Gate: error\n\n{}", output::markdown::table(&["why"], &[vec![error.to_string()]])))
-        }
+        (_, Err(error)) => Ok(format!(
+            "### Gate: error\n\n{}",
+            output::markdown::table(&["why"], &[vec![one_line(&error.to_string())]])
+        )),
     };
     output::write_bytes(report.map_err(Error::output("JUnit XML"))?.as_bytes(), to)
 }
@@ -152,7 +163,7 @@ impl Query for Gate {
         vec![DocumentedTable::new(
             "gate",
             "analyze gate",
-            "one row a rule and run, or a rule and label",
+            "one row per rule and run, or per rule and label",
             &[&GateRow::describe()],
         )]
     }
@@ -170,13 +181,16 @@ impl Gate {
         rules.extend(self.rules.iter().cloned());
         if rules.is_empty() {
             return Err(Error::usage(
-                Message::from("no rules; name a rules file (RULES.toml), or give rules with ")
+                Message::from("no rules to check\nhint: pass a rules file (RULES.toml), or use ")
                     + OptionName::Rule
-                    + ", such as 'p99 <= 50ms'",
+                    + " with a rule such as 'p99 <= 50ms'",
             ));
         }
         if rules.len() > RULES_MAX {
-            let problem = format!("{} rules exceed the limit of {RULES_MAX}; give fewer with ", rules.len());
+            let problem = format!(
+                "{} rules exceed the limit of {RULES_MAX}\nhint: remove some from the rules file or from ",
+                rules.len()
+            );
             return Err(Error::usage(Message::from(problem) + OptionName::Rule));
         }
         let analysis = Analysis::load(selection, &evaluate::needs(&rules), messages)?;
@@ -184,7 +198,7 @@ impl Gate {
         let mut rows = evaluate::judge(&rules, &analysis)?;
         // An error sets the exit code, so the reports must not say that all is well.
         if rows.iter().all(|row| row.verdict == Verdict::Pass) {
-            rows.extend(messages.errors.iter().map(|error| evaluate::nothing(&rules[0], error.to_string())));
+            rows.extend(messages.errors.iter().map(|error| evaluate::nothing(&rules[0], one_line(&error.to_string()))));
         }
         messages.verdict = match Verdict::overall(rows.iter().map(|row| row.verdict)) {
             Verdict::Pass => None,

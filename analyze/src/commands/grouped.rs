@@ -45,8 +45,10 @@ pub(super) fn load_effects(
 ) -> Result<(Analysis, Vec<Run>)> {
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
     if grouping.condition.as_ref().and_then(Condition::for_operations).is_some_and(|terms| terms.has_factors()) {
-        messages
-            .note("a term of the condition mixes factors and operations; in baselines it uses the baselines' factors");
+        messages.note(
+            "part of the condition mixes run factors with operation columns; each baseline is filtered using its \
+                 own factor values",
+        );
     }
     let needs = if grouped::delta::is_default(&grouping) {
         Needs::new(Need::EFFECTS)
@@ -64,22 +66,25 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
         let condition = condition.as_str();
         notes.push(if is_empty {
             // Most tables leave out some operations, such as the warm-up or leases, and these may well meet it.
-            format!("no operation meets the condition {condition} among the kinds and phases that the table covers")
+            format!("no operations match {condition} in the kinds and phases that this table covers")
         } else if is_about_runs {
             format!("only runs where {condition}")
         } else {
-            format!("only operations where {condition}; rates are theirs over the whole phase or second")
+            format!("only operations where {condition}; their rates are averaged over the whole phase or second")
         });
     }
     if grouping.has("role") && !is_empty {
         notes.push(
-            "role: slow if a fault of the run hit the member; leader or follower when the operation was due, if known"
+            "role: slow = targeted by a fault; leader or follower = role when the operation was due, if known"
                 .to_owned(),
         );
     }
     if pools_repeats && grouping.has("member") && !grouping.has("role") && targets_differ(runs) {
-        notes
-            .push("the fault hit different members in repeats of a label; group by role to keep them apart".to_owned());
+        notes.push(
+            "the fault hit different members in different repeats; group by role to separate slow from healthy \
+                 members"
+                .to_owned(),
+        );
     }
     notes
 }
@@ -98,7 +103,8 @@ impl Answer {
         let mut notes = notes(grouping, runs, self.frame.height() == 0, grouping.pools_runs());
         if grouping.pools_runs() {
             notes.push(
-                "the operations of all runs of a row are pooled; how repeats vary is in the table delta".to_owned(),
+                "each row pools the operations of its runs; see the delta table for variation between repeats"
+                    .to_owned(),
             );
         }
         self.with_notes(notes)

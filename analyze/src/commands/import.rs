@@ -9,28 +9,33 @@ use crate::output::{self, Destination};
 use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
-A folder of the older scripts holds latency.log (`end_ms,latency_ms` or `start_ms,latency_ms`, with a header or not) or \
-latencies_ms.log and, where they are there, anomaly.log (`end_ms,PUT_FAILED`), throughput.csv, summary.txt, benchmark.log and \
-metadata.txt (key=value). Other programs may have saved them: with semicolons, decimal commas, in UTF-16, in seconds. Each becomes \
-a run folder named after the time in the folder's name (else of its first operation) and its label. The same files are imported \
-once. The folders themselves are only read. Prints everything that it could not read or that contradicts itself.
+A folder written by the older scripts must contain latency.log (`end_ms,latency_ms` or `start_ms,latency_ms`, header \
+optional) or latencies_ms.log. It may also contain anomaly.log (`end_ms,PUT_FAILED`), throughput.csv, summary.txt, \
+benchmark.log and metadata.txt (key=value). Semicolons, decimal commas, UTF-16 and times in seconds are accepted. \
+throughput.csv alone cannot be imported, because it has no individual operations.
 
-What no file says stays missing: members that were asked, ids, terms, revisions, leader changes. When operations were due \
-is not known, so their response time is their service time, and waiting before they were sent cannot be seen \
-(coordinated omission): such runs carry a note wherever numbers are printed. What failed counts as unknown, for it may have \
-been done. The fault is taken from metadata.txt or a label such as loss20_mid, delay100_full or slowleader_mid20ms; a \
-window is shown only where metadata.txt, or you with --inject-at and --inject-for, say when it was; its edges are \
-as asked, not as measured, so half a second on both sides of each counts for neither part. throughput.csv without latency.log is refused: counts are no operations.
+Each folder becomes a run folder, named after its label and the time in its name (or the time of its first operation). \
+Source folders are never modified, and the same files are imported only once. Unreadable or inconsistent data is \
+reported.
 
-Lines that cannot be read, or lie outside of the run's time, are named and refuse the folder; --lenient leaves them out \
-and says how many.";
+The files do not record which member received a request, ids, terms, revisions or leader changes, so these stay \
+unknown. Nor do they record when operations were due, so response time equals service time and excludes any wait \
+before sending (coordinated omission). Results for imported runs carry a note about this. Failed operations count as \
+unknown, because they may have been applied.
+
+The fault is read from metadata.txt or from a label such as loss20_mid, delay100_full or slowleader_mid20ms. Its time \
+window is shown only if metadata.txt or --inject-at and --inject-for specify it. Because the window was not measured, \
+half a second on each side of its start and end is excluded from the phases.
+
+A folder is rejected if it has lines that cannot be parsed or fall outside the run's time range. Use --lenient to skip \
+and count those lines instead.";
 
 #[derive(Debug, Args)]
 pub(crate) struct Import {
-    /// A folder of the older scripts, or a folder of such folders
+    /// Folder written by the older scripts, or its parent folder
     #[arg(value_name = "DIR", required = true)]
     folders: Vec<PathBuf>,
-    /// Results folder to import into; created if it is missing
+    /// Results folder to import into; created if missing
     #[arg(long, value_name = "RESULTS", default_value = run_folder::DEFAULT_RESULTS_DIR)]
     dir: PathBuf,
     #[command(flatten)]
@@ -42,7 +47,10 @@ impl Import {
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let Self { folders, dir, options } = self;
         if dir.is_file() {
-            return Err(Error::usage(format!("--dir {}: is a file; name a folder to import into", dir.display())));
+            return Err(Error::usage(format!(
+                "--dir {} is a file\nhint: set --dir to the results folder to import into",
+                dir.display()
+            )));
         }
         let mut known = Known::of(dir)?;
         let mut made = String::new();
@@ -50,7 +58,7 @@ impl Import {
         for folder in folders {
             for source in import::sources(folder)? {
                 if source.dir.join("manifest.json").exists() {
-                    messages.note(format!("{source}: left out: is a run folder already, analyze it as it is"));
+                    messages.note(format!("skipped {source}: it is already a run folder and can be analyzed directly"));
                     continue;
                 }
                 match import::import(&source, dir, *options, &mut known) {
@@ -62,10 +70,10 @@ impl Import {
                     Ok(Imported::Known { run }) => {
                         earlier += 1;
                         let window = match options.at_ms.is_some() || options.lasts.is_some() {
-                            true => "; its window stays as it was: remove that folder to import it again",
+                            true => "; to change its fault window, delete that run folder and import it again",
                             false => "",
                         };
-                        messages.note(format!("{source}: was imported before, as {run}{window}"));
+                        messages.note(format!("skipped {source}: already imported as {run}{window}"));
                     }
                     Err(error) => messages.errors.push(error),
                 }

@@ -4,10 +4,10 @@ use run_folder::units::{self, Unit};
 
 /// Parses a time into seconds, which is also the unit of a bare number.
 pub(super) fn seconds(text: &str) -> Result<f64, &'static str> {
-    units::parse_in(text, Unit::SECOND).map_err(|_| "expected seconds or a time, as in 2, 500ms or 1m30s")
+    units::parse_in(text, Unit::SECOND).map_err(|_| "expected seconds or a duration, such as 2, 500ms or 1m30s")
 }
 
 /// Parses a number with an optional percent sign.
 pub(super) fn percent(text: &str) -> Result<f64, &'static str> {
-    units::parse_in(text.trim_end_matches(['%', ' ']), Unit::PERCENT).map_err(|_| "expected a percentage, as in 10%")
+    units::parse_in(text.trim_end_matches(['%', ' ']), Unit::PERCENT).map_err(|_| "expected a percentage, such as 10%")
 }

@@ -19,7 +19,9 @@ use crate::{Messages, Result, bundle, text};
 /// The options of `analyze list`.
 #[derive(Debug, Default, Args)]
 pub struct List {
-    /// Show every column in the table; the other formats always have them all
+    /// Show all columns
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
@@ -29,7 +31,7 @@ impl Query for List {
         vec![DocumentedTable::new(
             "list",
             "analyze list",
-            "one row a run, also an unfinished or failed one; the table runs of SQL",
+            "one row per run, including unfinished and failed runs; in SQL this table is runs",
             &[&RunRow::describe()],
         )]
     }
@@ -55,7 +57,9 @@ pub struct Summary {
     /// The operations and their groups.
     #[command(flatten)]
     pub grouping: Grouping,
-    /// Show every column in the table; the other formats always have them all
+    /// Show all columns
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
@@ -66,7 +70,7 @@ impl Query for Summary {
             DocumentedTable::new(
                 "summary",
                 "analyze summary",
-                "one row a run, kind of operation and phase",
+                "one row per run, kind of operation and phase",
                 &[&SummaryRow::describe()],
             )
             .with(&[("{time}", &["service", "response"])]),
@@ -110,7 +114,7 @@ impl Query for Throughput {
         vec![DocumentedTable::new(
             "throughput",
             "analyze throughput",
-            "one row a run and second; with --by member also a member",
+            "one row per run and second, and per member with --by member",
             &[&throughput::ThroughputRow::describe(), &grouped::COLUMNS[..1]],
         )]
     }
@@ -146,7 +150,7 @@ impl Query for Cdf {
         vec![DocumentedTable::new(
             "cdf",
             "analyze cdf",
-            "one row a run, kind, phase, time and fraction of a dense grid",
+            "one row per run, kind, phase, latency type and quantile, on a dense grid",
             &[&cdf::CdfRow::describe()],
         )]
     }

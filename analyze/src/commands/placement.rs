@@ -12,26 +12,32 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-A placement is the fault (with target, scope, peer and direction) and where the clients were: which members they \
-ask, and from where. Each row has what clients felt: throughput, p50 and p99 of response and service time under the fault, and \
-their ratios to before the fault or, where it lasts all the time, to baselines whose clients ask the same members. Repeats are \
-pooled as in `analyze delta`; in parentheses the interval is that within a single run. Below the table stands how much more \
-clients at the slow member felt than clients at a healthy one: the ratio of the two ratios, with its 95 % interval. Clients \
-that ask the leader or a member by name are at `target` where that is the slow one.
+A placement combines a fault (with its target, scope, peer and direction) with the clients' position: which members \
+they send requests to, and from where. Each row shows throughput and the p50 and p99 of response time during the \
+fault; --wide adds service time. Ratios are relative to before the fault or, if it lasts the whole run, to baselines \
+whose clients use the same members. Clients that use the leader or a named member are listed as `target` if that \
+member is the slow one.
 
-Record one with: recorder sweep --preset placement";
+Repeats are pooled as in `analyze delta`. Intervals in parentheses come from a single run. The sentences below the \
+table state how much more the clients of the slow member were affected than the clients of a healthy one: the ratio of \
+their ratios, with its 95 % interval.
+
+To record suitable runs, use `recorder sweep --preset placement`.";
 
 /// The options of `analyze placement`.
 #[derive(Debug, Default, Args)]
 pub struct Placements {
-    /// Show every column in the table; the other formats always have them all
+    /// Show all columns
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
 
 /// Error message when no run can be placed.
-pub(super) const NOTHING: &str = "nothing to place: it takes runs with a fault that was in force, and of which it is known where \
-                                  it and the clients were; see `analyze list`";
+pub(super) const NOTHING: &str = "no placements to compare: no selected run has a single injected fault \
+    with a known target and client position\n\
+     hint: check the runs with `analyze list`, or record some with `recorder sweep --preset placement`";
 
 impl Query for Placements {
     fn describe() -> Vec<DocumentedTable> {
@@ -39,7 +45,7 @@ impl Query for Placements {
             DocumentedTable::new(
                 "placement",
                 "analyze placement",
-                "one row a fault, target, traffic, place of the clients, kind and comparison",
+                "one row per fault, target, traffic, client position, kind and comparison",
                 &[&PlacementRow::describe()],
             )
             .with(&[("{metric}", &placement::METRICS)]),

@@ -12,16 +12,17 @@ use crate::sql::{self, factors};
 use crate::{Messages, Result};
 
 pub(super) const HELP: &str = "\
-Recorded tables: operations, samples, faults and app, with the columns of their files and derived ones such as run, phase, \
-response_ms and member_name. Tables of runs: runs (as in `analyze list`) and factors. Computed tables, as their commands \
-print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, causes, \
-verdict, findings, samples_by_second (`analyze samples`) and app_summary (`analyze app`). \
-`analyze columns TABLE` describes the columns.
+Recorded tables: operations, samples, faults and app, with the columns of their files and derived ones such as run, \
+phase, response_ms and member_name. Run metadata: runs (as in `analyze list`) and factors. Computed tables, as their \
+commands print them without options: summary, throughput, cdf, delta, severity, placement, recovery, detection, etcd, \
+causes, verdict, findings, samples_by_second (`analyze samples`) and app_summary (`analyze app`). `analyze columns \
+TABLE` describes the columns.
 
-Queries use the SQL dialect of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' equals the p99 of `analyze summary`. \
-Only the columns that a query uses are read, and a GROUP BY that includes run holds one run at a time in memory.
+Queries use the SQL dialect of polars. QUANTILE_DISC(response_ms, 0.99) over outcome = 'ok' equals the p99 of `analyze \
+summary`. Only the columns that a query uses are read, and a GROUP BY that includes run holds one run at a time in \
+memory.
 
-Example:
+Query syntax:
   analyze query \"SELECT run, member_name, QUANTILE_DISC(response_ms, 0.99) AS p99_ms FROM operations
                  WHERE phase = 'during' AND outcome = 'ok' GROUP BY run, member_name ORDER BY run, member_name\"";
 
@@ -41,7 +42,7 @@ impl Query for Sql {
         vec![DocumentedTable::new(
             "factors",
             "analyze query",
-            "one row a run, with what a plan can vary; null where it does not apply or is not known",
+            "one row per run, with the factors that a plan can vary; null if not applicable or unknown",
             &[factors::COLUMNS],
         )]
     }
@@ -80,7 +81,10 @@ fn text(frame: &DataFrame) -> Result<TextTable> {
     let mut text = TextTable::new(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
     if frame.height() > TEXT_ROWS_MAX {
         text.omitted_rows = frame.height() - TEXT_ROWS_MAX;
-        text.hint(&format!("the first {TEXT_ROWS_MAX} of {} rows; all of them: --format csv", frame.height()));
+        text.hint(&format!(
+            "showing the first {TEXT_ROWS_MAX} of {} rows; use --format csv for all of them",
+            frame.height()
+        ));
     }
     Ok(text)
 }
@@ -88,13 +92,14 @@ fn text(frame: &DataFrame) -> Result<TextTable> {
 fn notes(query: &sql::Query, result: &DataFrame, selection: &Selection, runs: &[Run]) -> Vec<String> {
     let mut notes = Vec::new();
     if result.height() == 0 {
-        notes.push("no row matches the query".to_owned());
+        notes.push("the query returned no rows".to_owned());
     }
     let has_other_kinds =
         selection.of_kind.is_none() && runs.iter().any(|run| run.listed.manifest.spec.workload.has_others());
     if has_other_kinds && query.uses_table("operations") && !query.uses_column("kind") {
         notes.push(
-            "operations includes rows of leases, locks, watches or attempts; the column kind tells them apart"
+            "the operations table also has rows for leases, locks, watches or attempts; filter on the kind column to \
+             separate them"
                 .to_owned(),
         );
     }

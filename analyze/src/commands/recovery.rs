@@ -12,26 +12,46 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
-All times count from the fault's end. ops/s: until the throughput of before was held; half-second bins may lack what bins \
-before the fault differ by without any reason (three standard deviations). p50, p99: until response times stayed within \
-x1.5 of their usual value before the fault, not counting its stalls; for short times, p50 may rise by up to 3 ms or x2, and p99 \
-by 20 ms. Later spikes do not count. backlog: until about as few operations were waiting as before (open loops). first write: the first \
-acknowledgement of a write that was sent after the fault's end.
+Recovery times are measured from the end of the fault until:
+  ops/s     throughput stays at --share of its earlier level for the --hold time, allowing for
+            normal variation (three standard deviations of the half-second bins before the fault)
+  p50, p99  response time stays within x1.5 of its usual value before the fault, ignoring
+            earlier stalls and later spikes; if it is low, p50 may rise by up to 3 ms or x2,
+            and p99 by 20 ms
+  backlog   about as few operations are waiting as before the fault (open loops only)
+  write     a write sent after the fault is first acknowledged
+  members   no member lags behind the leader
 
-What was not seen to recover is censored: `> 12.3` in the table; null in the other formats, beside `_censored` and \
-`_lower_bound_s`. Medians over repeats rank it above all others. A fault that lasts to the end has no recovery. Runs without \
-a fault are taken as if there had been one in their middle third: what they show is noise.";
+Other columns:
+  ldr        number of leader changes
+  dip        runs in which throughput dropped after the fault started
+  came back  how many of those runs recovered
+  lost       operations missing, compared with the rate before the fault
+  made up    operations in excess of that rate
+  after      throughput after recovery, relative to before the fault
+  <50 %      time with less than half of the earlier throughput
+  no write   longest time without an acknowledged write; for a label, the longest in any run;
+             b, d, a: mostly before, during or after the fault
+
+If the recording ended before recovery, the table shows a lower bound such as `> 12.3`. Other formats have null, with \
+the columns `_censored` and `_lower_bound_s`. A label shows medians over its runs (the mean of the middle two for an \
+even number). Runs that did not recover rank last; if a middle run is one of them, the median is a lower bound.
+
+A fault that lasts to the end of the run has no recovery time. Runs without a fault are evaluated as if they had one \
+in their middle third, so they show only noise.";
 
 /// The options of `analyze recovery`.
 #[derive(Debug, Default, Args)]
 pub struct Recovery {
-    /// What a row stands for
+    /// Show one row per label or per run
     #[arg(long, value_enum, default_value_t)]
     pub by: RecoveryBy,
     /// What counts as recovered.
     #[command(flatten)]
     pub rule: RecoveryOptions,
-    /// Show every column in the table; the other formats always have them all
+    /// Show all columns
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
@@ -39,20 +59,22 @@ pub struct Recovery {
 /// What a row of `analyze recovery` stands for.
 #[derive(Debug, Clone, Copy, Default, ValueEnum)]
 pub enum RecoveryBy {
-    /// A label: its repeats pooled, with 95 % intervals
+    /// One row per label, with its repeats pooled and 95 % intervals
     #[default]
     Label,
-    /// A run
+    /// One row per run
     Run,
 }
 
 /// The options that define recovery.
 #[derive(Debug, Args)]
 pub struct RecoveryOptions {
-    /// Time for which the level before must be held; 2 s is longer than etcd's election timeout
+    /// How long throughput must stay up to count as recovered
+    ///
+    /// The default of 2 s is longer than etcd's default election timeout.
     #[arg(long = "hold", value_name = "SECONDS", default_value_t = Self::default().hold_s, value_parser = options::seconds)]
     pub hold_s: f64,
-    /// Share of the throughput before that counts as recovered, in percent
+    /// Percentage of pre-fault throughput that counts as recovered
     #[arg(long, value_name = "PERCENT", default_value_t = Self::default().share, value_parser = options::percent)]
     pub share: f64,
 }
@@ -77,8 +99,16 @@ impl RecoveryOptions {
 
 impl Query for Recovery {
     fn describe() -> Vec<DocumentedTable> {
-        vec![DocumentedTable::new("recovery", "analyze recovery", "one row a label (with --by run a run) and kind of operation; numbers of a label are medians over its runs, of an \
-         even number the mean of the two middle ones; those not seen rank last", &[&RecoveryRow::describe(), &LabelRecoveryRow::describe()]).with(&[("{time}", &recovery::TIMES)])]
+        vec![
+            DocumentedTable::new(
+                "recovery",
+                "analyze recovery",
+                "one row per label (or run, with --by run) and kind of operation; a label has medians over its runs \
+                 (the mean of the middle two for an even number), and runs that did not recover rank last",
+                &[&RecoveryRow::describe(), &LabelRecoveryRow::describe()],
+            )
+            .with(&[("{time}", &recovery::TIMES)]),
+        ]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {

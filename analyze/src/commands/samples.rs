@@ -17,19 +17,20 @@ pub(super) fn help() -> String {
 }
 
 const HELP: &str = "\
-One row for each second, member and metric: run, label, second (second s is [s, s + 1) after time 0), member, metric, \
-unit, value. What was not sampled is null (CSV: empty), never 0. Counters of etcd are differences over the second, \
-interpolated at its edges; over a gap of the samples and over a restart there is none.
+The data has one row per second, member and metric, with the columns run, label, second, member, metric, unit and \
+value. Second s covers [s, s + 1) after time 0. Values that were not sampled are null (empty in CSV), never 0. etcd's \
+counters are shown as their increase during the second, interpolated at its boundaries; they are null across a \
+sampling gap or a restart.
 
-Status requests are sent, and TCP connects made, 10 times a second; etcd probes its peers every 30 s or so. What 99 % \
-took at most is the edge of a bucket of etcd's histogram. The leader is not behind itself: null.
+Status requests and TCP connects are sampled 10 times per second; etcd probes its peers about every 30 s. The upper \
+bound of a p99 is a bucket boundary in etcd's histogram. Raft lag is null for the leader.
 
 Metrics:";
 
 /// The options of `analyze samples`.
 #[derive(Debug, Default, Args)]
 pub struct Samples {
-    /// Show only this metric; can be given several times
+    /// Show only this metric (repeatable)
     #[arg(long = "metric", value_name = "METRIC")]
     pub metrics: Vec<String>,
 }
@@ -39,7 +40,8 @@ impl Query for Samples {
         vec![DocumentedTable::new(
             "samples",
             "analyze samples",
-            "one row a run, second, member and metric; the table samples_by_second of SQL, whose samples is samples.parquet",
+            "one row per run, second, member and metric; in SQL this table is samples_by_second, and samples is \
+             samples.parquet",
             &[members::COLUMNS],
         )]
     }

@@ -13,36 +13,44 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, OptionName, Result, text};
 
 pub(super) const HELP: &str = "\
-Runs that differ in the value of their fault alone make a curve: one family (the label without the value), target, and \
-comparison (mid: during/before; full: during/baseline). Repeats of a value are pooled as in `analyze delta`; runs in \
-which the leader changed are points of their own, and no curve goes through them.
+Runs that differ only in fault strength form a curve. They share a family (the label without the strength), a target \
+and a comparison (mid: during/before; full: during/baseline). Repeats are pooled as in `analyze delta`. Runs with a \
+leader change are shown as separate points and excluded from the curve.
 
-Lost is 1 - ratio of a throughput, and 1 - 1/ratio of a time: 50 % is half the throughput or twice the time. The danger \
-zone begins where --begins percent are lost (throughput x0.9, times x1.11) and is certain where --certain percent are \
-(x0.5, x2). Between measured values the logarithm of the ratio is taken to be linear in the fault's value; what lies outside \
-of them is told as < or >, never extrapolated. The 95 % interval holds every value at which a t test over the runs \
-would not tell what is lost from the threshold; where a value has one run only, its within-run interval takes the place, \
-which is marked.
+`lost` is 1 - ratio for throughput and 1 - 1/ratio for latency, so 50 % means half the throughput or twice the \
+latency. The danger zone begins at a loss of --begins percent (by default throughput x0.9, latency x1.11) and is \
+certain at --certain percent (x0.5, x2).
 
-A curve that loses less under a more severe fault is flagged where the two intervals lie apart, and by more than the \
-noise floor; with `leader changed` where that explains it.";
+The logarithm of the ratio is interpolated linearly between measured strengths. A crossing outside the measured range \
+is shown with < or >, never extrapolated. Its 95 % interval contains every strength at which a t test over the runs \
+cannot distinguish the loss from the threshold. A strength with a single run uses its within-run interval (block \
+bootstrap), marked `w`.
+
+A point is marked `!` if it loses less than a milder fault does, and their intervals are further apart than the noise \
+floor. `leader changed` is added if that explains it.";
 
 /// The options of `analyze severity`.
 #[derive(Debug, Args)]
 pub struct Severity {
-    /// The metric to look at, as its column in `analyze delta` is named; can be given several times
+    /// Metric to show (repeatable)
+    ///
+    /// Use the column names of `analyze delta`.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
     pub metrics: Vec<String>,
-    /// Show the danger zone instead of the points: the value of the fault from which so much is lost
+    /// Show the fault strengths at which the danger zone starts
+    ///
+    /// These are the strengths at which the loss reaches --begins and --certain.
     #[arg(long)]
     pub crossings: bool,
-    /// Percent lost at which the danger zone begins
+    /// Performance loss (%) at which the danger zone begins
     #[arg(long, value_name = "PERCENT", default_value_t = Self::default().begins, value_parser = options::percent)]
     pub begins: f64,
-    /// Percent lost at which it is certain
+    /// Performance loss (%) at which the danger is certain
     #[arg(long, value_name = "PERCENT", default_value_t = Self::default().certain, value_parser = options::percent)]
     pub certain: f64,
-    /// Show every column in the table; the other formats always have them all
+    /// Show all columns
+    ///
+    /// Formats other than `table` always include them.
     #[arg(long)]
     pub wide: bool,
 }
@@ -60,13 +68,13 @@ impl Query for Severity {
             DocumentedTable::new(
                 "severity",
                 "analyze severity",
-                "one row a family, target, kind, comparison, metric and value of the fault",
+                "one row per family, target, kind, comparison, metric and fault strength",
                 &[&severity::SeverityRow::describe()],
             ),
             DocumentedTable::new(
                 "crossings",
                 "analyze severity --crossings",
-                "one row a family, target, kind, comparison, metric and threshold",
+                "one row per family, target, kind, comparison, metric and threshold",
                 &[&CrossingRow::describe()],
             ),
         ]
@@ -77,12 +85,19 @@ impl Query for Severity {
         let metrics = &find_metrics(metrics, &severity::metrics().collect::<Vec<_>>())?;
         for (option, percent) in [(OptionName::Begins, *begins), (OptionName::Certain, *certain)] {
             if !(percent > 0.0 && percent < 100.0) {
-                return Err(Error::invalid_value(option, percent, "is no percentage between 0 and 100, as in 10"));
+                return Err(Error::invalid_value(
+                    option,
+                    percent,
+                    "expected a percentage above 0 and below 100, such as 10",
+                ));
             }
         }
         if begins >= certain {
             return Err(Error::usage(
-                OptionName::Begins + format!(" {begins} is not below ") + OptionName::Certain + format!(" {certain}"),
+                OptionName::Begins
+                    + format!(" {begins} must be less than ")
+                    + OptionName::Certain
+                    + format!(" {certain}"),
             ));
         }
         let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
@@ -102,5 +117,6 @@ impl Query for Severity {
 }
 
 /// Error message when no run has a fault with a value.
-pub(super) const NOTHING: &str = "nothing to tell the severity of: it takes runs with a fault that has a value, as in delay \
-                                  20ms; see `analyze list`";
+pub(super) const NOTHING: &str = "cannot compute severity: it needs runs whose fault has a strength, \
+    such as delay 20ms\n\
+     hint: use `analyze list` to see the fault of each run";

@@ -13,22 +13,23 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-The headline names the fault, and the worst findings during and after it: wrong answers, a member that does not recover, lost locks and leases, failed \
-requests, a slower tail, a slower median. The list has one finding per line, with its value against that before the fault, or \
-against the baselines if the fault lasts all the time.
+The headline names the fault and the worst findings during and after it: incorrect responses, a member that does not \
+recover, lost locks and leases, failed requests, higher tail latency, higher median latency. Each line below it is one \
+finding, compared with the value before the fault, or with the baselines if the fault lasts the whole run.
 
-A latency or throughput changed if it moved by more than x1.25 and the noise floor with p < 0.01 over the repeats, or if every \
-run shows a large effect by itself. It is unchanged only if its whole 95 % interval lies within x1.25. Otherwise the line says \
-`cannot tell`, and why. Each interval belongs to the number in front of it. `analyze check`, `recovery` and `causes` have the \
-details of wrong answers, recovery and disks.";
+Latency or throughput counts as changed if it moved by more than both x1.25 and the noise floor, with p < 0.01 over \
+the repeats, or if every single run shows a large effect. It counts as unchanged only if its entire 95 % interval is \
+within x1.25. Otherwise the line reads `cannot tell` and gives the reason. Each interval refers to the number before \
+it. For details on incorrect responses, recovery and disks, use `analyze check`, `analyze recovery` and `analyze \
+causes`.";
 
 /// The options of `analyze verdict`.
 #[derive(Debug, Default, Args)]
 pub struct Verdict {
-    /// Subject of a sentence
+    /// Show one verdict per run, label or sweep
     #[arg(long, value_enum, default_value_t)]
     pub by: VerdictBy,
-    /// Print one row for each finding instead
+    /// List the findings, one per row
     #[arg(long)]
     pub findings: bool,
     /// What counts as recovered.
@@ -39,12 +40,12 @@ pub struct Verdict {
 /// What a sentence of `analyze verdict` is about.
 #[derive(Debug, Clone, Copy, Default, PartialEq, ValueEnum)]
 pub enum VerdictBy {
-    /// A run
+    /// One verdict per run
     Run,
-    /// A label: its repeats pooled, with 95 % intervals
+    /// One verdict per label, with its repeats pooled and 95 % intervals
     #[default]
     Label,
-    /// A sweep; runs outside of sweeps count as one
+    /// One verdict per sweep; runs outside any sweep form one group
     Sweep,
 }
 
@@ -54,7 +55,7 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "verdict",
                 "analyze verdict",
-                "one row a label, a run or a sweep, as --by says",
+                "one row per label, run or sweep, depending on --by",
                 &[&verdict::VerdictRow::describe(), &SweepVerdictRow::describe()],
             )
             .with(&[
@@ -64,7 +65,7 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "findings",
                 "analyze verdict, etcd or compare with --findings",
-                "one row a finding of a run, a label or a pair of variants",
+                "one row per finding of a run, a label or a pair of variants",
                 &[&finding_rows::FindingRow::describe()],
             ),
         ]

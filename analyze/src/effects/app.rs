@@ -21,25 +21,33 @@ table_row! {
         factors: Factors;
         leader_changes: u64;
         app: String, "text", "name of the application";
-        runs: u64, "count", "runs of the row; counts are their sums";
+        runs: u64, "count", "number of runs in the row; counts are summed over them";
         name: Option<String>, "text", "a probe, operation, program or event; null for the whole application";
         phase: &'static str, "text", "before, during or after; all in a run without a fault";
         requests: Option<u64>, "count", "probes and reported operations; null for programs and events";
-        failed: Option<u64>, "count", "those that did not succeed, or were too slow";
-        too_slow: Option<u64>, "count", "requests that count as failed only because they took longer than the application's too-slow";
-        interrupted: Option<u64>, "count", "those whose outcome is unknown, because the run was stopped";
-        failed_share: Option<f64>, "share", "failed by requests";
-        p50_ms: Option<f64>, "ms", "median latency of the requests that succeeded, in time or not";
-        p99_ms: Option<f64>, "ms", "their 99th percentile";
+        failed: Option<u64>, "count", "requests that failed or were too slow";
+        too_slow: Option<u64>, "count",
+            "requests that count as failed only because they exceeded the application's too-slow limit";
+        interrupted: Option<u64>, "count", "requests whose outcome is unknown because the run was interrupted";
+        failed_share: Option<f64>, "share", "failed / requests";
+        p50_ms: Option<f64>, "ms", "median latency of successful requests, including those that were too slow";
+        p99_ms: Option<f64>, "ms", "99th percentile latency of successful requests";
         max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
-        exits: Option<u64>, "count", "exits of programs; null for a name without any in this phase";
-        restarts: Option<u64>, "count", "restarts, likewise";
-        events: Option<u64>, "count", "log lines that matched an event, likewise; null also if none is defined, or a program printed nothing";
-        failovers: Option<u64>, "count", "how often a copy became active in place of another, likewise; null also without an election";
-        inactive_s: Option<f64>, "s", "time in which no copy was active; of several runs the longest; null for names, and without an election";
+        exits: Option<u64>, "count", "program exits; null for a name with none in this phase";
+        restarts: Option<u64>, "count", "program restarts; null for a name with none in this phase";
+        events: Option<u64>, "count",
+            "log lines that matched an event; null for a name with none in this phase, if no event is defined, or if \
+             a program printed nothing";
+        failovers: Option<u64>, "count",
+            "times that one copy took over from another; null for a name with none in this phase, or without an \
+             election";
+        inactive_s: Option<f64>, "s",
+            "time with no active copy (the longest, for several runs); null in rows with a name, or without an \
+             election";
         inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that inactive_s is a lower bound";
-        overlap_s: Option<f64>, "s", "time in which several copies claimed to be active; as inactive_s";
-        overlap_censored: Option<bool>, "yes/no", "whether they still did when a recording ended, so that overlap_s is a lower bound";
+        overlap_s: Option<f64>, "s", "time in which several copies claimed to be active; pooled like inactive_s";
+        overlap_censored: Option<bool>, "yes/no",
+            "whether several copies were active when a recording ended, so that overlap_s is a lower bound";
     }
 }
 

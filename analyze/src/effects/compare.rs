@@ -152,61 +152,61 @@ table_row! {
     #[derive(Default)]
     pub struct CompareRow {
         a: String, "text", "the first set: a run, results folder, sweep, or labels";
-        b: String, "text", "the second one";
-        label_a: Option<String>, "text", "what is compared of the first set";
-        label_b: Option<String>, "text", "what it is compared with; mostly the same label";
+        b: String, "text", "the second set";
+        label_a: Option<String>, "text", "label in A";
+        label_b: Option<String>, "text", "label in B that it is compared with; usually the same";
         sweeps_a: Option<String>, "text",
-            "ids of the sweeps that the runs of A are of, with commas between; null outside of any";
-        sweeps_b: Option<String>, "text", "ids of the sweeps that the runs of B are of";
+            "comma-separated ids of the sweeps in A; null if there are none";
+        sweeps_b: Option<String>, "text", "comma-separated ids of the sweeps in B; null if there are none";
         kind: String, "text", "kind of operation, as in summary";
         compared: &'static str, "text",
-            "during/before, after/before or during/baseline, the effect being a ratio (of not_ok_share a difference); during or all, the \
-             effect being the level";
+            "during/before, after/before or during/baseline if the effect is a ratio (a difference for not_ok_share); \
+             during or all if it is an absolute value";
         metric: &'static str, "text", "name of the metric, as in delta";
-        runs_a: u64, "count", "runs of A; those in which the leader changed have rows of their own";
+        runs_a: u64, "count", "runs of A; runs with a leader change have separate rows";
         runs_b: u64, "count", "runs of B";
-        lost_a: u64, "count", "runs of A that acknowledged nothing";
-        lost_b: u64, "count", "runs of B that acknowledged nothing";
-        leader_changes_a: u64, "count", "changes of leader over all runs of A";
-        leader_changes_b: u64, "count", "changes of leader over all runs of B";
+        lost_a: u64, "count", "runs of A with no successful operations";
+        lost_b: u64, "count", "runs of B with no successful operations";
+        leader_changes_a: u64, "count", "leader changes over all runs of A";
+        leader_changes_b: u64, "count", "leader changes over all runs of B";
         effect_a: Option<f64>, "number",
-            "effect in A, geometric mean over its runs: a ratio, or a level in the metric's unit; times of the runs that acknowledged \
-             something; of throughput 0 where no run did, null where some did not";
-        effect_a_low: Option<f64>, "number", "lower end of its 95 % interval; null where there is none";
-        effect_a_high: Option<f64>, "number", "upper end";
+            "effect in A, as the geometric mean over its runs: a ratio, or a value in the metric's unit; latencies \
+             exclude runs with no successful operations; throughput is 0 if no run had any, and null if only some did";
+        effect_a_low: Option<f64>, "number", "lower end of the 95 % interval; null if there is none";
+        effect_a_high: Option<f64>, "number", "upper end of the 99.9 % Wilson interval of the drop probability";
         effect_b: Option<f64>, "number", "effect in B";
-        effect_b_low: Option<f64>, "number", "lower end of its 95 % interval";
-        effect_b_high: Option<f64>, "number", "upper end";
+        effect_b_low: Option<f64>, "number", "lower end of the 95 % interval";
+        effect_b_high: Option<f64>, "number", "upper end of the 99.9 % Wilson interval of the drop probability";
         difference: Option<f64>, "number", "effect_b - effect_a";
-        difference_low: Option<f64>, "number", "lower end of its 95 % interval";
-        difference_high: Option<f64>, "number", "upper end";
+        difference_low: Option<f64>, "number", "lower end of the 95 % interval";
+        difference_high: Option<f64>, "number", "upper end of the 99.9 % Wilson interval of the drop probability";
         ratio: Option<f64>, "factor",
-            "effect_b / effect_a; null of not_ok_share, whose verdict is from the difference";
-        ratio_low: Option<f64>, "factor", "lower end of its 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper end";
+            "effect_b / effect_a; null for not_ok_share, whose verdict uses the difference";
+        ratio_low: Option<f64>, "factor", "lower end of the 95 % interval";
+        ratio_high: Option<f64>, "factor", "upper end of the 99.9 % Wilson interval of the drop probability";
         interval: Option<IntervalKind>, "text",
-            "between-run; within-run where one of the two has a single run; null where there is none";
-        margin: f64, "number", "what counts as the same: --margin, a factor; of not_ok_share a difference of 0.01";
-        noise: Option<f64>, "factor", "noise floor, the larger one of both sets; null where there is none";
-        verdict: Verdict, "text", "agree, differ (outside of the noise floor too) or cannot tell";
+            "interval type: between-run, or within-run if either side has a single run; null without an interval";
+        margin: f64, "number", "largest ratio that counts as equal (--margin); for not_ok_share, a difference of 0.01";
+        noise: Option<f64>, "factor", "the larger of the two sets' noise floors; null if unknown";
+        verdict: Verdict, "text", "agree, differ (beyond both the margin and the noise floor) or cannot tell";
         because: Option<String>, "text",
-            "what else that is from: runs that acknowledged nothing, or the noise floor; null where nothing";
+            "additional reason for the verdict: runs with no successful operations, or the noise floor; otherwise null";
     }
 }
 
 pub(crate) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "a", "text", "name of the first run's folder";
-    "b", "text", "name of the second one's";
+    "b", "text", "name of the second run's folder";
     "kind", "text", "kind of operation, as in summary";
     "compared", "text",
-        "during/before or after/before, the effect being a ratio; during or all, the effect being the level";
+        "during/before or after/before if the effect is a ratio; during or all if it is an absolute value";
     "metric", "text", "ops_per_s, response_p50_ms or response_p99_ms";
-    "effect_a", "number", "effect in A: a ratio, or a level in the metric's unit";
+    "effect_a", "number", "effect in A: a ratio, or a value in the metric's unit";
     "effect_b", "number", "effect in B";
     "ratio", "factor", "effect_b / effect_a";
-    "ratio_low", "factor", "lower end of its 95 % interval within the two runs (block bootstrap in time)";
-    "ratio_high", "factor", "upper end; null where a phase is shorter than three seconds";
-    "margin", "factor", "what counts as the same: --margin, or the noise floor where that is larger";
+    "ratio_low", "factor", "lower end of the ratio's 95 % within-run interval (block bootstrap)";
+    "ratio_high", "factor", "upper end of the 95 % interval; null if a phase is shorter than three seconds";
+    "margin", "factor", "largest ratio that counts as equal: --margin, or the noise floor if that is larger";
     "verdict", "text", "agree, differ or cannot tell";
 };
 

@@ -1,33 +1,29 @@
-//! Computes the effects of faults: compares a run's numbers under the fault with its own before, or with those of
-//! baselines.
+//! The effect of a fault is measured by comparing a run's values during the fault with its values before the fault, or
+//! with baselines.
 //!
-//! A run with a `before` is compared with itself: `during/before` and, where the fault was removed, `after/before`. A
-//! run whose fault lasts the whole run has no `before` and is compared with the baselines of its sweep:
-//! `during/baseline`. The run is the replicate: however many operations it contains, it gives one difference and one
-//! ratio. Repeats are pooled, ratios as geometric means. Intervals are 95 % ones:
+//! A run with a `before` phase is compared with itself: `during/before` and, if the fault was removed, `after/before`.
+//! A run whose fault lasts the whole run is compared with the baselines of its sweep: `during/baseline`. The run is the
+//! unit of replication: it yields one difference and one ratio, however many operations it contains. The ratios of
+//! repeats are pooled as geometric means. There are two kinds of 95 % interval:
 //!
-//! - *between-run*, for two or more repeats: t intervals of the mean of the runs' differences, and of the mean
-//!   logarithm of their ratios ([`stats::intervals::student`]). Against two or more baselines, Welch's interval
-//!   ([`stats::intervals::welch`]) includes the variation of the baselines. In a sweep whose parts were made on several
-//!   machines, each repeat is compared with its own baselines, and the t interval is that of these ratios. In
-//!   simulations with three or more runs, such intervals contain the truth as often as they claim, while bootstraps over
-//!   so few runs do not.
-//! - *within-run*, where there is one run or one baseline: the block bootstrap in time ([`stats::bootstrap`]), which
-//!   tells how exactly these runs determine their own numbers, and nothing about the next run. No effect is called
-//!   significant because of such an interval.
+//! - *between-run*, for two or more repeats: t intervals for the mean difference and the mean log ratio. With two or
+//!   more baselines, Welch's interval includes their variation. If a sweep was recorded on several machines, each
+//!   repeat is compared with its own baselines, and the t interval is computed from these ratios. In simulations with
+//!   three or more runs, these intervals reach their nominal coverage, while bootstraps over so few runs do not.
+//! - *within-run*, for a single run or baseline: a block bootstrap over time. It shows how precisely these runs were
+//!   measured, but does not predict the next run. Such an interval never makes an effect significant.
 //!
-//! A sweep has many tests, and one in twenty of those without any effect is significant by chance. The p values are
-//! therefore corrected by Holm's method ([`stats::intervals::holm`]), separately for each sweep and metric, over the
-//! experiments' rows of the main kind. One correction over all metrics would be too strict: a median, a 90th percentile
-//! and a mean of service and response time ask the same question about the same operations, and with six hundred tests
-//! three repeats (two degrees of freedom) could not reach significance, however large the effect.
+//! A sweep involves many tests, and one in twenty would be significant by chance. The p values are therefore corrected
+//! with Holm's method, separately for each sweep and metric, over the experiments' main kind of operation. A single
+//! correction over all metrics would be too strict: the metrics describe the same operations, and with six hundred
+//! tests, three repeats (two degrees of freedom) could not reach significance.
 //!
-//! Runs that should show no effect show how large a ratio is without any reason, the *noise floor*: null faults, and
-//! baselines between their thirds (for ratios within a run, of `during` and `after` alike) and against each other (for
-//! ratios between runs). The noise floor is the largest ratio among single runs, not an interval: with fewer such runs
-//! it is smaller by chance. An effect within it is not called significant, whatever its p value: repeats can make a
-//! small difference certain, but not that the fault caused it. Nor is a change of up to 1 %, or of throughput by up to
-//! two operations a run, which results from where a phase happens to end.
+//! The *noise floor* is the largest ratio among single runs that should show no effect: controls, the thirds of each
+//! baseline (for ratios within a run), and baselines compared with each other (for ratios between runs). It is not an
+//! interval, and tends to be smaller when there are fewer such runs. An effect within the noise floor is never called
+//! significant, whatever its p value: repeats can establish a small difference, but not that the fault caused it. The
+//! same applies to changes of up to 1 %, and to throughput changes of up to two operations per run, which depend on
+//! exactly where a phase ends.
 
 mod notes;
 mod rows;

@@ -18,15 +18,15 @@ table_row! {
     /// A quantile of a phase of a run.
     pub struct RunLevelRow {
         run: String, "text", "name of the run folder";
-        label: String, "text", "the run's label; repeats share it";
+        label: String, "text", "the run's label, shared by its repeats";
         kind: String, "text", "kind of operation, as in summary";
-        leader_changes: u64, "count", "changes of leader after time 0";
-        phase: &'static str, "text", "before, during or after; baseline: the whole of a run without a fault";
-        ok: u64, "count", "acknowledged operations of the phase";
+        leader_changes: u64, "count", "leader changes after time 0";
+        phase: &'static str, "text", "before, during or after; baseline for an entire run without a fault";
+        ok: u64, "count", "acknowledged operations in the phase";
         time: &'static str, "text", "response or service";
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
         value_ms: Option<f64>, "ms",
-            "null where the phase has too few operations to distinguish the quantile from the maximum";
+            "null if the phase has too few operations to distinguish the quantile from the maximum";
     }
 }
 
@@ -35,15 +35,15 @@ table_row! {
     pub struct LevelRow {
         label: String, "text", "the label; repeats share it";
         kind: String, "text", "kind of operation, as in summary";
-        leader_changed: bool, "yes/no", "whether these are the label's runs in which the leader changed";
-        phase: &'static str, "text", "before, during or after; baseline: the whole of runs without a fault";
+        leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
+        phase: &'static str, "text", "before, during or after; baseline for entire runs without a fault";
         time: &'static str, "text", "response or service";
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
         runs: u64, "count", "runs whose phase has enough operations for the quantile";
-        ok: u64, "count", "acknowledged operations of the phase in all runs";
-        value_ms: Option<f64>, "ms", "geometric mean over the runs; null where there are none";
-        low_ms: Option<f64>, "ms", "lower end of its 95 % t interval between runs; null with fewer than two";
-        high_ms: Option<f64>, "ms", "upper end of the same";
+        ok: u64, "count", "acknowledged operations in the phase in all runs";
+        value_ms: Option<f64>, "ms", "geometric mean over the runs; null if there are none";
+        low_ms: Option<f64>, "ms", "lower end of the 95 % t interval between runs; null with fewer than two";
+        high_ms: Option<f64>, "ms", "upper end of the 95 % interval";
     }
 }
 

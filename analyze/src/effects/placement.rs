@@ -62,10 +62,10 @@ impl Placement {
         let manifest = &run.manifest;
         let Some(fault) = manifest.spec.fault.clone() else { return Ok(None) };
         if !manifest.knows("spec.fault.target") || !manifest.knows("spec.workload.attachment") {
-            return Err("where its fault and its clients were is not known");
+            return Err("its fault target or client position is unknown");
         }
         if !manifest.spec.also.is_empty() {
-            return Err("has several faults");
+            return Err("it has more than one fault");
         }
         let typed = &manifest.spec.workload.attachment;
         let member = match typed {
@@ -111,7 +111,7 @@ impl Placement {
 
 /// Says which runs with a fault cannot be placed, and why.
 pub fn notes(analysis: &Analysis) -> impl Iterator<Item = String> {
-    analysis.listed().filter_map(|run| Some(format!("left out {}: {}", run.run, Placement::of(run).err()?)))
+    analysis.listed().filter_map(|run| Some(format!("skipped {}: {}", run.run, Placement::of(run).err()?)))
 }
 
 /// The repeats of a placement.

@@ -1,15 +1,14 @@
-//! Severity: how much is lost at each value of a fault, and from which value on the loss is too large.
+//! Severity is how much performance is lost at each fault strength, and at which strength the loss becomes too large.
 //!
-//! Runs that differ only in the value of their fault form a *curve*: one family, target, kind of operation and
-//! comparison. The loss at a value is expressed in one way for all metrics, as a *degradation*: `1 - ratio` for a
-//! throughput, and `1 - 1/ratio` for a time. So 50 % means half the throughput or twice the latency, and one pair of
-//! thresholds serves both. In a closed loop, where each is the inverse of the other, both lose the same. In terms of
-//! the logarithm of the ratio, both are `1 - exp(-loss)`.
+//! Runs that differ only in fault strength form a *curve*: they share a family, target, kind of operation and
+//! comparison. The loss is expressed as a *degradation*: `1 - ratio` for throughput and `1 - 1/ratio` for latency. So
+//! 50 % means half the throughput or twice the latency, and the same thresholds apply to both. In a closed loop, where
+//! one is the inverse of the other, both degrade equally. With the loss as a log ratio, both are `1 - exp(-loss)`.
 //!
-//! The run is the replicate: [`super::delta::by_run`] has one ratio for each run, and repeats are pooled as geometric
-//! means with t intervals on their logarithms. Full runs share their baselines, whose variation widens these intervals
-//! (Welch's). With one run at a value, or one baseline, the interval is that within the run, and is labelled
-//! accordingly. Runs with a leader change form separate points that are not part of the curve.
+//! Each run yields one ratio, and repeats are pooled as geometric means with t intervals on the logarithms. Runs with a
+//! whole-run fault share their baselines, whose variation widens these intervals (Welch's method). With a single run or
+//! baseline, the within-run interval is used and marked as such. Runs with a leader change are separate points that are
+//! not part of the curve.
 
 pub mod crossings;
 mod rows;

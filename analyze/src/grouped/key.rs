@@ -11,13 +11,15 @@ use crate::tables::table_row::{Documented, documented};
 /// The columns that keys add to a table, other than factors.
 pub const COLUMNS: &[Documented] = documented! {
     "member", "text", "name of the member that the request was sent to";
-    "role", "text", "role of that member, as in operations: slow follower, healthy leader and so on; member_role in delta, which has a column role";
+    "role", "text",
+        "the member's role, such as slow follower or healthy leader; named member_role in delta, which already has a \
+         role column";
     "kind", "text", "kind of operation";
     "phase", "text", "phase, as in operations";
     "outcome", "text", "ok, failed, unknown or unsent";
-    "error", "text", "why it was not acknowledged; null when it was";
-    "worker", "number", "worker that sent it";
-    "runs", "count", "runs whose operations are pooled, where a factor is a key and run is not; in place of run and label";
+    "error", "text", "why the operation was not acknowledged; null on success";
+    "worker", "number", "worker that sent the request";
+    "runs", "count", "number of runs pooled; replaces run and label when grouping by a factor but not by run";
 };
 
 /// A property of single operations.
@@ -95,7 +97,7 @@ impl FromStr for Key {
         known.extend(FACTORS.iter().flat_map(|factor| factor.plan_name.into_iter().chain([factor.name])));
         sort_by_likeness(&mut known, &name.to_lowercase());
         Err(format!(
-            "unknown key; the nearest is {}. The keys are {}, and the columns of the table factors",
+            "unknown key; did you mean {}?\nhint: use one of {}, or a column of the factors table",
             known[0],
             usual.join(", ")
         ))

@@ -118,7 +118,8 @@ impl Grouping {
 fn check_members_known(run: &Run, keys: &[OperationKey], part: &DataFrame) -> PolarsResult<()> {
     for key in keys.iter().filter(|key| matches!(key, OperationKey::Member | OperationKey::Role)) {
         let is_unknown = run.listed.manifest.imported.is_some() && part.column(key.source())?.null_count() > 0;
-        polars_ensure!(!is_unknown, ComputeError: "{}: which member was asked is not known; group by neither member nor role", run.listed.run);
+        polars_ensure!(!is_unknown, ComputeError: "imported run {} does not record which member received each request\n\
+             hint: group by a key other than member or role", run.listed.run);
     }
     Ok(())
 }

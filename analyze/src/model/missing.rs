@@ -4,6 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::Path;
 
 use run_folder::manifest::Role;
+use run_folder::message::one_line;
 use run_folder::{Part, RunFolder, Status, SweepManifest};
 
 use super::RunAnalysis;
@@ -79,8 +80,7 @@ pub(super) fn find(selection: &Selection, loaded: &[RunAnalysis], messages: &mut
     let mut sweeps: BTreeSet<&String> = selected.iter().filter_map(|run| run.sweep.as_ref()).collect();
     let plans = SweepManifest::ids(&results)?;
     for sweep in sweeps.iter().filter(|sweep| !plans.contains(sweep)) {
-        messages
-            .note(format!("sweeps/{sweep}.json is absent, so it is not known whether runs of that sweep are missing"));
+        messages.note(format!("cannot check whether the sweep is complete: sweeps/{sweep}.json is missing"));
     }
     let started_ns = loaded.iter().map(|run| run.listed.manifest.clock.origin_unix_ns).max().unwrap_or(0);
     sweeps.extend(plans.iter().filter(|id| match selection.sweep {
@@ -106,7 +106,7 @@ pub(super) fn find(selection: &Selection, loaded: &[RunAnalysis], messages: &mut
     let count = missing.iter().filter(|run| run.is_selected && run.name.is_none()).count();
     if count > 0 {
         messages.note(format!(
-            "the results lack {}; `recorder sweep PLAN --resume` records what is missing",
+            "the results are missing {}; use `recorder sweep PLAN --resume` to complete the sweep",
             counted(count, "planned run")
         ));
     }
@@ -127,7 +127,7 @@ impl Inventory {
     fn add_folder(&mut self, folder: &RunFolder, selection: &Selection) {
         let name = folder.name();
         let label = folder.label().to_string();
-        let mut run = MissingRun::new(None, "it cannot be read, see the error".to_owned());
+        let mut run = MissingRun::new(None, "the run cannot be read; see the error message".to_owned());
         if let Ok(manifest) = folder.manifest() {
             let factors = Factors::of(&label, &manifest);
             if let Some(place) = &manifest.sweep {
@@ -146,8 +146,8 @@ impl Inventory {
                     return self.excluded.push(factors);
                 }
                 Status::Finished => {}
-                Status::Running => run.reason = "it is unfinished".to_owned(),
-                Status::Failed { reason, .. } => run.reason = format!("it failed: {reason}"),
+                Status::Running => run.reason = "the run is unfinished".to_owned(),
+                Status::Failed { reason, .. } => run.reason = format!("the run failed: {}", one_line(reason)),
             }
             run.sweep = factors.sweep;
             run.role = factors.role;
@@ -160,26 +160,29 @@ impl Inventory {
         let plan = match SweepManifest::read(results, id) {
             Ok(plan) => plan,
             Err(error) => {
-                return self.missing.push(MissingRun::new(Some(id), format!("the plan cannot be read: {error}")));
+                let reason = format!("cannot read the sweep's plan: {}", one_line(&error.to_string()));
+                return self.missing.push(MissingRun::new(Some(id), reason));
             }
         };
         // A folder with a single part is one job's share of the sweep.
         let parts: Vec<Part> = self.parts.iter().filter(|(sweep, _)| sweep == id).map(|(_, part)| *part).collect();
         let only_part = parts.first().filter(|part| parts.len() == 1 && part.of > 1);
-        messages.note_all(only_part.map(|part| format!("only part {part} of sweep {id} is here, and is judged")));
+        messages.note_all(
+            only_part.map(|part| format!("found only part {part} of sweep {id}; the results cover only that part")),
+        );
         for run in &plan.runs {
             let is_expected = run.role != Role::Capacity
                 && only_part.is_none_or(|part| part.has(run.repeat))
                 && selection.of_kind.is_none_or(|kind| run.spec.workload.has(kind));
             if is_expected && !self.numbers.contains(&(id.to_owned(), run.number)) {
-                let absent = MissingRun::new(Some(id), format!("run {} of sweep {id} is absent", run.number));
+                let absent = MissingRun::new(Some(id), format!("run {} of sweep {id} is missing", run.number));
                 self.missing.push(MissingRun { label: Some(run.spec.label.to_string()), role: run.role, ..absent });
             }
         }
         // Searches and --until plan each run only when the earlier ones are done.
         let is_between_runs = !plan.runs.is_empty() && plan.runs.iter().all(|run| run.finished().is_some());
         if plan.ended_unix_ns.is_none() && is_between_runs {
-            self.missing.push(MissingRun::new(Some(id), format!("sweep {id} has not ended")));
+            self.missing.push(MissingRun::new(Some(id), format!("sweep {id} has not finished")));
         }
     }
 }

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use polars::prelude::*;
 use run_folder::RunFolder;
 use run_folder::manifest::Role;
+use run_folder::shell::quoted;
 
 use crate::load::{self, CapacityRuns, Run, Selection, Terms, imported};
 use crate::numbers::counted;
@@ -52,7 +53,7 @@ fn unsampled_note(runs: &[Run]) -> Option<String> {
     let count = runs.iter().filter(|run| run.listed.manifest.spec.workload.sample_interval().is_none()).count();
     (count > 0).then(|| {
         format!(
-            "sampling was off in {}: elections, disks and logs are not measured, even where a column counts 0",
+            "sampling was off in {}: elections, disks and logs were not measured, even if a column shows 0",
             counted(count, "run")
         )
     })
@@ -65,7 +66,8 @@ fn unoptimised_note(runs: &[Run]) -> Option<String> {
     let rows = runs.iter().map(|run| run.listed.manifest.rows.operations).fold(0, u64::saturating_add);
     (cfg!(debug_assertions) && rows >= MANY_ROWS && !WAS_GIVEN.swap(true, Ordering::Relaxed)).then(|| {
         format!(
-            "this build is not optimised, and slow with {:.1} million rows; use `make install`, or `pip install .` for Python",
+            "this debug build is slow with {:.1} million rows; for an optimized build, use `make install` (Python: \
+             `pip install .`)",
             rows as f64 / 1e6
         )
     })
@@ -99,8 +101,11 @@ pub(super) fn map_readable<R: Sync, T: Send>(
 }
 
 fn nothing(found: usize) -> Error {
-    let runs = if found == 1 { "run that matches" } else { "runs that match" };
-    Error::nothing(format!("nothing to analyse: none of the {found} {runs} can be used"))
+    let runs = counted(found, "run");
+    Error::nothing(format!(
+        "nothing to analyze: {runs} matched, but none is usable\n\
+         hint: use `analyze list` to see the status of each run"
+    ))
 }
 
 /// Concatenates the frames.
@@ -130,8 +135,9 @@ pub(crate) fn named(asked: &str, dir: &Path) -> Result<RunFolder> {
     let mut near: Vec<String> = RunFolder::list(&results).unwrap_or_default().iter().map(RunFolder::name).collect();
     load::sort_by_likeness(&mut near, name);
     near.truncate(3);
-    let near = if near.is_empty() { String::new() } else { format!("; the nearest are {}", near.join(", ")) };
-    Err(Error::nothing(format!("{name}: neither a run folder nor the name of one in {}{near}", dir.display())))
+    let near =
+        if near.is_empty() { String::new() } else { format!("\nhint: the closest names are {}", near.join(", ")) };
+    Err(Error::nothing(format!("{name} is not a run folder or the name of a run in {}{near}", dir.display())))
 }
 
 fn only_run_of(file: &Path) -> Result<RunFolder> {
@@ -139,8 +145,9 @@ fn only_run_of(file: &Path) -> Result<RunFolder> {
     match (runs.pop(), runs.len()) {
         (Some(run), 0) => Ok(run),
         (_, others) => Err(Error::usage(format!(
-            "{0}: is a bundle of {1} runs; name one of them, as in {0}:NAME, see `analyze list --dir {0}`",
-            file.display(),
+            "expected one run, but the bundle {0} contains {1}\n\
+             hint: select one with {0}:NAME; `analyze list --dir {0}` shows the names",
+            quoted(&file.to_string_lossy()),
             others + 1
         ))),
     }

@@ -95,7 +95,7 @@ fn class(is_right: bool, begins_span: bool) -> Option<&'static str> {
 
 /// Marks behind numbers, each with its class and its explanation.
 const MARKS: [(char, &str, &str); 2] =
-    [('~', "noise", "within the noise floor"), ('*', "sure", "significant, and outside of the noise floor")];
+    [('~', "noise", "within the noise floor"), ('*', "sure", "significant, and outside the noise floor")];
 
 fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool) -> Markup {
     let text = text.trim();

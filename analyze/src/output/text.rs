@@ -207,7 +207,7 @@ impl TextTable {
         let count = self.rows.len() + self.omitted_rows;
         if count > rows_max {
             self.rows.truncate(rows_max);
-            self.notes.insert(0, format!("the first {rows_max} of {count} rows"));
+            self.notes.insert(0, format!("showing the first {rows_max} of {count} rows"));
         }
         self
     }

@@ -1,12 +1,12 @@
-//! Judges from the members' samples whether anything besides the fault itself was slow, and how the fault affected the
+//! The members' samples show whether anything besides the fault itself was slow, and how the fault affected the
 //! cluster.
 //!
-//! A value is *raised* when it is at least [`RATIO_LEAST`] times its reference, when this ratio exceeds the largest one
-//! among runs that should show no difference (baselines between their thirds, null faults), and when the difference is
-//! not negligible, which depends on the metric. A value whose reference is 0 has no ratio and is raised when the
-//! difference is not negligible. Every other value is *normal*; metrics that were not sampled on both sides are not
-//! judged. A stalled disk completes too few calls for a percentile: its value is then a lower bound, which can be raised
-//! but never normal, see [`is_lower_bound`].
+//! A value is *raised* when it is at least twice its reference, when this ratio exceeds the largest one among runs that
+//! should show no difference (controls, and the thirds of each baseline), and when the difference is not negligible,
+//! which depends on the metric. A value whose reference is 0 has no ratio and is raised when the difference is not
+//! negligible. Every other value is *normal*; metrics that were not sampled in both periods are not judged. A stalled
+//! disk completes too few calls for a percentile: its value is then a lower bound, which can be raised but never
+//! normal.
 //!
 //! The rule finds what changed with the fault. It does not prove cause and effect: with a slow follower, all members
 //! make fewer fsyncs, and so their quantiles may change too.
@@ -114,23 +114,25 @@ table_row! {
         label: String;
         member: Option<String>, "text", "the member's name; null for the cluster as a whole and for the host";
         member_role: Option<&'static str>, "text",
-            "target where the fault hits it, leader where it led at injection, or follower";
-        seen_from: Option<String>, "text", "for connect times, the place from which they were taken";
+            "target if the fault hit the member, leader if it was the leader at injection, otherwise follower";
+        seen_from: Option<String>, "text", "for connect times, where they were measured from";
         is_faulted: Option<bool>, "yes/no", "whether the fault is on the member, or on the link";
-        metric: &'static str, "text", "what was sampled, its unit last, as in wal_fsync_p99_ms";
-        before: Option<f64>, "number", "its value before the fault, in the metric's unit; null without enough samples";
+        metric: &'static str, "text", "name of the sampled metric, ending in its unit, such as wal_fsync_p99_ms";
+        before: Option<f64>, "number", "value before the fault, in the metric's unit; null without enough samples";
         during: Option<f64>, "number",
-            "under the fault; of a disk a lower bound if a row wal_fsyncs or backend_commits counts the member's few calls";
-        after: Option<f64>, "number", "after it";
-        all: Option<f64>, "number", "in the whole run, without the warm-up";
-        least: f64, "number", "the difference that is a trifle";
+            "value during the fault; a lower bound for a stalled disk, whose few calls are counted in a wal_fsyncs or \
+             backend_commits row";
+        after: Option<f64>, "number", "value after the fault";
+        all: Option<f64>, "number", "value over the whole run, excluding the warm-up";
+        least: f64, "number", "threshold below which an increase is negligible";
         factors: Factors;
         leader_changes: u64;
-        compared: &'static str, "text", "during/before, or during/baseline where the fault lasts all the time";
-        reference: Option<f64>, "number", "what during is compared with";
-        ratio: Option<f64>, "factor", "during / reference; null where the reference is 0 or either is missing";
-        noise: Option<f64>, "factor", "the largest such ratio of baselines and null faults; null where there are none";
-        judged: Option<Judgement>, "text", "raised or normal; null where either side is missing, or a lower bound is not raised";
+        compared: &'static str, "text", "during/before, or during/baseline if the fault lasts the whole run";
+        reference: Option<f64>, "number", "value before the fault, or in the baselines";
+        ratio: Option<f64>, "factor", "during / reference; null if the reference is 0 or either is missing";
+        noise: Option<f64>, "factor", "largest ratio in baselines and controls; null if there are none";
+        judged: Option<Judgement>, "text",
+            "raised or normal; null if either side is missing, or a lower bound is not raised";
     }
 }
 

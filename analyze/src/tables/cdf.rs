@@ -27,14 +27,14 @@ table_row! {
     /// A quantile of a time of the operations of a kind and phase.
     pub struct CdfRow {
         run: String, "text", "name of the run folder";
-        label: String, "text", "the run's label; repeats share it";
+        label: String, "text", "the run's label, shared by its repeats";
         kind: String, "text", "kind of operation, as in summary";
         phase: Phase, "text", "phase, as in summary";
         time: &'static str, "text", "service, response or response_due (over all operations due)";
-        operations: u64, "count", "operations that the distribution is over";
-        fraction: f64, "share", "share of them that took no longer than value_ms";
+        operations: u64, "count", "number of operations in the distribution";
+        fraction: f64, "share", "share of operations that took at most value_ms";
         value_ms: Option<f64>, "ms",
-            "nearest-rank quantile; null where the rank falls among operations without an answer";
+            "nearest-rank quantile; null if it falls among operations without a response";
     }
 }
 

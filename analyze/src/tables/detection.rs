@@ -1,6 +1,5 @@
 //! Detection: how long after a fault's injection its clients noticed it, a member of the cluster noticed it, an
-//! election began, and throughput recovered. With several faults, injection is the time at which the first of them came
-//! into force.
+//! election began, and throughput recovered. With several faults, times are measured from the first injection.
 //!
 //! *Client breach*. Operations are grouped by kind and by the member that they were sent to. An operation is *slow*
 //! when it was not acknowledged, or took longer from its intended start than the 95th percentile of its group before
@@ -8,25 +7,25 @@
 //! in flight in it are slow. A breach is the first sequence of bad slots that is longer than any before the fault and
 //! has at least three slots, not counting slots without an operation. It begins when the first of its slow operations
 //! had waited, after the injection, for longer than the 95th percentile (or failed), not when that operation ended. So
-//! a pause of a tenth of a second, which healthy machines sometimes have, is no breach, and neither is a longer tail
+//! a pause of a tenth of a second, which healthy machines sometimes have, is not a breach, and neither is a longer tail
 //! while most operations are as fast as before. A group with fewer than 20 operations before the fault is not judged.
 //!
-//! *First sign*. Signs are what members themselves noticed: lines of their logs, see [`run_folder::sample::sign`],
-//! dated by the lines' own timestamps, and counters of their `/metrics` page, whose names here begin with `counted_`,
-//! dated by the first sample that shows an increase, which may be a second late. A sign counts once a member shows more
-//! of it within a second than within any second before the fault: the first line of a sign that a healthy cluster never
-//! shows, the second line where it showed one occasionally. Where nothing was recorded before the fault, the first one
-//! counts.
+//! *First sign*. Signs are what members themselves noticed: log lines, dated by the lines' own timestamps, and counters
+//! of their `/metrics` page, whose names here begin with `counted_`, dated by the first sample that shows an increase,
+//! which may be a second late. A sign counts once a member shows it more often in one second than in any second before
+//! the fault: on the first occurrence if it never appeared before, or on the second if it appeared occasionally. If
+//! nothing was recorded before the fault, the first one counts.
 //!
-//! *Election*. The first sign of one: a leader lost, an election begun, a leader elected, or samples in which a
-//! majority of the members named another leader.
+//! *Election*. The first of these signs: a leader lost, an election started, a leader elected, or samples in which a
+//! majority of the members reported a new leader.
 //!
-//! These are searched from the injection until a second after the fault's end, because members log or count some events
-//! only when they are over. *Throughput recovered* is searched until the end of the run, beginning with the first two
-//! low bins in a row after the injection. The rule is that of [`super::recovery`], which counts from the fault's end
-//! instead.
+//! These are looked for from the injection until a second after the fault's end, because members log or count some
+//! events only when they are over. *Throughput recovered* is looked for until the end of the run, beginning with the
+//! first two low bins in a row after the injection. The rule is the same as for recovery, which is measured from the
+//! end of the fault instead.
 //!
-//! Runs without a fault are evaluated as if there had been one in their middle third: what they show are false alarms.
+//! Runs without a fault are evaluated as if there had been one in their middle third, so anything detected in them is a
+//! false alarm.
 
 mod breach;
 mod signs;
@@ -77,32 +76,36 @@ table_row! {
         factors: Factors;
         leader_changes: u64;
         injection_s: Option<f64>, "s",
-            "when the fault came into force, after time 0; without a fault a third of the run";
-        fault_s: Option<f64>, "s", "for how long it was in force";
+            "when the fault was injected, relative to time 0; without a fault, one third into the run";
+        fault_s: Option<f64>, "s", "how long the fault lasted";
         client_breach_s: Option<f64>, "s",
-            "until most operations of one kind that asked one member were slow, see analyze detection --help; null where they were not";
-        client_kind: Option<String>, "text", "the kind of these operations";
-        client_member: Option<String>, "text", "the member that they asked; null where that is not known";
+            "time until most operations of one kind sent to one member were slow (see analyze detection --help); null \
+             if they never were";
+        client_kind: Option<String>, "text", "kind of the slow operations";
+        client_member: Option<String>, "text", "member that the slow operations were sent to; null if unknown";
         client_limit_ms: Option<f64>, "ms",
-            "the response time that they exceeded: the 95th percentile of those before the fault";
-        client_why: Option<&'static str>, "text", "why there is no breach, where there is none";
-        sign_s: Option<f64>, "s", "until a member first showed a sign; null where none did";
+            "response time above which an operation counts as slow: the p95 before the fault";
+        client_why: Option<&'static str>, "text", "why client_breach_s is null";
+        sign_s: Option<f64>, "s", "time until a member first showed a sign of the fault; null if none did";
         sign: Option<&'static str>, "text",
-            "which sign: one of those below, or leader_change from the samples of leaders";
-        sign_member: Option<String>, "text", "the member that showed it; of leader_change the new leader";
+            "the first sign: one of those listed below, or leader_change if sampling found a new leader";
+        sign_member: Option<String>, "text", "member that showed the sign; for leader_change, the new leader";
         signs_from: Option<&'static str>, "text",
-            "what signs were looked for in: logs and counters, logs, counters; null where nothing was recorded";
-        election_s: Option<f64>, "s", "until the first sign of an election; null where there was none";
+            "sources searched for signs: logs and counters, logs, or counters; null if neither was recorded";
+        election_s: Option<f64>, "s", "time until the first sign of an election; null if there was none";
         election_sign: Option<&'static str>, "text",
-            "which one: leader_lost, election, leader_elected, counted_leader_changes or leader_change";
-        election_member: Option<String>, "text", "the member that showed it";
+            "first sign of the election: leader_lost, election, leader_elected, counted_leader_changes or \
+             leader_change";
+        election_member: Option<String>, "text", "member that showed the first sign of the election";
         leader_change_s: Option<f64>, "s",
-            "until a majority of the members, asked ten times a second, named another leader";
-        new_leader: Option<String>, "text", "that leader";
+            "time until a majority of members reported a new leader (polled ten times per second)";
+        new_leader: Option<String>, "text", "name of the new leader";
         recovered_s: Option<f64>, "s",
-            "until throughput had recovered, from the first two low bins in a row on; null where it was not seen to";
-        recovered_lower_bound_s: Option<f64>, "s", "how long it certainly took, where it was not seen to recover";
-        recovered_why: Option<&'static str>, "text", "why there is no time of recovery, where there is none";
+            "time until throughput recovered after its first two consecutive low bins; null if no recovery was \
+             observed";
+        recovered_lower_bound_s: Option<f64>, "s",
+            "lower bound of the recovery time, if the recording ended before recovery";
+        recovered_why: Option<&'static str>, "text", "why recovered_s is null";
         ..firsts: [FirstSign; "{sign}" in SIGNS];
     }
 }
@@ -111,7 +114,7 @@ table_row! {
     /// When a member first showed a sign.
     pub struct FirstSign {
         s as "first_{sign}_s": Option<f64>, "s",
-            "until a member first showed more of that sign within a second than before; null where none did";
+            "time until a member first showed this sign more often per second than before the fault; null if none did";
     }
 }
 

@@ -7,17 +7,17 @@ use crate::load::Factors;
 
 /// The columns of tables that begin with a run's name, label and factors.
 const COLUMNS: &[Documented] = documented! {
-    "run", "text", "name of the run folder; where a row is a run";
+    "run", "text", "name of the run folder; per-run rows only";
     "label", "text", "the runs' label";
-    "family", "text", "the label with the fault's value replaced by #";
-    "sweep", "text", "id of the sweep; null outside of one";
-    "repeat", "number", "number of the repeat, from 1; where a row is a run";
+    "family", "text", "the label with the fault strength replaced by #";
+    "sweep", "text", "id of the sweep; null if the run is not part of a sweep";
+    "repeat", "number", "number of the repeat, from 1; per-run rows only";
     "role", "text", "experiment, baseline or control";
-    "fault", "text", "what was done, as in delay 20ms or delay 20ms (ramp:5s) and pause; null without a fault";
+    "fault", "text", "the injected fault, such as delay 20ms or delay 20ms (ramp:5s) and pause; null without a fault";
     "fault_value", "number",
-        "the fault's size: ms of delay and fsync, Mbit/s of rate, percent of the others; null of kinds without one";
-    "etcd", "text", "etcd's version, and the flags that the run asked for; null where it is not known";
-    "leader_changes", "count", "changes of leader after time 0, over all runs of the row";
+        "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for kinds without one";
+    "etcd", "text", "etcd version and the flags requested for the run; null if unknown";
+    "leader_changes", "count", "leader changes after time 0, over all runs of the row";
 };
 
 /// The columns `family`, `sweep`, `repeat`, `role`, `fault`, `fault_value` and `etcd`.

@@ -120,7 +120,9 @@ impl Cells<'_> {
             let start_ns = match self.starts_ns.get(at) {
                 Some(start_ns) => start_ns,
                 None if outcome != Outcome::Ok => intended_ns,
-                None => polars_bail!(ComputeError: "an ok operation, due at {intended_ns} ns, has no start_ns"),
+                None => {
+                    polars_bail!(ComputeError: "a successful operation due at {intended_ns} ns has no start_ns")
+                }
             };
             found[kind_at].add(&phases, Timing { intended_ns, start_ns, end_ns, outcome });
         }

@@ -14,11 +14,11 @@ table_row! {
     /// Operations that were due in a bin of time.
     pub struct LatencyRow {
         run: String, "text", "name of the run folder";
-        label: String, "text", "the run's label; repeats share it";
+        label: String, "text", "the run's label, shared by its repeats";
         from_s: f64, "s", "start of the bin after time 0";
         length_s: f64, "s", "length of the bin";
-        ok: u64, "count", "operations due in it that were acknowledged";
-        not_ok: u64, "count", "the others that were due in it";
+        ok: u64, "count", "acknowledged operations that were due in the bin";
+        not_ok: u64, "count", "unacknowledged operations that were due in the bin";
         ..times: [Quantiles; "{time}" in ["response", "service"]];
     }
 }
@@ -27,11 +27,12 @@ table_row! {
     /// Quantiles of a time in a bin. Minimum and maximum are included so that no outlier is lost.
     #[derive(Copy)]
     pub struct Quantiles {
-        min_ms as "{time}_min_ms": Option<f64>, "ms", "fastest of the ok operations; null in a bin without one";
-        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median";
+        min_ms as "{time}_min_ms": Option<f64>, "ms",
+            "latency of the fastest successful operation; null if the bin has none";
+        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency";
         p90_ms as "{time}_p90_ms": Option<f64>, "ms", "90th percentile";
         p99_ms as "{time}_p99_ms": Option<f64>, "ms", "99th percentile";
-        max_ms as "{time}_max_ms": Option<f64>, "ms", "slowest";
+        max_ms as "{time}_max_ms": Option<f64>, "ms", "maximum latency";
     }
 }
 
@@ -109,7 +110,7 @@ table_row! {
     /// The repeats of a label in a bin of time.
     pub struct RepeatsRow {
         label: String, "text", "the label";
-        leader_changed: bool, "yes/no", "whether the leader changed in all of these runs; else in none";
+        leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
         from_s: f64, "s", "start of the bin after time 0";
         runs: u64, "count", "runs that have this bin";
         ..columns: [Repeats; "{column}" in ["response_p50_ms", "response_p99_ms", "response_max_ms", "not_ok"]];

@@ -1,30 +1,30 @@
-//! Computes recovery and availability: how long after the fault's end a run was back to its state before, how many
-//! operations it had lost by then, and how long no write was acknowledged.
+//! Recovery and availability: how long a run took to return to normal after the fault ended, how many operations it had
+//! lost by then, and how long no write was acknowledged.
 //!
 //! Rates are counted in *bins*: half a second, or the time that 20 operations take at the rate before the fault if that
-//! is longer. The normal variation between bins is measured in the run itself, before the fault. A bin is *low* when it
-//! lacks more operations than each of three allowances: the share that the required level leaves out (5 % at 95 %),
-//! three standard deviations of the bins before the fault, and one operation; at most half of a bin is ever allowed to
-//! be missing. Without these allowances, half of all bins of a healthy Poisson workload of 200 operations per second
-//! would be below 95 %, and a healthy run would never have recovered.
+//! is longer. The normal variation between bins is measured in the run itself, before the fault. A bin is *low* when
+//! its shortfall exceeds each of three allowances: the share that the required level tolerates (5 % at 95 %), three
+//! standard deviations of the bins before the fault, and one operation; at most half of a bin is ever allowed to be
+//! missing. Without these allowances, half of all bins of a healthy Poisson workload of 200 operations per second would
+//! be below 95 %, and a healthy run would never have recovered.
 //!
-//! Throughput has *recovered* at the earliest time at which a bin begins that is not low, provided that the level is
-//! then held: throughout the hold time, no bin lacks more than a fifth (a pause of a tenth of a second), and the hold
-//! time as a whole reaches the required share, less two standard deviations. The first bin must not be low at any point
-//! within it either: operations that had waited and are acknowledged all at once do not make up for the time before.
-//! Times are checked every 10 ms. The hold time is 2 s by default: longer than etcd's election timeout of 1 s, so that
-//! a cluster that is about to elect a leader does not count as healthy, and short compared with the usual recording
-//! after a fault.
+//! Throughput has *recovered* at the start of the first bin that is not low, provided that the level is then held:
+//! throughout the hold time, no bin falls short by more than a fifth (a pause of a tenth of a second), and the hold
+//! time as a whole reaches the required share, minus two standard deviations. The first bin must not be low at any
+//! point within it either: operations that had waited and are acknowledged all at once do not make up for the time
+//! before. Times are checked every 10 ms. The hold time is 2 s by default: longer than etcd's election timeout of 1 s,
+//! so that a cluster that is about to elect a leader does not count as healthy, and short compared with the usual
+//! recording after a fault.
 //!
 //! A run that gets worse again has not recovered: when a fifth of the operations, and more than four standard
 //! deviations, are missing in a later period as long as the hold time, the time before it belongs to the disturbance
-//! too. The members have recovered when none of them is behind the leader any more ([`members`]).
+//! too. The members have recovered when none of them is behind the leader any more.
 //!
-//! A recovery that was not observed is *censored*: its time is missing, and a lower bound says how long it took at
-//! least. When runs are pooled by label, censored runs rank above all others, so that the median stays correct; where
-//! it falls among them it is missing too. For an even number of runs the median is the mean of the two middle ones, and
-//! missing where one of these is censored. With two runs of which one never recovered, there is only a lower bound: the
-//! mean of the recovery time of the one and the lower bound of the other.
+//! A recovery that was not observed is *censored*: its time is missing, and a lower bound is reported instead. When
+//! runs are pooled by label, censored runs rank above all others, so that the median stays correct; where it falls
+//! among them it is missing too. For an even number of runs the median is the mean of the two middle ones, and missing
+//! where one of these is censored. With two runs of which one never recovered, there is only a lower bound: the mean of
+//! one run's recovery time and the other's lower bound.
 
 mod backlog;
 pub mod curve;
@@ -70,7 +70,7 @@ impl Rule {
     /// The reason why it is invalid.
     pub fn hold_s(hold_s: f64) -> std::result::Result<f64, &'static str> {
         let is_one = hold_s > 0.0 && hold_s <= 86_400.0;
-        if is_one { Ok(hold_s) } else { Err("is no number of seconds above 0, as in 2 or 0.5") }
+        if is_one { Ok(hold_s) } else { Err("expected a duration above 0 and at most 86400 seconds, such as 2 or 0.5") }
     }
 
     /// Validates the share of the earlier throughput that counts as recovered, in percent.
@@ -79,7 +79,7 @@ impl Rule {
     /// The reason why it is invalid.
     pub fn share_percent(percent: f64) -> std::result::Result<f64, &'static str> {
         let is_one = (50.0..=100.0).contains(&percent);
-        if is_one { Ok(percent) } else { Err("is no percentage from 50 to 100, as in 95") }
+        if is_one { Ok(percent) } else { Err("expected a percentage from 50 to 100, such as 95") }
     }
 }
 

@@ -8,10 +8,11 @@ table_row! {
     /// A column of several runs together, in one second or bin.
     pub struct Repeats {
         runs as "{column}_runs": u64, "count", "runs with a value";
-        min as "{column}_min": Option<f64>, "number", "the least; null without any";
+        min as "{column}_min": Option<f64>, "number", "minimum over the runs; null if none has a value";
         median as "{column}_median": Option<f64>, "number",
-            "nearest-rank, so always the value of a run; runs without one rank last, null where it falls among them";
-        max as "{column}_max": Option<f64>, "number", "the most; null without any";
+            "nearest-rank median over the runs; runs without a value rank last, and the median is null if it falls \
+             among them";
+        max as "{column}_max": Option<f64>, "number", "maximum over the runs; null if none has a value";
     }
 }
 

@@ -19,53 +19,56 @@ cells_by!(ToString::to_string, Status);
 table_row! {
     /// A run in the table of `analyze list`.
     pub struct RunRow {
-        run: String, "text", "name of the run folder: the run's identity";
-        label: String, "text", "the run's label; repeats share it";
-        status: Status, "text", "running, finished, or failed: and the reason";
-        started: Option<String>, "UTC", "wall-clock time of the run's time 0; null when it never came";
-        duration_s: Option<f64>, "s", "end of the workload after time 0; null when it never came";
+        run: String, "text", "name of the run folder, which identifies the run";
+        label: String, "text", "the run's label, shared by its repeats";
+        status: Status, "text", "running, finished, or failed followed by the reason";
+        started: Option<String>, "UTC", "wall-clock time at time 0; null if the run never got that far";
+        duration_s: Option<f64>, "s", "end of the workload, relative to time 0; null if the run never got that far";
         fault: Option<String>, "text",
-            "the first fault, as in delay 20ms (ramp:5s), and how many more there are; null without one";
-        fault_kind: Option<&'static str>, "text", "the first fault's kind, as in faults: delay, loss, cpu, fsync";
-        fault_delay_ms: Option<f64>, "ms", "delay asked for; of delay, reorder and fsync";
-        fault_loss_percent: Option<f64>, "percent", "loss asked for; of gemodel what it comes to in the long run";
+            "the first fault, such as delay 20ms (ramp:5s), and how many more there are; null without one";
+        fault_kind: Option<&'static str>, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
+        fault_delay_ms: Option<f64>, "ms", "requested delay, for delay, reorder and fsync faults";
+        fault_loss_percent: Option<f64>, "percent", "requested packet loss; for gemodel, the long-run average";
         fault_scope: Option<String>, "text",
-            "all, peers or clients: whose packets were hit; null of faults that are not on packets";
-        fault_peer: Option<String>, "text", "the only other member or zone whose traffic was hit; null when all of it was";
+            "affected traffic: all, peers or clients; null for non-network faults";
+        fault_peer: Option<String>, "text",
+            "the peer or zone, if the fault affected only traffic with it; otherwise null";
         fault_direction: Option<String>, "text",
-            "egress, ingress or both, as the target sees it; null of faults that are not on packets";
-        target: Option<String>, "text", "names of the members that it hit; as asked when it never hit one";
-        target_role: Option<String>, "text", "leader or follower at injection; null where the leader was not known";
+            "egress, ingress or both, as the target sees it; null for non-network faults";
+        target: Option<String>, "text",
+            "names of the members that the fault hit; the requested target if it was never injected";
+        target_role: Option<String>, "text", "leader or follower at injection; null if the leader was unknown";
         mechanism: Option<String>, "text", "queue, netem, signals, cgroup, seccomp or engine";
         from_s: Option<f64>, "s", "measured start of the fault after time 0";
         to_s: Option<f64>, "s", "measured end of the fault after time 0";
-        confirmed: Option<bool>, "yes/no", "whether the evidence shows the fault; null when that was not judged";
-        attachment: Option<String>, "text", "the members that clients ask";
+        confirmed: Option<bool>, "yes/no", "whether measurements confirm the fault; null if not checked";
+        attachment: Option<String>, "text", "the members that clients send requests to";
         pacing: Option<&'static str>, "text",
-            "closed (each worker waits for its answer), or even, constant, poisson (open loops)";
-        concurrency: Option<u64>, "count", "workers; in an open loop the cap on operations under way";
+            "closed (each worker waits for its response), or even, constant, poisson (open loops)";
+        concurrency: Option<u64>, "count",
+            "number of workers; in an open loop, the maximum number of operations in flight";
         connections: Option<u64>, "count", "connections to each member";
         rate_per_s: Option<f64>, "ops/s", "operations due per second in an open loop";
         load_percent: Option<f64>, "percent",
-            "share of the measured capacity that was asked for; null where it was not asked so";
+            "requested load as a share of the measured capacity; null if the load was set another way";
         client_saturated: Option<String>, "text",
-            "why the generator, not the cluster, was the limit; null when it was not";
-        leader_start: Option<String>, "text", "member that led before the warm-up";
-        leader_injection: Option<String>, "text", "member that led when the fault was injected";
-        leader_end: Option<String>, "text", "member that led at the end";
-        operations: u64, "count", "rows in operations.parquet, those of the warm-up too";
+            "why the load generator, not the cluster, was the bottleneck; null if it was not";
+        leader_start: Option<String>, "text", "leader before the warm-up";
+        leader_injection: Option<String>, "text", "leader when the fault was injected";
+        leader_end: Option<String>, "text", "leader at the end of the run";
+        operations: u64, "count", "rows in operations.parquet, including the warm-up";
         backend: Option<String>, "text", "how the members ran: sandbox, docker, hosts or endpoints";
-        etcd_version: Option<String>, "text", "what the members say of their version";
+        etcd_version: Option<String>, "text", "etcd version reported by the members";
         members: Option<u64>, "count", "members of the cluster";
-        earlier_runs: Option<u64>, "count", "runs that the same cluster had served before";
-        seed: Option<u64>, "number", "source of the run's randomness";
+        earlier_runs: Option<u64>, "count", "number of earlier runs on the same cluster";
+        seed: Option<u64>, "number", "the run's random seed";
         warnings: u64, "count", "warnings in the manifest";
-        sweep: Option<String>, "text", "id of the sweep; null outside of one";
+        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
         number: Option<u64>, "number", "number of the run in its sweep, from 1";
-        repeat: Option<u64>, "number", "number of its repeat, from 1";
+        repeat: Option<u64>, "number", "number of the repeat, from 1";
         role: Option<Role>, "text", "experiment, baseline, control or capacity";
-        reproduces: Option<String>, "text", "name of the run folder that it repeats";
-        imported: Option<String>, "text", "what it was imported from; null for recorded runs";
+        reproduces: Option<String>, "text", "name of the run that this run reproduces";
+        imported: Option<String>, "text", "source of an imported run; null for recorded runs";
     }
 }
 
@@ -150,7 +153,7 @@ pub fn fault_in_words(run: &Listed) -> String {
         _ if faults.is_empty() => "no fault".to_owned(),
         Some((from_s, to_s)) => format!("{faults}, {from_s:.1} s to {to_s:.1} s"),
         None if run.manifest.imported.is_some() => format!("{faults}, at an unknown time"),
-        None => format!("{faults}, never in force"),
+        None => format!("{faults}, never injected"),
     }
 }
 
@@ -158,7 +161,7 @@ pub fn fault_in_words(run: &Listed) -> String {
 pub fn workload_in_words(workload: &WorkloadSpec) -> String {
     // Recorded runs have at least one worker, imported ones may have an unknown number.
     if workload.concurrency == 0 {
-        return "workload not known".to_owned();
+        return "unknown workload".to_owned();
     }
     let load = match workload.pacing {
         Pacing::Closed => format!("closed loop, {} workers", workload.concurrency),
@@ -172,7 +175,7 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
         Pacing::Poisson => format!("open loop, {:.1} ops/s Poisson", workload.rate_per_s.unwrap_or(0.0)),
     };
     let load = match &workload.load {
-        Some(share) => format!("{load} ({:.0} % of the capacity)", share.percent),
+        Some(share) => format!("{load} ({:.0} % of capacity)", share.percent),
         None => load,
     };
     let load = match workload.connections {
@@ -196,8 +199,8 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
         _ => shares.collect::<Vec<_>>().join(", "),
     };
     let asked = match &workload.attachment {
-        Attachment::RoundRobin => "clients ask all members in turn".to_owned(),
-        Attachment::Balanced => "clients balanced over the members that are connected".to_owned(),
+        Attachment::RoundRobin => "clients use all members in turn".to_owned(),
+        Attachment::Balanced => "clients balanced across connected members".to_owned(),
         Attachment::Leader => "clients at the leader".to_owned(),
         Attachment::Target => "clients at the target".to_owned(),
         Attachment::HealthyFollower => "clients at a healthy follower".to_owned(),
@@ -218,9 +221,9 @@ pub fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<Str
     let (run, reason) = saturated.first()?;
     let more = match saturated.len() - 1 {
         0 => String::new(),
-        more => format!("; and {more} more, see client_saturated in `analyze list --format csv`"),
+        more => format!(" (and in {more} more; see client_saturated in `analyze list --format csv`)"),
     };
-    Some(format!("client saturated, not the cluster, in {run}: {reason}{more}"))
+    Some(format!("the load generator, not the cluster, was the bottleneck in {run}: {reason}{more}"))
 }
 
 /// Returns a note about runs of different machines, which are not comparable; `None` where all are of one machine.
@@ -233,7 +236,7 @@ pub fn machines_note<'a>(runs: impl Iterator<Item = &'a Manifest>) -> Option<Str
     let counts = machines.iter().map(|(machine, &runs)| format!("{machine} in {}", counted(runs, "run")));
     (machines.len() > 1).then(|| {
         format!(
-            "recorded on different machines, which differ for that alone, and each by its own clock: {}",
+            "the runs were recorded on different machines with separate clocks, which alone can cause differences: {}",
             counts.collect::<Vec<_>>().join("; ")
         )
     })

@@ -80,13 +80,13 @@ fn add_replies(series: &mut SampleSeries, leadership: &Leadership, members: usiz
 
 pub(crate) const COLUMNS: &[Documented] = documented! {
     "run", "text", "name of the run folder";
-    "label", "text", "the run's label; repeats share it";
-    "second", "s", "second s is [s, s + 1) after time 0";
+    "label", "text", "the run's label, shared by its repeats";
+    "second", "s", "second s covers [s, s + 1) after time 0";
     "member", "text", "the member";
     "metric", "text",
-        "what was sampled, as `analyze samples --help` lists it; counters are differences over the second";
+        "metric name (see `analyze samples --help`); counters show their increase during the second";
     "unit", "text", "the unit of the value";
-    "value", "number", "the value; null where nothing was sampled";
+    "value", "number", "the value; null if nothing was sampled";
 };
 
 /// Returns the positions of metrics in [`METRICS`]; of all for an empty list.
@@ -126,8 +126,8 @@ table_row! {
         unit: &'static str, "text", "the unit of its values";
         phase: &'static str, "text", "before, during or after; all without a fault";
         seconds: u64, "count", "seconds with a value";
-        median: Option<f64>, "number", "the median second";
-        max: Option<f64>, "number", "the highest second";
+        median: Option<f64>, "number", "median of the per-second values";
+        max: Option<f64>, "number", "highest per-second value";
     }
 }
 
@@ -177,8 +177,8 @@ table_row! {
         standing: &'static str, "text", "leads, follows, leaderless or silent";
         leader: Option<String>, "text", "the member that it follows";
         term: Option<u64>, "number", "the highest term that it reported";
-        from_s: f64, "s", "the beginning, after time 0";
-        to_s: f64, "s", "the end";
+        from_s: f64, "s", "start of the period, relative to time 0";
+        to_s: f64, "s", "end of the period, relative to time 0";
     }
 }
 

@@ -28,21 +28,27 @@ table_row! {
     /// The operations of a kind and phase of a run.
     pub struct SummaryRow {
         run: String, "text", "name of the run folder";
-        label: String, "text", "the run's label; repeats share it";
-        kind: String, "text", "put, get, get_serializable, txn, delete, list; all where several of them occur, or none; in no other row: lease (renewals; failed: lost), lock (time in which no candidate had it; failed: lost), watch (delay of events), put_attempt and the like (single attempts)";
+        label: String, "text", "the run's label, shared by its repeats";
+        kind: String, "text",
+            "put, get, get_serializable, txn, delete or list; all is their total, unless exactly one of them occurs; \
+             not in the total: lease (renewals; failed means lost), lock (time with no holder; failed means lost), \
+             watch (event delay), put_attempt etc. (single attempts)";
         phase: Phase, "text",
-            "warm_up, before, during, after by the measured edges of the fault; edge: too near to one of them; all is without the warm-up";
+            "warm_up, before, during or after, based on the fault's measured start and end; edge: too close to \
+             either; all: everything except the warm-up";
         length_s: Option<f64>, "s",
-            "length of the phase without the guard bands at edges, of edge that of the bands; null where it is not known";
+            "length of the phase, excluding the guard bands around the fault's start and end; for edge, the length of \
+             the bands; null if unknown";
         count: u64, "count", "operations due: ok + failed + unknown + unsent";
         ok: u64, "count", "acknowledged operations";
-        failed: u64, "count", "operations that were certainly not done";
-        unknown: u64, "count", "operations that may have been done";
+        failed: u64, "count", "operations that were definitely not applied";
+        unknown: u64, "count", "operations that may have been applied";
         unsent: u64, "count", "operations that were never sent";
         in_flight: Option<u64>, "count",
-            "operations due in the time of the phase and still under way at its end; those of before count in edge; null for edge";
+            "operations due in the phase and still in flight at its end; those from the before phase are counted in \
+             edge; null for edge";
         ops_per_s: Option<f64>, "ops/s",
-            "acknowledged operations due in the time of the phase, per second of it; null for edge";
+            "acknowledged operations that were due in the phase, per second; null for edge";
         intervals: PhaseIntervals;
         waits: Waits;
         ..times: [Times; "{time}" in ["service", "response"]];
@@ -56,7 +62,7 @@ table_row! {
         mean_ms as "{time}_mean_ms": Option<f64>, "ms",
             "mean over ok operations; service: end - start, response: end - intended";
         p50_ms as "{time}_p50_ms": Option<f64>, "ms",
-            "median, as every percentile nearest-rank: always a value that was measured";
+            "median; all percentiles are nearest-rank, so each is a measured value";
         p90_ms as "{time}_p90_ms": Option<f64>, "ms", "90th percentile";
         p95_ms as "{time}_p95_ms": Option<f64>, "ms", "95th percentile";
         p99_ms as "{time}_p99_ms": Option<f64>, "ms", "99th percentile";
@@ -70,15 +76,16 @@ table_row! {
     #[derive(Default)]
     pub struct DueTimes {
         p50_ms as "response_due_p50_ms": Option<f64>, "ms",
-            "median response time over all operations due, those without an answer above all others";
+            "median response time over all operations due; those without a response rank as the slowest";
         p90_ms as "response_due_p90_ms": Option<f64>, "ms",
-            "90th percentile likewise; the deadline (where not known the slowest answer), a lower bound, where the rank is without an answer";
-        p95_ms as "response_due_p95_ms": Option<f64>, "ms", "95th percentile likewise";
-        p99_ms as "response_due_p99_ms": Option<f64>, "ms", "99th percentile likewise";
-        p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "99.9th percentile likewise";
-        max_ms as "response_due_max_ms": Option<f64>, "ms", "maximum likewise";
+            "90th percentile over all operations due; if it falls among those without a response, a lower bound: the \
+             deadline or, if that is unknown, the slowest response";
+        p95_ms as "response_due_p95_ms": Option<f64>, "ms", "95th percentile over all operations due";
+        p99_ms as "response_due_p99_ms": Option<f64>, "ms", "99th percentile over all operations due";
+        p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "99.9th percentile over all operations due";
+        max_ms as "response_due_max_ms": Option<f64>, "ms", "maximum over all operations due";
         bound_from as "response_due_bound_from": Option<&'static str>, "text",
-            "first of the response_due columns that is a lower bound, as in p99; null when all are exact";
+            "first of the response_due columns that is a lower bound, such as p99; null if all are exact";
     }
 }
 

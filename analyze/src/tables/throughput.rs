@@ -17,16 +17,16 @@ table_row! {
     /// are in no second; [`super::summary`] counts every operation.
     pub struct ThroughputRow {
         run: String, "text", "name of the run folder";
-        label: String, "text", "the run's label; repeats share it";
-        second: i64, "s", "second s holds what ended in [s, s + 1) after time 0";
+        label: String, "text", "the run's label, shared by its repeats";
+        second: i64, "s", "second s covers operations that finished in [s, s + 1) after time 0";
         length_s: f64, "s", "1, or less in the last second when the workload ended within it";
         ok: u64, "count", "acknowledged operations";
-        failed: u64, "count", "operations that were certainly not done";
-        unknown: u64, "count", "operations that may have been done";
+        failed: u64, "count", "operations that were definitely not applied";
+        unknown: u64, "count", "operations that may have been applied";
         unsent: u64, "count", "operations that were never sent";
         ops_per_s: f64, "ops/s", "ok / length_s";
         not_ok_share: Option<f64>, "share",
-            "of what ended in that second, that was not acknowledged; null where nothing ended";
+            "share of the operations finishing in this second that were not acknowledged; null if none finished";
     }
 }
 
@@ -91,8 +91,8 @@ table_row! {
     /// The repeats of a label in a second.
     pub struct RepeatsRow {
         label: String, "text", "the label";
-        leader_changed: bool, "yes/no", "whether the leader changed in all of these runs; else in none";
-        second: f64, "s", "as in the table of runs";
+        leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
+        second: f64, "s", "second s covers [s, s + 1) after time 0";
         runs: u64, "count", "runs that have this second";
         ..columns: [Repeats; "{column}" in ["ops_per_s", "not_ok_share"]];
     }

@@ -23,23 +23,25 @@ pub const SAMPLES_NEEDED: [&str; 4] = ["time_ns", "member", "metric", "value"];
 table_row! {
     /// What the runs with the same timeouts and faults show.
     pub struct TimeoutsRow {
-        sweep: Option<String>, "text", "id of the sweep; null outside of one";
-        fault: String, "text", "what was done to the members, as in pause and kill and delay 15ms";
+        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        fault: String, "text", "the injected faults, such as pause and kill and delay 15ms";
         election_timeout_ms: u64, "ms", "the members' --election-timeout";
         heartbeat_interval_ms: u64, "ms", "the members' --heartbeat-interval";
         runs: u64, "count", "runs";
         disturbed: u64, "count",
             "terms in which a fault disturbed the cluster; several faults in one term count once, because followers keep their \
              random timeout for a term";
-        needless: u64, "count", "those that ended in an election although no leader had died";
+        needless: u64, "count", "disturbed terms that ended in an election although the leader had not crashed";
         needless_at_least: f64, "share",
-            "lowest probability of a needless election in a disturbed term that this leaves possible (Clopper-Pearson, one-sided, 95 %)";
-        needless_at_most: f64, "share", "the highest one, likewise";
+            "lower bound of the probability of a needless election in a disturbed term (Clopper-Pearson, one-sided, \
+             95 %)";
+        needless_at_most: f64, "share", "upper bound of the probability of a needless election in a disturbed term";
         deaths: u64, "count", "leaders that were killed";
         failover_s: Option<f64>, "s",
-            "median time from a leader's death to the acknowledgement of a write that was sent after it; null without any";
-        failover_low_s: Option<f64>, "s", "lower end of its 95 % interval; null for fewer than six";
-        failover_high_s: Option<f64>, "s", "upper end, likewise";
+            "median time from killing the leader until a write sent afterwards is acknowledged; null if there was none";
+        failover_low_s: Option<f64>, "s",
+            "lower end of the 95 % interval of failover_s; null with fewer than six failovers";
+        failover_high_s: Option<f64>, "s", "upper end of the 95 % interval of failover_s";
     }
 }
 

@@ -28,15 +28,15 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .right("inactive", |row| duration(row.inactive_s, row.inactive_censored))
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
         .table();
-    text.note("failed includes slow, which succeeded too late; p50 and p99 are over the requests that succeeded, max is over all");
-    text.note("inactive, overlap: time in which no copy, or several, claimed to be active; >=: it lasted to the end of the recording");
+    text.note("failed includes slow (succeeded too late); p50 and p99 cover successful requests, max covers all");
+    text.note("inactive, overlap: time with no active copy, or with several; >=: ongoing when the recording ended");
     if rows.iter().any(|row| row.runs > 1) {
-        text.note("of several runs, counts are sums and times are the longest");
+        text.note("runs are pooled: counts are totals; inactive and overlap are the longest in any run");
     }
     let interrupted: u64 = rows.iter().filter(|row| row.name.is_none()).filter_map(|row| row.interrupted).sum();
     if interrupted > 0 {
         text.note(&format!(
-            "the outcome of {} is unknown: a run was stopped",
+            "the outcome of {} is unknown because a run was interrupted",
             counted(interrupted as usize, "request")
         ));
     }

@@ -42,13 +42,13 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
         .text("judged", |row| or_missing(row.judged.map(Judgement::as_str)))
         .table();
     let hidden = causes.len() - shown.len();
-    text.note("from: before the fault, or the baselines where it lasts all the time; to: under the fault, or after it");
+    text.note("from: before the fault (or the baselines, for a whole-run fault); to: during or after the fault");
     text.note(&format!(
-        "raised: at least x{RATIO_LEAST}, more than the noise, and more than a trifle; noise: the largest ratio in runs that \
-         should show none"
+        "raised: at least x{RATIO_LEAST}, not negligible, and above the noise (largest ratio in baselines and \
+         controls)"
     ));
-    text.note(&format!("{hidden} rows that are normal or cannot be judged are not shown"));
-    text.hint("all rows: --wide, --format csv");
+    text.note(&format!("rows hidden because they are normal or lack data: {hidden}"));
+    text.hint("use --wide or --format csv for all rows");
     Ok(text)
 }
 
@@ -75,6 +75,6 @@ mod tests {
             seen("one", Some("delay 20ms"), &samples(0.0)[..8], false),
         ];
         let judged = judged(&runs);
-        table(&judged, false).expect("a table");
+        insta::assert_snapshot!(table(&judged, false).expect("a table").to_string());
     }
 }

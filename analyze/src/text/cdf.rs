@@ -22,7 +22,7 @@ pub fn table(cdf: &DataFrame) -> PolarsResult<TextTable> {
     let quantiles =
         SHOWN.map(|(fraction, name)| col("value_ms").filter(col("fraction").eq(lit(fraction))).first().alias(name));
     let mut table = TextTable::by_run(&cdf.clone().lazy().group_by_stable(keys).agg(quantiles).collect()?)?;
-    table.note("milliseconds; response_due: over all that were due; -: too few operations, or no answer in time");
-    table.hint("the whole grid of fractions: --format csv");
+    table.note("times in ms; response_due includes unacknowledged operations; -: too few operations, or timed out");
+    table.hint("use --format csv for the full distribution");
     Ok(table)
 }

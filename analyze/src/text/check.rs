@@ -4,6 +4,7 @@ use polars::prelude::PlIndexMap;
 
 use crate::check::Verdict;
 use crate::conclusions::check::CheckRow;
+use crate::numbers::counted;
 use crate::output::text::{MISSING, TextTable};
 
 /// Returns the printed table, followed by contradictions and undecided checks; with `wide` also by each guarantee and
@@ -14,7 +15,7 @@ pub(crate) fn table(rows: &[CheckRow], wide: bool) -> TextTable {
         .text("result", |row| row.result.as_str().to_owned())
         .count("violations", |row| Some(row.violations))
         .count("operations", |row| Some(row.operations))
-        .text("of which", |row| row.kinds.clone());
+        .text("kinds", |row| row.kinds.clone());
     if wide {
         text = text
             .text("guarantee", |row| row.guarantee.to_owned())
@@ -23,10 +24,10 @@ pub(crate) fn table(rows: &[CheckRow], wide: bool) -> TextTable {
     let mut text = text.table();
     for row in rows.iter().filter(|row| row.result == Verdict::Violated) {
         text.note(&format!(
-            "{}: {} is violated {} times: {}",
+            "{}: check {} found {} of this guarantee: {}",
             row.run,
             row.check.as_str(),
-            row.violations,
+            counted(row.violations as usize, "violation"),
             row.guarantee
         ));
         row.examples
@@ -43,10 +44,10 @@ pub(crate) fn table(rows: &[CheckRow], wide: bool) -> TextTable {
         let first = same[0];
         let runs = match same.len() {
             1 => first.run.clone(),
-            runs => format!("{runs} runs, the first {}", first.run),
+            runs => format!("{runs} runs, starting with {}", first.run),
         };
         text.note(&format!(
-            "{} cannot be told: {} ({runs})",
+            "cannot check {}: {} ({runs})",
             first.check.as_str(),
             first.detail.as_deref().unwrap_or_default()
         ));

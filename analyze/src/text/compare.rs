@@ -47,7 +47,7 @@ pub fn overall(compared: &[CompareRow]) -> String {
     let all = rows.len();
     let lost = match rows.iter().filter(|row| row.lost_a + row.lost_b > 0).count() {
         0 => String::new(),
-        count => format!("; of {count}, runs acknowledged nothing"),
+        count => format!("; runs with no successful operations affect {count} of the comparisons"),
     };
     let of = |wanted: Verdict| rows.iter().copied().filter(|row| row.verdict == wanted).collect::<Vec<_>>();
     let listed = |rows: Vec<&CompareRow>| {
@@ -63,12 +63,12 @@ pub fn overall(compared: &[CompareRow]) -> String {
         false => format!("margin {}", words(most)),
     };
     match (differing.len(), unclear.len()) {
-        _ if all == 0 => "cannot tell: the runs have no part in common that could be compared".to_owned(),
-        (0, 0) => format!("agree: all {all} effects of B are those of A ({margins}){lost}"),
+        _ if all == 0 => "cannot tell: the runs have no comparable phase".to_owned(),
+        (0, 0) => format!("agree: all {all} effects match between A and B ({margins}){lost}"),
         (0, count) => {
-            format!("cannot tell: {count} of {all} intervals reach beyond the margin: {}{lost}", listed(unclear))
+            format!("cannot tell: {count} of {all} intervals extend beyond the margin: {}{lost}", listed(unclear))
         }
-        (count, _) => format!("differ: {count} of {all} effects of B against A: {}{lost}", listed(differing)),
+        (count, _) => format!("differ: {count} of {all} effects differ between B and A: {}{lost}", listed(differing)),
     }
 }
 
@@ -113,18 +113,14 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     }
     text.lead(&overall(compared));
     text.lead("");
-    text.note("effect: ratio to before the fault; of runs without a before the level itself (ops/s, ms)");
-    text.note(
-        "95 % within: block bootstrap in time within the two runs; it does not contain what runs differ by from one to \
-         the next",
-    );
-    text.note("agree: the interval is within 1/margin to margin; differ: it is wholly outside");
-    text.hint("another margin: --margin");
+    text.note("effect: ratio to before the fault, or the absolute value (ops/s, ms) if there is no such phase");
+    text.note("agree, differ: the interval is entirely inside, or entirely outside, 1/margin to margin");
+    text.note("the intervals come from single runs and exclude run-to-run variation");
     text.note("");
     if differing.is_empty() {
-        text.note("the manifests do not differ in what was asked, nor in where it ran");
+        text.note("the runs have the same settings and environment");
     } else {
-        text.note("what differs in the manifests:");
+        text.note("differences in settings and environment:");
         differences::lines(differing).iter().for_each(|line| text.note(line));
     }
     text

@@ -11,7 +11,7 @@ use crate::numbers::ratio_in_words as words;
 use crate::output::text::{MISSING, TextTable};
 
 /// The short reason for a verdict on runs that acknowledged nothing.
-const NOTHING: &str = "acknowledged nothing";
+const NOTHING: &str = "no successful operations";
 
 /// Returns the overall verdict on the effects in a sentence.
 pub fn overall(compared: &Compared) -> String {
@@ -27,8 +27,10 @@ pub fn notes(compared: &Compared) -> Vec<String> {
     let mut notes = Vec::new();
     match compared.matched {
         Matched::ByLabel => {}
-        Matched::ByValue => notes.push("no label is in both sets: matched by the value of the fault".to_owned()),
-        Matched::One => notes.push("no label is in both sets: each has one, and they are compared".to_owned()),
+        Matched::ByValue => notes.push("the sets share no label, so runs were matched by fault strength".to_owned()),
+        Matched::One => {
+            notes.push("each set has a single label, so the two were compared although their names differ".to_owned())
+        }
     }
     for (labels, set) in [(&compared.only_a, "A"), (&compared.only_b, "B")] {
         if !labels.is_empty() {
@@ -51,13 +53,13 @@ pub fn table(compared: &Compared, runs: (usize, usize), differing: &[Difference]
     notes(compared).iter().for_each(|note| text.note(note));
     text.note("");
     if differing.is_empty() {
-        text.note("the manifests of the runs that are compared do not differ in what was asked, nor in where it ran");
+        text.note("the compared runs have the same settings and environment");
     } else {
-        text.note("what differs in the manifests of the runs that are compared:");
+        text.note("differences in settings and environment between the compared runs:");
         differences::lines(differing).iter().for_each(|line| text.note(line));
     }
     if !varying.is_empty() {
-        text.note(&format!("what varies within the sets without telling them apart: {}", varying.join(", ")));
+        text.note(&format!("these also vary, but within the sets rather than between them: {}", varying.join(", ")));
     }
     text
 }
@@ -67,7 +69,7 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
     let rows: Vec<CompareRow> = main_rows(&compared.rows).into_iter().cloned().collect();
     let group = |row: &CompareRow| {
         let has_changed = row.leader_changes_a + row.leader_changes_b > 0;
-        format!("{}{}", name(row, &rows), if has_changed { ", runs in which the leader changed" } else { "" })
+        format!("{}{}", name(row, &rows), if has_changed { ", runs with a leader change" } else { "" })
     };
     let or_missing = |text: Option<String>| text.unwrap_or(MISSING.to_owned());
     let effect = |row: &CompareRow, effect: Option<f64>| {
@@ -114,21 +116,16 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
     text.lead(&overall(compared));
     text.lead("");
     if rows.len() < compared.rows.len() {
-        text.note("all kinds of operation together");
-        text.hint("each kind of operation, and differences: --format csv");
+        text.note("all kinds of operation are combined");
     }
-    text.note("effect: ratio to before the fault, or to the baselines of the same set; of all and during the level itself (ops/s, ms)");
-    text.note("95 %: Welch's t interval over the runs of both sets, on the logarithm");
+    text.note("effect: ratio to before the fault or to the baselines; for `all` and `during`, the value (ops/s, ms)");
+    text.note("agree: the interval is within the margin; differ: it is outside both the margin and the noise floor");
     if rows.iter().any(CompareRow::is_share) {
-        text.note("not_ok_share: percentage points; effects, B - A and margin are differences");
+        text.note("not_ok_share is compared as a difference (B - A), in percentage points");
     }
     if rows.iter().any(is_within_run) {
-        text.note(
-            "w: one of the two has a single run, and its part of the interval is within that run: it does not contain \
-             what runs differ by from one to the next",
-        );
+        text.note("w: one side has a single run, so the interval excludes its run-to-run variation");
     }
-    text.note("agree: the interval is within 1/margin to margin; differ: it is wholly outside, and outside of the noise floor");
     let mut lost: Vec<String> = Vec::new();
     for row in &rows {
         let why = row.because.as_ref().filter(|_| row.lost_a + row.lost_b > 0);

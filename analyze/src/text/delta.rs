@@ -12,10 +12,8 @@ use crate::tables::summary::main_kind_of;
 const SHOWN: [(&str, &str); 3] =
     [("ops_per_s", "throughput"), ("response_p50_ms", "response p50"), ("response_p99_ms", "response p99")];
 
-pub(super) const NOTE_BETWEEN_RUN: &str =
-    "95 %: t interval over repeats, on the logarithm of the ratio; against baselines with their variation in it";
 pub(super) const NOTE_WITHIN_RUN: &str =
-    "in parentheses: within one run, by a block bootstrap in time; the next run may lie outside of it";
+    "intervals in parentheses come from a single run; another run may fall outside them";
 
 /// Returns the printed table of [`crate::effects::delta::by_label`]: ratios with their intervals, grouped by family; all columns with
 /// `wide`.
@@ -45,25 +43,19 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     let mut text = text.right("not ok", lost).table();
     if rows.len() < delta.len() {
         text.note(&format!("kind of operation: {main}"));
-        text.hint("each kind of operation: --wide");
     }
-    text.note(
-        "ratio: under (or after) the fault, divided by before it or, where it lasts all the time, by the baselines",
-    );
-    if has(&|row| row.interval == Some(IntervalKind::BetweenRun)) {
-        text.note(NOTE_BETWEEN_RUN);
-        text.note("*: significant, p < 0.05 after Holm's correction over a sweep's experiments, and not within the noise floor");
-    }
+    text.note("ratio: relative to before the fault or to the baselines; *: significant; not ok: not acknowledged");
     let lacks_interval = |row: &DeltaRow| {
         let mut shown = SHOWN.iter().map(|(metric, _)| row.effect(metric));
         shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
     };
     if has_intervals && has(&lacks_interval) {
-        text.note("-: no interval: too little was acknowledged, the time is too short, or it is of baselines against each other");
+        text.note("-: no interval (too few successful operations, too short a phase, or baseline against baseline)");
     }
     for row in rows.iter().filter(|row| (1..row.runs).contains(&row.runs_ok)) {
         text.note(&format!(
-            "{} {}: {} of {} runs acknowledged nothing: no ratio of throughput; times are of the other {}",
+            "{} {}: {} of {} runs had no successful operations, so there is no throughput ratio; latencies are from \
+             the other {}",
             row.label,
             row.compared.as_str(),
             row.runs - row.runs_ok,
@@ -104,8 +96,7 @@ pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
             .under(&above);
     }
     let mut text = text.right("not ok", lost).table();
-    text.note("from: before the fault, or the baselines where it lasts all the time; to: under (or after) the fault");
-    text.hint("95 % intervals, within each run: --wide; those over repeats: --by label");
+    text.note("from: before the fault, or the baselines; to: during or after the fault; not ok: not acknowledged");
     common_notes(&mut text, delta);
     Ok(text)
 }
@@ -126,20 +117,21 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
     };
     let floors: Vec<String> = SHOWN.into_iter().filter_map(floor).collect();
     text.note(&match floors.is_empty() {
-        true => "no noise floor: it takes baselines with the same workload and cluster".to_owned(),
-        false => format!("~: within the noise floor, the largest ratio without a cause: {}", floors.join(", ")),
+        true => "the noise floor is unknown: it needs baselines with the same workload and cluster".to_owned(),
+        false => format!("~: within the noise floor ({})", floors.join(", ")),
     });
     let cells = rows.iter().flat_map(|row| SHOWN.iter().filter_map(|(metric, _)| marked_ratio(row, metric)));
     note_marks(text, &cells.collect::<Vec<_>>());
-    let ldr = if has_changes(rows) { ". ldr: leader changes" } else { "" };
-    text.note(&format!("not ok: operations not acknowledged, of those due{ldr}"));
-    text.hint("more columns: --wide; all of them at full precision: --format csv");
+    if has_changes(rows) {
+        text.note("ldr: number of leader changes during the runs");
+    }
+    text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
 }
 
 fn group(row: &DeltaRow, has_sweeps: bool) -> String {
     let group = match row.role {
-        Role::Control => "controls: should show nothing",
-        Role::Baseline => "baselines: middle and last third against the first, each against the others",
+        Role::Control => "controls (no effect expected)",
+        Role::Baseline => "baselines (middle and last third against the first third; each run against the others)",
         Role::Experiment | Role::Capacity => &row.family,
     };
     match row.sweep.as_ref().filter(|_| has_sweeps) {
@@ -185,10 +177,10 @@ impl MarkedRatio {
 
 pub(super) fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
     if ratios.iter().any(|ratio| ratio.is_at_least) {
-        text.note(">=: times are of acknowledged operations, and more of them were not than the percentile leaves out");
+        text.note(">=: lower bound, because this percentile falls among operations that were not acknowledged");
     }
     if ratios.iter().any(|ratio| !ratio.is_supported) {
-        text.note("?: of too few operations for that percentile: it is the slowest of them under another name");
+        text.note("?: too few operations for this percentile, so the slowest one is used");
     }
 }
 

@@ -28,15 +28,15 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
         .text("run", |row| row.run.clone())
         .text("fault", |row| or_missing(row.factors.fault.as_deref()))
         .right("after, s", |row| seconds(row.client_breach_s))
-        .under("clients felt it")
-        .text("asking", asked)
-        .under("clients felt it")
+        .under("clients affected")
+        .text("requests", asked)
+        .under("clients affected")
         .right("after, s", |row| seconds(row.sign_s))
-        .under("a member noticed it")
+        .under("member noticed")
         .text("sign", |row| words(row.sign))
-        .under("a member noticed it")
+        .under("member noticed")
         .text("member", |row| or_missing(row.sign_member.as_deref()))
-        .under("a member noticed it")
+        .under("member noticed")
         .right("after, s", |row| seconds(row.election_s))
         .under("election")
         .text("won by", |row| or_missing(row.new_leader.as_deref()))
@@ -44,17 +44,12 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
         .right("after, s", recovered)
         .under("recovered")
         .table();
-    text.note(
-        "after: seconds from the fault's injection. Clients felt it when most operations that asked one member were slower than \
-         95 % of those before, for 0.3 s at least and longer than at any time before",
-    );
-    text.note(
-        "a member noticed it when its log or its counters showed more of a sign within a second than in any second before",
-    );
-    text.note("recovered: throughput as before; > : not seen within the recording, and so certainly longer");
+    text.note("after: seconds since the fault was injected; clients affected: most requests to a member were slow");
+    text.note("member noticed: first sign in its log or metrics; >: throughput had not recovered by the run's end");
     let breach_reasons: Vec<&str> = detection.iter().filter_map(|row| row.client_why).collect();
     let recovery_reasons: Vec<&str> = detection.iter().filter_map(|row| row.recovered_why).collect();
-    for (what, mut reasons) in [("no time at which clients felt it", breach_reasons), ("no recovery", recovery_reasons)]
+    for (what, mut reasons) in
+        [("no effect on clients detected", breach_reasons), ("no recovery time", recovery_reasons)]
     {
         // The table already shows two of the reasons.
         reasons.retain(|reason| *reason != NOT_LOW && *reason != NOT_SEEN);
@@ -68,11 +63,12 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
     if without > 0 {
         let runs = if without == 1 { "1 run".to_owned() } else { format!("{without} runs") };
         text.note(&format!(
-            "members' logs were not recorded in {runs}: only counters, if they were sampled, show signs there, up to one scrape late"
+            "members' logs were not recorded in {runs}; signs there come only from sampled counters, if any, and may \
+             be one scrape late"
         ));
     }
     if detection.iter().any(|row| row.factors.fault.is_none()) {
-        text.note("runs without a fault are taken as if there had been one in their middle third: what they show are false alarms");
+        text.note("anything detected in a run without a fault is a false alarm");
     }
     Ok(text)
 }

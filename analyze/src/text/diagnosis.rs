@@ -14,7 +14,8 @@ pub(crate) fn render(diagnosis: &Diagnosis) -> String {
     text += &list("Input", &diagnosis.notes);
     if let Some(command) = diagnosis.findings.iter().find_map(|finding| finding.reproduce.as_ref()) {
         text += &format!(
-            "\nTo reproduce it in a sandbox (adjust what the input does not show, such as the strength):\n  {command}\n"
+            "\nTo reproduce it in a sandbox (adjust values that the input does not reveal, such as the fault's \
+             strength):\n  {command}\n"
         );
     }
     text

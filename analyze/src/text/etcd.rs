@@ -46,13 +46,10 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
         variants::lines(&experiment.pairs).iter().for_each(|line| text.note(line));
         text.note("");
     }
-    text.note("elections: runs in which the leader changed; failed, p50, p99: under the fault, medians over the runs");
-    text.note(
-        "back to normal: from the fault's end, see `analyze recovery`; members: until none was behind the leader",
-    );
-    text.note("> : not seen within the recording, and so certainly longer");
-    text.hint("every finding of every pair: --findings");
+    text.note("elections: runs with a leader change; failed, p50, p99: during the fault, median over the runs");
+    text.note("back to normal: measured from the end of the fault; >: not recovered when the recording ended");
+    text.hint("use --findings to list all findings for each pair of variants");
     let known_faults: PlIndexSet<_> = experiments.iter().flat_map(|experiment| &experiment.known_faults).collect();
-    known_faults.iter().for_each(|fault| text.note(&format!("known of {fault}")));
+    known_faults.iter().for_each(|fault| text.note(&format!("known issue in {fault}")));
     text
 }

@@ -92,8 +92,8 @@ impl GateRow {
     fn heading(&self) -> String {
         let of = match (self.of, self.sure) {
             (Of::Run, _) => "",
-            (Of::Label, false) => " (of a label)",
-            (Of::Label, true) => " (of a label, sure)",
+            (Of::Label, false) => " (per label)",
+            (Of::Label, true) => " (per label, sure)",
         };
         if self.rule == self.text { format!("{}{of}", self.text) } else { format!("{}: {}{of}", self.rule, self.text) }
     }
@@ -114,10 +114,10 @@ pub(crate) fn table(rows: &[GateRow]) -> TextTable {
     text.lead(&overall(rows));
     text.lead("");
     if rows.iter().any(|row| row.leader_changes > 0) {
-        text.note("*: the leader changed in it");
+        text.note("*: the leader changed during the run");
     }
     if rows.iter().any(is_within_run) {
-        text.note("w: within one run, by a block bootstrap in time; the next run may lie outside of it");
+        text.note("w: the interval comes from a single run; another run may fall outside it");
     }
     for row in rows {
         let subject = if row.label.is_none() { String::new() } else { format!(": {}", row.subject_in_full()) };

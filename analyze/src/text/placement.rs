@@ -53,9 +53,8 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
     notes(&mut text, &rows);
     if rows.len() < placements.len() {
         text.note(&format!("kind of operation: {main}"));
-        text.hint("each kind of operation: --wide");
     }
-    text.hint("service time, and all other columns: --wide; at full precision: --format csv");
+    text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
     Ok(text)
 }
 
@@ -64,26 +63,20 @@ fn main_kind(placements: &[PlacementRow]) -> &str {
 }
 
 fn notes(text: &mut TextTable, rows: &[&Placed]) {
-    text.note(
-        "ms: under the fault; ratio: that by before the fault or, where it lasts all the time, by the baselines whose clients are at \
-         the same place",
-    );
+    text.note("ms: during the fault; ratio: relative to before it, or to baselines with the same client position");
     let has = |is: &dyn Fn(&Placed) -> bool| rows.iter().any(|row| is(row));
     if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
         text.note(delta::NOTE_WITHIN_RUN);
-    }
-    if has(&|row| row.interval == Some(IntervalKind::BetweenRun)) {
-        text.note(delta::NOTE_BETWEEN_RUN);
     }
     let shown = ["ops_per_s"].into_iter().chain(TIMES.map(|(metric, _)| metric));
     let ratios: Vec<MarkedRatio> =
         shown.flat_map(|metric| rows.iter().filter_map(move |row| row.ratio(metric))).collect();
     if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.is_supported) {
-        text.note("~: within the noise floor, the largest ratio of runs that should show none");
+        text.note("~: within the noise floor (the largest ratio in baselines and controls)");
     }
     delta::note_marks(text, &ratios);
     if has(&|row| row.leader_changes > 0) {
-        text.note("†: the leader changed in these runs; they are in no comparison");
+        text.note("†: the leader changed in these runs, so they are excluded from the comparisons");
     }
 }
 
@@ -97,11 +90,11 @@ pub fn sentences(placements: &[PlacementRow]) -> Vec<String> {
 
 impl Placed {
     fn group(&self, has_sweeps: bool, has_places: bool) -> String {
-        let control = if self.role == Role::Control { "controls, should show nothing: " } else { "" };
+        let control = if self.role == Role::Control { "controls (no effect expected): " } else { "" };
         let mut words = format!("{control}{}, {}", self.fault, self.compared.as_str());
         if has_places {
             words += &match &self.client_at {
-                ClientPlace::Own => ", clients in a place of their own".to_owned(),
+                ClientPlace::Own => ", clients in a separate network".to_owned(),
                 ClientPlace::Host => ", clients on the host".to_owned(),
                 member => format!(", clients in {member}'s network"),
             };
@@ -161,7 +154,7 @@ impl PlacementRow {
             let Some(factor) = times.times else { continue };
             let bound = if placed.is_at_least(metric) { "at least " } else { "" };
             let interval = times.low.zip(times.high).map_or(String::new(), |(low, high)| {
-                let doubt = if low <= 1.0 && high >= 1.0 { ": cannot be told from 1" } else { "" };
+                let doubt = if low <= 1.0 && high >= 1.0 { ", not significant" } else { "" };
                 format!(" ({}..{}{doubt})", ratio_in_words(low), ratio_in_words(high))
             });
             let factor = format!("{bound}{} times as much", ratio_in_words(factor));
@@ -179,7 +172,7 @@ impl PlacementRow {
             Target::AllButLeader => "all members but the leader".to_owned(),
             Target::Used => "the application's member".to_owned(),
             Target::Member(name) => name.clone(),
-            Target::Zone { name, .. } => format!("the zone {name}"),
+            Target::Zone { name, .. } => format!("zone {name}"),
         };
         let traffic = match (&placed.peer, placed.scope) {
             (Some(peer), _) => format!(", the link to {peer}"),
@@ -190,17 +183,17 @@ impl PlacementRow {
             (None, Some(Scope::All)) => ", all traffic".to_owned(),
         };
         let direction = match placed.direction {
-            Some(Direction::Ingress) => " that it receives",
-            Some(Direction::Both) => " both ways",
+            Some(Direction::Ingress) => " (incoming)",
+            Some(Direction::Both) => " in both directions",
             Some(Direction::Egress) | None => "",
         };
-        let lasting = if placed.compared == Compared::DuringBaseline { ", all the time" } else { "" };
+        let lasting = if placed.compared == Compared::DuringBaseline { " for the whole run" } else { "" };
         let within = match self.times_healthy_interval {
-            Some(IntervalKind::WithinRun) => "; intervals within single runs",
+            Some(IntervalKind::WithinRun) => "; intervals are from single runs",
             _ => "",
         };
         Some(format!(
-            "{} on {target}{lasting}{traffic}{direction}: for clients at it {}{within}",
+            "{} on {target}{lasting}{traffic}{direction}: for clients connected there, {}{within}",
             placed.fault,
             parts.join(", ")
         ))

@@ -7,6 +7,8 @@ use crate::tables::recovery::{LabelRecoveryRow, Levels, RecoveryRow, RecoveryTim
 use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
+const NOTE_NO_FAULT: &str = "runs without a fault show only noise; their middle third stands in for the fault";
+
 /// Returns the printed table of runs; all columns with `wide`.
 pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> PolarsResult<TextTable> {
     if wide {
@@ -32,14 +34,15 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
     let text = with_changes(text, &main, |row| row.leader_changes);
     let mut text = with_common(text, times, |row| &row.levels, gap).table();
     notes(&mut text, rule, &main);
-    text.note(
-        "no write: the longest time without an acknowledged one, most of it b before, d during, a after the fault",
-    );
+    text.note(">: ongoing when the recording ended; b, d, a: the gap was mostly before, during or after the fault");
+    if recovery.iter().any(|row| row.factors.fault.is_none()) {
+        text.note(NOTE_NO_FAULT);
+    }
     let mut reasons: Vec<&str> = main.rows.iter().filter_map(|row| row.why).collect();
     reasons.sort_unstable();
     reasons.dedup();
     if !reasons.is_empty() {
-        text.note(&format!("- where there is no recovery: {}", reasons.join("; ")));
+        text.note(&format!("-: no recovery time because {}", reasons.join("; ")));
     }
     Ok(text)
 }
@@ -79,11 +82,10 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
         .right("came back", came_back);
     let mut text = with_common(text, times, |row| &row.levels, |row| row.longest_gap_most_s.map(seconds)).table();
     notes(&mut text, rule, &main);
-    text.note(
-        "medians over the runs of a label, of an even number the mean of the middle two. Those not seen rank last;",
-    );
-    text.note("  where a middle one was not seen, neither is the median. no write: the longest of all its runs");
-    text.note("dip: runs in which throughput was low from the fault on; came back: of these");
+    text.note("values are medians over runs (no write: the maximum); >: not recovered when the recording ended");
+    if recovery.iter().any(|row| row.fault.is_none()) {
+        text.note(NOTE_NO_FAULT);
+    }
     Ok(text)
 }
 
@@ -128,9 +130,9 @@ fn with_common<'a, R>(
         .under("operations")
         .right("after", |row| shown(levels(row).residual_ops_per_s_ratio.map(|ratio| format!("x{ratio:.2}"))))
         .right("<50 %", |row| shown(levels(row).under_50_s.map(|s| format!("{s:.1}"))))
-        .under("for so long, s")
+        .under("duration, s")
         .right("no write", |row| shown(gap(row)))
-        .under("for so long, s")
+        .under("duration, s")
 }
 
 /// Returns a time in seconds, with `>` where it is only a lower bound.
@@ -145,17 +147,12 @@ pub(super) fn time_or_bound(time: Option<RecoveryTime>) -> String {
 fn notes<R>(text: &mut TextTable, rule: &Rule, main: &Main<'_, R>) {
     if main.has_others {
         text.note(&format!("kind of operation: {}", main.kind));
-        text.hint("each kind of operation: --wide");
     }
     text.note(&format!(
-        "back to normal: from the fault's end until {} % of the throughput before, less noise, was held for {} s; \
-         p50, p99: response times about as before; backlog: no more due and unanswered than before; \
-         write: the first acknowledgement of one that was sent after the fault's end; members: until none was behind the leader",
+        "back to normal: time from the end of the fault; ops/s must hold {} % of its earlier level for {} s",
         rule.share_percent, rule.hold_s
     ));
-    text.note("> : not seen within the recording, and so certainly longer. lost, made up: against the level before");
-    text.note("after: throughput after the recovery, relative to before; <50 %: under half of it. ldr: leader changes");
-    text.note("runs without a fault are taken as if there had been one in their middle third: they show the noise");
+    text.hint("use --wide for all columns and kinds of operation; --help explains the columns");
 }
 
 fn seconds(s: f64) -> String {
@@ -199,12 +196,11 @@ mod tests {
 
     #[test]
     fn prints_runs_with_few_operations() {
-        for row in sparse_runs() {
-            for wide in [false, true] {
-                by_run(std::slice::from_ref(&row), wide, &Rule::default()).expect("a table");
-            }
-            let label = recovery::by_kind(&[row]).expect("rows");
-            by_label(&label, false, &Rule::default()).expect("a table");
-        }
+        let rows = sparse_runs();
+        let rule = Rule::default();
+        let labels: Vec<_> = rows.iter().flat_map(|run| recovery::by_kind([run]).expect("rows")).collect();
+        insta::assert_snapshot!("sparse_by_run", by_run(&rows, false, &rule).expect("a table").to_string());
+        insta::assert_snapshot!("sparse_by_run_wide", by_run(&rows, true, &rule).expect("a table").to_string());
+        insta::assert_snapshot!("sparse_by_label", by_label(&labels, false, &rule).expect("a table").to_string());
     }
 }

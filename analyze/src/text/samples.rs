@@ -14,9 +14,9 @@ pub(crate) fn table(rows: &[MemberSecond], metrics: &[String]) -> TextTable {
         text = text.number(heading, |row| row.values[at]).under(above);
     }
     let mut text = text.table();
-    let units = if metrics.is_empty() { "milliseconds, entries and cores; " } else { "" };
-    text.note(&format!("{units}-: not sampled, nothing counted, or (raft lag) the leader itself"));
-    text.hint("every metric, one a row: --format csv");
+    let units = if metrics.is_empty() { "times in ms; " } else { "" };
+    text.note(&format!("{units}-: not sampled, nothing to measure, or (for raft lag) the member is the leader"));
+    text.hint("use --format csv for all metrics");
     text
 }
 

@@ -42,33 +42,26 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
         text = text.right("lost", |row| cell(row, lost)).under(&above);
     }
     let mut text = text.table();
-    text.note(
-        "lost: 1 - ratio of the throughput, 1 - 1/ratio of a time: 50 % is half the throughput or twice the time",
-    );
-    text.note(
-        "95 %: t interval over repeats, on the logarithm of the ratio; w: within the one run, block bootstrap in time",
-    );
-    text.note("~: within the noise floor. !: less is lost than under a milder fault, beyond both intervals and the noise floor");
+    text.note("lost: 50 % means half the throughput or twice the latency; w: interval from a single run");
+    text.note("~: within the noise floor; !: clearly less loss than with a milder fault");
     if severity.iter().any(|row| row.is_at_least) {
-        text.note(
-            ">=: times are of acknowledged operations, and the others would be among the slowest: more may be lost",
-        );
+        text.note(">=: lower bound, because latencies exclude operations that were not acknowledged");
     }
     if points.iter().any(|row| row.leader_changes > 0) {
-        text.note("*: the leader changed in these runs; no curve goes through them:");
+        text.note("*: the leader changed in these runs, so they are excluded from the curve:");
         let changed = points.iter().filter(|row| row.leader_changes > 0);
         changed.for_each(|row| text.note(&format!("   {}", row.run_names.join(", "))));
     }
     for row in points.iter().filter(|row| row.runs_lost > 0) {
         text.note(&format!(
-            "{}, {}: {} of {} runs acknowledged nothing: no ratio",
+            "{}, {}: no ratio, because {} of {} runs had no successful operations",
             group(row),
             row.curve.with_unit(&row.fault_value.to_string()),
             row.runs_lost,
             row.runs,
         ));
     }
-    text.hint("from which value on it is too much: --crossings; more columns: --wide; at full precision: --format csv");
+    text.hint("use --crossings for the danger zone, --wide for all columns, or --format csv for full precision");
     Ok(text)
 }
 
@@ -128,13 +121,8 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         .right("measured", measured)
         .right("runs", |(row, _)| row.runs.to_string())
         .table();
-    text.note(
-        "lost: 1 - ratio of the throughput, 1 - 1/ratio of a time: 50 % is half the throughput or twice the time",
-    );
-    text.note("at: linear in the logarithm of the ratio between measured values; < and >: outside of them, nothing is extrapolated");
-    text.note(
-        "95 %: values at which a t test over runs cannot tell the loss from the threshold (w: a value has one run, within it)",
-    );
+    text.note("lost: 50 % means half the throughput or twice the latency; w: interval from a single run");
+    text.note("at: interpolated fault strength that causes this loss; < and >: outside the measured range");
     for (row, certain) in &rows {
         let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);
         let of = format!("{curve}, {}", heading_of(row.curve.metric));
@@ -143,18 +131,22 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
                 text.note(&words(&row.curve.with_unit(&values.join(", "))));
             }
         };
-        note(&row.reversals, &|at| format!("! {of}: not monotonic, less is lost again at {at}"));
+        note(&row.reversals, &|at| {
+            format!("! {of}: not monotonic, the loss at {at} is smaller than with a milder fault")
+        });
         if is_first {
             note(&row.nothing_acknowledged, &|at| {
-                format!("0 {curve}: runs acknowledged nothing at {at}: not on the curve")
+                format!("0 {curve}: runs at {at} had no successful operations and are excluded from the curve")
             });
         }
         // Values below the higher threshold only are named there.
         note(&certain.may_lose_more, &|at| {
-            format!(">= {of}: more may be lost than was measured at {at}: not on the curve")
+            format!(">= {of}: the loss at {at} is only a lower bound and is excluded from the curve")
         });
         if is_first {
-            note(&row.leader_changed, &|at| format!("* {curve}: the leader changed in runs at {at}: not on the curve"));
+            note(&row.leader_changed, &|at| {
+                format!("* {curve}: runs with a leader change at {at} are excluded from the curve")
+            });
         }
     }
     Ok(text)
@@ -203,7 +195,7 @@ impl CrossingRow {
 impl CurveName {
     fn in_words(&self, has_sweep: bool) -> String {
         let sweep = self.sweep.as_ref().filter(|_| has_sweep).map_or(String::new(), |sweep| format!(" ({sweep})"));
-        format!("{}, at {}, {}{sweep}", self.family, target_in_words(&self.target), self.compared.as_str())
+        format!("{}, on {}, {}{sweep}", self.family, target_in_words(&self.target), self.compared.as_str())
     }
 
     /// Whether both differ at most in the metric.

@@ -27,10 +27,8 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
         Shown::new("response_due_p99_ms", "p99").under("of due"),
     ]);
     let mut text = TextTable::columns_by_run(&frame, &columns)?;
-    text.note(
-        "milliseconds, over ok operations; \"of due\": response time over all that were due, >= where no answer came",
-    );
-    text.hint("more columns: --wide; all of them at full precision: --format csv");
+    text.note("times in ms, for successful operations; \"of due\" covers all scheduled operations (>=: lower bound)");
+    text.hint("use --wide for all columns, or --format csv for full precision");
     Ok(text)
 }
 

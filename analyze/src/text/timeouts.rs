@@ -19,15 +19,13 @@ pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
         .right("at most, %", |row| percent(row.needless_at_most))
         .under("needless elections")
         .right("median, s", |row| wait(row.failover_s))
-        .under("writes wait after a death")
+        .under("write outage after a leader crash")
         .right("from", |row| wait(row.failover_low_s))
-        .under("writes wait after a death")
+        .under("write outage after a leader crash")
         .right("to", |row| wait(row.failover_high_s))
-        .under("writes wait after a death")
+        .under("write outage after a leader crash")
         .table();
-    text.note("disturbed: terms in which a fault hit the cluster; an election is needless when no leader had died");
-    text.note(
-        "at least, at most: one-sided 95 % bounds, together a 90 % interval; from, to: 95 % interval of the median",
-    );
+    text.note("disturbed: Raft terms in which a fault hit the cluster; needless: the leader had not crashed");
+    text.note("at least, at most: one-sided 95 % bounds (together 90 %); from, to: 95 % interval of the median");
     text
 }

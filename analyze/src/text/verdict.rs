@@ -19,7 +19,7 @@ pub(crate) fn table(verdicts: &[Verdict]) -> TextTable {
         .text("", |(.., text)| (*text).clone())
         .table();
     notes(verdicts.iter().flat_map(|verdict| &verdict.findings)).into_iter().for_each(|note| text.note(note));
-    text.hint("the numbers: --format json or csv; one row for each finding: --findings");
+    text.hint("use --findings to list all findings, or --format json or csv for the numbers");
     text
 }
 
@@ -27,11 +27,11 @@ pub(crate) fn table(verdicts: &[Verdict]) -> TextTable {
 pub(crate) fn by_sweep(verdicts: &[SweepVerdictRow]) -> TextTable {
     let mut lines = Vec::new();
     for row in verdicts {
-        let sweep = row.sweep.as_deref().unwrap_or("runs outside of sweeps");
+        let sweep = row.sweep.as_deref().unwrap_or("runs outside any sweep");
         lines.extend(wrapped(&row.sentence, LINE_CHARS_MAX).into_iter().map(|line| (sweep, line)));
     }
     let mut text =
         TextTable::of_groups(&lines, |(sweep, _)| (*sweep).to_owned()).text("", |(_, line)| line.clone()).table();
-    text.hint("each experiment: --by label; the numbers: --format json or csv");
+    text.hint("use --by label for each experiment, or --format json or csv for the numbers");
     text
 }

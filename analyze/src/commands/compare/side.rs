@@ -2,6 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
+use run_folder::message::one_line;
+use run_folder::shell::quoted;
 use run_folder::{RunFolder, SweepManifest, input};
 
 use crate::load::{self, Pattern, Selection, SweepChoice};
@@ -70,11 +72,12 @@ pub(super) fn resolve(
     if labelled > 0 && !typed.contains(['*', '?']) {
         let runs = if labelled == 1 { "1 run".to_owned() } else { format!("{labelled} runs") };
         messages.note(format!(
-                "{name}: {typed} is taken for the {}; it is also the label of {runs} in {}, which a wildcard names, as in '{}?'",
-                found.name,
-                results.display(),
-                &typed[..typed.len() - 1]
-            ));
+            "{name}: {typed} is ambiguous, using the {}; to select the {runs} with that label in {}, use a \
+             wildcard such as '{}?'",
+            found.name,
+            results.display(),
+            &typed[..typed.len() - 1]
+        ));
     }
     Ok(found)
 }
@@ -126,36 +129,40 @@ fn sweep_of_file(path: &Path, dir: &Path) -> Result<(PathBuf, String)> {
         let id = path.file_stem().and_then(|stem| stem.to_str());
         let (Some(results), Some(id)) = (folder.and_then(Path::parent), id) else {
             return Err(Error::usage(format!(
-                "{shown}: is not in the folder `sweeps` of a results folder, where manifests of sweeps are"
+                "cannot use {shown} as a sweep manifest: it is not in a `sweeps` folder\n\
+                 hint: use the file sweeps/ID.json in the results folder"
             )));
         };
         let manifest = SweepManifest::read(results, id)?;
         return Ok((results.to_path_buf(), manifest.id));
     }
     let plan = input::read_text(path, PLAN_MIB_MAX)
-        .map_err(|error| Error::nothing(format!("{shown}: cannot be read: {error}")))?;
+        .map_err(|error| Error::nothing(format!("cannot read {shown}: {error}")))?;
     let newest = SweepManifest::list(dir)?.into_iter().rev().find(|sweep| sweep.plan == plan);
     newest.map(|sweep| (dir.to_path_buf(), sweep.id)).ok_or_else(|| {
         Error::nothing(format!(
-            "{shown}: no sweep in {} was made from this plan as it stands; name the sweep's manifest, or record it with `recorder \
-             sweep {shown}`",
-            dir.display()
+            "no sweep in {} was recorded from the current contents of {shown}\n\
+             hint: pass the sweep's manifest (sweeps/ID.json), or record the sweep with `recorder sweep {}`",
+            dir.display(),
+            quoted(&path.to_string_lossy())
         ))
     })
 }
 
 /// Returns the error for a name that matches nothing, with similar runs and labels.
 fn nothing(side: &str, asked: &str, dir: &Path) -> Error {
-    let known = match named(asked, dir) {
-        Err(error) => error.to_string(),
-        Ok(_) => format!("{asked}: a folder without runs"),
+    let as_run = match named(asked, dir) {
+        Err(error) => one_line(&error.to_string()),
+        Ok(_) => "the folder contains no runs".to_owned(),
     };
-    let labels = match asked.parse::<Pattern>() {
+    let as_pattern = match asked.parse::<Pattern>() {
         Ok(pattern) => {
             let selection = Selection { patterns: vec![pattern], include_failed: true, ..Selection::of(dir) };
-            load::find(&selection).err().map_or(String::new(), |error| format!("; as a pattern of labels: {error}"))
+            load::find(&selection).err().map_or(String::new(), |error| format!("\n  as a label pattern: {error}"))
         }
-        Err(problem) => format!("; as a pattern of labels: {problem}"),
+        Err(problem) => format!("\n  as a label pattern: {problem}"),
     };
-    Error::nothing(format!("{side}: {known}; nor is it a results folder, or a sweep{labels}"))
+    Error::nothing(format!(
+        "argument {side} ({asked}) matches no run, results folder, sweep or label\n  as a run: {as_run}{as_pattern}"
+    ))
 }

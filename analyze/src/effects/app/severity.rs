@@ -16,23 +16,25 @@ use crate::tables::table_row::table_row;
 table_row! {
     /// The outcome of the runs with one value of a fault.
     pub(crate) struct AppSeverityRow {
-        curve: u64, "number", "number of the curve, from 0: its runs differ only in the fault's value";
+        curve: u64, "number", "number of the curve, from 0: its runs differ only in the fault strength";
         app: String, "text", "name of the application";
-        role: Option<String>, "text", "its noun for the active copy; null without an election";
-        sweep: Option<String>, "text", "id of the sweep; null outside of one";
-        family: String, "text", "the label with the fault's value replaced by #";
+        role: Option<String>, "text", "the application's term for its active copy; null without an election";
+        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        family: String, "text", "the label with the fault strength replaced by #";
         fault_kind: &'static str, "text", "kind of the fault";
-        target: String, "text", "its target, and the traffic that it hit";
+        target: String, "text", "the fault's target and the affected traffic";
         fault_value: Option<f64>, "number", "its size: ms of delay and fsync, Mbit/s of rate, percent of the others; null for the baselines";
-        runs: u64, "count", "runs; those with a fault count with or without a leader change";
+        runs: u64, "count", "number of runs; runs with a fault are included even if the leader changed";
         failed_share: Option<f64>, "share", "requests that failed or were too slow during the fault, mean over the runs; null without requests";
-        failed_share_min: Option<f64>, "share", "the lowest of a run";
-        failed_share_max: Option<f64>, "share", "the highest";
-        exits: f64, "number", "exits from the fault's start on, mean over the runs";
-        failovers: Option<f64>, "number", "failovers likewise; null without an election";
-        inactive_s: Option<f64>, "s", "time in which no copy was active, likewise";
-        inactive_min_s: Option<f64>, "s", "the shortest of a run";
-        inactive_max_s: Option<f64>, "s", "the longest";
+        failed_share_min: Option<f64>, "share", "lowest failed_share of any run";
+        failed_share_max: Option<f64>, "share", "highest failed_share of any run";
+        exits: f64, "number", "program exits after the fault started, mean over the runs";
+        failovers: Option<f64>, "number",
+            "failovers after the fault started, mean over the runs; null without an election";
+        inactive_s: Option<f64>, "s",
+            "time with no active copy after the fault started, mean over the runs; null without an election";
+        inactive_min_s: Option<f64>, "s", "shortest inactive time of any run";
+        inactive_max_s: Option<f64>, "s", "longest inactive time of any run";
         inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that the times are lower bounds";
     }
 }

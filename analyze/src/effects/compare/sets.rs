@@ -118,8 +118,8 @@ fn only(effects: &[Effects], paired: &[&Effects]) -> Vec<String> {
         let own: Vec<&&Effects> = paired.iter().filter(|paired| paired.key.label == *label).collect();
         let shown = match (own.is_empty(), has_changed) {
             (true, false) => label.clone(),
-            (_, true) => format!("{label} (runs in which the leader changed)"),
-            (false, false) => format!("{label} (runs in which the leader did not change)"),
+            (_, true) => format!("{label} (runs with a leader change)"),
+            (false, false) => format!("{label} (runs without a leader change)"),
         };
         if !own.iter().any(|paired| paired.key.has_changed == *has_changed) && !labels.contains(&shown) {
             labels.push(shown);

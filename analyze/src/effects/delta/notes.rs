@@ -33,23 +33,23 @@ pub fn notes(analysis: &Analysis) -> Vec<String> {
     if let [first, others @ ..] = &without_baseline[..] {
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
         notes.push(format!(
-            "no baseline for {first}{others}: record a run without a fault in the same sweep (or beside it, if it is in \
-             none), with the same workload and cluster"
+            "no baseline for {first}{others}; record a run without a fault, with the same workload and cluster, in \
+             the same sweep (or the same results folder, if there is no sweep)"
         ));
     }
     if !without_fault.is_empty() {
-        notes.push(format!("nothing to compare in {}: no fault was in force", without_fault.join(", ")));
+        notes.push(format!("nothing to compare in {}: no fault was injected", without_fault.join(", ")));
     }
     let baselines = analysis.runs().iter().filter(|run| run.factors.fault.is_none());
     match baselines.clone().filter(|run| run.has_leader_change()).count() {
         0 => {}
-        1 => notes.push("1 baseline is not used, because the leader changed in it".to_owned()),
-        count => notes.push(format!("{count} baselines are not used, because the leader changed in them")),
+        1 => notes.push("ignored 1 baseline in which the leader changed".to_owned()),
+        count => notes.push(format!("ignored {count} baselines in which the leader changed")),
     }
     match baselines.filter(|run| run.factors.is_failed).count() {
         0 => {}
-        1 => notes.push("1 baseline is not used, because it failed".to_owned()),
-        count => notes.push(format!("{count} baselines are not used, because they failed")),
+        1 => notes.push("ignored 1 failed baseline".to_owned()),
+        count => notes.push(format!("ignored {count} failed baselines")),
     }
     notes
 }
@@ -75,7 +75,7 @@ fn machines_note(analysis: &Analysis) -> Option<String> {
     let machines = BTreeSet::from_iter(baselines.values().flat_map(BTreeMap::keys)).len();
     let (throughput, latency) = throughput.zip(latency).filter(|_| machines > 1)?;
     Some(format!(
-        "runs of {machines} machines, whose baselines differ by up to x{throughput} in throughput and x{latency} in median \
-         response time; effects are computed within each machine"
+        "the runs come from {machines} machines, whose baselines differ by up to x{throughput} in throughput and \
+         x{latency} in median response time; effects are computed separately for each machine"
     ))
 }

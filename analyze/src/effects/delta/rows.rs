@@ -23,29 +23,30 @@ table_row! {
     pub struct DeltaRow {
         run: Option<String>, "text", "name of the run folder; with --by run only";
         label: String, "text", "the runs' label";
-        family: String, "text", "the label with the fault's value replaced by #";
-        sweep: Option<String>, "text", "id of the sweep; null outside of one";
+        family: String, "text", "the label with the fault strength replaced by #";
+        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
         repeat: Option<u64>, "number", "number of the repeat, from 1; with --by run only";
         role: Role, "text", "experiment, baseline or control";
         fault: Option<String>, "text",
-            "what was done, as in delay 20ms or delay 20ms (ramp:5s) and pause; null without a fault";
+            "the injected fault, such as delay 20ms or delay 20ms (ramp:5s) and pause; null without a fault";
         fault_value: Option<f64>, "number",
-            "the fault's size: ms of delay and fsync, Mbit/s of rate, percent of the others; null of kinds without one";
-        etcd: Option<String>, "text", "etcd's version, and the flags that the run asked for; null where it is not known";
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for kinds without one";
+        etcd: Option<String>, "text", "etcd version and the flags requested for the run; null if unknown";
         group: Group;
         kind: String, "text", "kind of operation, as in summary";
         compared: Compared, "text",
-            "during/before, after/before or during/baseline; a baseline's are between its thirds and against the others";
-        runs: u64, "count", "repeats that are pooled; with --by label only";
+            "during/before, after/before or during/baseline; for a baseline, its thirds are compared, or the run with \
+             other baselines";
+        runs: u64, "count", "number of repeats pooled; with --by label only";
         runs_ok: u64, "count",
-            "repeats in which something was acknowledged, of which the times are; with --by label only";
-        leader_changes: u64, "count", "changes of leader after time 0, over all runs of the row";
+            "repeats with successful operations, from which the latencies are computed; with --by label only";
+        leader_changes: u64, "count", "leader changes after time 0, over all runs of the row";
         baselines: Option<u64>, "count",
-            "runs that it is compared with; null where a run is compared with itself";
+            "number of baselines compared with; null if a run is compared with itself";
         interval: Option<IntervalKind>, "text",
-            "what the intervals of the row are: between-run, within-run, or null where there are none";
-        ok: u64, "count", "acknowledged operations under (or after) the fault";
-        ok_reference: Option<u64>, "count", "acknowledged operations in what it is compared with";
+            "interval type: between-run or within-run; null without an interval";
+        ok: u64, "count", "acknowledged operations during (or after) the fault";
+        ok_reference: Option<u64>, "count", "acknowledged operations before the fault, or in the baselines";
         ..effects: [Effect; "{metric}" in METRICS];
     }
 }
@@ -55,27 +56,31 @@ table_row! {
     #[derive(Copy, Default)]
     pub struct Effect {
         value as "{metric}": Option<f64>, "as its name says",
-            "the value under (or after) the fault; of repeats the geometric mean";
+            "the value during (or after) the fault; geometric mean over repeats";
         reference as "{metric}_reference": Option<f64>, "as its name says",
-            "what it is compared with; of several the geometric mean";
+            "the value before the fault, or in the baselines; geometric mean over runs";
         difference as "{metric}_difference": Option<f64>, "as its name says",
-            "value less reference; of several the mean";
+            "value minus reference; mean over runs";
         difference_low as "{metric}_difference_low": Option<f64>, "as its name says",
-            "lower end of its 95 % interval; null where there is none";
-        difference_high as "{metric}_difference_high": Option<f64>, "as its name says", "upper end";
+            "lower end of the 95 % interval; null if there is none";
+        difference_high as "{metric}_difference_high": Option<f64>, "as its name says",
+            "upper end of the 99.9 % Wilson interval of the drop probability";
         ratio as "{metric}_ratio": Option<f64>, "factor",
-            "value by reference; of repeats the geometric mean; null where the reference, or the value of some repeats only, is 0";
+            "value / reference, geometric mean over repeats; null if the reference is 0, or if the value is 0 in only \
+             some repeats";
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor",
-            "lower end of its 95 % interval: over repeats or, with one run, within it";
-        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper end";
+            "lower end of the ratio's 95 % interval: between repeats, or within the run if there is only one";
+        ratio_high as "{metric}_ratio_high": Option<f64>, "factor",
+            "upper end of the 99.9 % Wilson interval of the drop probability";
         noise as "{metric}_noise": Option<f64>, "factor",
-            "noise floor: the largest ratio, or its inverse, of runs that should show none";
+            "noise floor: the largest ratio (or inverse ratio) in baselines and controls";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no",
-            "whether the ratio is no further from 1 than the noise floor";
+            "whether the ratio is within the noise floor";
         p as "{metric}_p": Option<f64>, "share", "two-sided p value of the t test behind a between-run interval";
-        p_holm as "{metric}_p_holm": Option<f64>, "share", "the same by Holm's correction over the sweep's experiments";
+        p_holm as "{metric}_p_holm": Option<f64>, "share",
+            "p value after Holm's correction over the sweep's experiments";
         significant as "{metric}_significant": Option<bool>, "yes/no",
-            "whether that is below 0.05 and the ratio outside of the noise floor";
+            "whether the corrected p value is below 0.05 and the ratio is outside the noise floor";
     }
 }
 

@@ -25,35 +25,36 @@ fn as_typed<T: ValueEnum>(cell: &Option<T>) -> Option<String> {
 table_row! {
     /// The effect on clients of one placement.
     pub struct Placed {
-        sweep: Option<String>, "text", "id of the sweep; null outside of one";
-        label: Vec<String>, "text", "the runs' labels, with commas between";
+        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        label: Vec<String>, "text", "the runs' labels, comma-separated";
         role: Role, "text", "experiment or control";
-        fault: String, "text", "what was done, as in delay 20ms or delay 20ms (ramp:5s)";
+        fault: String, "text", "the injected fault, such as delay 20ms or delay 20ms (ramp:5s)";
         fault_value: Option<f64>, "number",
-            "the fault's size: ms of delay and fsync, Mbit/s of rate, percent of the others; null of kinds without one";
-        target: Target, "text", "the fault's target as asked, as in leader";
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for kinds without one";
+        target: Target, "text", "the fault's requested target, such as leader";
         scope: Option<Scope>, "text",
-            "which of its traffic: all, peers or clients; null of faults that are not on packets";
-        peer: Option<Peer>, "text", "the only other member whose traffic was hit, as asked; null for all of it";
+            "affected traffic: all, peers or clients; null for non-network faults";
+        peer: Option<Peer>, "text",
+            "the requested peer, if the fault affected only traffic with that peer; otherwise null";
         direction: Option<Direction>, "text",
-            "egress, ingress or both, seen from the target; null of faults that are not on packets";
+            "egress, ingress or both, seen from the target; null for non-network faults";
         attachment: Attachment, "text",
-            "the members that clients ask, as asked; target wherever that is the slow member";
-        clients_ask: Clients, "text", "what these are to the fault: slow, healthy, or all in turn";
-        client_at: ClientPlace, "text", "where connections start: own, host or the name of a member";
+            "the members that clients send requests to; target if that is the slow member";
+        clients_ask: Clients, "text", "whether clients use the slow member, healthy members, or all in turn";
+        client_at: ClientPlace, "text", "where clients connect from: own (a separate network), host or a member's name";
         kind: String, "text", "kind of operation, as in summary";
         compared: Compared, "text", "during/before (mid) or during/baseline (full)";
-        runs: u64, "count", "repeats that are pooled; those in which the leader changed have rows of their own";
-        run_names: Vec<String>, "text", "names of the runs, with commas between";
-        leader_changes: u64, "count", "changes of leader in all of them";
+        runs: u64, "count", "number of repeats pooled; runs with a leader change have separate rows";
+        run_names: Vec<String>, "text", "names of the runs, comma-separated";
+        leader_changes: u64, "count", "total leader changes in these runs";
         baselines: Option<u64>, "count",
-            "runs that they are compared with; null where a run is compared with itself";
+            "number of baselines compared with; null if a run is compared with itself";
         interval: Option<IntervalKind>, "text",
-            "between-run; within-run with one run or one baseline; null where there is none";
-        ok: u64, "count", "acknowledged operations under the fault";
+            "interval type: between-run, or within-run with a single run or baseline; null without an interval";
+        ok: u64, "count", "acknowledged operations during the fault";
         not_ok_share: Option<f64>, "share",
-            "operations due under the fault that were not acknowledged; of repeats the mean";
-        not_ok_share_reference: Option<f64>, "share", "the same of what it is compared with";
+            "share of the operations due during the fault that were not acknowledged; mean over repeats";
+        not_ok_share_reference: Option<f64>, "share", "not_ok_share before the fault, or in the baselines";
         ..effects: [PlacedEffect; "{metric}" in METRICS];
     }
 }
@@ -63,16 +64,17 @@ table_row! {
     #[derive(Copy, Default)]
     pub struct PlacedEffect {
         value as "{metric}": Option<f64>, "as its name says",
-            "the value under the fault; of repeats the geometric mean";
+            "the value during the fault; geometric mean over repeats";
         reference as "{metric}_reference": Option<f64>, "as its name says",
-            "the same before the fault, or of the baselines";
+            "the value before the fault, or in the baselines";
         ratio as "{metric}_ratio": Option<f64>, "factor",
-            "geometric mean of the runs' ratios; null where one of them has none, or 0";
-        ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower end of its 95 % interval";
-        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper end";
+            "geometric mean of the runs' ratios; null if any ratio is missing or 0";
+        ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower end of the 95 % interval";
+        ratio_high as "{metric}_ratio_high": Option<f64>, "factor",
+            "upper end of the 99.9 % Wilson interval of the drop probability";
         noise as "{metric}_noise": Option<f64>, "factor", "noise floor, as in delta";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no",
-            "whether the ratio is no further from 1 than the noise floor";
+            "whether the ratio is within the noise floor";
     }
 }
 
@@ -82,9 +84,10 @@ table_row! {
     pub struct PlacementRow {
         placed: Placed;
         healthy_attachment: Option<Attachment>, "text",
-            "the healthy members whose clients these are compared with; null but for clients at the slow member";
+            "the healthy members whose clients serve as the reference; set only for clients of the slow member";
         times_healthy_interval: Option<IntervalKind>, "text",
-            "between-run; within-run where one of the two has a single run or baseline; null where there is none";
+            "interval type: between-run, or within-run if either side has a single run or baseline; null without an \
+             interval";
         ..times_healthy: [TimesHealthy; "{metric}" in METRICS];
     }
 }
@@ -93,9 +96,11 @@ table_row! {
     /// The ratio of a metric by that of clients at healthy members.
     #[derive(Copy, Default)]
     pub struct TimesHealthy {
-        times as "{metric}_times_healthy": Option<f64>, "factor", "ratio by that of clients at the healthy members";
-        low as "{metric}_times_healthy_low": Option<f64>, "factor", "lower end of its 95 % interval";
-        high as "{metric}_times_healthy_high": Option<f64>, "factor", "upper end";
+        times as "{metric}_times_healthy": Option<f64>, "factor",
+            "this row's ratio divided by the ratio for clients of healthy members";
+        low as "{metric}_times_healthy_low": Option<f64>, "factor", "lower end of the 95 % interval";
+        high as "{metric}_times_healthy_high": Option<f64>, "factor",
+            "upper end of the 99.9 % Wilson interval of the drop probability";
     }
 }
 

@@ -1,9 +1,9 @@
-//! The danger zone: the values of a fault at which a given share is lost, found by interpolation.
+//! The danger zone: the fault strengths at which a given share of performance is lost, found by interpolation.
 //!
 //! Between measured values, the loss (the logarithm of the ratio) is assumed to change linearly with the value. The
 //! crossing is the first value at which it reaches the threshold. Nothing is extrapolated: when the threshold is
-//! already reached at the mildest value, the crossing lies below it (between no fault and that value), and when it is
-//! reached at none, the crossing lies above the most severe one.
+//! already reached at the mildest value, the crossing is below it (between no fault and that value), and when it is
+//! never reached, the crossing is above the most severe value.
 //!
 //! The interval of a crossing results from inverting tests: it contains every value of the fault at which a t test
 //! would not distinguish the loss from the threshold. These are the values where the pointwise 95 % band around the
@@ -11,10 +11,10 @@
 //! problems in interval estimation", Journal of the Royal Statistical Society B 16(2), 1954). Between two values, the
 //! band has the variance of the weighted mean of both and the degrees of freedom of F. E. Satterthwaite ("An
 //! approximate distribution of estimates of variance components", Biometrics Bulletin 2(6), 1946). Where there is one
-//! run at a value, its within-run interval is used as that of a normal distribution. No random numbers are involved.
+//! run at a value, its within-run interval is used, assuming a normal distribution. No random numbers are involved.
 //! (The alternative, 2000 curves with each mean drawn from Student's t, was too wide: over simulated sweeps with three
-//! runs per value its intervals contained the truth in up to 100 % of cases, while those from inverted tests are close
-//! to 95 %.)
+//! runs per value its intervals contained the true value in up to 100 % of cases, while those from inverted tests are
+//! close to 95 %.)
 
 use findings::Contrast;
 use polars::prelude::*;
@@ -48,31 +48,36 @@ table_row! {
     /// Where a curve reaches a threshold.
     pub struct CrossingRow {
         curve: CurveName;
-        threshold_percent: f64, "percent", "the degradation: --begins or --certain";
-        threshold_ratio: f64, "factor", "the ratio that it is";
+        threshold_percent: f64, "percent", "degradation threshold: --begins or --certain";
+        threshold_ratio: f64, "factor", "the threshold expressed as a ratio";
         crossing: Option<f64>, "fault_unit",
-            "the fault's value at which it is reached; null where no measured values enclose it";
-        crossing_side: Option<Side>, "text", "within the measured values, milder than all of them, or beyond them";
+            "fault strength at which the threshold is reached; null if outside the measured range";
+        crossing_side: Option<Side>, "text",
+            "position of the crossing relative to the measured range: within, milder or beyond";
         crossing_low: Option<f64>, "fault_unit",
-            "mild end of its 95 % interval; null where low_side is not within";
-        low_side: Option<Side>, "text", "where that end lies, as crossing_side; null without an interval";
+            "mild end of the 95 % interval; null if low_side is not within";
+        low_side: Option<Side>, "text", "position of crossing_low, as in crossing_side; null without an interval";
         crossing_high: Option<f64>, "fault_unit",
-            "severe end of its 95 % interval, or where nothing is acknowledged any more; null where high_side is not within";
-        high_side: Option<Side>, "text", "where that end lies";
+            "severe end of the 95 % interval, or the strength at which no operation succeeds; null if high_side is \
+             not within";
+        high_side: Option<Side>, "text", "position of crossing_high, as in crossing_side";
         interval: Option<IntervalKind>, "text",
-            "between-run; within-run where some value has one run or baseline; null where there is none";
-        values: u64, "count", "measured values that the curve goes through";
-        value_mildest: Option<f64>, "fault_unit", "the mildest of them";
-        value_severest: Option<f64>, "fault_unit", "the most severe of them";
+            "interval type: between-run, or within-run if any strength has a single run or baseline; null without an \
+             interval";
+        values: u64, "count", "number of measured fault strengths on the curve";
+        value_mildest: Option<f64>, "fault_unit", "mildest fault strength on the curve";
+        value_severest: Option<f64>, "fault_unit", "most severe fault strength on the curve";
         runs: u64, "count", "runs on the curve";
         reversals: Vec<String>, "text",
-            "values at which less is lost than at milder ones, with commas between; null without any";
+            "comma-separated strengths with a smaller loss than a milder fault; null if there are none";
         nothing_acknowledged: Vec<String>, "text",
-            "values at which runs acknowledged nothing, which are not on the curve: beyond may lie before them; null without any";
+            "strengths excluded from the curve because runs had no successful operations; a crossing marked beyond \
+             may be milder than these; null if there are none";
         may_lose_more: Vec<String>, "text",
-            "values at which less than the threshold was measured, of acknowledged operations alone, which are not on the curve: beyond may lie before them; null without any";
+            "strengths excluded from the curve because their loss is below the threshold but only a lower bound; a \
+             crossing marked beyond may be milder than these; null if there are none";
         leader_changed: Vec<String>, "text",
-            "values with runs in which the leader changed, which are not on the curve; null without any";
+            "strengths at which runs with a leader change were excluded from the curve; null if there are none";
     }
 }
 

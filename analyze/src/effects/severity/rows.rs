@@ -11,14 +11,14 @@ use crate::tables::table_row::{TableRow, table_row};
 table_row! {
     /// What the points of a curve have in common.
     pub struct CurveName {
-        sweep: Option<String>, "text", "id of the sweep; null outside of one";
-        family: String, "text", "the label with the fault's value replaced by #";
-        target: String, "text", "the fault's target as asked, as in leader";
-        fault_kind: &'static str, "text", "the first fault's kind, as in faults: delay, loss, cpu, fsync";
+        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        family: String, "text", "the label with the fault strength replaced by #";
+        target: String, "text", "the fault's requested target, such as leader";
+        fault_kind: &'static str, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
         kind: String, "text", "kind of operation, as in summary";
         compared: Compared, "text", "during/before (mid) or during/baseline (full)";
         metric: &'static str, "text", "name of the metric, as in delta";
-        fault_unit: &'static str, "text", "ms, percent or mbit_per_s: of the fault's values";
+        fault_unit: &'static str, "text", "unit of the fault strength: ms, percent or mbit_per_s";
     }
 }
 
@@ -26,28 +26,32 @@ table_row! {
     /// What is lost at one value of a fault.
     pub struct SeverityRow {
         curve: CurveName;
-        fault_value: f64, "fault_unit", "the fault's size";
-        runs: u64, "count", "runs at this value; those in which the leader changed have rows of their own";
-        runs_lost: u64, "count", "those of them that acknowledged nothing";
-        run_names: Vec<String>, "text", "names of the runs, with commas between";
-        leader_changes: u64, "count", "changes of leader in all of them";
-        value: Option<f64>, "as metric", "geometric mean of the metric under the fault";
-        ratio: Option<f64>, "factor", "geometric mean of the runs' ratios; null where one of them has none, or 0";
+        fault_value: f64, "fault_unit", "fault strength";
+        runs: u64, "count", "runs at this value; runs with a leader change have separate rows";
+        runs_lost: u64, "count", "runs with no successful operations";
+        run_names: Vec<String>, "text", "names of the runs, comma-separated";
+        leader_changes: u64, "count", "total leader changes in these runs";
+        value: Option<f64>, "as metric", "geometric mean of the metric during the fault";
+        ratio: Option<f64>, "factor", "geometric mean of the runs' ratios; null if any ratio is missing or 0";
         is_at_least: bool, "yes/no",
-            "more may be lost: times are of acknowledged operations, and the others would be among the slowest";
-        ratio_low: Option<f64>, "factor", "lower end of its 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper end";
+            "whether the ratio is a lower bound, because latencies exclude unacknowledged operations";
+        ratio_low: Option<f64>, "factor", "lower end of the 95 % interval";
+        ratio_high: Option<f64>, "factor", "upper end of the 99.9 % Wilson interval of the drop probability";
         interval: Option<IntervalKind>, "text",
-            "between-run; within-run with one run or one baseline; null where there is none";
-        degradation_percent: Option<f64>, "percent", "1 - ratio of a throughput, 1 - 1/ratio of a time";
-        degradation_low_percent: Option<f64>, "percent", "lower end of its 95 % interval";
-        degradation_high_percent: Option<f64>, "percent", "upper end";
+            "interval type: between-run, or within-run with a single run or baseline; null without an interval";
+        degradation_percent: Option<f64>, "percent",
+            "performance lost: 1 - ratio for throughput, 1 - 1/ratio for latency";
+        degradation_low_percent: Option<f64>, "percent", "lower end of the 95 % interval";
+        degradation_high_percent: Option<f64>, "percent",
+            "upper end of the 99.9 % Wilson interval of the drop probability";
         noise: Option<f64>, "factor", "noise floor, as in delta";
-        within_noise: Option<bool>, "yes/no", "whether the ratio is no further from 1 than the noise floor";
+        within_noise: Option<bool>, "yes/no", "whether the ratio is within the noise floor";
         is_reversal: Option<bool>, "yes/no",
-            "less is lost than under a milder fault, beyond both intervals and the noise floor; null where that cannot be told";
-        reversal_from: Option<f64>, "fault_unit", "the value of that milder fault; 0 for none";
-        reversal_because: Option<&'static str>, "text", "leader changed, where it did in runs of one of the two";
+            "whether the loss is smaller than with a milder fault, beyond both intervals and the noise floor; null if \
+             unknown";
+        reversal_from: Option<f64>, "fault_unit", "strength of the milder fault in a reversal; 0 means no fault";
+        reversal_because: Option<&'static str>, "text",
+            "leader changed, if that happened in runs at either strength of a reversal";
     }
 }
 

@@ -17,12 +17,12 @@ table_row! {
     pub struct CurveRow {
         run: String, "text", "name of the run folder";
         label: String, "text", "the run's label";
-        since_s: f64, "s", "the step's beginning after the fault's end; negative before it";
+        since_s: f64, "s", "start of the step, relative to the end of the fault";
         until_s: f64, "s", "the step's end";
         ops_per_s: f64, "ops/s", "operations acknowledged in the step";
-        share: f64, "share", "the same, relative to the rate before the fault";
+        share: f64, "share", "throughput relative to before the fault";
         is_low: bool, "yes/no", "whether one of the two bins that contain the step is low";
-        under_way: i64, "operations", "those due and not ended at the beginning of the step";
+        under_way: i64, "operations", "operations due but not yet finished at the start of the step";
     }
 }
 

@@ -15,7 +15,7 @@ table_row! {
         kind: String, "text", "kind of operation, as in summary";
         leader_changes: u64;
         dipped: Option<bool>, "yes/no or count",
-            "whether throughput was low at any time from the fault on; of a label in how many runs";
+            "whether throughput dropped after the fault started; for a label, the number of runs in which it did";
         recovery: Option<RecoveryTime>;
         first_write: Option<RecoveryTime>;
         response_p50_recovery: Option<RecoveryTime>;
@@ -24,14 +24,16 @@ table_row! {
         member_caught_up: Option<RecoveryTime>;
         levels: Levels;
         unavailable_censored: Option<bool>, "yes/no",
-            "whether the last of the unavailable times had not ended; where a row is a run";
-        longest_gap_from_s: Option<f64>, "s", "beginning of the longest gap after time 0; where a row is a run";
-        longest_gap_phase: Option<&'static str>, "text", "phase in which most of it lies; where a row is a run";
+            "whether writes were still unavailable when the recording ended; per-run rows only";
+        longest_gap_from_s: Option<f64>, "s",
+            "start of the longest gap between writes, relative to time 0; per-run rows only";
+        longest_gap_phase: Option<&'static str>, "text",
+            "phase that contains most of the longest gap; per-run rows only";
         longest_gap_censored: Option<bool>, "yes/no",
-            "whether no write was acknowledged after it; where a row is a run";
+            "whether the longest gap lasted to the end of the recording; per-run rows only";
         slowest_member: Option<String>, "text",
-            "the member that was behind the leader for longest after the fault; null where none was; where a row is a run";
-        why: Option<&'static str>, "text", "why there is no recovery, where there is none; where a row is a run";
+            "member that lagged behind the leader longest after the fault; null if none lagged; per-run rows only";
+        why: Option<&'static str>, "text", "why there is no recovery time; per-run rows only";
         clients: ClientTimes;
     }
 }
@@ -54,7 +56,7 @@ table_row! {
         fault_value: Option<f64>;
         etcd: Option<String>;
         kind: String;
-        runs: u64, "count", "repeats; where a row is a label";
+        runs: u64, "count", "number of repeats; per-label rows only";
         leader_changes: u64;
         dipped: u64;
         recovery: Pooled;
@@ -64,7 +66,7 @@ table_row! {
         backlog_drained: Pooled;
         member_caught_up: Pooled;
         levels: Levels;
-        longest_gap_most_s: Option<f64>, "s", "the longest gap of all runs; where a row is a label";
+        longest_gap_most_s: Option<f64>, "s", "the longest gap of all runs; per-label rows only";
     }
 }
 
@@ -72,26 +74,29 @@ table_row! {
     /// The numbers of a run besides its times, or their medians over several runs.
     #[derive(Default)]
     pub struct Levels {
-        before_ops_per_s: Option<f64>, "ops/s", "acknowledged before the fault";
-        observed_s: Option<f64>, "s", "length of what was recorded after the fault's end";
+        before_ops_per_s: Option<f64>, "ops/s", "throughput before the fault";
+        observed_s: Option<f64>, "s", "time recorded after the fault ended";
         ops_lost: Option<f64>, "operations",
-            "operations missing in low bins, from the fault's beginning to its recovery; to the end where censored";
-        ops_caught_up: Option<f64>, "operations", "those above the level before, until the recovery was held";
+            "shortfall of operations in low bins, from the start of the fault until recovery or the end of the \
+             recording";
+        ops_caught_up: Option<f64>, "operations",
+            "operations in excess of the pre-fault rate, up to the end of the hold time";
         ops_missing: Option<f64>, "operations",
-            "what is missing in sum by then; negative where there were more than before";
+            "net shortfall of operations at the end of the hold time; negative for a surplus";
         residual_ops_per_s_ratio: Option<f64>, "factor",
-            "throughput after the recovery by that before, of the median bin";
+            "throughput after recovery divided by throughput before the fault, using the median bin";
         residual_response_p50_ratio: Option<f64>, "factor",
-            "median response time over all due likewise; null without an answer there";
-        residual_response_p99_ratio: Option<f64>, "factor", "99th percentile likewise";
+            "median response time after recovery divided by the median before the fault, over all operations due; \
+             null if it falls among those without a response";
+        residual_response_p99_ratio: Option<f64>, "factor", "like residual_response_p50_ratio, for the 99th percentile";
         backlog_before: Option<f64>, "operations",
-            "due and not ended before the fault (99th percentile); open loops only";
-        backlog_at_end: Option<f64>, "operations", "due and not ended at the fault's end";
-        longest_gap_s: Option<f64>, "s", "longest time between acknowledged writes, from the fault's beginning on";
+            "operations due but not yet finished before the fault (99th percentile); open loops only";
+        backlog_at_end: Option<f64>, "operations", "operations due but not yet finished when the fault ended";
+        longest_gap_s: Option<f64>, "s", "longest time between acknowledged writes after the fault started";
         under_90_s: Option<f64>, "s",
-            "time from the fault's beginning on in low bins with less than 90 % of the level before";
-        under_50_s: Option<f64>, "s", "the same with less than 50 %";
-        under_10_s: Option<f64>, "s", "the same with less than 10 %";
+            "time in low bins with less than 90 % of the pre-fault throughput, after the fault started";
+        under_50_s: Option<f64>, "s", "like under_90_s, for less than 50 %";
+        under_10_s: Option<f64>, "s", "like under_90_s, for less than 10 %";
         unavailable_s: Option<f64>, "s", "sum of gaps without an acknowledged write that are longer than a bin";
     }
 }
@@ -109,17 +114,18 @@ pub(crate) const TIMES: [&str; 6] = [
 /// What they consist of.
 const TIME_COLUMNS: &[Documented] = documented! {
     "{time}_s", "s",
-        "time from the fault's end until it had recovered, see analyze recovery --help; null where censored";
+        "time from the end of the fault until recovery (see analyze recovery --help); null if censored";
     "{time}_censored", "yes/no",
-        "whether it was not seen to recover, of a label in a middle run; null where there was nothing to see";
-    "{time}_lower_bound_s", "s", "how long it certainly took, where censored; of a label that of the median";
-    "{time}_runs", "count", "runs that can have one; where a row is a label, as those below";
-    "{time}_seen", "count", "runs of these in which it was seen";
-    "{time}_least_s", "s", "shortest";
-    "{time}_most_s", "s", "longest; null where some are censored";
-    "{time}_seen_most_s", "s", "longest of those that were seen";
+        "whether the recording ended before recovery (for a label, in a median run); null if not applicable";
+    "{time}_lower_bound_s", "s", "lower bound of a censored recovery time; for a label, lower bound of the median";
+    "{time}_runs", "count",
+        "runs in which recovery could be measured; this and the following columns are in per-label rows only";
+    "{time}_seen", "count", "runs in which recovery was observed";
+    "{time}_least_s", "s", "shortest recovery time";
+    "{time}_most_s", "s", "longest recovery time; null if any run is censored";
+    "{time}_seen_most_s", "s", "longest observed recovery time";
     "{time}_low_s", "s", "lower end of the 95 % interval of the median; null with fewer than six runs";
-    "{time}_high_s", "s", "upper end; null also where it is censored";
+    "{time}_high_s", "s", "upper end of the 95 % interval of the median; also null if censored";
 };
 
 /// A time over several runs, some of which may have only a lower bound.

@@ -154,7 +154,7 @@ impl RecoveryRow {
             _ if window.from_ns <= 0 => Some("nothing was recorded before the fault"),
             None => Some(NO_BEFORE),
             Some(level) if end_ns - window.to_ns < level.hold_ns() => {
-                Some("less was recorded after the fault than must be held")
+                Some("the recording after the fault is shorter than the hold time")
             }
             Some(_) => None,
         };

@@ -72,7 +72,7 @@ pub(super) fn row((a, b): (&Effects, &Effects), names: (&str, &str), margin: f64
 fn verdict((a, b): (&Effects, &Effects), row: &CompareRow) -> (Verdict, Option<String>) {
     if a.lost + b.lost > 0 {
         let lost = |name: &str, of: &Effects| {
-            (of.lost > 0).then(|| format!("{} of {} runs of {name} acknowledged nothing", of.lost, of.runs))
+            (of.lost > 0).then(|| format!("{} of {} runs of {name} had no successful operations", of.lost, of.runs))
         };
         let why = Some([lost("A", a), lost("B", b)].into_iter().flatten().collect::<Vec<_>>().join(", "));
         let is_whole = |of: &Effects| of.lost == 0 || of.is_nothing();
