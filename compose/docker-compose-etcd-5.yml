@@ -1,15 +1,15 @@
-# Five etcd members for slow-fault experiments. Three members are in docker-compose-etcd.yml.
+# Five etcd members for slow-fault experiments. For three members, use docker-compose-etcd.yml.
 #
 #     docker-compose -f compose/docker-compose-etcd-5.yml up -d       (or docker compose ...)
 #     recorder sweep --preset quick
-#     docker-compose -f compose/docker-compose-etcd-5.yml down -v     (-v: with their data)
+#     docker-compose -f compose/docker-compose-etcd-5.yml down -v     (-v also deletes the data)
 #
-# Where quay.io cannot be reached, `make images` builds an image:
+# If quay.io is unreachable, `make images` builds an image:
 #
 #     ETCD_IMAGE=laggard/etcd:latest docker-compose -f compose/docker-compose-etcd-5.yml up -d
 #
-# Clients on this machine reach the members at 127.0.0.1, ports 2379 to 2383; ETCD0_PORT=12379 and so on choose others.
-# There is no `version:`: docker-compose knows since 1.27 that it means nothing, and compose v2 warns about it.
+# Clients on this machine reach the members at 127.0.0.1, ports 2379 to 2383; override with ETCD0_PORT=12379 etc.
+# There is no `version:`: docker-compose has ignored it since 1.27, and compose v2 warns about it.
 
 x-member: &member
   # The official image.
@@ -31,7 +31,7 @@ x-member: &member
     - --log-level=info
   healthcheck:
     test: ["CMD", "etcdctl", "endpoint", "health"]
-    # Rare, because each check uses CPU time during the experiment.
+    # Infrequent, because each check uses CPU time during the experiment.
     interval: 10s
     timeout: 5s
     retries: 6

@@ -25,7 +25,7 @@ with_libraries() {
 files_of() {
     # In an empty folder: apt does not list what lies there already.
     (cd "$(mktemp -d -p "$work")" && apt-get download --print-uris "$@") | awk '{ print $2, $4 }' ||
-        fail "apt does not know where to get all of: $*; bring its lists up to date (apt-get update) and try again"
+        fail "apt cannot find some of these packages: $*" "run \`apt-get update\` and try again"
 }
 
 # Unpacks into folder $1 the packages whose files are listed in $2, and moves /bin, /lib and so on to below /usr, where
@@ -35,12 +35,12 @@ unpack() {
     shift 2
     # As root, apt would download as another user, who may not write here; it would say so and go on.
     (cd "$packages" && apt-get download -q -q -o APT::Sandbox::User=root "$@") ||
-        fail "packages cannot be downloaded; bring apt's lists up to date (apt-get update) and try again"
+        fail "cannot download the packages" "run \`apt-get update\` and try again"
     while read -r file _; do
         # Older versions will not be asked for again.
         find "$packages" -name "${file%%_*}_*" ! -name "$file" -delete
         dpkg-deb --extract "$packages/$file" "$into" ||
-            fail "$packages/$file cannot be unpacked; remove it and try again"
+            fail "cannot unpack $packages/$file" "remove it and try again"
     done <<<"$listing"
     for folder in bin sbin lib lib64; do
         mkdir -p "$into/usr/$folder"
@@ -73,7 +73,7 @@ take() {
     shift 2
     for pattern in "$@"; do
         found=$(cd "$from" && find usr -path "usr/$pattern" ! -type d)
-        [ -n "$found" ] || fail "no file of these packages is usr/$pattern; has this distribution moved it?"
+        [ -n "$found" ] || fail "no package contains usr/$pattern; this distribution may install it elsewhere"
         while read -r path; do
             mkdir -p "$to/${path%/*}"
             cp --no-dereference --preserve=mode "$from/$path" "$to/$path"
@@ -86,14 +86,14 @@ take() {
 take_libraries() {
     local from=$1 to=$2 more=${3:-} loader places file code line library
     loader=$(find "$from/usr/lib" -name 'ld-linux*' -xtype f | head -n 1)
-    [ -n "$loader" ] || fail "libc6 of this distribution has no loader called ld-linux*"
+    [ -n "$loader" ] || fail "cannot find the dynamic loader (ld-linux*) in the libc6 package"
     places=$(find "$from/usr/lib" -name '*.so*' -printf '%h\n' | sort -u | paste -sd :)
     while read -r file; do
         "$loader" --verify "$file" && code=0 || code=$?
         case $code in
             0 | 2) ;;
             1) continue ;; # it is linked statically
-            *) fail "$loader cannot be run; set TMPDIR to a folder from which programs may be run" ;;
+            *) fail "cannot run $loader" "set TMPDIR to a folder that is not mounted noexec" ;;
         esac
         # Without this machine's own libraries: one that is found elsewhere than in the packages is missing.
         while read -r line; do
@@ -101,7 +101,7 @@ take_libraries() {
             case $line in
                 *" => $from/"*) install -D -m 644 "$library" "$to/${library#"$from/"}" ;;
                 linux-vdso.* | *'/ld-linux'*) ;;
-                *) fail "$file needs what none of the packages has: $line" ;;
+                *) fail "$file needs a library that none of the packages provides: $line" ;;
             esac
         done < <("$loader" --inhibit-cache --library-path "$places" --list "$file" 2>&1 | sed 's/^[[:space:]]*//')
     done < <(

@@ -37,18 +37,20 @@ pub fn take_options(typed: &AccessOptions, prefix: &str) -> Result<()> {
     let with_password = |user: &Secret| user.0.contains(':');
     if typed.password.is_some() || typed.user.as_ref().is_some_and(with_password) {
         terminal::line(format_args!(
-            "warning: other users of this machine can read the password in the list of processes; leave it out to be asked \
-             for it, or set {prefix}_PASSWORD",
+            "warning: other users of this machine can see the password in the process list; omit it to be prompted, \
+             or set {prefix}_PASSWORD",
         ));
     }
     if options.password.is_none()
         && let Some(user) = typed.user.as_ref().filter(|user| !with_password(user))
     {
-        let prompt = format!("Password of {}: ", user.0);
+        let prompt = format!("Password for {}: ", user.0);
         let is_asked = io::stdin().is_terminal();
         let password = if is_asked { rpassword::prompt_password(prompt).ok() } else { None };
         options.password = Some(Secret(password.ok_or_else(|| {
-            Error::usage(format!("--user: there is no terminal to ask for the password; set {prefix}_PASSWORD"))
+            Error::usage(format!(
+                "--user: cannot prompt for the password without a terminal\nhint: set {prefix}_PASSWORD"
+            ))
         })?));
     }
     // Set once: there is one command line.

@@ -32,7 +32,7 @@ use crate::transport::sockets::SocketLender;
 
 /// Leaves the offloads of the network's links as they are.
 pub const KEEP_OFFLOADS: &str = "--keep-offloads";
-const SILENT: &str = "it does not answer; was its container paused?";
+const SILENT: &str = "no response; its container may be paused";
 /// Time limit for an agent's answer; no request takes long.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -78,13 +78,13 @@ impl Agent {
         let connection = lock(&self.connection);
         match (connection.is_closed(), self.is_silent.load(Ordering::Relaxed)) {
             (false, _) => Ok(()),
-            (true, false) => Err(self.failed("it is gone")),
+            (true, false) => Err(self.failed("the connection closed unexpectedly")),
             (true, true) => Err(self.failed(SILENT)),
         }
     }
 
     fn borrow(&self, request: &Request) -> Result<OwnedFd> {
-        self.ask(request)?.1.pop().ok_or_else(|| self.failed("it lent nothing"))
+        self.ask(request)?.1.pop().ok_or_else(|| self.failed("its response contains no file descriptor"))
     }
 
     fn ask(&self, request: &Request) -> Result<(Vec<String>, Vec<OwnedFd>)> {
@@ -92,7 +92,7 @@ impl Agent {
         match connection.send(request).and_then(|()| connection.receive_within::<Reply>(ANSWER_TIMEOUT)) {
             Ok(Some((Ok(lines), lent))) => Ok((lines, lent)),
             Ok(Some((Err(message), _))) => Err(self.failed(&message)),
-            Ok(None) => Err(self.failed("it is gone")),
+            Ok(None) => Err(self.failed("the connection closed unexpectedly")),
             Err(error) if error.kind() == io::ErrorKind::TimedOut => {
                 // A late answer would be taken for the answer to the next request.
                 connection.close();
@@ -104,7 +104,7 @@ impl Agent {
     }
 
     fn failed(&self, problem: &str) -> Error {
-        Error::run(format!("the agent at {}: {problem}", self.name))
+        Error::run(format!("the recorder's agent for {} failed: {problem}", self.name))
     }
 }
 
@@ -129,9 +129,9 @@ impl Listener {
         let listener = std::fs::File::open(folder).and_then(|open| {
             messages::Listener::open(&Path::new("/proc/self/fd").join(open.as_raw_fd().to_string()).join(SOCKET))
         });
-        listener
-            .map(Self)
-            .map_err(|error| Error::run(format!("{}: agents cannot be listened for here: {error}", folder.display())))
+        listener.map(Self).map_err(|error| {
+            Error::run(format!("cannot create a socket for the recorder's agents in {}: {error}", folder.display()))
+        })
     }
 
     /// Waits for an agent at each of the locations `names`, and returns them in that order, each with its process id.
@@ -142,13 +142,18 @@ impl Listener {
             let left = deadline.saturating_duration_since(Instant::now());
             let mut waiting = [PollFd::new(self.0.as_fd(), PollFlags::POLLIN)];
             let timeout = PollTimeout::try_from(left).unwrap_or(PollTimeout::MAX);
-            let ready = poll(&mut waiting, timeout).map_err(|errno| Error::run(format!("a poll failed: {errno}")))?;
+            let ready = poll(&mut waiting, timeout)
+                .map_err(|errno| Error::run(format!("cannot wait for the recorder's agents: {errno}")))?;
             if ready == 0 {
                 let missing: Vec<_> = names.iter().zip(&come).filter(|(_, come)| come.is_none()).collect();
                 let missing: Vec<_> = missing.iter().map(|(name, _)| name.as_str()).collect();
-                return Err(Error::run(format!("no agent reported from {} in time", missing.join(", "))));
+                return Err(Error::run(format!(
+                    "timed out waiting for the recorder's agent to start for {}",
+                    missing.join(", ")
+                )));
             }
-            let failed = |error: io::Error| Error::run(format!("an agent cannot be heard: {error}"));
+            let failed =
+                |error: io::Error| Error::run(format!("cannot communicate with the recorder's agent: {error}"));
             let connection = self.0.accept().map_err(failed)?;
             let hello = match connection.receive_within::<Hello>(ANSWER_TIMEOUT) {
                 Ok(Some((hello, _))) => hello,

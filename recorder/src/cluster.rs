@@ -21,6 +21,7 @@ use std::time::Duration;
 use etcd_client::StatusResponse;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use run_folder::manifest::MeasuredConditions;
+use run_folder::message::one_line;
 use run_folder::spec::{Conditions, Scope};
 use tracing::debug;
 
@@ -143,7 +144,7 @@ impl Cluster {
     /// Shuts down what the run started, and returns what failed, in sentences.
     pub async fn end(mut self) -> Vec<String> {
         debug!("stopping the cluster");
-        self.platform.end().await
+        self.platform.end().await.iter().map(|problem| one_line(problem)).collect()
     }
 
     /// Returns the index of the current leader: the one that a majority reports for one term, else the one reported for
@@ -162,7 +163,7 @@ impl Cluster {
             statuses.push(status);
         }
         if statuses.is_empty() {
-            return Err(Error::run("no member says who leads"));
+            return Err(Error::run("cannot find the leader: no member responded"));
         }
         let newest = statuses.iter().filter(|status| status.leader() != 0).max_by_key(|status| status.raft_term());
         Ok(newest.and_then(|status| self.member_index.resolve(status.leader())))

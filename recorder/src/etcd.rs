@@ -61,8 +61,8 @@ impl Program {
                 let other = installed::all().iter().find(|other| asked.is_none() && other.version == version);
                 other.cloned().ok_or_else(|| {
                     Error::environment(format!(
-                        "{program} is etcd {}, but --etcd-version or $ETCD_VERSION asks for {version}; put that version's \
-                         binary anywhere and name it with --etcd or $ETCD",
+                        "{program} is etcd {}, but --etcd-version or $ETCD_VERSION requires {version}\n\
+                         hint: set --etcd or $ETCD to the path of that version's binary",
                         program.version
                     ))
                 })
@@ -72,7 +72,8 @@ impl Program {
         if program.is_too_old() {
             let [major, minor, _] = OLDEST_VERSION;
             return Err(Error::environment(format!(
-                "{program} is etcd {}, but {major}.{minor} or later is needed; {}, or name a newer etcd with --etcd",
+                "{program} is etcd {}, but {major}.{minor} or later is required\n\
+                 hint: {}, or set --etcd to the path of a newer binary",
                 program.version,
                 installed::how_to()
             )));
@@ -86,8 +87,9 @@ impl Program {
         let usable = on_path.filter(|program| !program.is_too_old());
         usable.or_else(|| installed::all().first().cloned()).ok_or_else(|| {
             Error::environment(format!(
-                "no etcd on PATH; install it (Debian 12, Ubuntu 24.04 or later: apt install etcd-server), {}, or name it \
-                 with --etcd or $ETCD",
+                "cannot find a supported etcd on PATH\n\
+                 hint: install it (Debian 12, Ubuntu 24.04 or later: `apt install etcd-server`), {}, or set --etcd or \
+                 $ETCD to its path",
                 installed::how_to()
             ))
         })
@@ -104,7 +106,9 @@ impl Program {
         let path = asked.canonicalize().ok().or_else(|| programs::find(asked.to_str()?));
         let asked = asked.display();
         Self::at(&path.ok_or_else(|| {
-            Error::environment(format!("--etcd or $ETCD: there is no program {asked}; name etcd's path"))
+            Error::environment(format!(
+                "cannot find the program {asked}\nhint: set --etcd or $ETCD to the path of an etcd binary"
+            ))
         })?)
     }
 
@@ -112,11 +116,17 @@ impl Program {
     fn at(path: &Path) -> Result<Self> {
         let output = Command::new(path).arg("--version").stdin(Stdio::null()).output();
         let output = output.map_err(|error| {
-            Error::environment(format!("{}: cannot be run: {error}; name another etcd with --etcd", path.display()))
+            Error::environment(format!(
+                "cannot run {}: {error}\nhint: set --etcd to the path of a working etcd binary",
+                path.display()
+            ))
         })?;
         let text = String::from_utf8_lossy(&output.stdout);
         let version = text.lines().find_map(|line| line.strip_prefix("etcd Version: ")).ok_or_else(|| {
-            Error::environment(format!("{}: is not etcd; name etcd's path with --etcd", path.display()))
+            Error::environment(format!(
+                "{} is not etcd\nhint: set --etcd to the path of an etcd binary",
+                path.display()
+            ))
         })?;
         Ok(Self {
             path: path.to_owned(),

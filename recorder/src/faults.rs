@@ -53,10 +53,14 @@ pub fn choose_mechanism(
         match works(*mechanism) {
             Ok(()) => return Ok(*mechanism),
             Err(error) => {
-                tracing::debug!(?mechanism, %error, "a mechanism does not work here");
+                tracing::debug!(?mechanism, %error, "mechanism is not available");
                 refused.push(error.to_string());
             }
         }
+    }
+    // Only the last error keeps its hint on a separate line.
+    for message in refused.iter_mut().rev().skip(1) {
+        *message = run_folder::message::one_line(message);
     }
     Err(Error::environment(refused.join("; ")))
 }
@@ -83,9 +87,9 @@ pub fn try_here(mechanism: Mechanism) -> Result<()> {
         Mechanism::Cgroup => process::cgroup::try_here(),
         Mechanism::Signals | Mechanism::Request => Ok(()),
         Mechanism::Seccomp => seccomp::try_here(),
-        Mechanism::Engine => {
-            Err(Error::environment("the Docker engine holds containers only; the members here are processes"))
-        }
+        Mechanism::Engine => Err(Error::environment(
+            "--mechanism engine only works on containers, but these members are plain processes",
+        )),
     }
 }
 
@@ -117,7 +121,11 @@ pub fn prepare(injection: &Injection) -> Result<Box<dyn Fault>> {
         Mechanism::Queue => Box::new(queue::QueueFault::prepare(injection)?),
         Mechanism::Netem => Box::new(netem::NetemFault::prepare(injection)?),
         Mechanism::Signals | Mechanism::Cgroup | Mechanism::Engine => Box::new(process::prepare(injection)?),
-        Mechanism::Seccomp => return Err(Error::run("calls are held by the member's own supervisor")),
-        Mechanism::Request => return Err(Error::run("maintenance needs no fault process")),
+        Mechanism::Seccomp => {
+            return Err(Error::run("internal error: an fsync fault was sent to the wrong helper process"));
+        }
+        Mechanism::Request => {
+            return Err(Error::run("internal error: a maintenance task was sent to the fault injection process"));
+        }
     })
 }

@@ -32,9 +32,9 @@ pub fn run_inside(inside: impl FnOnce() -> u8) -> Result<u8> {
     let death_signal = ParentDeathSignal::of_this_process();
     enter_namespaces()?;
     death_signal.restore()?;
-    let (parent_alive, parent_end) = nix::unistd::pipe().map_err(|errno| refused("a pipe", errno))?;
+    let (parent_alive, parent_end) = nix::unistd::pipe().map_err(|errno| refused("creating a pipe", errno))?;
     // SAFETY: the process has a single thread, so the child may go on using the heap and locks.
-    match unsafe { fork() }.map_err(|errno| refused("fork into the pid namespace", errno))? {
+    match unsafe { fork() }.map_err(|errno| refused("forking into the PID namespace", errno))? {
         ForkResult::Child => {
             drop(parent_end);
             let code = match become_init(parent_alive) {
@@ -72,12 +72,8 @@ impl ParentDeathSignal {
     /// Restores the setting.
     pub fn restore(self) -> Result<()> {
         let Some(signal) = self.signal else { return Ok(()) };
-        prctl::set_pdeathsig(signal).map_err(|errno| refused("the parent-death signal", errno))?;
-        if getppid() == self.parent {
-            Ok(())
-        } else {
-            Err(Error::run("the recorder was killed while it started a run"))
-        }
+        prctl::set_pdeathsig(signal).map_err(|errno| refused("setting the parent-death signal", errno))?;
+        if getppid() == self.parent { Ok(()) } else { Err(Error::run("the recorder was killed while starting a run")) }
     }
 }
 
@@ -104,15 +100,16 @@ fn enter_namespaces() -> Result<()> {
 
 /// The child's part: binds its life to the parent's, and mounts its own file systems.
 fn become_init(parent_alive: OwnedFd) -> Result<()> {
-    prctl::set_pdeathsig(Signal::SIGKILL).map_err(|errno| refused("the parent-death signal", errno))?;
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(|errno| refused("setting the parent-death signal", errno))?;
     // The parent may have died before the line above. Its pid does not show that (it is 0 in here); a closed pipe does.
     let mut parent = [PollFd::new(parent_alive.as_fd(), PollFlags::POLLIN)];
-    let hung_up = poll(&mut parent, PollTimeout::ZERO).map_err(|errno| refused("a poll", errno))? > 0;
+    let hung_up =
+        poll(&mut parent, PollTimeout::ZERO).map_err(|errno| refused("polling the parent process", errno))? > 0;
     if hung_up {
-        return Err(Error::run("the recorder was killed while it started"));
+        return Err(Error::run("the recorder was killed during startup"));
     }
     // In its own process group, so that Ctrl-C reaches only the parent, which forwards it exactly once.
-    setpgid(Pid::from_raw(0), Pid::from_raw(0)).map_err(|errno| refused("a process group", errno))?;
+    setpgid(Pid::from_raw(0), Pid::from_raw(0)).map_err(|errno| refused("creating a process group", errno))?;
     let none: Option<&Path> = None;
     mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)
         .map_err(|errno| refused("making mounts private", errno))?;
@@ -120,8 +117,9 @@ fn become_init(parent_alive: OwnedFd) -> Result<()> {
     // Without its own /proc, pids in here would name processes of the host.
     mount(Some("proc"), "/proc", Some("proc"), safe, none).map_err(|errno| match errno {
         Errno::EPERM => Error::environment(
-            "the sandbox cannot be set up: mounting /proc is refused, because parts of the one that is there are hidden, as in \
-             containers; start the container with --security-opt systempaths=unconfined --security-opt seccomp=unconfined",
+            "cannot set up the sandbox: mounting /proc is not permitted, because parts of /proc are masked, as is \
+             usual in containers\n\
+             hint: start the container with `--security-opt systempaths=unconfined --security-opt seccomp=unconfined`",
         ),
         errno => refused("mounting /proc", errno),
     })?;
@@ -130,7 +128,7 @@ fn become_init(parent_alive: OwnedFd) -> Result<()> {
     mount(Some("tmpfs"), "/run", Some("tmpfs"), safe, Some("mode=0755,size=16m"))
         .map_err(|errno| refused("mounting a tmpfs on /run", errno))?;
     programs.into_iter().try_for_each(Kept::put_back).map_err(|error| {
-        Error::environment(format!("the sandbox cannot be set up: programs below /run cannot be kept in it: {error}"))
+        Error::environment(format!("cannot make programs under /run available in the sandbox: {error}"))
     })
 }
 
@@ -170,15 +168,17 @@ impl Kept {
 
 fn namespaces_refused(problem: &str) -> Error {
     Error::environment(format!(
-        "this machine refuses user namespaces ({problem}), which the sandbox needs. Either run as root, or allow them: \
-         `sysctl -w kernel.apparmor_restrict_unprivileged_userns=0` (Ubuntu 23.10 and later), \
-         `sysctl -w kernel.unprivileged_userns_clone=1` (older Debian), `sysctl -w user.max_user_namespaces=10000`; \
-         in a container, allow unshare and mount in its seccomp profile"
+        "the sandbox needs user namespaces, which this machine does not allow ({problem})\n\
+         hint: run as root, or enable them with `sysctl -w kernel.apparmor_restrict_unprivileged_userns=0` (Ubuntu \
+         23.10 and later), `sysctl -w kernel.unprivileged_userns_clone=1` (older Debian) or `sysctl -w \
+         user.max_user_namespaces=10000`\n\
+         hint: in a container, allow unshare and mount in the seccomp profile"
     ))
 }
 
 fn refused(what: &str, errno: Errno) -> Error {
     Error::environment(format!(
-        "the sandbox cannot be set up: {what} failed ({errno}); in a container, its seccomp profile may forbid it"
+        "cannot set up the sandbox: {what} failed ({errno})\n\
+         hint: in a container, check that the seccomp profile allows this"
     ))
 }

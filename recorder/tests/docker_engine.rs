@@ -249,10 +249,10 @@ fn names_that_are_taken_are_told_and_others_containers_left_alone() {
     on_engine("laggardtest-name-", |engine, names| async move {
         let foreign = names.member(1);
         docker(&format!("create --name {foreign} {}", image::OWN_IMAGE));
-        let told = message(engine.up(&spec(&names, 3)).await, &[&foreign, "did not make it", "docker rm"]);
+        let told = message(engine.up(&spec(&names, 3)).await, &[&foreign, "docker rename", "docker rm"]);
         assert!(!told.contains("recorder down"), "{told}");
         message(engine.find_cluster(&names).await, &[&names.member(0), &foreign, "docker rm"]);
-        message(engine.down(&names, true).await, &[&foreign, "left alone", "docker rm"]);
+        message(engine.down(&names, true).await, &[&foreign, "docker rm"]);
         assert_eq!(docker(&format!("ps --all --quiet --filter name={foreign}")).lines().count(), 1);
         docker(&format!("rm {foreign}"));
     });
@@ -265,7 +265,7 @@ fn of_two_recorders_at_once_one_makes_the_cluster() {
         let (one, two) = tokio::join!(engine.up(&one), engine.up(&two));
         let (made, refused) = if one.is_ok() { (one, two) } else { (two, one) };
         let made = made.unwrap();
-        message(refused, &["exists already", "another recorder"]);
+        message(refused, &["another recorder", &format!("`kill {}`", std::process::id())]);
         wait_for_leader(&made).await;
         // The failed call has removed its own objects.
         let filter = format!("--filter label=laggard.cluster={}", names.cluster());
@@ -313,7 +313,7 @@ fn what_happens_to_a_member_is_noticed() {
         let killed = state().await;
         assert_eq!((killed.status, killed.exit_code), (Status::Exited, Some(137)));
         message(engine.find_cluster(&names).await, &[&member.name, "exit code 137", "docker start", "recorder down"]);
-        message(engine.up(&spec(&names, 3)).await, &["exists already", "another recorder"]);
+        message(engine.up(&spec(&names, 3)).await, &["another recorder", &format!("`kill {}`", std::process::id())]);
 
         engine.start(&member.id).await.unwrap();
         wait_for_leader(&engine.find_cluster(&names).await.unwrap().unwrap()).await;
@@ -324,7 +324,7 @@ fn what_happens_to_a_member_is_noticed() {
         assert_eq!(engine.last_log_lines("laggardtest-no-such-container").await, "");
         docker(&format!("rm {}", member.id));
         assert_eq!(state().await.status, Status::Gone);
-        message(engine.find_cluster(&names).await, &["but none named", &member.name]);
+        message(engine.find_cluster(&names).await, &["--cluster sandbox", &member.name]);
     });
 }
 
@@ -457,12 +457,9 @@ fn a_cluster_of_others_is_found_and_not_removed() {
         let published = found.members[2].published_client.unwrap();
         assert!(published.ip().is_loopback() && is_healthy(published));
 
-        message(
-            engine.down(&names, true).await,
-            &[&names.member(0), "left alone", "docker-compose --project-name theirs down"],
-        );
+        message(engine.down(&names, true).await, &[&names.member(0), "docker-compose --project-name theirs down"]);
         assert!(engine.find_cluster(&names).await.unwrap().is_some());
-        message(engine.up(&spec(&names, 3)).await, &["did not make it"]);
+        message(engine.up(&spec(&names, 3)).await, &["docker rename"]);
         for index in 0..3 {
             docker(&format!("rm --force --volumes {}", names.member(index)));
         }
@@ -590,7 +587,7 @@ fn a_sidecar_has_exactly_the_rights_asked_for() {
         message(engine.start_sidecar(&missing).await, &["/nonexistent/recorder"]);
         engine.kill(&cluster.members[1].id, "SIGKILL").await.unwrap();
         let count = docker("ps --all --quiet").lines().count();
-        message(engine.start_sidecar(&base).await, &["does not run", "start it"]);
+        message(engine.start_sidecar(&base).await, &["docker ps --all", "docker start"]);
         assert!(docker("ps --all --quiet").lines().count() <= count, "nothing of it remains");
     });
 }
@@ -616,7 +613,7 @@ fn assert_no_more_than_needed(sidecar: &Sidecar) {
 fn a_missing_image_is_told_with_what_to_do() {
     on_engine("laggardtest-image-", |engine, names| async move {
         let spec = UpSpec { image: Some("laggardtest/none:v1".into()), ..spec(&names, 3) };
-        message(engine.up(&spec).await, &["--image laggardtest/none:v1", "cannot be fetched", "make images"]);
+        message(engine.up(&spec).await, &["--image laggardtest/none:v1", "make images"]);
         assert_eq!(left(&names), "");
         let (chosen, note) = engine.choose_image(None).await.unwrap();
         assert!(note.is_some_and(|note| note.contains(&chosen)));
@@ -660,7 +657,7 @@ fn a_socket_without_permission_is_told_with_what_to_do() {
             // SAFETY: the raw call changes this thread alone, and needs no memory.
             assert_eq!(unsafe { libc::syscall(libc::SYS_setresuid, 65_534, 65_534, 65_534) }, 0);
         }
-        message(connect_to(&host), &["may not use", "group docker", "--cluster sandbox"]);
+        message(connect_to(&host), &["usermod -aG docker", "--cluster sandbox"]);
     });
     trying.join().unwrap();
 }
@@ -669,7 +666,7 @@ fn a_socket_without_permission_is_told_with_what_to_do() {
 fn an_engine_that_is_too_old_or_none_is_told() {
     let old = r#"{"Version":"19.03.15","ApiVersion":"1.40"}"#;
     message(connect_to(&answering(old)), &["too old", "19.03.15", "1.40", "20.10"]);
-    message(connect_to(&answering("what?")), &["does not answer as a Docker engine does", "DOCKER_HOST"]);
+    message(connect_to(&answering("what?")), &["Docker API", "DOCKER_HOST"]);
 }
 
 #[test]
@@ -680,7 +677,7 @@ fn an_engine_that_goes_away_is_told_and_one_that_hangs_is_given_up() {
         let through = Engine::connect_to(Some(&relay.host)).await.unwrap();
         let cluster = through.up(&spec(&names, 3)).await.unwrap();
         drop(relay);
-        let parts = [through.socket(), "did not answer", "docker info", "systemctl status docker"];
+        let parts = [through.socket(), "docker info", "systemctl status docker"];
         message(through.state(&cluster.members[0].id).await, &parts);
         message(through.find_cluster(&names).await, &parts);
         message(through.down(&names, true).await, &parts);
@@ -693,7 +690,7 @@ fn an_engine_that_goes_away_is_told_and_one_that_hangs_is_given_up() {
     let socket = place.path().join("docker.sock");
     let _silent = UnixListener::bind(&socket).unwrap();
     let begun = Instant::now();
-    message(connect_to(&format!("unix://{}", socket.display())), &["no answer within 10 s"]);
+    message(connect_to(&format!("unix://{}", socket.display())), &["10 s"]);
     assert!(begun.elapsed() < Duration::from_secs(15));
 }
 

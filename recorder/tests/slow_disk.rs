@@ -157,9 +157,11 @@ async fn a_member_without_supervisor_ends_and_says_so(cluster: &Cluster) {
     }
     let message = cluster.platform.check().await.expect_err("the member is gone").to_string();
     let name = &cluster.members[0].name;
-    assert!(message.starts_with(&format!("{name}: the supervisor of its fsync calls ended (signal: 9")), "{message}");
+    let cause =
+        "the helper process that delays its fsync calls exited (signal: 9 (SIGKILL)), so etcd fails on its next fsync";
+    assert!(message.starts_with(&format!("{name}: {cause}")), "{message}");
     let (_, standing) = cluster.platform.child_processes().expect("a sandbox's members").states().remove(0);
-    assert!(standing.is_some_and(|standing| standing.to_string().contains("the supervisor of its fsync calls")));
+    assert!(standing.is_some_and(|standing| standing.causes.iter().any(|found| found == cause)));
 }
 
 /// Returns the supervisors in this sandbox, the oldest first.

@@ -3,6 +3,8 @@
 //! The versions are those whose `api/v3rpc/maintenance.go`, `key.go` and `member.go` ask for the role root. They are
 //! listed in `docs/endpoints.md` too.
 
+use run_folder::message::one_line;
+use run_folder::shell::quoted;
 use run_folder::spec::Maintenance;
 
 /// etcd's messages for a missing right. Before 3.6, some maintenance requests return the second one.
@@ -29,34 +31,40 @@ impl Request<'_> {
         }
         let (request, versions) = match self {
             Self::Keys(prefix) => {
+                let quoted_prefix = quoted(prefix);
                 return Some(format!(
-                    "the user may not read and write keys that begin with {prefix}: allow it (etcdctl role \
-                     grant-permission ROLE --prefix readwrite {prefix}), or take another --user"
+                    "the user has no permission to read and write keys with the prefix {prefix} ({reason})\n\
+                     hint: run `etcdctl role grant-permission ROLE --prefix readwrite {quoted_prefix}`, or use \
+                     another --user"
                 ));
             }
-            Self::Status => ("a member's status", " in etcd 3.4 from 3.4.42 on, 3.5.28 to 3.5.31 and 3.6.0 to 3.6.11"),
-            Self::Hash => ("comparing the members' content (unless you add --skip replication)", ""),
+            Self::Status => (
+                "reading a member's status",
+                " in etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31, and 3.6.0 to 3.6.11",
+            ),
+            Self::Hash => ("comparing the members' data (which --skip replication turns off)", ""),
             Self::Maintenance(Maintenance::Compact) => {
-                ("compact needs the right to read laggard/, and", " from etcd 3.4.42, 3.5.28 and 3.6.9 on")
+                ("compact needs read permission on laggard/ and also", " since etcd 3.4.42, 3.5.28 and 3.6.9")
             }
-            Self::Maintenance(Maintenance::MoveLeader) => ("move-leader", " from etcd 3.4.42, 3.5.28 and 3.6.0 on"),
+            Self::Maintenance(Maintenance::MoveLeader) => ("move-leader", " since etcd 3.4.42, 3.5.28 and 3.6.0"),
             // It uses the keys of the workload, whose rights were checked before the run.
             Self::Maintenance(Maintenance::Burst { .. }) => return None,
             Self::Maintenance(Maintenance::Defrag) => ("defrag", ""),
             Self::Maintenance(Maintenance::Snapshot) => ("snapshot", ""),
             Self::Maintenance(Maintenance::Restart | Maintenance::Upgrade { .. } | Maintenance::Replace) => {
-                ("changing members", "")
+                ("changing the cluster's membership", "")
             }
         };
         Some(format!(
-            "{request} needs the role root{versions}: grant it (etcdctl user grant-role USER root), or take another --user"
+            "{request} needs the root role{versions} ({reason})\n\
+             hint: run `etcdctl user grant-role USER root`, or use another --user"
         ))
     }
 
     /// Adds the missing right to `reason` if it is a denial, and returns any other reason as it is.
     pub fn explain(self, reason: String) -> String {
         match self.missing_right(&reason) {
-            Some(advice) => format!("{advice} ({reason})"),
+            Some(advice) => one_line(&advice),
             None => reason,
         }
     }
@@ -68,7 +76,7 @@ mod tests {
 
     #[test]
     fn only_denials_by_etcd_are_explained() {
-        assert!(Request::Status.explain("etcdserver: permission denied".into()).contains("role root"));
+        insta::assert_snapshot!(Request::Status.explain("etcdserver: permission denied".into()), @"");
         for reason in ["permission denied", "open member/snap/db.tmp: permission denied", "no answer within 2 s"] {
             assert_eq!(Request::Maintenance(Maintenance::Defrag).explain(reason.into()), reason);
         }

@@ -29,7 +29,7 @@ pub type Socket = Either<TcpStream, UnixStream>;
 pub(super) type Stream = tokio_rustls::client::TlsStream<Socket>;
 
 /// Problem of a PEM file whose certificate cannot be parsed.
-const MALFORMED: &str = "a certificate in it is malformed";
+const MALFORMED: &str = "it contains a malformed certificate";
 
 /// Protocol of a connection, which TLS negotiates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,12 +44,12 @@ pub enum Protocol {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TlsProblem {
     /// The member closed the connection before TLS began, which may be temporary.
-    #[error("it closes the connection: it is down, or speaks no TLS (then write http:// before its address)")]
+    #[error("the member closed the connection; it is down, or does not use TLS and needs an http:// address")]
     Closed,
     /// The member expects TLS, and the client sent plain text.
     #[error(
-        "it expects TLS; add --cacert FILE, the certificate of the authority that signed its own, or \
-         --insecure-skip-tls-verify"
+        "the member requires TLS\n\
+         hint: use --cacert FILE with the cluster's CA certificate, or --insecure-skip-tls-verify"
     )]
     Expected,
     /// One side refused the other's protocol or certificate.
@@ -85,7 +85,7 @@ impl Tls {
         let named = |(address, host): (Address, String)| {
             let name = ServerName::try_from(host.clone());
             name.map(|name| (address, name))
-                .map_err(|_| Error::usage(format!("{host:?}: no certificate names such a host")))
+                .map_err(|_| Error::usage(format!("{host:?} is not a valid host name for TLS")))
         };
         let config = config(options)?;
         let for_protocol = |names: &[&[u8]]| {
@@ -131,8 +131,8 @@ fn config(options: &AccessOptions) -> Result<ClientConfig> {
             let pair = SingleCertAndKey::from(client_pair(certificate, key, &provider)?);
             Ok(builder.with_client_cert_resolver(Arc::new(pair)))
         }
-        (Some(_), None) => Err(Error::usage("--cert needs the file of its private key: --key FILE")),
-        (None, Some(_)) => Err(Error::usage("--key needs the file of its certificate: --cert FILE")),
+        (Some(_), None) => Err(Error::usage("--cert needs a private key\nhint: add --key FILE")),
+        (None, Some(_)) => Err(Error::usage("--key needs a certificate\nhint: add --cert FILE")),
     }
 }
 
@@ -154,7 +154,8 @@ fn client_pair(certificate_file: &Path, key_file: &Path, provider: &CryptoProvid
     let key = private_key(key_file, provider)?;
     if key.public_key().is_some_and(|public| !certificate.has_public_key(&public)) {
         return Err(Error::usage(format!(
-            "--key {}: does not belong to the first certificate in --cert {}; name the files of one pair",
+            "--key {} does not match the first certificate in --cert {}\n\
+             hint: use the key that the certificate was issued for",
             key_file.display(),
             certificate_file.display()
         )));
@@ -169,28 +170,33 @@ fn private_key(file: &Path, provider: &CryptoProvider) -> Result<Arc<dyn Signing
         Ok(key) => key,
         // The word is in the label of PKCS#8, and in a header of the older formats.
         Err(_) if String::from_utf8_lossy(&text).contains("ENCRYPTED") => {
-            return Err(refused("the key is encrypted; decrypt it (openssl pkey -in FILE -out NEW)"));
+            return Err(refused(
+                "encrypted keys are not supported\nhint: decrypt the key with `openssl pkey -in FILE -out NEW`",
+            ));
         }
-        Err(pem::Error::NoItemsFound) => return Err(unreadable("--key", file, &"it has no private key")),
+        Err(pem::Error::NoItemsFound) => return Err(unreadable("--key", file, &"it contains no private key")),
         Err(error) => return Err(unreadable("--key", file, &error)),
     };
     // As in etcdctl, the content tells the format, whatever the label says.
     let key = PrivateKeyDer::try_from(key.secret_der().to_vec()).unwrap_or(key);
     provider.key_provider.load_private_key(key).map_err(|_| {
-        refused("the key is damaged or of another kind; use RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
+        refused(
+            "the key is corrupt or of an unsupported type\n\
+             hint: use RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519",
+        )
     })
 }
 
 fn certificates(option: &str, file: &Path) -> Result<Vec<CertificateDer<'static>>> {
     let read = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<std::result::Result<Vec<_>, _>>);
     match read {
-        Ok(none) if none.is_empty() => Err(unreadable(option, file, &"it has no certificate")),
+        Ok(none) if none.is_empty() => Err(unreadable(option, file, &"it contains no certificate")),
         read => read.map_err(|error| unreadable(option, file, &error)),
     }
 }
 
 fn unreadable(option: &str, file: &Path, problem: &dyn std::fmt::Display) -> Error {
-    Error::usage(format!("{option} {}: cannot be used: {problem}; name a PEM file", file.display()))
+    Error::usage(format!("cannot load {option} {}: {problem}\nhint: use a readable file in PEM format", file.display()))
 }
 
 /// Returns what is wrong with a TLS connection, and the option that may mend it.
@@ -198,33 +204,39 @@ fn problem(error: &TlsError) -> String {
     match error {
         TlsError::InvalidCertificate(certificate) => match certificate {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "its certificate has expired; renew it, or add --insecure-skip-tls-verify".into()
+                "the member's certificate has expired\nhint: renew it, or use --insecure-skip-tls-verify".into()
             }
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "its certificate is not valid yet; check the clocks of both machines".into()
+                "the member's certificate is not valid yet\nhint: check the clocks of both machines".into()
             }
-            CertificateError::NotValidForName => "its certificate is for another host".into(),
+            CertificateError::NotValidForName => "the member's certificate was issued for a different host".into(),
             CertificateError::NotValidForNameContext { expected, presented } => format!(
-                "its certificate is not for {}, only for {}; use such a name, or add --insecure-skip-tls-verify",
+                "the member's certificate is not valid for {}, only for {}\n\
+                 hint: connect using one of those names, or use --insecure-skip-tls-verify",
                 expected.to_str(),
                 presented.join(", ")
             ),
-            CertificateError::UnknownIssuer => {
-                "its certificate is signed by an unknown authority; name the authority's certificate by --cacert FILE"
-                    .into()
-            }
+            CertificateError::UnknownIssuer => "the member's certificate is signed by an unknown authority\n\
+                 hint: use --cacert FILE with the cluster's CA certificate"
+                .into(),
             CertificateError::Other(other) if other.0.is::<Rejection>() => other.0.to_string(),
-            other => format!("its certificate is not accepted ({other}); --insecure-skip-tls-verify accepts any"),
+            other => format!(
+                "cannot verify the member's certificate ({other})\n\
+                 hint: use --insecure-skip-tls-verify to skip verification"
+            ),
         },
         TlsError::InvalidMessage(InvalidMessage::InvalidContentType) => {
-            "it speaks no TLS; write http:// before its address, or leave out the options for TLS".into()
+            "the member does not use TLS\nhint: use an http:// address, or omit the TLS options".into()
         }
         TlsError::AlertReceived(AlertDescription::CertificateRequired) => {
-            "it asks for a client's certificate; add --cert FILE and --key FILE".into()
+            "the member requires a client certificate\nhint: add --cert FILE and --key FILE".into()
         }
         TlsError::AlertReceived(alert) => {
-            format!("it refuses TLS with this client ({alert:?}); --cert and --key must be signed by its authority")
+            format!(
+                "the member rejected the TLS connection ({alert:?})\n\
+                 hint: use --cert and --key with a certificate from a CA that the member trusts"
+            )
         }
-        other => format!("TLS fails: {other}"),
+        other => format!("TLS error: {other}"),
     }
 }

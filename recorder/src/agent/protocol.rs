@@ -31,13 +31,15 @@ impl Hello {
         let here = Self::from_here(&self.name);
         if self.boot_id != here.boot_id {
             return Err(Error::environment(
-                "the Docker engine runs on another kernel than the recorder (in a virtual machine, or elsewhere): they share no \
-                 clock, so faults could not be placed exactly; run the recorder where the engine runs",
+                "cannot time faults accurately: the Docker engine runs in a VM or on another machine, so it does not \
+                 share the recorder's clock\n\
+                 hint: run the recorder on the same machine as the Docker engine",
             ));
         }
         if self.build != here.build {
             return Err(Error::environment(format!(
-                "the agent at {} runs another recorder ({}) than this one ({}); was it built anew meanwhile?",
+                "the agent for {} runs a different build of the recorder ({}) than this process ({})\n\
+                 hint: if the recorder was just rebuilt, run the command again",
                 self.name, self.build, here.build
             )));
         }
@@ -48,7 +50,7 @@ impl Hello {
 /// Returns the running program's version and its file's size, which distinguishes builds.
 fn build() -> String {
     let bytes = std::fs::metadata("/proc/self/exe").map_or(0, |data| data.len());
-    format!("{} of {bytes} bytes", env!("CARGO_PKG_VERSION"))
+    format!("{}, {bytes} bytes", env!("CARGO_PKG_VERSION"))
 }
 
 /// A request of the recorder.

@@ -15,11 +15,13 @@ use crate::system::messages::Connection;
 /// Serves the recorder that listens in `folder` until it is gone, then waits until every fault of this agent is healed.
 /// Meanwhile the offloads of the links here are off, unless `keep_offloads` is set.
 pub fn serve(folder: &Path, name: &str, keep_offloads: bool) -> Result<u8> {
-    let failed = |error: std::io::Error| Error::run(format!("{}: no recorder here: {error}", folder.display()));
+    let failed = |error: std::io::Error| {
+        Error::run(format!("cannot connect to the recorder's socket in {}: {error}", folder.display()))
+    };
     let recorder = Connection::open(&folder.join(SOCKET)).map_err(failed)?;
     // Off for the whole run, and in every run: faults then delay and drop single packets, and runs stay comparable.
     let off = if keep_offloads { Ok(Vec::new()) } else { Offloads::all_off() };
-    let offloads = off.map_err(|error| Error::run(format!("offloads cannot be switched off: {error}")))?;
+    let offloads = off.map_err(|error| Error::run(format!("cannot disable network offloads: {error}")))?;
     recorder.send(&Hello::from_here(name)).map_err(failed)?;
     while let Ok(Some(request)) = recorder.receive() {
         let (reply, lent): (Reply, _) = match answer(&request) {
@@ -42,13 +44,15 @@ fn answer(request: &Request) -> Result<(Vec<String>, Option<OwnedFd>)> {
     match request {
         Request::Socket => {
             let made = socket(AddressFamily::Inet, SockType::Stream, SockFlag::SOCK_CLOEXEC, None);
-            Ok((Vec::new(), Some(made.map_err(|errno| failed("no socket", errno.into()))?)))
+            Ok((Vec::new(), Some(made.map_err(|errno| failed("cannot create a socket", errno.into()))?)))
         }
-        Request::Lister => Ok((Vec::new(), Some(connections::lister().map_err(|error| failed("no socket", error))?))),
+        Request::Lister => {
+            Ok((Vec::new(), Some(connections::lister().map_err(|error| failed("cannot create a socket", error))?)))
+        }
         Request::FaultProcess => {
             // The connection closes when the recorder is gone.
             let started = fault_process::start(|_| {});
-            let (connection, _) = started.map_err(|error| failed("a fault process cannot be started", error))?;
+            let (connection, _) = started.map_err(|error| failed("cannot start the fault injection process", error))?;
             Ok((Vec::new(), Some(connection.into())))
         }
         Request::Try(mechanism) => faults::try_here(*mechanism).map(|()| (Vec::new(), None)),

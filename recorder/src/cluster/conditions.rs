@@ -57,7 +57,9 @@ impl Cluster {
             // A transfer fails while the member is catching up.
             if let Err(problem) = self.maintain(Maintenance::MoveLeader, member).await?.seen {
                 if Instant::now() > deadline {
-                    return Err(Error::run(format!("--leader: {problem}; try a longer election timeout")));
+                    return Err(Error::run(format!(
+                        "--leader: cannot transfer leadership: {problem}\nhint: try a longer election timeout"
+                    )));
                 }
                 tokio::time::sleep(LEADER_POLL).await;
             }
@@ -103,11 +105,11 @@ impl Cluster {
 
 async fn measure_fsync(member: &Member, added_us: u64) -> Result<MeasuredFsync> {
     let measured = member.request(mean_fsync_us).await?.map_err(|problem| {
-        Error::run(format!("--disk-latency cannot be confirmed on {}: {problem}; try a lower one", member.name))
+        Error::run(format!("cannot confirm --disk-latency on {}: {problem}\nhint: try a lower latency", member.name))
     })?;
     match measured.filter(|measured_us| *measured_us >= SHARE_MIN * added_us as f64) {
         Some(measured_us) => Ok(MeasuredFsync { member: member.name.clone(), added_us, measured_us }),
-        None => Err(not_confirmed("--disk-latency", &format!("an fsync of {}", member.name), measured, added_us)),
+        None => Err(not_confirmed("--disk-latency", &format!("an fsync on {}", member.name), measured, added_us)),
     }
 }
 
@@ -132,7 +134,8 @@ fn fsync_total(page: &str, suffix: &str) -> f64 {
 fn not_confirmed(option: &str, what: &str, measured_us: Option<f64>, asked_us: u64) -> Error {
     let result = measured_us.map_or("did not finish".to_owned(), |us| format!("took {:.1} ms", us / 1e3));
     Error::run(format!(
-        "{option} {} is not confirmed: {what} {result}; try again on a machine that is less busy",
+        "cannot confirm that {option} {} is in effect: {what} {result}\n\
+         hint: try again when the machine is less busy",
         us_as_typed(asked_us)
     ))
 }

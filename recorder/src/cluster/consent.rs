@@ -13,7 +13,8 @@ use crate::system::{runtime, subprocess, terminal};
 
 /// Without an answer in this time, the default applies, so that scripts on a terminal keep working.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);
-const LOAD_WARNING: &str = "This command would write to them, and any load or fault slows their users down.";
+const LOAD_WARNING: &str =
+    "This command would write to them, and any load or fault will slow down their other clients.";
 
 /// What a command is about to do with the containers.
 #[derive(Debug, Clone, Copy)]
@@ -58,22 +59,23 @@ pub fn opt_in(may_ask: bool) -> Result<OptIn> {
         }
         if let Some(mut prompt) = Prompt::open().filter(|_| may_ask) {
             let question = format!(
-                "etcd runs in containers: {description}\n{LOAD_WARNING}\n  y: use these containers (--cluster docker)\n  \
-                 n: use a sandbox (--cluster sandbox); the default after {} s\nUse the containers?",
+                "Found etcd running in containers: {description}\n{LOAD_WARNING}\n  y: use these containers \
+                 (--cluster docker)\n  n: use a sandbox (--cluster sandbox); the default after {} s\nUse the \
+                 containers?",
                 ANSWER_TIMEOUT.as_secs()
             );
             if prompt.confirm(&question, ANSWER_TIMEOUT)? == Some(true) {
                 return Ok(OptIn::Agreed);
             }
         }
-        terminal::line(format_args!("using a sandbox; --cluster docker uses the containers {description}"));
+        terminal::line(format_args!("using a sandbox; add --cluster docker to use the containers {description}"));
         Ok(OptIn::No)
     })
 }
 
 /// Both the lookup and the question block signals, which must still end the command afterwards.
 fn keeping_signal_mask<T>(work: impl FnOnce() -> Result<T>) -> Result<T> {
-    let failed = |errno: Errno| Error::environment(format!("the signal mask cannot be restored: {errno}"));
+    let failed = |errno: Errno| Error::environment(format!("cannot restore the signal mask: {errno}"));
     let mask = SigSet::thread_get_mask().map_err(failed)?;
     let result = work()?;
     mask.thread_set_mask().map_err(failed)?;
@@ -86,8 +88,8 @@ fn ask(mut prompt: Prompt, intent: Intent<'_>, containers: &str) -> Result<bool>
         Intent::Act(action) => (format!("This command would {action}."), "do nothing; `recorder up` starts a sandbox"),
     };
     let question = format!(
-        "etcd runs in containers that Laggard did not start: {containers}\n{action}\n  \
-         y: use these containers (--cluster docker); the default after {} s\n  n: {alternative}\nUse the containers?",
+        "Found etcd running in containers that Laggard did not start: {containers}\n{action}\n  y: use these \
+         containers (--cluster docker); the default after {} s\n  n: {alternative}\nUse the containers?",
         ANSWER_TIMEOUT.as_secs()
     );
     Ok(prompt.confirm(&question, ANSWER_TIMEOUT)?.unwrap_or(true))

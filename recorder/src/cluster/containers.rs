@@ -223,7 +223,7 @@ impl Containers {
             if let Some(what) = state.not_the_same_as(&member.state) {
                 let lines = self.engine.last_log_lines(&member.name).await;
                 return Err(Error::run(format!(
-                    "container {} {what}; whatever fault was in its network went with it{lines}",
+                    "container {} {what}, so any network fault on it may no longer be in effect{lines}",
                     member.name
                 )));
             }
@@ -236,7 +236,7 @@ impl Containers {
         let mut problems = Vec::new();
         // There is something to undo only if the fault process itself was killed.
         match process::engine::clear_left_at(&self.engine).await {
-            Ok(undone) => problems.extend(undone.iter().map(|undone| format!("undid a fault that was left: {undone}"))),
+            Ok(undone) => problems.extend(undone.iter().map(|undone| format!("removed a leftover fault: {undone}"))),
             Err(error) => problems.push(error.to_string()),
         }
         let mut is_clean = true;
@@ -278,7 +278,9 @@ impl Containers {
                 let cleared = places.into_iter().filter(|(_, lines)| !lines.is_empty());
                 cleared.map(|(name, lines)| left(&name, &lines)).collect()
             }
-            Err(error) => vec![format!("faults may be left, see `recorder faults show`: {error}")],
+            Err(error) => {
+                vec![format!("cannot check for leftover faults: {error}\nhint: list them with `recorder faults show`")]
+            }
         }
     }
 }
@@ -292,9 +294,15 @@ impl Platform for Containers {
         let agent = match site {
             Site::Host => return FaultProcess::start(|_| {}),
             Site::Member(member) => &self.members[member],
-            Site::Client => self.client.as_ref().ok_or_else(|| Error::run("the clients have no container"))?,
-            Site::Router => return Err(Error::run("containers have no router of ours between them")),
-            Site::Disk(_) => return Err(Error::run("only disks of members in a sandbox can be slow")),
+            Site::Client => self.client.as_ref().ok_or_else(|| Error::run("the clients do not run in a container"))?,
+            Site::Router => {
+                return Err(Error::run(
+                    "faults can only be injected at the router in a sandbox, not between containers",
+                ));
+            }
+            Site::Disk(_) => {
+                return Err(Error::run("disk faults are not supported for containers\nhint: use --cluster sandbox"));
+            }
         };
         agent.fault_process()
     }
@@ -304,7 +312,8 @@ impl Platform for Containers {
             // The connection to the engine exists, so it works.
             Mechanism::Engine | Mechanism::Request => Ok(()),
             Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => Err(Error::environment(format!(
-                "members in containers are acted on by their engine alone, not by --mechanism {}; take --cluster sandbox for that",
+                "--mechanism {} is not supported for containers\n\
+                 hint: use --mechanism engine, or --cluster sandbox",
                 mechanism.as_str()
             ))),
             Mechanism::Netem | Mechanism::Queue => {
@@ -319,7 +328,7 @@ impl Platform for Containers {
 
     fn act(&self, _member: usize, _action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
         // A restarted container has a new network namespace, without the recorder's agent.
-        Box::pin(async { Err(Error::run("members in containers are acted on by their engine")) })
+        Box::pin(async { Err(Error::run("members in containers can only be controlled through the Docker engine")) })
     }
 
     fn check(&self) -> BoxFuture<'_, Result<()>> {
@@ -356,7 +365,7 @@ impl Platform for Containers {
     }
 
     fn version_hint(&self) -> &'static str {
-        "name an image of that version with --image"
+        "use --image to choose an image of that version"
     }
 }
 
@@ -368,7 +377,7 @@ impl Drop for Containers {
 }
 
 fn left(name: &str, cleared: &[String]) -> String {
-    format!("{name}: cleared a fault that was left: {}", cleared.join(", "))
+    format!("{name}: removed a leftover fault: {}", cleared.join(", "))
 }
 
 /// Removes what a cancelled call of [`Containers::take`] created, once its sidecars have ended.
@@ -381,8 +390,8 @@ pub fn check_size(members: usize, nodes: u8) -> Result<()> {
     match members == usize::from(nodes) {
         true => Ok(()),
         false => Err(Error::usage(format!(
-            "--nodes: the cluster that runs has {members} members, not {nodes}; leave --nodes out (in a plan, nodes under [run]) to take \
-             those, end it, or take --cluster sandbox"
+            "--nodes: the running cluster has {members} members, not {nodes}\n\
+             hint: omit --nodes (in a plan, `nodes` under [run]), stop that cluster, or use --cluster sandbox"
         ))),
     }
 }
@@ -424,8 +433,8 @@ async fn reach(member: &MemberContainer) -> Result<SocketAddr> {
     }
     let tried: Vec<_> = member.client_addresses().map(|address| address.to_string()).collect();
     Err(Error::environment(format!(
-        "{} is not reached from this machine at {}; publish its port {}, or give the clients a container of their \
-         own (--client-at own)",
+        "cannot reach {} from this machine at {}\n\
+         hint: publish its port {}, or use --client-at own to run the clients in a container",
         member.name,
         tried.join(" or "),
         member.client_port

@@ -49,7 +49,7 @@ impl Platform for Endpoints {
     fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
         if matches!(mechanism, Mechanism::Netem | Mechanism::Cgroup) {
             return Err(Error::environment(format!(
-                "--mechanism {} would hit more than the member",
+                "--mechanism {} is not supported for an external cluster, because it would also affect other processes",
                 mechanism.as_str()
             )));
         }
@@ -62,12 +62,12 @@ impl Platform for Endpoints {
 
     fn process(&self, member: usize) -> Result<ProcessKind> {
         let process =
-            self.processes.get(member).ok_or_else(|| Error::run("the processes of these members are unknown"))?;
+            self.processes.get(member).ok_or_else(|| Error::run("the process IDs of the members are unknown"))?;
         Ok(ProcessKind::ProcessOfOthers(process.id))
     }
 
     fn act(&self, _member: usize, _action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
-        Box::pin(async { Err(Error::run("members of an external cluster are not acted on")) })
+        Box::pin(async { Err(Error::run("cannot stop or restart members of an external cluster")) })
     }
 
     fn check(&self) -> BoxFuture<'_, Result<()>> {
@@ -152,19 +152,21 @@ impl Cluster {
         let seen: Vec<_> = answers.iter().flatten().collect();
         if seen.is_empty() && self.served_runs == 0 {
             return Err(Error::environment(format!(
-                "no member answers ({}); is etcd running there?",
+                "no member responded ({})\nhint: check that etcd is running at these endpoints",
                 silent.join("; ")
             )));
         }
         let mut notes: Vec<_> = silent
             .iter()
-            .map(|silent| format!("a member does not answer, and what is sent to it fails: {silent}"))
+            .map(|silent| format!("a member is not responding, so requests to it will fail: {silent}"))
             .collect();
         if !seen.is_empty() && !seen.iter().copied().any(knows_leader) {
-            let problem = "no member that answers knows a leader, so nothing is acknowledged";
+            let problem = "none of the responding members has a leader, so writes cannot succeed";
             if self.served_runs == 0 {
                 let silent = if silent.is_empty() { String::new() } else { format!(" ({})", silent.join("; ")) };
-                return Err(Error::environment(format!("{problem}{silent}; `recorder status` shows the members")));
+                return Err(Error::environment(format!(
+                    "{problem}{silent}\nhint: check the members with `recorder status` and the same --endpoints"
+                )));
             }
             notes.push(problem.into());
         }
@@ -217,12 +219,12 @@ fn knows_leader(answer: &Answer) -> bool {
 /// Refuses endpoints that should not get a high load.
 pub fn check(endpoints: &[Endpoint], allow_remote: bool) -> Result<()> {
     if endpoints.len() > ENDPOINTS_MAX {
-        return Err(Error::usage(format!("--endpoints: more than {ENDPOINTS_MAX} members")));
+        return Err(Error::usage(format!("--endpoints: at most {ENDPOINTS_MAX} endpoints are supported")));
     }
     match endpoints.iter().find(|endpoint| !allow_remote && !endpoint.address.is_local()) {
         Some(Endpoint { name, address, .. }) => Err(Error::usage(format!(
-            "--endpoints: {name} leads to {address}, which is not an address of this machine; the load goes to whatever \
-             is there, so add --allow-remote only where no other users are disturbed"
+            "--endpoints: refusing to send load to {name}, because {address} is not on this machine\n\
+             hint: use --allow-remote if the load will not disturb other users of that cluster"
         ))),
         None => Ok(()),
     }
@@ -252,6 +254,6 @@ mod tests {
         assert!(check(&elsewhere, true).is_ok());
         let many: Vec<_> = (1..=101).map(|port| format!("127.0.0.1:{port}")).collect();
         let message = check(&endpoints(&many.join(",")), false).expect_err("too many").to_string();
-        assert!(message.contains("more than 100"), "{message}");
+        insta::assert_snapshot!(message, @"");
     }
 }

@@ -54,7 +54,8 @@ impl Cluster {
         if let Some(host) = hosts.iter().find(|host| host.address().is_loopback()) {
             let name = host.name.split('=').next().unwrap_or_default();
             return Err(Error::usage(format!(
-                "--hosts {name}: SSH reaches it at {}, which the other members cannot; add its address, as in {name}=192.0.2.7",
+                "--hosts {name}: SSH connects to the loopback address {}, which the other members cannot reach\n\
+                 hint: add the host's network address, as in {name}=192.0.2.7",
                 host.address()
             )));
         }
@@ -107,7 +108,7 @@ impl Cluster {
             let connected = from.location.sockets().time_connect(to.peer_address, REACH_TIMEOUT).await;
             if !matches!(connected, Ok((_, Some(_)))) {
                 return Some(Error::environment(format!(
-                    "{} does not reach {} at {}; open ports {CLIENT_PORT} and {PEER_PORT} between the hosts",
+                    "{} cannot reach {} at {}\nhint: open ports {CLIENT_PORT} and {PEER_PORT} between the hosts",
                     from.name, to.name, to.peer_address
                 )));
             }
@@ -123,8 +124,8 @@ impl Cluster {
             let connecting = async move { sockets.time_connect(address, REACH_TIMEOUT).await };
             if !matches!(self.client.run(connecting).await?, Ok((_, Some(_)))) {
                 return Err(Error::environment(format!(
-                    "{}: the clients cannot connect to {address}; open that port for this machine, or put the clients beside a \
-                     member by --client-at {}",
+                    "{}: the clients cannot connect to {address}\n\
+                     hint: open that port to this machine, or use --client-at {} to run the clients on a member's host",
                     member.name, self.members[0].name
                 )));
             }
@@ -151,7 +152,9 @@ impl Platform for Hosts {
         match site {
             Site::Member(member) => self.hosts[member].fault_process(),
             Site::Disk(member) => self.hosts[member].disk(),
-            Site::Router | Site::Client | Site::Host => Err(Error::run("members on hosts get faults there alone")),
+            Site::Router | Site::Client | Site::Host => {
+                Err(Error::run("with --hosts, faults can only be injected on the members' hosts"))
+            }
         }
     }
 

@@ -26,8 +26,9 @@ pub async fn refuse(cluster: &FoundCluster) -> Result<()> {
     }
     let Some(sign) = by_others(cluster).await else { return Ok(()) };
     Err(Error::environment(format!(
-        "the containers {} are a cluster that others use: {sign}. To load it and slow its members down all the same, add --cluster \
-         docker; --cluster sandbox takes a cluster of its own",
+        "the cluster in containers {} is in use by other clients: {sign}\n\
+         hint: use --cluster sandbox for a separate cluster, or --cluster docker to apply load and faults to this one \
+         anyway",
         cluster.naming.members(cluster.members.len() as u8)
     )))
 }
@@ -42,10 +43,12 @@ async fn by_others(cluster: &FoundCluster) -> Option<String> {
     }
     match count_writes(cluster).await {
         Ok(0) => None,
-        Ok(written) => Some(format!("{written} changes were written to it within {} s", WATCHED.as_secs())),
+        Ok(written) => Some(format!("it received {written} writes in {} s", WATCHED.as_secs())),
         // No error, because a member that does not respond must still be restartable.
         Err(problem) => {
-            terminal::line(format_args!("warning: whether others write to the containers is unknown: {problem}"));
+            terminal::line(format_args!(
+                "warning: cannot check whether other clients are writing to the containers: {problem}"
+            ));
             None
         }
     }
@@ -67,7 +70,7 @@ async fn revision(cluster: &FoundCluster) -> std::result::Result<i64, String> {
         let answer = query::ask_by_any(&sockets, member.client_addresses()).await;
         match answer.map(|answer| answer.status.header().map(ResponseHeader::revision)) {
             Ok(Some(revision)) => return Ok(revision),
-            Ok(None) => last_problem = format!("{}: its status has no revision", member.name),
+            Ok(None) => last_problem = format!("{}: its status response contains no revision", member.name),
             Err(problem) => last_problem = format!("{}: {problem}", member.name),
         }
     }

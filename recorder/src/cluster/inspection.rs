@@ -42,7 +42,7 @@ impl Cluster {
         let member = &self.members[index];
         let source = MetricsSource::for_member(index, member.id.get(), member.location.sockets(), member.own_address);
         if !self.has_responded(index) {
-            return Ok((source, Err(format!("{} does not respond", member.name))));
+            return Ok((source, Err(format!("{} is not responding", member.name))));
         }
         member.location.run(source.locate()).await
     }
@@ -60,11 +60,11 @@ impl Cluster {
             }
         }
         if !unknown.is_empty() {
-            let problem = format!("--metrics-endpoints: {}, which --endpoints does not lead to", unknown.join(", "));
+            let problem = format!("--metrics-endpoints: {}, which is not in --endpoints", unknown.join(", "));
             if scrapes.iter().all(|(_, page)| page.is_err()) {
-                return Err(Error::usage(format!("{problem}; name the same members in both")));
+                return Err(Error::usage(format!("{problem}\nhint: list the same members in both options")));
             }
-            self.warn(format!("{problem}; those metrics are left out"));
+            self.warn(format!("{problem}; ignoring those metrics"));
         }
         Ok(scrapes)
     }
@@ -96,13 +96,13 @@ impl Cluster {
         };
         match self.quota {
             Quota::Unknown { allowed_bytes } => self.warn(format!(
-                "the storage quota is unknown, so the database may only grow to {}; {}",
+                "the storage quota is unknown, so the recorder will not let the database grow beyond {}; {}",
                 bytes_in_words(allowed_bytes),
                 quota::UNKNOWN_NEXT_STEP
             )),
             Quota::Known(bytes) if given_bytes.is_none() && !unreported.is_empty() => self.warn(format!(
-                "the storage quota of {unreported} is unknown, and taken to be the {} of the others; if it is smaller, \
-                 give it with --quota",
+                "the storage quota of {unreported} is unknown; assuming {} as on the other members (use --quota if it \
+                 is smaller)",
                 bytes_in_words(bytes)
             )),
             Quota::Known(_) | Quota::Disabled => {}

@@ -191,7 +191,7 @@ impl Platform for Local {
             let copied = self.processes.while_ended(|| copy.map(|copy| copy.keep(self.data.path(), &names))).await?;
             if let Some(Err(error)) = copied {
                 terminal::line(format_args!(
-                    "warning: each run fills its database anew, as it cannot be copied: {error}"
+                    "warning: cannot copy the prefilled database, so each run will fill it again: {error}"
                 ));
             }
             Ok(())
@@ -217,11 +217,9 @@ fn delay_links(network: &Network, conditions: &Conditions) -> Result<Vec<Standin
         if !senders.is_empty() {
             // A fixed seed, because the cluster may serve several runs.
             let started = host.namespace.run(|| StandingDelays::start(&senders, (index * hosts.len()) as u64));
-            delays.push(
-                started.map_err(|error| {
-                    Error::environment(format!("--rtt: the queue shaper does not work here: {error}"))
-                })?,
-            );
+            delays.push(started.map_err(|error| {
+                Error::environment(format!("--rtt: cannot delay packets with NFQUEUE on this machine: {error}"))
+            })?);
         }
     }
     Ok(delays)

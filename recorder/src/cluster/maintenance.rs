@@ -56,7 +56,9 @@ impl Cluster {
             Maintenance::Restart => self.restart(member).await,
             Maintenance::Upgrade { to } => self.upgrade(member, &to.to_string()).await,
             Maintenance::Replace => self.replace(member).await.map(Into::into),
-            Maintenance::Burst { .. } => Err(Error::run("a burst is sent by the workload, not by the cluster")),
+            Maintenance::Burst { .. } => {
+                Err(Error::run("internal error: a burst cannot be run as a cluster maintenance task"))
+            }
         }
     }
 
@@ -67,16 +69,16 @@ impl Cluster {
     }
 
     fn child_processes(&self) -> Result<&MemberProcesses> {
-        self.platform
-            .child_processes()
-            .ok_or_else(|| Error::run("only members of a sandbox can be upgraded and replaced"))
+        self.platform.child_processes().ok_or_else(|| {
+            Error::run("members can only be upgraded or replaced in a sandbox\nhint: use --cluster sandbox")
+        })
     }
 
     async fn move_leader(&self, member: usize) -> Result<Seen> {
         let name = &self.members[member].name;
-        let Some(leader) = self.leader().await? else { return Ok(Err("no member leads".into())) };
+        let Some(leader) = self.leader().await? else { return Ok(Err("the cluster has no leader".into())) };
         if leader == member {
-            return Ok(Err(format!("{name} led already")));
+            return Ok(Err(format!("{name} was already the leader")));
         }
         if leader >= self.members.len() {
             return Ok(Err("only the leader can transfer leadership, and it is not among the endpoints".into()));
@@ -91,7 +93,11 @@ impl Cluster {
         }
         let leads = self.leader().await? == Some(member);
         let from = &self.members[leader].name;
-        Ok(if leads { Ok(format!("{name} leads in place of {from}")) } else { Err(format!("{name} does not lead")) })
+        Ok(if leads {
+            Ok(format!("leadership moved from {from} to {name}"))
+        } else {
+            Err(format!("{name} did not become the leader"))
+        })
     }
 
     async fn restart(&self, member: usize) -> Result<MaintenanceResult> {
@@ -102,9 +108,9 @@ impl Cluster {
         let killed = restarted?;
         let back = self.wait_until_back(member).await;
         let seen = if self.member_process(member)? == process_before {
-            Err("it is still the same process".into())
+            Err("the member's process was not restarted".into())
         } else {
-            back.map(|back_s| format!("a new process answered {back_s:.1} s after its start"))
+            back.map(|back_s| format!("the restarted member responded after {back_s:.1} s"))
         };
         Ok(MaintenanceResult { seen, killed })
     }
@@ -116,7 +122,7 @@ impl Cluster {
         let timeout = BACK_TIMEOUT.max(shutdown_timeout(election_timeout_flag(&self.flags)));
         while !self.answers(member).await {
             if began.elapsed() > timeout {
-                return Err(format!("it did not answer within {} s of its start", timeout.as_secs()));
+                return Err(format!("the member did not respond within {} s of starting", timeout.as_secs()));
             }
             tokio::time::sleep(BACK_POLL).await;
         }
@@ -133,8 +139,8 @@ impl Cluster {
         let MaintenanceResult { seen, killed } = self.restart(member).await?;
         let after = version().await;
         let seen = match seen {
-            Ok(restarted) if after == to => Ok(format!("etcd {after} in place of {before}; {restarted}")),
-            Ok(_) => Err(format!("it runs etcd {after}")),
+            Ok(restarted) if after == to => Ok(format!("etcd changed from {before} to {after}; {restarted}")),
+            Ok(_) => Err(format!("the member runs etcd {after}, not the requested version")),
             Err(problem) => Err(problem),
         };
         Ok(MaintenanceResult { seen, killed })
@@ -152,14 +158,14 @@ impl Cluster {
         };
         self.members[member].id.set(new_id);
         let back = self.wait_until_back(member).await;
-        Ok(back.map(|_| format!("member {new_id:x} has the data and a vote in place of {old_id:x}")))
+        Ok(back.map(|_| format!("member {new_id:x} replaced {old_id:x}, caught up and became a voting member")))
     }
 
     /// Returns the ids of the new member and of the old one.
     async fn remove_and_add(&self, member: usize) -> Result<std::result::Result<(u64, u64), String>> {
         let processes = self.child_processes()?;
         let Some(other) = (0..self.members.len()).find(|other| *other != member) else {
-            return Ok(Err("no other member has the data".into()));
+            return Ok(Err("there is no other member to copy the data from".into()));
         };
         // A removed leader leaves its followers without one, and changes of members need one.
         if self.leader().await? == Some(member)
@@ -187,7 +193,7 @@ impl Cluster {
         loop {
             let attempt = match self.leader().await.map(|leader| self.members.get(leader?)) {
                 Ok(Some(leader)) => ask(leader, move |client| try_to_promote(client, id)).await?,
-                Ok(None) => Err("no member leads".into()),
+                Ok(None) => Err("the cluster has no leader".into()),
                 Err(error) => Err(error.to_string()),
             };
             if attempt.is_ok() || began.elapsed() > COPY_TIMEOUT {
@@ -220,7 +226,7 @@ async fn add_in_place_of(client: Client, old_id: u64) -> std::result::Result<u64
             }
         };
         if began.elapsed() > BACK_TIMEOUT {
-            return changed.and(Err("the members did not change".into()));
+            return changed.and(Err("the member list did not change".into()));
         }
         tokio::time::sleep(CHANGE_POLL).await;
     }
@@ -259,7 +265,7 @@ async fn defrag(mut client: Client) -> Seen {
     let (before, _) = sizes(&mut client).await?;
     client.defragment().await.map_err(|error| reason(&error))?;
     let (after, used) = sizes(&mut client).await?;
-    let seen = format!("the database has {} instead of {}", bytes_in_words(after), bytes_in_words(before));
+    let seen = format!("the database size is now {} (was {})", bytes_in_words(after), bytes_in_words(before));
     // Writes of the workload come on top of what was in use.
     if after <= before.max(used) { Ok(seen) } else { Err(seen) }
 }
@@ -273,11 +279,9 @@ async fn compact(mut client: Client) -> Seen {
     let physical = CompactionOptions::new().with_physical();
     client.compact(revision, Some(physical)).await.map_err(|error| reason(&error))?;
     match client.get(KEY, Some(options.with_revision(revision - 1))).await {
-        Err(error) if reason(&error).contains("compacted") => Ok(format!("no revision before {revision} can be read")),
-        Err(error) => {
-            Err(format!("whether revision {} can still be read is unknown: {}", revision - 1, reason(&error)))
-        }
-        Ok(_) => Err(format!("revision {} can still be read", revision - 1)),
+        Err(error) if reason(&error).contains("compacted") => Ok(format!("revisions before {revision} are compacted")),
+        Err(error) => Err(format!("cannot check whether revision {} was compacted: {}", revision - 1, reason(&error))),
+        Ok(_) => Err(format!("revision {} is still readable after the compaction", revision - 1)),
     }
 }
 
@@ -288,6 +292,7 @@ async fn snapshot(mut client: Client) -> Seen {
     while let Some(part) = parts.message().await.map_err(|error| reason(&error))? {
         received += part.blob().len() as u64;
     }
-    let seen = format!("{} of a database of {} arrived", bytes_in_words(received), bytes_in_words(size));
+    let seen =
+        format!("received {} of snapshot data for a database of {}", bytes_in_words(received), bytes_in_words(size));
     if received >= size { Ok(seen) } else { Err(seen) }
 }

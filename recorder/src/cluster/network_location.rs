@@ -85,7 +85,7 @@ impl NetworkLocation {
         let mut builder = if single { Builder::new_current_thread() } else { Builder::new_multi_thread() };
         let prepare_worker = prepare_thread.clone();
         builder.worker_threads(threads).thread_name(name).on_thread_start(move || prepare_worker()).enable_all();
-        let failed = |error| Error::environment(format!("threads for {name} cannot be started: {error}"));
+        let failed = |error| Error::environment(format!("cannot start threads for {name}: {error}"));
         let runtime = builder.build().map_err(failed)?;
         let (handle, (in_use, dropped)) = (runtime.handle().clone(), oneshot::channel());
         // This is the single thread. Beside several it is idle, and has another name so that it is not counted as one.
@@ -119,13 +119,14 @@ impl NetworkLocation {
         F: Future + Send + 'static,
         F::Output: Send + 'static,
     {
-        self.spawn(task).await.map_err(|error| Error::run(format!("a task of the recorder failed: {error}")))
+        self.spawn(task).await.map_err(|error| Error::run(format!("an internal task failed: {error}")))
     }
 }
 
 fn cannot_enter(error: std::io::Error) -> Error {
     Error::environment(format!(
-        "programs cannot be started in the clients' network: {error}; take --client-at host or --cluster sandbox"
+        "cannot start programs in the clients' network namespace: {error}\n\
+         hint: use --client-at host or --cluster sandbox"
     ))
 }
 

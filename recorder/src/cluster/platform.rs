@@ -76,7 +76,7 @@ pub trait Platform: Debug + Send + Sync {
 
     /// Stops all members, copies their data to `copy` if there is room, and starts them again.
     fn restart_all<'a>(&'a self, _copy: Option<&'a FilledData>) -> BoxFuture<'a, Result<()>> {
-        Box::pin(ready(Err(Error::run("only members of a sandbox can be restarted together"))))
+        Box::pin(ready(Err(Error::run("restarting all members together is only supported in a sandbox"))))
     }
 
     /// Returns a member's process if it shares this machine's addresses with others, so that only ports tell them apart.
@@ -116,7 +116,7 @@ pub trait Platform: Debug + Send + Sync {
 
     /// Returns the next step for a user who asked for another version of etcd than the members run.
     fn version_hint(&self) -> &'static str {
-        "leave the version out, or name members that run it"
+        "omit the version, or use a cluster that runs that version"
     }
 
     /// Returns the error bound of what other clocks measured at these times of the monotonic clock; `None` if all

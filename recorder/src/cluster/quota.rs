@@ -52,12 +52,13 @@ impl QuotaWatch {
         for member in &mut self.0 {
             let Some(status) = member.status().await else { continue };
             if let Some(Shortage { problem, next_step }) = member.shortage(&status) {
-                return Err(Error::environment(format!("{problem}, so nothing was written; {next_step}")));
+                return Err(Error::environment(format!("cannot start writing: {problem}\nhint: {next_step}")));
             }
             if db_size(&status) + bytes_to_write > member.quota.allowed_bytes() {
                 return Err(Error::usage(format!(
-                    "{options}: puts and transactions would write {}, but the database of {} holds {} already, and {}; \
-                     measure less, or else: {}",
+                    "{options}: puts and transactions would write {}, but the database of {} already holds {}, and \
+                     {}\n\
+                     hint: reduce the amount of data written, or {}",
                     bytes_in_words(bytes_to_write),
                     member.name,
                     bytes_in_words(db_size(&status)),
@@ -75,9 +76,9 @@ impl QuotaWatch {
         let mut checks: JoinSet<_> = self.0.into_iter().map(WatchedMember::run_out).collect();
         match checks.join_next().await {
             Some(Ok(Shortage { problem, next_step })) => {
-                Error::run(format!("{problem}, so the run was ended; {next_step}"))
+                Error::run(format!("the run was stopped: {problem}\nhint: {next_step}"))
             }
-            Some(Err(error)) => Error::run(format!("the database's size cannot be watched: {error}")),
+            Some(Err(error)) => Error::run(format!("cannot monitor the database size: {error}")),
             None => std::future::pending().await,
         }
     }
@@ -104,7 +105,7 @@ impl WatchedMember {
 
     fn shortage(&self, status: &StatusResponse) -> Option<Shortage> {
         if status.errors().iter().any(|error| error.contains(ALARM)) {
-            let problem = format!("the cluster refuses every write (alarm NOSPACE, as {} says)", self.name);
+            let problem = format!("the cluster rejects all writes ({} reports a NOSPACE alarm)", self.name);
             return Some(Shortage { problem, next_step: FULL_NEXT_STEP });
         }
         (db_size(status) > self.quota.allowed_bytes()).then(|| {

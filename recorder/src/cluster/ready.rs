@@ -69,7 +69,7 @@ impl Cluster {
                     .iter()
                     .zip(&self.members)
                     .map(|(status, member)| match status {
-                        Ok(status) if status.leader() == 0 => format!("{} knows no leader", member.name),
+                        Ok(status) if status.leader() == 0 => format!("{} has no leader", member.name),
                         Ok(_) => format!("{} is up", member.name),
                         Err(error) => format!("{}: {error}", member.name),
                     })
@@ -92,7 +92,7 @@ impl Cluster {
             while member.request(has_provisional_version).await? {
                 if Instant::now() > deadline {
                     return Err(Error::run(format!(
-                        "{} did not learn the cluster's version within {} s; check that all members are up",
+                        "{} did not report the cluster version within {} s\nhint: check that all members are up",
                         member.name,
                         READY_TIMEOUT.as_secs()
                     )));
@@ -136,7 +136,8 @@ impl Cluster {
             .collect();
         if !learners.is_empty() {
             return Err(Error::environment(format!(
-                "{}: a learner, which takes no puts; promote it (etcdctl member promote), or remove it from the cluster",
+                "{}: learners do not accept writes\n\
+                 hint: promote each learner with `etcdctl member promote ID`, or remove it from the cluster",
                 learners.join(", ")
             )));
         }
@@ -155,7 +156,7 @@ impl Cluster {
         }
         if !missing.is_empty() {
             let note = format!(
-                "the cluster has members that are no containers here, and get no fault: {}",
+                "faults cannot be injected into these members, because they are not containers on this machine: {}",
                 missing.join("; ")
             );
             if !self.notes.contains(&note) {
@@ -195,7 +196,7 @@ impl Cluster {
     pub(super) fn check_for_users<T>(&self, answers: &[std::result::Result<T, String>]) -> Result<()> {
         let refused = self.members.iter().zip(answers).find_map(|(member, answer)| {
             let reason = answer.as_ref().err()?;
-            Some(format!("{}: {} ({reason})", member.name, refusal::user_problem(reason)?))
+            Some(format!("{}: {}", member.name, refusal::user_problem(reason)?))
         });
         refused.map_or(Ok(()), |refused| Err(Error::environment(refused)))
     }
@@ -212,7 +213,7 @@ async fn has_provisional_version(sockets: Sockets, address: Address) -> bool {
 
 /// Creates the user, and makes the members ask for users.
 async fn enable_auth(sockets: Sockets, address: Address) -> Result<()> {
-    let failed = |error: etcd_client::Error| Error::run(format!("users cannot be switched on: {}", reason(&error)));
+    let failed = |error: etcd_client::Error| Error::run(format!("cannot enable authentication: {}", reason(&error)));
     let mut client = client(&sockets, address).await?.auth_client();
     client.role_add(OWN_USER).await.map_err(failed)?;
     client.user_add(OWN_USER, OWN_PASSWORD, None).await.map_err(failed)?;

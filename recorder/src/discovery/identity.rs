@@ -25,16 +25,17 @@ pub fn problem(members: &[(&str, Identity)]) -> Option<String> {
     };
     if are_alone(&members.iter().map(|(_, its)| *its).collect::<Vec<_>>()) {
         return Some(format!(
-            "{} are not one cluster: each lists itself as its only member. Start them with an --initial-cluster that names all (in a \
-             Compose file's list `environment` that is ETCD_INITIAL_CLUSTER=..., not ETCD_INITIAL_CLUSTER: ...). If these are addresses \
-             of a single member, name one of them",
+            "{} are not one cluster: each lists itself as the only member\n\
+             hint: start them with an --initial-cluster that lists all members (in a Compose `environment` list, \
+             write ETCD_INITIAL_CLUSTER=..., not ETCD_INITIAL_CLUSTER: ...)\n\
+             hint: if these addresses all belong to a single member, use only one of them",
             names(&|_| true)
         ));
     }
     let (_, first) = members.first()?;
     if members.iter().any(|(_, its)| its.cluster != first.cluster) {
         return Some(format!(
-            "{} and {} belong to different clusters; name the members of one",
+            "{} and {} belong to different clusters\nhint: list the members of only one cluster",
             names(&|its| its.cluster == first.cluster),
             names(&|its| its.cluster != first.cluster)
         ));
@@ -42,7 +43,7 @@ pub fn problem(members: &[(&str, Identity)]) -> Option<String> {
     let twice = members.iter().enumerate().find_map(|(at, (_, its))| {
         members[..at].iter().any(|(_, earlier)| its.member != 0 && earlier.member == its.member).then_some(its.member)
     })?;
-    Some(format!("{} are the same member; leave all but one out", names(&|its| its.member == twice)))
+    Some(format!("{} are the same member\nhint: list each member only once", names(&|its| its.member == twice)))
 }
 
 #[cfg(test)]

@@ -15,9 +15,9 @@ use crate::system::is_own_address;
 
 /// The end of the path of the database that every member keeps open, and no gateway or proxy has.
 const DATABASE: &str = "member/snap/db";
-const NO_PROCESS: &str = "no process of this machine listens there, so the member cannot be slowed";
+const NO_PROCESS: &str = "cannot inject a fault: no process on this machine is listening on this address";
 const OTHER_USER: &str =
-    "the process that listens there belongs to another user; start the recorder as that user or as root";
+    "the process listening on this address belongs to another user\nhint: run the recorder as that user or as root";
 
 /// A member's process.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,11 +56,11 @@ fn process_at(address: Address, sockets: &[TcpNetEntry]) -> std::result::Result<
     let has_database = files.iter().any(|file| matches!(file, FDTarget::Path(path) if path.ends_with(DATABASE)));
     let problem = match (name.starts_with("etcd"), has_database) {
         (true, true) => return Ok(LocalProcess { id, listeners: listeners(&files, sockets) }),
-        (true, false) => "which has no database, so it is a gateway or proxy; name the members' own addresses",
-        (false, true) => "which has etcd built in, so a fault would hit all of it; use --cluster sandbox",
-        (false, false) => "which is not etcd; if it forwards connections, start the recorder where the member runs",
+        (true, false) => "has no database, so it is a gateway or proxy\nhint: use the members' own addresses",
+        (false, true) => "embeds etcd, so a fault would affect the whole program\nhint: use --cluster sandbox",
+        (false, false) => "is not etcd\nhint: if it forwards connections, run the recorder on the member's host",
     };
-    Err(format!("{name} (process {id}) listens there, {problem}, or record without a fault"))
+    Err(format!("{name} (process {id}) is listening on this address but {problem}, or record without a fault"))
 }
 
 fn tcp_listener(address: SocketAddr, sockets: &[TcpNetEntry]) -> std::result::Result<i32, &'static str> {

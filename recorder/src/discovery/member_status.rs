@@ -166,7 +166,7 @@ impl MemberStatusRow {
 }
 
 /// Problem of a member without a leader.
-const NO_LEADER: &str = "knows no leader";
+const NO_LEADER: &str = "has no leader";
 
 /// Formats etcd's ids as etcdctl prints them.
 pub fn hexadecimal(id: u64) -> String {
@@ -218,22 +218,23 @@ impl ClusterStatus {
         for row in &mut members {
             let index = of_leader.as_ref().and_then(|leader| leader.raft_index);
             if are_alone && row.answers() {
-                row.add_causes(["lists no member but itself, so it is a cluster of its own".into()]);
+                row.add_causes(["lists only itself as a member, so it is a separate cluster".into()]);
             }
             row.raft_lag = index.zip(row.raft_index).map(|(ahead, own)| ahead.saturating_sub(own));
             if let (Some(own), Some(of_leader)) = (&row.cluster_id, &cluster_id)
                 && own != of_leader
             {
-                row.problem =
-                    Some(Problem::new(format!("belongs to another cluster ({own}, the others to {of_leader})")));
+                row.problem = Some(Problem::new(format!(
+                    "belongs to another cluster (ID {own}; the leader's cluster is {of_leader})"
+                )));
                 continue;
             }
             if row.leader_id.is_some() && row.leader_id != leader_id {
                 let (own, newest) =
                     (row.raft_term.unwrap_or(0), newest.as_ref().and_then(|row| row.raft_term).unwrap_or(0));
                 row.add_causes([
-                    format!("follows another leader, of term {own}"),
-                    format!("the newest is that of term {newest}"),
+                    format!("follows a different leader in term {own}"),
+                    format!("the latest term is {newest}"),
                 ]);
             }
             let own: Vec<_> = alarms.iter().filter(|(id, _)| row.member_id.as_ref() == Some(id)).cloned().collect();
@@ -321,7 +322,7 @@ pub(crate) mod tests {
         assert_eq!((split.leader.as_deref(), split.raft_term), (Some("etcd1"), Some(3)));
         assert_eq!(split.members[0].raft_lag, Some(0), "no lag is negative");
         let problem = split.members[0].problem_in_short().unwrap_or_default();
-        assert!(problem.contains("another leader, of term 2"), "{problem}");
+        insta::assert_snapshot!(problem, @"");
         let none = status(first.members[2..].to_vec());
         assert_eq!((none.leader, none.raft_term), (None, None));
     }

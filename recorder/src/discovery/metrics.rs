@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use futures_util::future::join_all;
+use run_folder::message::one_line;
 use telemetry::metrics::{Metric, samples_with_prefix};
 
 use crate::access::TlsProblem;
@@ -21,7 +22,7 @@ use crate::transport::sockets::Sockets;
 const LOCATE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// What to do when metrics cannot be read.
-pub const NEXT_STEP: &str = "name the members' --listen-metrics-urls with --metrics-endpoints";
+pub const NEXT_STEP: &str = "set --metrics-endpoints to the members' --listen-metrics-urls";
 
 /// A source with its page, or the reason why there is none.
 pub type Scrape = (MetricsSource, std::result::Result<MetricsPage, String>);
@@ -147,7 +148,8 @@ pub async fn fetch_named(endpoints: &[Endpoint]) -> Result<Vec<Scrape>> {
     let scrapes: Vec<_> = sources.into_iter().zip(pages).collect();
     if scrapes.iter().all(|(_, page)| page.is_err()) {
         return Err(Error::environment(format!(
-            "--metrics-endpoints: none serves metrics of etcd ({}); name the members' --listen-metrics-urls",
+            "--metrics-endpoints: none of the endpoints returned etcd metrics ({})\n\
+             hint: use the addresses in the members' --listen-metrics-urls",
             problems(&scrapes).join("; ")
         )));
     }
@@ -162,15 +164,20 @@ pub fn problems(scrapes: &[Scrape]) -> Vec<&str> {
 /// Returns the warning for members without metrics.
 pub fn missing_warning(members: &[String], problems: &[&str]) -> String {
     let reasons = if problems.is_empty() { String::new() } else { format!(" ({})", problems.join("; ")) };
-    format!("no metrics of {}{reasons}, so their disk and network times are unknown; {NEXT_STEP}", members.join(", "))
+    format!(
+        "cannot read metrics from {}{reasons}, so their disk and network latencies are unknown; {NEXT_STEP}",
+        members.join(", ")
+    )
 }
 
 /// Returns the cause of a failed HTTP request in few words.
 pub fn describe(error: &(dyn StdError + 'static)) -> String {
     let mut causes = std::iter::successors(Some(error), |&error| error.source());
     match causes.find_map(|cause| cause.downcast_ref::<std::io::Error>()) {
-        Some(error) => TlsProblem::from_io(error).map_or_else(|| error.kind().to_string(), |tls| tls.to_string()),
-        None if error.is::<hyper::Error>() => "no response in HTTP/1.1".to_owned(),
+        Some(error) => {
+            TlsProblem::from_io(error).map_or_else(|| error.kind().to_string(), |tls| one_line(&tls.to_string()))
+        }
+        None if error.is::<hyper::Error>() => "no valid HTTP/1.1 response".to_owned(),
         None => error.to_string(),
     }
 }
@@ -182,8 +189,8 @@ impl MetricsPage {
         let ids = samples_with_prefix(&text, Metric::ServerId.name()).filter_map(|sample| sample.label("server_id"));
         match ids.filter_map(telemetry::parse_id).collect::<Vec<_>>()[..] {
             [member_id] => Ok(Self { member_id, text }),
-            [] => Err("the page has no metrics of an etcd member".to_owned()),
-            _ => Err("the page mixes the metrics of several members".to_owned()),
+            [] => Err("the response contains no metrics from an etcd member".to_owned()),
+            _ => Err("the response contains metrics from several members".to_owned()),
         }
     }
 

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant};
 use etcd_client::{MemberListResponse, StatusResponse};
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
+use run_folder::message::one_line;
 
 use super::identity::Identity;
 use super::refusal;
@@ -51,8 +52,8 @@ pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> 
         Err(problem) if asked.elapsed() >= ANSWER_TIMEOUT => return Err(problem),
         Err(problem) => {
             return Err(match refusal::user_problem(&problem) {
-                Some(advice) => format!("{advice} ({problem})"),
-                None => refusal::tls_problem(sockets, address).await.map_or(problem, |tls| tls.to_string()),
+                Some(advice) => one_line(&advice),
+                None => refusal::tls_problem(sockets, address).await.map_or(problem, |tls| one_line(&tls.to_string())),
             });
         }
     };
@@ -70,7 +71,7 @@ pub async fn ask_all(sockets: &Sockets, addresses: impl Iterator<Item: Into<Addr
 /// Requests a member's status at all its addresses at once, and returns the first answer.
 pub async fn ask_by_any(sockets: &Sockets, addresses: impl Iterator<Item: Into<Address>>) -> Result<Answer, String> {
     let mut answers: FuturesUnordered<_> = addresses.map(|address| ask(sockets, address.into())).collect();
-    let mut answer = Err("there is no way to it".to_owned());
+    let mut answer = Err("the member has no known client address".to_owned());
     while answer.is_err()
         && let Some(next) = answers.next().await
     {

@@ -56,15 +56,15 @@ pub async fn refusal(sockets: &Sockets, address: Address, key: &[u8]) -> Option<
 fn access_problem(reason: &str, key: &[u8]) -> Option<String> {
     let shared = key.iter().rposition(|byte| *byte == b'/').unwrap_or(0);
     let missing_right = Request::Keys(&String::from_utf8_lossy(&key[..=shared])).missing_right(reason);
-    missing_right.or_else(|| user_problem(reason).map(|problem| format!("{problem} ({reason})")))
+    missing_right.or_else(|| user_problem(reason))
 }
 
 /// Returns what to do if a member's answer to a status request asks for a user, another one, or one with more rights.
 pub fn user_problem(reason: &str) -> Option<String> {
     if NEEDS_USER.iter().any(|part| reason.contains(part)) {
-        Some("etcd asks for a user: add --user NAME".to_owned())
+        Some(format!("etcd requires authentication ({reason})\nhint: add --user NAME"))
     } else if reason.contains(WRONG_USER) {
-        Some("etcd refuses the user: check the name and the password of --user".to_owned())
+        Some(format!("etcd rejected the login ({reason})\nhint: check the name and password in --user"))
     } else {
         Request::Status.missing_right(reason)
     }

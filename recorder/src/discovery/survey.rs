@@ -36,8 +36,7 @@ impl Survey {
                 if endpoint.is_shared() {
                     survey.notes.push(shared_note(&endpoint, answer));
                 } else if let Some(twin) = survey.find_twin(&sockets, &endpoint, answer).await {
-                    let note =
-                        format!("{} and {} lead to the same member; only the first is used", twin.name, endpoint.name);
+                    let note = format!("{} and {} are the same member; using only the first", twin.name, endpoint.name);
                     survey.notes.push(note);
                     continue;
                 }
@@ -54,7 +53,8 @@ impl Survey {
         });
         self.notes.extend(learners.map(|(endpoint, _)| {
             format!(
-                "{} is a learner, which takes no puts, and is left out until it is promoted (etcdctl member promote)",
+                "skipping {}: it is a learner and does not accept writes until it is promoted (`etcdctl member \
+                 promote ID`)",
                 endpoint.name
             )
         }));
@@ -115,8 +115,8 @@ fn shared_note(endpoint: &Endpoint, answer: &Answer) -> String {
     let mut names: Vec<_> = names.collect();
     names.sort();
     format!(
-        "{} leads to several members ({}), so a failure there is attributed to none of them; the members' own \
-         addresses show more",
+        "{} forwards to several members ({}), so failed requests cannot be attributed to a member; use the members' \
+         own addresses for more detail",
         endpoint.name,
         names.join(", ")
     )

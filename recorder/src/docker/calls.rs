@@ -50,7 +50,7 @@ impl From<bollard::errors::Error> for Failure {
                 Self::Refused { status: status_code, message }
             }
             Theirs::DockerStreamError { error } => Self::Refused { status: 500, message: error },
-            Theirs::RequestTimeoutError => Self::Silent(format!("no answer within {} s", CALL_TIMEOUT.as_secs())),
+            Theirs::RequestTimeoutError => Self::Silent(format!("no response within {} s", CALL_TIMEOUT.as_secs())),
             other => Self::Silent(whole_reason(&other)),
         }
     }
@@ -77,7 +77,7 @@ pub(super) async fn call_within<T>(
 ) -> std::result::Result<T, Failure> {
     match tokio::time::timeout(timeout, call).await {
         Ok(answer) => answer.map_err(Failure::from),
-        Err(_) => Err(Failure::Silent(format!("no answer within {} s", timeout.as_secs()))),
+        Err(_) => Err(Failure::Silent(format!("no response within {} s", timeout.as_secs()))),
     }
 }
 
@@ -106,8 +106,9 @@ impl Engine {
                 format!("the Docker engine at {} refused {what}: {}", self.socket(), message.trim())
             }
             Failure::Silent(reason) => format!(
-                "the Docker engine at {} did not answer when asked {what} ({reason}); see whether it runs (docker info, \
-                 systemctl status docker), then try again; recorder down removes what is left",
+                "the Docker engine at {} did not respond to a request {what} ({reason})\n\
+                 hint: check that it is running (`docker info`, `systemctl status docker`) and try again; `recorder \
+                 down` removes any leftovers",
                 self.socket()
             ),
         })

@@ -151,8 +151,8 @@ impl Engine {
         while self.inspect(id).await?.is_some() {
             if Instant::now() > deadline {
                 return Err(Error::environment(format!(
-                    "container {id} is still there {} s after it was removed; see docker inspect {id}, and restart the \
-                     engine when that does not help",
+                    "timed out after {} s waiting for container {id} to be removed\n\
+                     hint: check `docker inspect {id}`, and restart Docker if the container is stuck",
                     SETTLE_TIMEOUT.as_secs()
                 )));
             }
@@ -176,8 +176,8 @@ impl Engine {
             if Instant::now() > deadline {
                 let users = self.users_of(id).await;
                 return Err(Error::environment(format!(
-                    "network {name} is still used by container {users}, which the recorder did not make; remove that, then \
-                     type recorder down again"
+                    "network {name} is still used by container {users}, which the recorder did not create\n\
+                     hint: remove that container, then run `recorder down` again"
                 )));
             }
             tokio::time::sleep(SETTLE_POLL).await;
@@ -195,17 +195,17 @@ impl Engine {
 
     pub(super) async fn containers_with(&self, filters: &[String]) -> Result<Vec<ContainerSummary>> {
         let options = ListContainersOptionsBuilder::new().all(true).filters(&by_labels(filters)).build();
-        self.call_to("for its containers", self.docker.list_containers(Some(options))).await
+        self.call_to("to list containers", self.docker.list_containers(Some(options))).await
     }
 
     async fn networks_with(&self, filters: &[String]) -> Result<Vec<Network>> {
         let options = ListNetworksOptionsBuilder::new().filters(&by_labels(filters)).build();
-        self.call_to("for its networks", self.docker.list_networks(Some(options))).await
+        self.call_to("to list networks", self.docker.list_networks(Some(options))).await
     }
 
     async fn volumes_with(&self, filters: &[String]) -> Result<Vec<(String, Labels)>> {
         let options = ListVolumesOptionsBuilder::new().filters(&by_labels(filters)).build();
-        let list = self.call_to("for its volumes", self.docker.list_volumes(Some(options))).await?;
+        let list = self.call_to("to list volumes", self.docker.list_volumes(Some(options))).await?;
         Ok(list.volumes.unwrap_or_default().into_iter().map(|volume| (volume.name, volume.labels)).collect())
     }
 }

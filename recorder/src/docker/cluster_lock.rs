@@ -23,7 +23,7 @@ impl Engine {
     pub async fn lock(&self, cluster: &FoundCluster, session: &SessionLabel) -> Result<ClusterLock> {
         debug!(cluster = %cluster.naming, "locking the containers");
         let name = format!("laggard-claim-{}", cluster.naming.cluster());
-        let what = format!("to make container {name}");
+        let what = format!("to create container {name}");
         // The second attempt follows the removal of a killed recorder's lock.
         for attempt in 0..2 {
             let options = CreateContainerOptionsBuilder::new().name(&name).build();
@@ -42,14 +42,18 @@ impl Engine {
                 Liveness::Gone => self.remove_container(&container.id.unwrap_or_else(|| name.clone())).await?,
                 Liveness::Unknown => {
                     return Err(Error::environment(format!(
-                        "another recorder, in a container or namespace of its own, is using the containers {}; wait until \
-                         it is done, or when there is none any more, docker rm {name}",
+                        "the containers {} are locked by another recorder that was started in a different container \
+                         or namespace\n\
+                         hint: wait for it to finish; if it is no longer running, remove the lock with `docker rm \
+                         {name}`",
                         cluster.naming
                     )));
                 }
             }
         }
-        Err(Error::environment(format!("container {name} comes and goes; try again")))
+        Err(Error::environment(format!(
+            "cannot lock the cluster: another process keeps creating the lock container {name}\nhint: try again"
+        )))
     }
 
     /// Unlocks a cluster.

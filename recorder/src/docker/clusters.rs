@@ -165,7 +165,7 @@ fn choose(clusters: Vec<Vec<Member>>, asked: Option<&Asked>) -> Result<Naming> {
             addresses.iter().all(|address| cluster.iter().any(|member| member.is_behind(*address)))
         };
         return clusters.iter().find(is_behind).map(|cluster| naming(names(cluster))).ok_or_else(|| {
-            Error::usage("the members at these endpoints are not the containers of one cluster on this machine")
+            Error::usage("these endpoints do not belong to a single cluster of containers on this machine")
         });
     }
     if let Some(Asked::Named(name)) = asked {
@@ -176,11 +176,12 @@ fn choose(clusters: Vec<Vec<Member>>, asked: Option<&Asked>) -> Result<Naming> {
         return match named[..] {
             [cluster] => Ok(naming(names(cluster))),
             [] if clusters.is_empty() => {
-                Err(Error::environment(format!("--cluster docker:{name}: no container of the Docker engine runs etcd")))
+                Err(Error::environment(format!("--cluster docker:{name}: no Docker container is running etcd")))
             }
             _ => Err(Error::usage(format!(
-                "--cluster docker:{name}: {}; name the Compose project or a container of one of these:{}",
-                if named.is_empty() { "there is no such cluster" } else { "there are several" },
+                "--cluster docker:{name}: {}; available clusters:{}\n\
+                 hint: use the name of a Compose project or container from this list",
+                if named.is_empty() { "there is no such cluster" } else { "the name matches several clusters" },
                 list(&clusters)
             ))),
         };
@@ -196,7 +197,7 @@ fn choose(clusters: Vec<Vec<Member>>, asked: Option<&Asked>) -> Result<Naming> {
         [] => Ok(own),
         [cluster] => Ok(naming(names(cluster))),
         several => Err(Error::environment(format!(
-            "several clusters run in containers; choose one by --cluster docker:NAME:{}",
+            "several etcd clusters are running in containers:{}\nhint: choose one with --cluster docker:NAME",
             list(several)
         ))),
     }

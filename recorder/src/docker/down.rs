@@ -54,7 +54,8 @@ impl Engine {
         {
             let all: Vec<_> = listed.iter().map(|member| member.name.as_str()).collect();
             return Err(Error::environment(format!(
-                "the recorder did not make container {}, so it is left alone; {} removes it",
+                "refusing to remove containers that the recorder did not create: {}\n\
+                 hint: to remove them yourself, run {}",
                 all.join(", "),
                 first.remover()
             )));
@@ -85,6 +86,7 @@ impl Engine {
 /// Returns the error for a cluster that another recorder uses.
 pub(super) fn in_use(names: &Naming, pid: i32) -> Error {
     Error::environment(format!(
-        "another recorder (process {pid}) is using the containers {names}; wait until it is done, or stop it (kill {pid})"
+        "another recorder (process {pid}) is using the containers {names}\n\
+         hint: wait for it to finish, or stop it with `kill {pid}`"
     ))
 }

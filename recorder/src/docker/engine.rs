@@ -50,7 +50,8 @@ impl Engine {
         let connected = Self::connect_to(Some(&host)).await;
         connected.map_err(|error| {
             Error::environment(format!(
-                "Docker context {name} ({host}): {error}; `docker context use default` leaves it"
+                "cannot use Docker context {name} ({host}): {error}\n\
+                 hint: switch to the default context with `docker context use default`"
             ))
         })
     }
@@ -64,7 +65,7 @@ impl Engine {
         try_socket(&path, host.is_some()).await?;
         let socket = format!("unix://{}", path.display());
         let docker = Docker::connect_with_unix(&socket, CALL_TIMEOUT.as_secs(), API_DEFAULT_VERSION)
-            .map_err(|error| Error::environment(format!("{socket}: no connection to the Docker engine: {error}")))?;
+            .map_err(|error| Error::environment(format!("cannot connect to the Docker engine at {socket}: {error}")))?;
         // The first request, because the other answers of an engine that is too old may be unreadable.
         let version: SystemVersion = first_answer(&socket, docker.version()).await?;
         check_version(&socket, &version)?;
@@ -123,7 +124,8 @@ fn context(settings: &Path, asked: Option<String>) -> Result<Option<(String, Str
     match meta.as_ref().and_then(|meta| meta["Endpoints"]["docker"]["Host"].as_str()) {
         Some(host) => Ok(Some((name, host.to_owned()))),
         None => Err(Error::environment(format!(
-            "Docker context {name} is not found in {}; `docker context use default` or unsetting DOCKER_CONTEXT leaves it",
+            "cannot find Docker context {name} in {}\n\
+             hint: run `docker context use default`, or unset DOCKER_CONTEXT",
             settings.display()
         ))),
     }
@@ -138,11 +140,12 @@ fn named_socket(host: &str) -> Result<PathBuf> {
     match host.split_once("://") {
         Some(("unix", path)) => Ok(PathBuf::from(path)),
         Some(_) => Err(Error::environment(format!(
-            "DOCKER_HOST={host}: the engine is reached over a network, but faults and clocks need an engine on this machine; \
-             unset DOCKER_HOST, or name a socket of this machine (DOCKER_HOST=unix://{SOCKET})"
+            "DOCKER_HOST={host} is a network address, but injecting and timing faults needs a Docker engine on this \
+             machine\n\
+             hint: unset DOCKER_HOST, or set it to a local socket such as unix://{SOCKET}"
         ))),
         None => Err(Error::environment(format!(
-            "DOCKER_HOST={host}: is not an address; name a socket of this machine (DOCKER_HOST=unix://{SOCKET})"
+            "DOCKER_HOST={host} is not a valid address\nhint: set it to a local socket such as unix://{SOCKET}"
         ))),
     }
 }
@@ -162,23 +165,29 @@ async fn try_socket(path: &Path, named: bool) -> Result<()> {
     let place = format!("unix://{}", path.display());
     let connecting = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::UnixStream::connect(path)).await;
     let Ok(connected) = connecting else {
-        return Err(Error::environment(format!("{place}: the Docker engine accepts no connection; restart it")));
+        return Err(Error::environment(format!(
+            "timed out connecting to the Docker engine at {place}\nhint: restart Docker"
+        )));
     };
     let Err(error) = connected else { return Ok(()) };
-    let other = "or use --cluster sandbox, which needs no Docker";
+    let other = "or use --cluster sandbox, which does not need Docker";
     Err(Error::environment(match error.kind() {
         ErrorKind::PermissionDenied => format!(
-            "{place}: this user may not use the Docker engine; add them to the group docker (sudo usermod -aG docker NAME, \
-             then log in again), {other}"
+            "cannot connect to the Docker engine at {place}: permission denied\n\
+             hint: join the docker group (`sudo usermod -aG docker $USER`, then log in again), {other}"
         ),
         ErrorKind::NotFound | ErrorKind::ConnectionRefused | ErrorKind::NotADirectory if named => format!(
-            "DOCKER_HOST={place}: no Docker engine listens there ({error}); start it, unset DOCKER_HOST, {other}"
+            "no Docker engine is listening at DOCKER_HOST={place}: {error}\n\
+             hint: start it, unset DOCKER_HOST, {other}"
         ),
         ErrorKind::NotFound | ErrorKind::ConnectionRefused => format!(
-            "{place}: no Docker engine runs here ({error}); start it (sudo systemctl start docker), install it (Debian, \
-             Ubuntu: apt install docker.io), {other}"
+            "no Docker engine is running at {place}: {error}\n\
+             hint: start it (`sudo systemctl start docker`), install it (Debian, Ubuntu: `apt install docker.io`), \
+             {other}"
         ),
-        _ => format!("{place}: no connection to the Docker engine: {error}; name its socket with DOCKER_HOST, {other}"),
+        _ => format!(
+            "cannot connect to the Docker engine at {place}: {error}\nhint: set DOCKER_HOST to its socket, {other}"
+        ),
     }))
 }
 
@@ -190,11 +199,11 @@ async fn first_answer<T>(
     let reason = match tokio::time::timeout(CONNECT_TIMEOUT, call).await {
         Ok(Ok(answer)) => return Ok(answer),
         Ok(Err(error)) => Failure::from(error).message().to_owned(),
-        Err(_) => format!("no answer within {} s", CONNECT_TIMEOUT.as_secs()),
+        Err(_) => format!("no response within {} s", CONNECT_TIMEOUT.as_secs()),
     };
     Err(Error::environment(format!(
-        "{socket}: what listens there does not answer as a Docker engine does ({reason}); restart the engine, or name its \
-         socket with DOCKER_HOST"
+        "{socket} did not return a valid Docker API response: {reason}\n\
+         hint: restart Docker, or set DOCKER_HOST to its socket"
     )))
 }
 
@@ -204,10 +213,10 @@ fn check_version(socket: &str, version: &SystemVersion) -> Result<()> {
     match parts {
         Some(parts) if parts >= API_MIN => Ok(()),
         _ => Err(Error::environment(format!(
-            "{socket}: the Docker engine is too old: {} speaks API {}, and 20.10 with API {}.{} is the oldest that will do; \
-             install a newer one, or use --cluster sandbox, which needs no Docker",
-            version.version.as_deref().unwrap_or("it"),
-            if api.is_empty() { "of no version" } else { api },
+            "the Docker engine at {socket} is too old (version {}, API {}); 20.10 (API {}.{}) or later is required\n\
+             hint: upgrade Docker, or use --cluster sandbox, which does not need it",
+            version.version.as_deref().unwrap_or("unknown"),
+            if api.is_empty() { "unknown" } else { api },
             API_MIN.0,
             API_MIN.1
         ))),
@@ -246,7 +255,7 @@ mod tests {
         assert_eq!(context(folder, None).unwrap(), named("rootless"));
         assert_eq!(context(folder, Some("far".into())).unwrap(), named("far"));
         assert_eq!(context(folder, Some("default".into())).unwrap(), None);
-        assert!(context(folder, Some("gone".into())).unwrap_err().to_string().contains("context gone is not found"));
+        assert!(matches!(context(folder, Some("gone".into())), Err(Error::Environment(_))));
         write("config.json", "{");
         assert_eq!(context(folder, None).unwrap(), None);
     }

@@ -114,12 +114,12 @@ impl Listed {
     /// Returns the command that removes it.
     pub(super) fn remover(&self) -> String {
         match (self.made_by_us, self.label(COMPOSE_PROJECT), self.label(COMPOSE_FOLDER)) {
-            (true, ..) => "recorder down".into(),
+            (true, ..) => "`recorder down`".into(),
             (false, Some(project), Some(folder)) => {
-                format!("docker-compose --project-name {project} down, in {folder},")
+                format!("`docker-compose --project-name {project} down` in {folder}")
             }
-            (false, Some(project), None) => format!("docker-compose --project-name {project} down"),
-            (false, None, _) => format!("docker rm --force {}", self.name),
+            (false, Some(project), None) => format!("`docker-compose --project-name {project} down`"),
+            (false, None, _) => format!("`docker rm --force {}`", self.name),
         }
     }
 }
@@ -178,7 +178,7 @@ impl Engine {
         match self.call(self.docker.inspect_container(container, None)).await {
             Ok(inspected) => Ok(Some(inspected)),
             Err(failure) if failure.is_not_found() => Ok(None),
-            Err(failure) => Err(self.explain(&format!("about container {container}"), &failure)),
+            Err(failure) => Err(self.explain(&format!("to inspect container {container}"), &failure)),
         }
     }
 }
@@ -252,8 +252,8 @@ fn check_complete(names: &Naming, listed: &[Listed]) -> Result<()> {
     }
     let there: Vec<_> = listed.iter().map(|member| member.name.as_str()).collect();
     Err(Error::environment(format!(
-        "there is a container {}, but none named {}, so this is no whole cluster; remove what is there ({}), or use \
-         --cluster sandbox",
+        "the cluster's containers are incomplete: found {}, but not {}\n\
+         hint: remove the remaining containers (run {}), or use --cluster sandbox",
         there.join(", "),
         missing.join(", "),
         listed[0].remover()
@@ -313,7 +313,7 @@ fn check_running(listed: &[Listed]) -> Result<()> {
     let names: Vec<_> = idle.iter().map(|member| member.name.as_str()).collect();
     let verb = if idle.iter().all(|member| member.state.status == super::Status::Paused) { "unpause" } else { "start" };
     Err(Error::environment(format!(
-        "container {}; start it (docker {verb} {}), or remove the whole cluster ({})",
+        "container {}\nhint: run `docker {verb} {}`, or remove the whole cluster (run {})",
         what.join(", "),
         names.join(" "),
         one.remover()
@@ -339,8 +339,9 @@ fn common_network(listed: &[Listed]) -> Result<(String, String)> {
     }
     common.into_iter().next().ok_or_else(|| {
         Error::environment(format!(
-            "containers {} have no network with IPv4 addresses in common (network_mode: host?), so a fault cannot be kept \
-             to one of them; put them into one network, as compose/docker-compose-etcd.yml does",
+            "containers {} do not share an IPv4 Docker network, so a fault cannot be limited to one of them\n\
+             hint: attach them to one network, as in compose/docker-compose-etcd.yml; `network_mode: host` is not \
+             supported",
             listed.iter().map(|member| member.name.as_str()).join(", ")
         ))
     })
@@ -370,7 +371,7 @@ fn member_of(listed: &Listed, network: &str) -> Result<MemberContainer> {
         address: *addresses.get(network).ok_or_else(|| {
             let name = &listed.name;
             Error::environment(format!(
-                "container {name} has no address in network {network} (any more); see docker logs {name}"
+                "container {name} has no address in network {network}\nhint: check `docker logs {name}`"
             ))
         })?,
         addresses,

@@ -36,7 +36,8 @@ impl Engine {
         let of_version = match of_version {
             Some(version) if version_numbers(version).is_none() => {
                 return Err(Error::usage(format!(
-                    "etcd {version}: images of containers have exact versions; give all three numbers, as in 3.7.4, or an image"
+                    "cannot choose a Docker image for etcd {version} without a full version number\n\
+                     hint: use a version such as 3.7.4, or --image"
                 )));
             }
             Some(version) => {
@@ -55,8 +56,9 @@ impl Engine {
             if self.image_id(&image).await?.is_none() {
                 self.pull(&image).await.map_err(|reason| {
                     Error::environment(format!(
-                        "{origin} {image}: is not on the Docker engine and cannot be fetched: {reason}; fetch or build it, \
-                         or leave {origin} away to take {OWN_IMAGE}, which `make images` builds"
+                        "{origin} {image}: the image is not available locally and cannot be pulled: {reason}\n\
+                         hint: pull or build it, or omit {origin} to use the default image (`make images` builds \
+                         {OWN_IMAGE})"
                     ))
                 })?;
             }
@@ -64,13 +66,16 @@ impl Engine {
         }
         if self.image_id(PUBLIC_IMAGE).await?.is_none() {
             if self.image_id(OWN_IMAGE).await?.is_some() {
-                let note = format!("image {OWN_IMAGE}, built by `make images`, because {PUBLIC_IMAGE} is not here");
+                let note = format!(
+                    "image {OWN_IMAGE} (built by `make images`), because {PUBLIC_IMAGE} is not available locally"
+                );
                 return Ok((OWN_IMAGE.to_owned(), Some(note)));
             }
             self.pull(PUBLIC_IMAGE).await.map_err(|reason| {
                 Error::environment(format!(
-                    "image {PUBLIC_IMAGE} is not on the Docker engine and cannot be fetched: {reason}; `make images` builds \
-                     {OWN_IMAGE}, which is then taken; or name an image with --image or $ETCD_IMAGE"
+                    "image {PUBLIC_IMAGE} is not available locally and cannot be pulled: {reason}\n\
+                     hint: run `make images` to build {OWN_IMAGE} as a fallback, or choose an image with --image or \
+                     $ETCD_IMAGE"
                 ))
             })?;
         }
@@ -82,14 +87,14 @@ impl Engine {
         match self.call(self.docker.inspect_image(image)).await {
             Ok(found) => Ok(Some(found.id.unwrap_or_else(|| image.to_owned()))),
             Err(failure) if failure.is_not_found() => Ok(None),
-            Err(failure) => Err(self.explain(&format!("about image {image}"), &failure)),
+            Err(failure) => Err(self.explain(&format!("to inspect image {image}"), &failure)),
         }
     }
 
     /// Pulls an image and logs the progress.
     async fn pull(&self, image: &str) -> std::result::Result<(), String> {
         let (name, tag) = name_and_tag(image);
-        terminal::line(format_args!("fetching image {image}"));
+        terminal::line(format_args!("pulling image {image}"));
         let options = CreateImageOptionsBuilder::new().from_image(name).tag(tag).build();
         let mut steps = std::pin::pin!(self.docker.create_image(Some(options), None, None));
         let began = Instant::now();
@@ -101,22 +106,22 @@ impl Engine {
                 Ok(Some(Err(error))) => return Err(Failure::from(error).message().to_owned()),
                 Ok(None) => break,
                 Err(_) if left <= PULL_SILENCE_MAX => {
-                    return Err(format!("it was not done within {} s", PULL_TIMEOUT.as_secs()));
+                    return Err(format!("timed out after {} s", PULL_TIMEOUT.as_secs()));
                 }
-                Err(_) => return Err(format!("the engine reported nothing for {} s", PULL_SILENCE_MAX.as_secs())),
+                Err(_) => return Err(format!("Docker reported no progress for {} s", PULL_SILENCE_MAX.as_secs())),
             };
             if let Some(error) = step.error_detail {
-                return Err(error.message.unwrap_or_else(|| "the engine does not say why".into()));
+                return Err(error.message.unwrap_or_else(|| "Docker gave no reason".into()));
             }
             if logged.elapsed() >= PULL_PROGRESS {
                 logged = Instant::now();
                 let status = step.status.unwrap_or_default();
-                terminal::line(format_args!("fetching image {image}: {} {status}", step.id.unwrap_or_default()));
+                terminal::line(format_args!("pulling image {image}: {} {status}", step.id.unwrap_or_default()));
             }
         }
         match self.image_id(image).await {
             Ok(Some(_)) => Ok(()),
-            Ok(None) => Err("it was fetched, but is not there".into()),
+            Ok(None) => Err("the image is still missing after the pull".into()),
             Err(error) => Err(error.to_string()),
         }
     }

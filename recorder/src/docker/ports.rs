@@ -29,7 +29,7 @@ impl Engine {
                 && TcpListener::bind((Ipv4Addr::LOCALHOST, *port)).is_ok()
         };
         (first..=u16::MAX).find(is_free).ok_or_else(|| {
-            Error::usage(format!("no port of this machine from {first} on is free to publish the members on"))
+            Error::usage(format!("cannot publish the members' ports: no local port from {first} upward is free"))
         })
     }
 }

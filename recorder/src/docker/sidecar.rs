@@ -130,7 +130,7 @@ impl Engine {
         let name = format!("laggard-{}-{}-{made_in}", spec.role.as_ref(), spec.cluster.cluster());
         if self.image_id(&spec.image).await?.is_none() {
             return Err(Error::environment(format!(
-                "image {} is not on the Docker engine; `make images` builds it from Debian packages",
+                "Docker image {} is not available locally\nhint: build it with `make images`",
                 spec.image
             )));
         }
@@ -138,12 +138,12 @@ impl Engine {
         let body = self.sidecar_body(spec, &made_in)?;
         let options = CreateContainerOptionsBuilder::new().name(&name).build();
         let created = self.call(self.docker.create_container(Some(options), body)).await;
-        let id = created.map_err(|failure| self.explain_sidecar(spec, "to make", &name, &failure))?.id;
+        let id = created.map_err(|failure| self.explain_sidecar(spec, "to create", &name, &failure))?.id;
         let starting = async {
             // Attached before the start, so that no output is lost.
             let options = AttachContainerOptionsBuilder::new().stream(true).stdout(true).stderr(true).build();
             let attached = self.docker.attach_container(&id, Some(options));
-            let attached = self.call_to(&format!("to listen to container {name}"), attached).await?;
+            let attached = self.call_to(&format!("to attach to container {name}"), attached).await?;
             let output = Arc::default();
             let listening = tokio::spawn(listen(attached, Arc::clone(&output)));
             let sidecar = Sidecar { name: name.clone(), id: id.clone(), output, listening };
@@ -210,8 +210,8 @@ impl Engine {
         let message = failure.message();
         if message.contains("bind source path does not exist") {
             return Error::environment(format!(
-                "the Docker engine at {} does not see this machine's files ({message}); it must run on this machine, not \
-                 in a virtual machine or in another container",
+                "the Docker engine at {} cannot access this machine's files ({message})\n\
+                 hint: run Docker directly on this machine, not in a VM or another container",
                 self.socket()
             ));
         }
@@ -219,8 +219,8 @@ impl Engine {
             && (failure.is_not_found() || failure.is_conflict() || message.contains("non running container"))
         {
             return Error::environment(format!(
-                "container {member}, whose network {name} was to share, does not run (any more): {message}; see docker ps \
-                 --all, and start it"
+                "cannot attach {name} to the network of container {member}, which is not running: {message}\n\
+                 hint: check `docker ps --all`, and start it with `docker start {member}`"
             ));
         }
         self.explain(&format!("{what} container {name}"), failure)
@@ -242,7 +242,7 @@ fn lent(path: &Path, inside: &str, read_only: bool) -> Result<Mount> {
     let path = path.canonicalize().map_err(|error| unreadable(path, &error))?;
     let path = path.into_os_string().into_string().map_err(|path| {
         Error::environment(format!(
-            "{}: is not UTF-8, which the Docker engine needs; move it",
+            "cannot mount {} into a container: the path is not valid UTF-8\nhint: move or rename it",
             Path::new(&path).display()
         ))
     })?;
@@ -256,5 +256,5 @@ fn lent(path: &Path, inside: &str, read_only: bool) -> Result<Mount> {
 }
 
 fn unreadable(path: &Path, error: &std::io::Error) -> Error {
-    Error::environment(format!("{}: cannot be lent to a container: {error}", path.display()))
+    Error::environment(format!("cannot mount {} into a container: {error}", path.display()))
 }

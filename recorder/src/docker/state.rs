@@ -31,9 +31,9 @@ impl fmt::Display for Status {
             Self::Running => "is running",
             Self::Paused => "is paused",
             Self::Restarting => "is restarting",
-            Self::Exited => "has ended",
+            Self::Exited => "has exited",
             Self::Removing => "is being removed",
-            Self::Gone => "is gone",
+            Self::Gone => "no longer exists",
         })
     }
 }
@@ -100,7 +100,7 @@ impl ContainerState {
             return (self.status != earlier.status).then(|| self.to_string());
         }
         if self.id != earlier.id {
-            return Some("was removed and made anew".into());
+            return Some("was removed and recreated".into());
         }
         (self.started_at != earlier.started_at
             || self.pid != earlier.pid
@@ -144,11 +144,11 @@ mod tests {
         assert!(changed(|state| state.started_at = "2026-01-01T00:00:09Z".into()).contains("restarted at"));
         assert!(changed(|state| state.pid = Some(8)).contains("restarted"));
         assert!(changed(|state| state.restart_count = 1).contains("restarted"));
-        assert!(changed(|state| state.id = "b".into()).contains("made anew"));
-        assert_eq!(changed(|state| *state = ContainerState::default()), "is gone");
+        assert_eq!(changed(|state| state.id = "b".into()), "was removed and recreated");
+        assert_eq!(changed(|state| *state = ContainerState::default()), "no longer exists");
         let killed = |state: &mut ContainerState| {
             (state.status, state.exit_code, state.out_of_memory) = (Status::Exited, Some(137), true);
         };
-        assert_eq!(changed(killed), "has ended (exit code 137, out of memory)");
+        assert_eq!(changed(killed), "has exited (exit code 137, out of memory)");
     }
 }

@@ -7,6 +7,7 @@ use bollard::models::{
     PortBinding, RestartPolicy, RestartPolicyNameEnum, VolumeCreateRequest,
 };
 use bollard::query_parameters::CreateContainerOptionsBuilder;
+use run_folder::message::one_line;
 use run_folder::spec::EtcdSpec;
 use tracing::debug;
 
@@ -63,13 +64,13 @@ impl Engine {
     pub async fn up(&self, spec: &UpSpec) -> Result<FoundCluster> {
         if !(1..=MEMBERS_MAX).contains(&spec.nodes) {
             return Err(Error::usage(format!(
-                "--nodes {}: a cluster of containers has 1 to {MEMBERS_MAX} members",
+                "--nodes {}: a Docker cluster must have 1 to {MEMBERS_MAX} members",
                 spec.nodes
             )));
         }
         let stale = self.remove_stale().await?;
         if !stale.is_empty() {
-            terminal::line(format_args!("removed what a recorder left that no longer runs: {stale}"));
+            terminal::line(format_args!("note: removed Docker resources left behind by an earlier recorder: {stale}"));
         }
         // Checked first, so that no image is pulled if a name is in use.
         for index in 0..MEMBERS_MAX {
@@ -89,7 +90,8 @@ impl Engine {
         if created.is_err() {
             let mine = [labels::is(labels::MADE_IN, &creation.made_in)];
             if let Err(error) = self.remove_labelled(&mine, true).await {
-                terminal::line(format_args!("recorder: warning: what was created of the cluster remains: {error}"));
+                let error = one_line(&error.to_string());
+                terminal::line(format_args!("warning: cannot remove the partially created cluster: {error}"));
             }
         }
         created.map(|cluster| FoundCluster { image_note, ..cluster })
@@ -102,15 +104,16 @@ impl Engine {
         let ours = labels::are_ours(&its);
         Ok(Some(Error::environment(match SessionLabel::liveness(&its) {
             Liveness::Alive(pid) if ours => format!(
-                "a container named {name} exists already: another recorder (process {pid}) is using that name; wait until \
-                 it is done, or stop it (kill {pid})"
+                "a container named {name} already exists and is in use by another recorder (process {pid})\n\
+                 hint: wait for it to finish, or stop it with `kill {pid}`"
             ),
             _ if ours => format!(
-                "a container named {name} exists already, of a cluster that a recorder made; recorder down removes it"
+                "a container named {name} already exists in a cluster that the recorder created earlier\n\
+                 hint: remove that cluster with `recorder down`"
             ),
             _ => format!(
-                "a container named {name} exists already, and the recorder did not make it; remove it (docker rm --force \
-                 {name}) or rename it (docker rename {name} NAME)"
+                "a container named {name} already exists and was not created by the recorder\n\
+                 hint: remove it with `docker rm --force {name}`, or rename it with `docker rename {name} NAME`"
             ),
         })))
     }
@@ -156,7 +159,9 @@ impl Creation<'_> {
         let found = found.filter(|found| found.members.iter().map(|member| &member.id).eq(&ids));
         found.ok_or_else(|| {
             let names = &spec.naming;
-            Error::environment(format!("the containers {names} were removed while they were created; try again"))
+            Error::environment(format!(
+                "the containers {names} were removed while the cluster was starting\nhint: try again"
+            ))
         })
     }
 
@@ -174,10 +179,10 @@ impl Creation<'_> {
         let made = engine.call(engine.docker.create_network(request)).await;
         let made = made.map_err(|failure| match failure.message() {
             message if message.contains("address pool") => Error::environment(format!(
-                "the Docker engine has no range of addresses left for another network ({message}); docker network prune \
-                 removes networks that nothing uses"
+                "Docker has no free address range for a new network ({message})\n\
+                 hint: remove unused networks with `docker network prune`"
             )),
-            _ => engine.explain(&format!("to make network {name}"), &failure),
+            _ => engine.explain(&format!("to create network {name}"), &failure),
         })?;
         Ok(made.id)
     }
@@ -191,19 +196,19 @@ impl Creation<'_> {
             let volume = match engine.call(engine.docker.inspect_volume(&name)).await {
                 Ok(volume) => volume,
                 Err(failure) if failure.is_not_found() => continue,
-                Err(failure) => return Err(engine.explain(&format!("about volume {name}"), &failure)),
+                Err(failure) => return Err(engine.explain(&format!("to inspect volume {name}"), &failure)),
             };
             if !labels::are_ours(&volume.labels) {
                 return Err(Error::environment(format!(
-                    "a volume named {name} exists already, and the recorder did not make it; remove it (docker volume rm \
-                     {name})"
+                    "a volume named {name} already exists and was not created by the recorder\n\
+                     hint: if you no longer need its data, remove it with `docker volume rm {name}`"
                 )));
             }
             let nodes = volume.labels.get(labels::NODES).cloned().unwrap_or_default();
             if nodes != self.spec.nodes.to_string() {
                 return Err(Error::environment(format!(
-                    "volume {name} holds data of a cluster of {nodes} members; take --nodes {nodes}, or remove the data \
-                     (recorder down --volumes)"
+                    "volume {name} holds data from a {nodes}-member cluster\n\
+                     hint: use --nodes {nodes}, or delete the data with `recorder down --volumes`"
                 )));
             }
             there.push(name);
@@ -212,14 +217,14 @@ impl Creation<'_> {
             0 => Ok(()),
             count if count == members.len() => {
                 terminal::line(format_args!(
-                    "the cluster goes on with the data of the one before (volumes {}); recorder down --volumes removes it",
+                    "note: reusing the previous cluster's data (volumes {}); `recorder down --volumes` deletes it",
                     there.join(", ")
                 ));
                 Ok(())
             }
             _ => Err(Error::environment(format!(
-                "only volumes {} are left of the data of the cluster before, which is not enough to go on with it; remove \
-                 them (recorder down --volumes)",
+                "cannot reuse the previous cluster's data: only some of its volumes remain ({})\n\
+                 hint: delete them with `recorder down --volumes`",
                 there.join(", ")
             ))),
         }
@@ -227,7 +232,7 @@ impl Creation<'_> {
 
     async fn create_volume(&self, member: &str) -> Result<()> {
         let name = self.volume(member);
-        let what = format!("to make volume {name}");
+        let what = format!("to create volume {name}");
         let request = VolumeCreateRequest { name: Some(name), labels: Some(self.labels("data")), ..Default::default() };
         self.engine.call_to(&what, self.engine.docker.create_volume(request)).await.map(drop)
     }
@@ -285,7 +290,7 @@ impl Creation<'_> {
             Ok(created) => Ok(created.id),
             Err(failure) => {
                 let taken = if failure.is_conflict() { engine.name_conflict(member).await? } else { None };
-                Err(taken.unwrap_or_else(|| engine.explain(&format!("to make container {member}"), &failure)))
+                Err(taken.unwrap_or_else(|| engine.explain(&format!("to create container {member}"), &failure)))
             }
         }
     }
@@ -294,8 +299,8 @@ impl Creation<'_> {
         let message = failure.message();
         if lacks_etcd(message) {
             return Error::environment(format!(
-                "container {member} cannot be started: image {image} has no etcd on its PATH ({message}); name another \
-                 image with --image"
+                "cannot start container {member}: image {image} has no etcd on its PATH ({message})\n\
+                 hint: choose another image with --image"
             ));
         }
         self.engine.explain(&format!("to start container {member}"), failure)

@@ -91,10 +91,10 @@ impl MemberAction {
         let refused = |problem: &str| Err(Error::usage(format!("{member} {problem}")));
         match (self, condition) {
             (Self::Kill | Self::Pause | Self::Resume, Condition::Ended) => {
-                refused(&format!("does not run; `recorder restart {member}` starts it"))
+                refused(&format!("is not running\nhint: start it with `recorder restart {member}`"))
             }
             (Self::Pause, Condition::Paused) => {
-                refused(&format!("is paused already; `recorder resume {member}` lets it go on"))
+                refused(&format!("is already paused\nhint: resume it with `recorder resume {member}`"))
             }
             (Self::Resume, Condition::Running) => refused("is not paused"),
             _ => Ok(()),

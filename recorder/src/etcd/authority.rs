@@ -66,5 +66,5 @@ impl MemberCertificate {
 }
 
 fn failed(error: rcgen::Error) -> Error {
-    Error::run(format!("the members' certificates cannot be generated: {error}"))
+    Error::run(format!("cannot generate the members' certificates: {error}"))
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::process::Stdio;
 
+use run_folder::shell::quoted;
 use run_folder::units::{Quantity, Unit};
 
 use super::Program;
@@ -48,7 +49,9 @@ impl Program {
             match flags.get_mut(&name) {
                 Some(gates) if name == FEATURE_GATES => *gates += &format!(",{value}"),
                 Some(_) => {
-                    return Err(Error::usage(format!("--etcd-flag {name} is given under two names; leave one out")));
+                    return Err(Error::usage(format!(
+                        "--etcd-flag {name} is set twice under different names\nhint: remove one of them"
+                    )));
                 }
                 None => {
                     flags.insert(name, value);
@@ -72,15 +75,18 @@ impl Program {
                 Parsed::InvalidValue(reason) => {
                     let advice = self.advise(candidate, value)?;
                     let version = &self.version;
-                    return Err(Error::usage(format!("--etcd-flag {name}: etcd {version} says: {reason}; {advice}")));
+                    return Err(Error::usage(format!(
+                        "--etcd-flag {name}: etcd {version} rejected the value: {reason}\nhint: {advice}"
+                    )));
                 }
             }
         }
         match find_gate(&self.output(&["--help"])?, plain) {
             Some(gate) => Ok((FEATURE_GATES.to_owned(), format!("{gate}={value}"))),
             None => Err(Error::usage(format!(
-                "--etcd-flag {name}: etcd {} has no such flag; `{self} --help` lists those that it has",
-                self.version
+                "--etcd-flag {name}: etcd {} has no such flag\nhint: run `{} --help` to list its flags",
+                self.version,
+                quoted(&self.to_string())
             ))),
         }
     }
@@ -98,7 +104,7 @@ impl Program {
     /// Returns the next step after etcd refused a value. It suggests another value only if etcd accepts that.
     fn advise(&self, name: &str, value: &str) -> Result<String> {
         if name != FEATURE_GATES && value.contains('=') {
-            return Ok("give each flag its own --etcd-flag".to_owned());
+            return Ok("use a separate --etcd-flag for each flag".to_owned());
         }
         let time = Quantity::parse_non_negative(value).and_then(|quantity| match quantity.number_in(Unit::SECOND) {
             None if quantity.is_bare() => Some(format!("{quantity}s")),
@@ -107,9 +113,9 @@ impl Program {
         if let Some(time) = time
             && self.parse_flag(name, &time)? == Parsed::Accepted
         {
-            return Ok(format!("write the time as in {name}={time}"));
+            return Ok(format!("write the duration as {name}={time}"));
         }
-        Ok(format!("`{self} --help` describes the values"))
+        Ok(format!("run `{} --help` to see the valid values", quoted(&self.to_string())))
     }
 
     /// Has etcd check the flags together, such as the ratio of its timeouts.
@@ -119,7 +125,8 @@ impl Program {
         args.extend(["--logger=zap", "--data-dir=/dev/null"]);
         match etcd_flags::refusal(&self.output(&args)?) {
             Some(reason) => Err(Error::usage(format!(
-                "--etcd-flag: etcd {} refuses {}: {reason}; change these flags, or add the one that it names",
+                "--etcd-flag: etcd {} rejected {}: {reason}\n\
+                 hint: change these flags, or add any flag that etcd's message asks for",
                 self.version,
                 flags.join(" ")
             ))),
@@ -130,7 +137,7 @@ impl Program {
     /// Runs etcd and returns all that it prints; versions differ in which stream they use.
     fn output(&self, args: &[&str]) -> Result<String> {
         let output = self.command().args(args).stdin(Stdio::null()).output();
-        let output = output.map_err(|error| Error::environment(format!("{self} cannot be run: {error}")))?;
+        let output = output.map_err(|error| Error::environment(format!("cannot run {self}: {error}")))?;
         Ok(String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
     }
 }

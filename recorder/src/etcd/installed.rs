@@ -5,6 +5,7 @@ use std::sync::OnceLock;
 
 use itertools::Itertools;
 use run_folder::known_faults::version_numbers;
+use run_folder::message::one_line;
 
 use super::Program;
 use crate::system::error::{Error, Result};
@@ -26,7 +27,10 @@ pub fn all() -> &'static [Program] {
             match Program::at(&path) {
                 Ok(program) => found.push(program),
                 // Another version may be chosen in its place.
-                Err(error) => terminal::line(format_args!("warning: skipped {error}")),
+                Err(error) => terminal::line(format_args!(
+                    "warning: skipping an installed etcd: {}",
+                    one_line(&error.to_string())
+                )),
             }
         }
         found.sort_by_key(|program| std::cmp::Reverse(version_numbers(&program.version)));
@@ -42,14 +46,18 @@ pub fn newest_of(version: &str) -> Result<Program> {
     });
     of_version.first().map(|program| (*program).clone()).ok_or_else(|| {
         let others: Vec<_> = others.iter().map(|program| program.version.as_str()).collect();
-        let found = if others.is_empty() { "none is".to_owned() } else { format!("installed: {}", others.join(", ")) };
-        Error::environment(format!("etcd {asked} is not installed here ({found}); {}", how_to()))
+        let found = if others.is_empty() {
+            "no versions found".to_owned()
+        } else {
+            format!("installed: {}", others.join(", "))
+        };
+        Error::environment(format!("etcd {asked} is not installed ({found})\nhint: {}", how_to()))
     })
 }
 
 /// Says how to install a version.
 pub fn how_to() -> String {
-    format!("unpack a release of https://github.com/etcd-io/etcd/releases in {}", folder().display())
+    format!("unpack a release from https://github.com/etcd-io/etcd/releases into {}", folder().display())
 }
 
 fn folder() -> PathBuf {

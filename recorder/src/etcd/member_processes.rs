@@ -94,7 +94,7 @@ impl MemberProcesses {
                 // A stopped process cannot shut down cleanly.
                 (MemberAction::Restart, _) => Ok(()),
             };
-            begun.map_err(|error| Error::run(format!("{}: {action:?} failed: {error}", process.name)))
+            begun.map_err(|error| Error::run(format!("cannot {action} {}: {error}", process.name)))
         };
         begin(action)?;
         if action != MemberAction::Restart {
@@ -118,7 +118,7 @@ impl MemberProcesses {
             Condition::Paused => ForcedKill::Paused,
             Condition::Running => ForcedKill::TimedOut(timeout),
         };
-        process.kill().map_err(|error| Error::run(format!("{} cannot be killed: {error}", process.name)))?;
+        process.kill().map_err(|error| Error::run(format!("cannot kill {}: {error}", process.name)))?;
         Ok(Some(reason))
     }
 
@@ -127,7 +127,7 @@ impl MemberProcesses {
         let members = self.all().len();
         for process in self.all().iter() {
             let told = process.signal(Signal::SIGTERM);
-            told.map_err(|error| Error::run(format!("{}: cannot be ended: {error}", process.name)))?;
+            told.map_err(|error| Error::run(format!("cannot stop {}: {error}", process.name)))?;
         }
         for member in 0..members {
             if let Some(killed) = self.wait_for_end(member).await? {
@@ -148,7 +148,7 @@ impl MemberProcesses {
     pub(crate) fn end_for_good(&self, member: usize) -> Result<()> {
         let process = &mut self.all()[member];
         let ended = process.kill().and_then(|()| process.forget_data());
-        ended.map_err(|error| Error::run(format!("{}: cannot be removed: {error}", process.name)))
+        ended.map_err(|error| Error::run(format!("cannot remove {}: {error}", process.name)))
     }
 
     pub(crate) fn logs(&self) -> Vec<PathBuf> {

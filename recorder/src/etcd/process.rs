@@ -62,7 +62,7 @@ impl Process {
         certificate: Option<MemberCertificate>,
     ) -> Result<Self> {
         install(certificate.as_ref(), &flags)
-            .map_err(|error| Error::run(format!("{name}: its certificate cannot be written: {error}")))?;
+            .map_err(|error| Error::run(format!("cannot write the certificate for {name}: {error}")))?;
         let (program, namespace) = (program.clone(), namespace.cloned());
         let supervisor = program.supervised.then(|| Supervisor::start(name, program.disk_latency_us)).transpose()?;
         let child = spawn(&program, namespace.as_ref(), name, &flags, &log, supervisor.as_ref())?;
@@ -91,10 +91,10 @@ impl Process {
         }
         let status = self.child.try_wait().ok().flatten()?;
         Some(format!(
-            "{} ended ({status}){}{}",
+            "{} exited ({status}){}{}",
             self.name,
-            self.describe_full_disk().unwrap_or_default(),
-            self.last_log_lines()
+            self.last_log_lines(),
+            self.describe_full_disk().unwrap_or_default()
         ))
     }
 
@@ -104,7 +104,7 @@ impl Process {
         let free_bytes = disk.blocks_available() * disk.fragment_size();
         (free_bytes < FREE_BYTES_MIN).then(|| {
             format!(
-                "; its disk is full ({} free), so make room or choose another --data-dir",
+                "\nhint: its disk is full ({} free); free up space, or use another --data-dir",
                 bytes_in_words(free_bytes)
             )
         })
@@ -114,13 +114,13 @@ impl Process {
     fn supervisor_ended(&mut self) -> Option<String> {
         let status = self.supervisor.as_mut()?.ended()?;
         Some(format!(
-            "the supervisor of its fsync calls ended ({status}); the kernel refuses them now, and etcd ends at the next one"
+            "the helper process that delays its fsync calls exited ({status}), so etcd fails on its next fsync"
         ))
     }
 
     /// Returns a connection to the supervisor of its fsync calls.
     pub(super) fn fault_process(&self) -> Result<FaultProcess> {
-        let missing = || Error::run(format!("{} was started without a supervisor of its fsync calls", self.name));
+        let missing = || Error::run(format!("{} was started without support for fsync faults", self.name));
         self.supervisor.as_ref().ok_or_else(missing)?.fault_process()
     }
 
@@ -132,14 +132,14 @@ impl Process {
             (Condition::Paused, _) => Some(Problem::new("its process is paused")),
             // It was killed on purpose, so its log shows no cause.
             (Condition::Ended, Ok(Some(status))) if status.signal() == Some(Signal::SIGKILL as i32) => {
-                Some(Problem::new("its process has ended (killed by SIGKILL)"))
+                Some(Problem::new("its process was killed by SIGKILL"))
             }
             (Condition::Ended, Ok(Some(status))) => {
-                let mut problem = Problem::new(format!("its process has ended ({status})"));
+                let mut problem = Problem::new(format!("its process has exited ({status})"));
                 problem.causes.extend(self.supervisor_ended());
                 Some(Problem { log: self.last_log_lines(), ..problem })
             }
-            (Condition::Ended, _) => Some(Problem::new("its process has ended")),
+            (Condition::Ended, _) => Some(Problem::new("its process has exited")),
         };
         (condition, problem)
     }
@@ -241,7 +241,7 @@ fn spawn(
     if let Some(supervisor) = supervisor {
         supervisor.supervise(&mut command);
     }
-    let child = command.spawn().map_err(|error| Error::run(format!("{name}: {program} cannot be started: {error}")))?;
+    let child = command.spawn().map_err(|error| Error::run(format!("{name}: cannot start {program}: {error}")))?;
     debug!(member = name, pid = child.id(), %program, log = %log.display(), "member started");
     Ok(child)
 }

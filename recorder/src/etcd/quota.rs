@@ -11,10 +11,10 @@ const UNKNOWN_GROWTH: u64 = 16;
 const UNKNOWN_GROWTH_BYTES: u64 = 8 << 20;
 /// The smallest quota that is reckoned with.
 const UNKNOWN_QUOTA_BYTES_MIN: u64 = 16 << 20;
-pub(crate) const FULL_NEXT_STEP: &str = "`etcdctl compact` and `etcdctl defrag` on each member make room, and `etcdctl alarm disarm` \
-                              takes a NOSPACE alarm back";
+pub(crate) const FULL_NEXT_STEP: &str = "free up space with `etcdctl compact REVISION` and \
+     `etcdctl defrag --cluster`, then clear any NOSPACE alarm with `etcdctl alarm disarm`";
 pub(crate) const UNKNOWN_NEXT_STEP: &str =
-    "name the members' --listen-metrics-urls with --metrics-endpoints, or their --quota-backend-bytes with --quota";
+    "set --metrics-endpoints to the members' --listen-metrics-urls, or --quota to their --quota-backend-bytes";
 
 /// Returns how much of a quota may be used.
 pub fn usable(quota_bytes: u64) -> u64 {
@@ -56,9 +56,12 @@ impl Quota {
     pub(crate) fn reason(self) -> String {
         match self {
             Self::Known(bytes) => {
-                format!("past its quota of {} the cluster refuses every write", bytes_in_words(bytes))
+                format!("etcd rejects all writes once it exceeds its quota of {}", bytes_in_words(bytes))
             }
-            _ => format!("may only grow to {} while its quota is unknown", bytes_in_words(self.allowed_bytes())),
+            _ => format!(
+                "the recorder limits it to {} because its quota is unknown",
+                bytes_in_words(self.allowed_bytes())
+            ),
         }
     }
 

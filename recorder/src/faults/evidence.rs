@@ -131,7 +131,7 @@ fn judge_effect(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<Strin
             verdict::noticed_by_tcp(event, duplicate_percent, "received twice", seen)
         }
         Effect::Corrupt { corrupt_percent } => {
-            verdict::noticed_by_tcp(event, corrupt_percent, "refused for their checksum or sent again", seen)
+            verdict::noticed_by_tcp(event, corrupt_percent, "rejected for a bad checksum or retransmitted", seen)
         }
         Effect::Reorder { reorder_percent, delay_us } => {
             verdict::reorder(event, reorder_percent, delay_us as f64, seen)
@@ -142,7 +142,7 @@ fn judge_effect(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<Strin
         Effect::Kill => processes::kill(event, seen),
         Effect::Cpu { cpu_percent } => processes::cpu(event, cpu_percent, seen),
         Effect::Fsync { delay_us, jitter_us, .. } => processes::fsync(event, delay_us as f64, jitter_us as f64, seen),
-        Effect::Maintain { .. } => Err("maintenance is judged by what it did".into()),
+        Effect::Maintain { .. } => Err("maintenance tasks are confirmed by their result, not by measurements".into()),
     }
 }
 
@@ -174,7 +174,7 @@ fn packets_missed(effect: Effect, counters: &Counters) -> Option<String> {
         let missed = counters.matched.abs_diff(counters.received);
         return Some(format!("{missed} of {} packets bypassed the shaper", counters.matched));
     }
-    (counters.received == 0).then(|| "no packet crossed the faulted link".to_owned())
+    (counters.received == 0).then(|| "no packets crossed the affected link".to_owned())
 }
 
 /// Returns when a probe first showed that the fault was gone; `None` when none did.

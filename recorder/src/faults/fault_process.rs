@@ -18,7 +18,7 @@ use crate::system::messages::Connection;
 const HEAL_MAX: Duration = Duration::from_secs(15);
 const HEAL_POLL: Duration = Duration::from_millis(2);
 /// Message for a fault process that has ended.
-pub const ENDED: &str = "it ended unexpectedly";
+pub const ENDED: &str = "it exited unexpectedly";
 
 /// A running fault process. Dropping the value ends its requests, which heals all its faults, and waits until it closes
 /// the connection.
@@ -99,5 +99,5 @@ pub fn start(place: impl FnOnce(&mut Command)) -> std::io::Result<(Connection, C
 }
 
 fn cannot_start(error: std::io::Error) -> Error {
-    Error::run(format!("the fault process cannot be started: {error}"))
+    Error::run(format!("cannot start the fault injection process: {error}"))
 }

@@ -43,9 +43,9 @@ pub fn check_supported(effect: Effect, mechanism: Mechanism) -> Result<(), Optio
     if able.contains(&mechanism) {
         return Ok(());
     }
-    Err(OptionError::new("--mechanism", format!("cannot do a fault of kind {}", effect.kind()))
+    Err(OptionError::new("--mechanism", format!("does not support {} faults", effect.kind()))
         .value(mechanism.as_str())
-        .hint(format!("what can: {}", able.iter().map(|able| able.as_str()).join(", "))))
+        .hint(format!("use a mechanism that does: {}", able.iter().map(|able| able.as_str()).join(", "))))
 }
 
 /// Writes the requested values into the fault's row.

@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use run_folder::message::one_line;
+
 use super::netem;
 use super::process::cgroup::Groups;
 use super::process::engine;
@@ -59,9 +61,12 @@ pub fn clear_rules() {
 
 fn say(cleared: Result<Vec<String>>) {
     match cleared {
-        Ok(lines) => lines
-            .iter()
-            .for_each(|line| terminal::line(format_args!("removed what a killed fault process left: {line}"))),
-        Err(error) => terminal::line(format_args!("warning: what a killed fault process left is still there: {error}")),
+        Ok(lines) => lines.iter().for_each(|line| {
+            terminal::line(format_args!("note: cleaned up after a killed fault injection process: {line}"))
+        }),
+        Err(error) => terminal::line(format_args!(
+            "warning: cannot clean up after a killed fault injection process: {}",
+            one_line(&error.to_string())
+        )),
     }
 }

@@ -183,7 +183,7 @@ impl NetemFault {
         let of_place = |place: &Place| {
             let device = if place.way == Way::Egress { place.link.clone() } else { place.ifb() };
             let found = qdiscs(&self.tc, &device)?.into_iter().find(|qdisc| qdisc.handle == place.handle());
-            found.ok_or_else(|| Error::run(format!("the netem qdisc of {} is gone", place.link)))
+            found.ok_or_else(|| Error::run(format!("the netem qdisc on {} disappeared during the fault", place.link)))
         };
         self.places.iter().map(of_place).collect()
     }
@@ -280,7 +280,7 @@ impl super::Fault for NetemFault {
         match waiting(&drained) {
             0 => Ok((done_ns, counters)),
             left => Err(Error::run(format!(
-                "{left} packets were still held {} s after the window and are lost; choose a milder fault",
+                "{left} packets were still queued {} s after the fault and were dropped\nhint: use a milder fault",
                 DRAIN_MAX.as_secs()
             ))),
         }

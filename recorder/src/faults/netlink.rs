@@ -18,7 +18,7 @@ pub(super) const ATTRIBUTE_HEADER_BYTES: usize = 4;
 pub(super) fn send(socket: &OwnedFd, bytes: &[u8]) -> io::Result<()> {
     match nix::sys::socket::send(socket.as_raw_fd(), bytes, MsgFlags::empty())? == bytes.len() {
         true => Ok(()),
-        false => Err(io::Error::other("the kernel took only a part of a netlink message")),
+        false => Err(io::Error::other("the kernel accepted only part of a netlink message")),
     }
 }
 

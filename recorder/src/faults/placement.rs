@@ -21,10 +21,12 @@ pub enum Site {
     Disk(usize),
 }
 
-const UNREACHABLE_CLIENT: &str = "without netem, packets to clients on the host cannot be held: add --scope peers or --direction ingress, or give the clients a \
-     container of their own by --client-at own (not with --hosts)";
-const SEVERAL_RATES: &str = "the queue shaper holds what a member sends where it arrives, so that each receiver would get the whole \
-     rate: limit one link (--peer), the traffic with clients (--scope clients), or what arrives (--direction ingress)";
+const UNREACHABLE_CLIENT: &str = "without netem, a fault cannot affect packets sent to clients on the host\n\
+     hint: use --scope peers or --direction ingress, or run the clients in a container with --client-at own (not \
+     available with --hosts)";
+const SEVERAL_RATES: &str = "--mechanism queue cannot limit a member's total outgoing bandwidth in this cluster: \
+     each receiver would get the full rate\n\
+     hint: limit one link (--peer), client traffic (--scope clients), or incoming traffic (--direction ingress)";
 
 /// Refuses what a mechanism does not support between containers: holding packets from clients on the host, or sharing a
 /// rate among receivers.
@@ -65,7 +67,7 @@ pub fn resolve(fault: &FaultSpec, names: &[String], leader: Option<usize>) -> Re
     if peers.is_empty() {
         let name = &names[first_peer];
         return Err(Error::run(format!(
-            "the fault was to hit the link between {name} and itself; choose another --peer"
+            "{name} is both the target and the peer of the fault\nhint: choose another --peer"
         )));
     }
     Ok(Some((targets, peers)))

@@ -68,7 +68,7 @@ fn process_fault(member: &MemberProcess, injection: &Injection) -> Result<Box<dy
         }
         (mechanism, effect) => {
             return Err(Error::run(format!(
-                "{} cannot do the fault {} to {}",
+                "--mechanism {} cannot inject a {} fault into {}",
                 mechanism.as_str(),
                 effect.kind(),
                 member.name
@@ -87,7 +87,7 @@ pub fn release(injection: &Injection) -> Result<Vec<String>> {
         Mechanism::Signals => {
             // A member that has ended needs no release.
             let processes = injection.subjects.processes().iter().filter_map(|member| Proc::of(member).ok());
-            let resume = |process: Proc| process.resume().map(|()| Some(format!("{} goes on", process.name())));
+            let resume = |process: Proc| process.resume().map(|()| Some(format!("{} was resumed", process.name())));
             all_done(processes.filter(Proc::is_stopped).map(resume))
         }
         Mechanism::Cgroup => cgroup::clear_left(),

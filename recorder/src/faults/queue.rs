@@ -12,6 +12,7 @@ pub mod standing;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use run_folder::message::one_line;
 use run_folder::spec::{Effect, Shape};
 
 use self::rules::{Chains, Filter};
@@ -28,7 +29,7 @@ const TRIAL: u32 = 4000;
 pub fn try_here() -> Result<()> {
     QueueFault::prepare(&trial(Hook::Forward))
         .and_then(|mut fault| fault.drain().and_then(|_| fault.remove()))
-        .map_err(|error| Error::environment(format!("the queue shaper does not work here: {error}")))
+        .map_err(|error| Error::environment(format!("the queue shaper (NFQUEUE) is not available: {error}")))
 }
 
 /// Tries the rules for IPv6 on the loopback, without affecting any packet.
@@ -36,8 +37,8 @@ pub fn try_ipv6_here() -> Result<()> {
     let chains = Chains::new(TRIAL, trial(Hook::Loopback).subjects.packets()).for_ipv6();
     chains.map_or(Ok(()), |chains| Rules::create(chains)?.remove()).map_err(|error| {
         Error::environment(format!(
-            "the members have IPv6 addresses, and this machine cannot hold IPv6 packets ({error}); load its modules \
-             (modprobe ip6table_mangle), or use --fault pause"
+            "the members have IPv6 addresses, but this machine cannot intercept IPv6 packets: {error}\n\
+             hint: run `modprobe ip6table_mangle`, or use --fault pause"
         ))
     })
 }
@@ -163,7 +164,7 @@ impl QueueFault {
         match chains.for_ipv6().map(Rules::create) {
             Some(Ok(rules)) => fault.rules.push(rules),
             // Machines without IPv6 need no such rules. For members with IPv6 addresses, `try_ipv6_here` has passed.
-            Some(Err(error)) => fault.commands.push(format!("# no rules for IPv6: {error}")),
+            Some(Err(error)) => fault.commands.push(format!("# no rules for IPv6: {}", one_line(&error.to_string()))),
             None => {}
         }
         // Queues are bound before the rules are hooked, so that no packet is lost at the start.
@@ -173,7 +174,7 @@ impl QueueFault {
             let shaper = Shaper::start(queue, injection.effect, fault.strength.clone(), seed);
             fault
                 .shapers
-                .push(shaper.map_err(|error| Error::run(format!("the kernel refused packet queue {queue}: {error}")))?);
+                .push(shaper.map_err(|error| Error::run(format!("cannot open netfilter queue {queue}: {error}")))?);
         }
         fault.rules.iter_mut().try_for_each(Rules::start_program)?;
         Ok(fault)

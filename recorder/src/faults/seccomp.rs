@@ -35,8 +35,9 @@ pub fn try_here() -> Result<()> {
     match trial() {
         Ok(()) => Ok(()),
         Err(error) => Err(Error::environment(format!(
-            "slow disks do not work here: seccomp user notification: {error}; it needs Linux 5.5 or later on x86_64 or aarch64 \
-             with CONFIG_SECCOMP_FILTER, and in a container a seccomp profile that allows seccomp itself"
+            "disk faults need seccomp user notification, which is not available: {error}\n\
+             hint: use Linux 5.5 or later on x86_64 or aarch64 with CONFIG_SECCOMP_FILTER; in a container, allow the \
+             seccomp system call"
         ))),
     }
 }
@@ -64,11 +65,11 @@ fn trial() -> io::Result<()> {
     };
     // Calls that still wait fail then.
     drop(listener);
-    let outcome = thread.join().map_err(|_| io::Error::other("the trial panicked"))?;
+    let outcome = thread.join().map_err(|_| io::Error::other("the test thread panicked"))?;
     match (continued, outcome.raw_os_error()) {
         (true, Some(libc::EBADF)) => Ok(()),
         (true, _) => Err(outcome),
-        (false, _) => Err(io::Error::other("the kernel did not ask")),
+        (false, _) => Err(io::Error::other("the kernel sent no notification")),
     }
 }
 

@@ -103,7 +103,8 @@ impl RemoteCommand {
             tokio::spawn(start_for_each(UnixListener::bind(&here).map_err(failed)?, ssh, prepared, log));
             client.forward("-R", socket.display(), here.display())?;
             let port = client.forward("-R", "127.0.0.1:0", route.forwarded)?;
-            let port = port.ok_or_else(|| Error::run(format!("{}: SSH names no port", self.client)))?;
+            let port =
+                port.ok_or_else(|| Error::run(format!("{}: ssh did not report the forwarded port", self.client)))?;
             let forwarded = SocketAddr::from(([127, 0, 0, 1], port));
             routes.insert(host.as_str(), Route { forwarded, socket: Some(socket), ..route });
         }
@@ -138,7 +139,7 @@ impl RemoteCommand {
         let output = printed.try_clone().map_err(|error| Error::run(error.to_string()))?;
         command.stdin(Stdio::piped()).stdout(output).stderr(Stdio::inherit());
         let lost =
-            || Error::run(format!("{}: the connection was lost; what the hosts have ends by itself", self.client));
+            || Error::run(format!("lost the SSH connection to {}; the hosts will clean up automatically", self.client));
         debug!(host = %self.client, folder = %folder.display(), "running the command remotely");
         let mut recording = command.spawn().await.map_err(|_| lost())?;
         let input = recording.stdin().take();
@@ -206,15 +207,18 @@ impl RemoteCommand {
             packing.args(["sh", &text(folder), &text(self.results_there()), &marker]);
             let packed = packing.stdout(archive.try_clone()?).status().await;
             if !packed.is_ok_and(|status| status.success()) {
-                return Err(std::io::Error::other(format!("tar failed; they are in {} there", folder.display())));
+                return Err(std::io::Error::other(format!(
+                    "tar failed; the results are still in {} on that host",
+                    folder.display()
+                )));
             }
             skip_to_beginning(&mut archive)?;
             let unpacked =
                 Command::new("tar").arg("xf").arg("-").arg("-C").arg(&self.results).stdin(archive).status()?;
-            if unpacked.success() { Ok(()) } else { Err(std::io::Error::other("tar cannot unpack them")) }
+            if unpacked.success() { Ok(()) } else { Err(std::io::Error::other("tar failed to unpack the archive")) }
         };
         fetched.await.map_err(failed)?;
-        terminal::line(format_args!("the recordings were copied to {}", self.results.display()));
+        terminal::line(format_args!("copied the results to {}", self.results.display()));
         Ok(())
     }
 }

@@ -41,7 +41,8 @@ const ANSWER_TIMEOUT: Duration = Duration::from_secs(30);
 /// Time limit for the process to end its member and to remove its data.
 const END_TIMEOUT: Duration = Duration::from_secs(20);
 const END_POLL: Duration = Duration::from_millis(10);
-const LOST: &str = "the connection to its host is lost; what is there ends by itself within 10 s";
+const LOST: &str =
+    "lost the connection to the host; it will stop its member and remove any faults automatically within 10 s";
 
 /// A member's host. Dropping the value ends the recorder's process there, and with it the member and its faults.
 #[derive(Debug)]
@@ -118,7 +119,9 @@ impl Host {
         let (route, ours, process) = match route::from_environment(name)? {
             Some(route) if !route.etcd.ends_with(&etcd.sha256) => {
                 return Err(Error::usage(
-                    "--client-at HOST: all members run one etcd, that of the machine where the command was typed; leave others out",
+                    "with --client-at HOST, all runs must use the same etcd binary, which is copied from this \
+                     machine\n\
+                     hint: record each etcd version with a separate command",
                 ));
             }
             Some(route) => {
@@ -244,7 +247,7 @@ impl Host {
         let answer = match tokio::time::timeout(timeout, answer).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) => return Err(self.failed(LOST)),
-            Err(_) => return Err(self.failed(&format!("no answer within {} s", timeout.as_secs()))),
+            Err(_) => return Err(self.failed(&format!("no response within {} s", timeout.as_secs()))),
         };
         let answer: Answer<T> = serde_json::from_value(answer).map_err(|error| self.failed(&error.to_string()))?;
         if matches!(request, Request::Act(_)) {
@@ -265,7 +268,7 @@ impl Host {
     }
 
     fn relay_faults(&self, request: &Request) -> Result<FaultProcess> {
-        let failed = |error: io::Error| self.failed(&format!("no fault process: {error}"));
+        let failed = |error: io::Error| self.failed(&format!("cannot connect to the fault injection process: {error}"));
         let (ours, theirs) = Connection::pair().map_err(failed)?;
         let theirs = Arc::new(theirs);
         let number = self.link.begin(Waiting::Fault(theirs.clone()), request);
@@ -293,7 +296,8 @@ impl Host {
             if began.elapsed() > END_TIMEOUT {
                 let (name, limit_s) = (&self.name, END_TIMEOUT.as_secs());
                 return Some(format!(
-                    "{name}: the recorder's process did not end within {limit_s} s; the next run there removes what it left"
+                    "{name}: the remote recorder did not exit within {limit_s} s; the next run on that host will \
+                     clean up after it"
                 ));
             }
             tokio::time::sleep(END_POLL).await;
@@ -443,5 +447,5 @@ fn next_line(lines: &mut BufReader<UnixStream>) -> Option<Line> {
 
 fn thread(name: &str, work: impl FnOnce() + Send + 'static) -> Result<()> {
     let started = std::thread::Builder::new().name(name.to_owned()).spawn(work);
-    started.map(drop).map_err(|error| Error::run(format!("no thread for a host: {error}")))
+    started.map(drop).map_err(|error| Error::run(format!("cannot start a thread for a host connection: {error}")))
 }

@@ -35,8 +35,13 @@ pub fn is_client_host() -> bool {
 /// Returns the route to a host if another machine has the SSH connection.
 pub(super) fn from_environment(host: &str) -> Result<Option<Route>> {
     let Ok(text) = std::env::var(VARIABLE) else { return Ok(None) };
-    let routes: BTreeMap<String, Route> =
-        serde_json::from_str(&text).map_err(|error| Error::usage(format!("${VARIABLE}: {error}; leave it unset")))?;
+    let routes: BTreeMap<String, Route> = serde_json::from_str(&text).map_err(|error| {
+        Error::usage(format!("${VARIABLE} is invalid: {error}\nhint: unset it; it is for the recorder's internal use"))
+    })?;
     let route = routes.get(host).cloned();
-    route.map(Some).ok_or_else(|| Error::usage(format!("${VARIABLE} lacks {host}; leave it unset")))
+    route.map(Some).ok_or_else(|| {
+        Error::usage(format!(
+            "${VARIABLE} has no entry for {host}\nhint: unset it; it is for the recorder's internal use"
+        ))
+    })
 }

@@ -44,7 +44,7 @@ pub fn serve() -> Result<u8> {
     let input = io::stdin().as_fd().try_clone_to_owned();
     let mut input = BufReader::new(File::from(input.map_err(|error| no_input(&error.to_string()))?));
     let asked = next_line(&mut input).and_then(|line| serde_json::from_value(line.message?).ok());
-    let (_lock, data) = match begin(&asked.ok_or_else(|| no_input("it has no message"))?) {
+    let (_lock, data) = match begin(&asked.ok_or_else(|| no_input("no valid request received"))?) {
         Ok(begun) => begun,
         Err(error) => {
             send(0, &Answer::<()>::Err(error.to_string()));
@@ -90,9 +90,12 @@ fn begin(asked: &Begin) -> Result<(UnixListener, DataDir)> {
     }
     for port in [CLIENT_PORT, PEER_PORT] {
         TcpListener::bind((address, port)).map_err(|error| match error.kind() {
-            io::ErrorKind::AddrNotAvailable => Error::environment(format!("the host has no address {address}")),
+            io::ErrorKind::AddrNotAvailable => Error::environment(format!(
+                "{address} is not an address of this host\nhint: correct the address in --hosts, as in HOST=192.0.2.7"
+            )),
             _ => Error::environment(format!(
-                "port {port}, which the member needs, is not free ({error}); end what uses it, or take another host"
+                "cannot listen on port {port}, which etcd needs: {error}\n\
+                 hint: stop the program that is using the port, or use another host"
             )),
         })?;
     }
@@ -116,7 +119,9 @@ fn begin(asked: &Begin) -> Result<(UnixListener, DataDir)> {
 }
 
 fn no_input(problem: &str) -> Error {
-    Error::usage(format!("standard input: {problem}; the recorder starts this command itself"))
+    Error::usage(format!(
+        "cannot read standard input: {problem}\nhint: this command is internal; use `recorder run --hosts` instead"
+    ))
 }
 
 /// Keeps two recorders, or two members of one cluster, from using a host at the same time.
@@ -129,7 +134,8 @@ fn lock_host() -> Result<UnixListener> {
             Err(_) if began.elapsed() < LOCK_TIMEOUT => std::thread::sleep(LOCK_POLL),
             Err(_) => {
                 return Err(Error::environment(
-                    "another recorder uses this host, or two names of --hosts lead to it; begin when that one has ended",
+                    "another recorder is using this host, or --hosts lists it twice under different names\n\
+                     hint: wait for the other recorder to finish, or remove the duplicate",
                 ));
             }
         }

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use openssh::{Child, ControlPersist, KnownHosts, Session, SessionBuilder, Stdio};
 use rand::RngExt;
+use run_folder::shell::quoted;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use tracing::debug;
@@ -55,10 +56,10 @@ chmod 755 "$new"
 echo "$2  $1/$2" | sha256sum -c >/dev/null 2>&1 || mv "$new" "$1/$2""#;
 /// Removes everything, unless one of the programs runs.
 const CLEAN: &str = r#"folder="${XDG_CACHE_HOME:-$HOME/.cache}/laggard"
-[ -d "$folder" ] || { echo "nothing was there"; exit; }
+[ -d "$folder" ] || { echo "nothing to remove"; exit; }
 for program in /proc/[0-9]*/exe; do
     case "$(readlink "$program" 2>/dev/null)" in
-        "$folder"/*) echo "a recorder uses it; try again when it has ended" >&2; exit 1 ;;
+        "$folder"/*) echo "a recorder is still running on this host; try again when it has finished" >&2; exit 1 ;;
     esac
 done
 rm -rf "$folder" 2>/dev/null || sudo -n rm -rf "$folder"
@@ -82,7 +83,7 @@ impl Program {
                 }
             }
         };
-        let failed = |error| Error::run(format!("{}: cannot be read: {error}", path.display()));
+        let failed = |error| Error::run(format!("cannot read {}: {error}", path.display()));
         Ok(Self { path: path.to_owned(), sha256: hash().map_err(failed)? })
     }
 }
@@ -113,7 +114,7 @@ pub(super) struct Ssh {
 pub fn scratch() -> Result<Arc<DataDir>> {
     let folder = runtime_folder::beside("ssh");
     data_dir::remove_stale(&folder);
-    runtime_folder::open(&folder, "sockets of SSH connections")?;
+    runtime_folder::open(&folder, "SSH control sockets")?;
     let name = format!("{}_{:08x}", chrono::Utc::now().format("%Y%m%d_%H%M%S"), rand::rng().random::<u32>());
     DataDir::create_for("sockets", "$XDG_RUNTIME_DIR", &folder.join(name)).map(Arc::new)
 }
@@ -123,7 +124,8 @@ impl Ssh {
     pub(super) async fn open(typed: &str, scratch: &Arc<DataDir>) -> Result<Self> {
         let (host, address) = typed.split_once('=').map_or((typed, None), |(host, address)| (host, Some(address)));
         let address = address.map(str::parse).transpose();
-        let address = address.map_err(|_| Error::usage(format!("--hosts {typed}: after = stands an IPv4 address")))?;
+        let address =
+            address.map_err(|_| Error::usage(format!("--hosts {typed}: expected an IPv4 address after `=`")))?;
         let mut builder = SessionBuilder::default();
         builder.known_hosts_check(known_hosts(host)).connect_timeout(CONNECT_TIMEOUT);
         // The connection ends when three questions have had no answer.
@@ -164,7 +166,7 @@ impl Ssh {
         let (folder, data, machine, user, connection) = (next(), next(), next(), next(), next());
         if machine != std::env::consts::ARCH {
             return Err(self.failed(&format!(
-                "is a machine of another kind ({machine}) than this one ({}), so this recorder does not run there",
+                "cannot run this recorder on the host: its architecture is {machine}, not {}",
                 std::env::consts::ARCH
             )));
         }
@@ -174,14 +176,15 @@ impl Ssh {
                 let file = File::open(&program.path).map_err(|error| self.failed(&error.to_string()))?;
                 debug!(host = %self.host, program = %program.path.display(), folder, "copying a program");
                 let copied = self.run(RECEIVE, &[&folder, &program.sha256], file.into()).await;
-                copied.map_err(|error| Error::environment(format!("{error}; programs are copied to {folder}")))?;
+                copied.map_err(|error| Error::environment(format!("cannot copy a program to {folder} on {error}")))?;
             }
         }
         let reached = connection.split(' ').nth(2).unwrap_or_default();
         let address = self.address.or_else(|| reached.parse().ok()).ok_or_else(|| {
             let host = &self.host;
             self.failed(&format!(
-                "SSH reaches it at {reached:?}, and members need an IPv4 address; add it as in {host}=192.0.2.7"
+                "SSH connects to {reached:?}, but members need an IPv4 address\n\
+                 hint: add the address in --hosts, as in {host}=192.0.2.7"
             ))
         })?;
         let at = |program: &Program| Path::new(&folder).join(&program.sha256);
@@ -208,7 +211,7 @@ impl Ssh {
         match output.status.success() {
             true => Ok(String::from_utf8_lossy(&output.stdout).trim().parse().ok()),
             false => Err(self.failed(&format!(
-                "SSH forwards no connection ({}); its sshd may forbid that (AllowTcpForwarding)",
+                "SSH port forwarding failed: {}\nhint: check AllowTcpForwarding in the host's sshd configuration",
                 String::from_utf8_lossy(&output.stderr).trim()
             ))),
         }
@@ -248,10 +251,10 @@ impl RemoteProcess {
     pub(super) async fn why_it_ended(&self) -> String {
         let ended = match self.child.lock().await.take() {
             Some(child) => child.wait().await,
-            None => return "it has ended".into(),
+            None => return "the remote recorder has exited".into(),
         };
         match ended {
-            Ok(status) => format!("the recorder does not run there ({status})"),
+            Ok(status) => format!("the recorder failed to start on the host ({status})"),
             Err(error) => in_words(&error),
         }
     }
@@ -272,15 +275,16 @@ fn known_hosts(host: &str) -> KnownHosts {
 fn cannot_connect(host: &str, error: &openssh::Error) -> Error {
     let problem = in_words(error);
     let advice = if problem.contains("Host key verification failed") {
-        format!("; run `ssh {host} true` once, and compare the key that it shows")
+        format!("run `ssh {} true` once and verify the host key", quoted(host))
     } else if problem.contains("Permission denied") {
-        "; the recorder asks for no password, so add a key to your ssh-agent or to the host (ssh-copy-id)".to_owned()
+        "password login is not supported; add a key to your ssh-agent, or install one on the host with ssh-copy-id"
+            .to_owned()
     } else if matches!(error, openssh::Error::Connect(error) if error.raw_os_error() == Some(libc::ENOENT)) {
-        "; install OpenSSH's client (apt install openssh-client)".to_owned()
+        "install the OpenSSH client with `apt install openssh-client`".to_owned()
     } else {
-        format!("; `ssh {host} true` has to work without a question")
+        format!("check that `ssh {} true` works without prompting", quoted(host))
     };
-    Error::environment(format!("{host}: no connection by SSH: {problem}{advice}"))
+    Error::environment(format!("cannot connect to {host} over SSH: {problem}\nhint: {advice}"))
 }
 
 /// Returns an error with its cause.

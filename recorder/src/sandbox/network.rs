@@ -28,8 +28,8 @@ impl NetNamespace {
         });
         match made.join() {
             Ok(Ok(fd)) => Ok(Self(fd)),
-            Ok(Err(error)) => Err(network_error(format!("a network namespace was refused: {error}"))),
-            Err(_) => Err(network_error("the thread that makes a network namespace panicked".into())),
+            Ok(Err(error)) => Err(network_error(format!("cannot create a network namespace: {error}"))),
+            Err(_) => Err(network_error("a thread panicked while creating a network namespace".into())),
         }
     }
 
@@ -50,8 +50,7 @@ impl NetNamespace {
     pub fn run<T: Send>(&self, task: impl FnOnce() -> Result<T> + Send) -> Result<T> {
         std::thread::scope(|scope| {
             let thread = scope.spawn(|| {
-                self.enter()
-                    .map_err(|error| network_error(format!("a network namespace cannot be entered: {error}")))?;
+                self.enter().map_err(|error| network_error(format!("cannot enter a network namespace: {error}")))?;
                 task()
             });
             thread.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
@@ -92,7 +91,7 @@ impl Network {
     pub fn build(nodes: u8) -> Result<Self> {
         // A new namespace may start with forwarding off.
         std::fs::write("/proc/sys/net/ipv4/ip_forward", "1")
-            .map_err(|error| network_error(format!("forwarding cannot be switched on: {error}")))?;
+            .map_err(|error| network_error(format!("cannot enable IP forwarding: {error}")))?;
         let mut hosts = Vec::new();
         let mut router_batch = String::from("link set lo up\n");
         for net in (0..nodes).chain([CLIENT_NET]) {
@@ -131,7 +130,7 @@ fn router_address(net: u8) -> Ipv4Addr {
 
 /// Runs `ip -batch` on `commands`, inside `host` or in the calling thread's namespace.
 fn ip_batch(commands: &str, host: Option<&Host>) -> Result<()> {
-    let not_there = || network_error("there is no `ip`; install iproute2".into());
+    let not_there = || network_error("`ip` is not on PATH\nhint: install it with `apt install iproute2`".into());
     let mut ip = Command::new(crate::system::programs::find("ip").ok_or_else(not_there)?);
     ip.args(["-batch", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     if let Some(host) = host {
@@ -142,7 +141,7 @@ fn ip_batch(commands: &str, host: Option<&Host>) -> Result<()> {
         child.stdin.take().expect("stdin is piped").write_all(commands.as_bytes())?;
         child.wait_with_output()
     };
-    let output = run().map_err(|error| network_error(format!("`ip` cannot be run: {error}")))?;
+    let output = run().map_err(|error| network_error(format!("cannot run `ip`: {error}")))?;
     if output.status.success() {
         return Ok(());
     }
@@ -151,12 +150,12 @@ fn ip_batch(commands: &str, host: Option<&Host>) -> Result<()> {
 
 /// Switches offloads off at both ends of a link.
 fn offloads_off(host: &Host, inner: &str, outer: &str) -> Result<()> {
-    let failed = |error: std::io::Error| network_error(format!("offloads cannot be switched off: {error}"));
+    let failed = |error: std::io::Error| network_error(format!("cannot disable network offloads: {error}"));
     // The links disappear with the sandbox, so nothing has to be restored.
     Offloads::off(outer).map_err(failed)?.stay_off();
     host.namespace.run(|| Offloads::off(inner).map(Offloads::stay_off).map_err(failed))
 }
 
 fn network_error(problem: String) -> Error {
-    Error::environment(format!("the sandbox's network cannot be built: {problem}"))
+    Error::environment(format!("sandbox network setup failed: {problem}"))
 }

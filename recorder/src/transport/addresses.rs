@@ -73,19 +73,19 @@ pub fn parse_metrics(text: &str) -> std::result::Result<Vec<Endpoint>, String> {
 }
 
 fn parse_list(entries: &[&str], default_port: u16) -> std::result::Result<Vec<Endpoint>, String> {
-    let advice = format!("give hosts and ports as in node1:{default_port},node2:{default_port}");
+    let advice = format!("use a list such as node1:{default_port},node2:{default_port}");
     if entries.is_empty() {
-        return Err(format!("an empty list is not an address; {advice}"));
+        return Err(format!("the list is empty\nhint: {advice}"));
     }
     let mut endpoints: Vec<Endpoint> = Vec::new();
     for entry in entries {
         let endpoint =
-            parse_endpoint(entry, default_port).map_err(|problem| format!("{entry:?} {problem}; {advice}"))?;
+            parse_endpoint(entry, default_port).map_err(|problem| format!("{entry:?} {problem}\nhint: {advice}"))?;
         if let Some(known) = endpoints.iter().find(|known| known.address == endpoint.address) {
             return Err(if known.name == endpoint.name {
-                format!("{} is listed twice; leave one out", known.name)
+                format!("{} is listed twice\nhint: remove the duplicate", known.name)
             } else {
-                format!("{} and {} are the same address; leave one out", known.name, endpoint.name)
+                format!("{} and {} are the same address\nhint: remove one of them", known.name, endpoint.name)
             });
         }
         endpoints.push(endpoint);
@@ -116,20 +116,22 @@ pub fn parse_endpoint(text: &str, default_port: u16) -> std::result::Result<Endp
         Some(("unixs", path)) => return parse_socket(path, Some(true)),
         Some(("http", rest)) if rest.starts_with("//") => (&rest[2..], Some(false)),
         Some(("https", rest)) if rest.starts_with("//") => (&rest[2..], Some(true)),
-        _ if text.contains("://") => return Err("has a scheme other than http, https, unix and unixs".into()),
+        _ if text.contains("://") => {
+            return Err("has an unsupported scheme (expected http, https, unix or unixs)".into());
+        }
         _ => (text, None),
     };
     let rest = rest.strip_suffix('/').unwrap_or(rest);
     if rest.is_empty() || rest.contains(['/', '@', '?', '#']) {
-        return Err("is not an address".into());
+        return Err("is not a valid address".into());
     }
     // In an IPv6 address only what follows the bracket is a port.
     let has_port = rest.rsplit_once(':').is_some_and(|(host, _)| !host.contains(':') || host.ends_with(']'));
     let name = if has_port { rest.to_owned() } else { format!("{rest}:{default_port}") };
-    let addresses = name.to_socket_addrs().map_err(|error| format!("cannot be found ({error})"))?;
-    let address = addresses.min_by_key(SocketAddr::is_ipv6).ok_or("has no address")?;
+    let addresses = name.to_socket_addrs().map_err(|error| format!("cannot be resolved ({error})"))?;
+    let address = addresses.min_by_key(SocketAddr::is_ipv6).ok_or("does not resolve to any address")?;
     if address.port() == 0 {
-        return Err("has no port".into());
+        return Err("has the invalid port 0".into());
     }
     Ok(Endpoint { is_tls, ..Endpoint::new(name, address) })
 }
@@ -138,10 +140,10 @@ pub fn parse_endpoint(text: &str, default_port: u16) -> std::result::Result<Endp
 fn parse_socket(text: &str, is_tls: Option<bool>) -> std::result::Result<Endpoint, String> {
     let path = text.strip_prefix("//").unwrap_or(text);
     if path.is_empty() {
-        return Err("has no path".into());
+        return Err("is missing the socket path".into());
     }
     let socket =
-        UnixAddr::new(Path::new(path)).map_err(|errno| format!("is not a socket's path ({})", errno.desc()))?;
+        UnixAddr::new(Path::new(path)).map_err(|errno| format!("is not a valid socket path ({})", errno.desc()))?;
     let address = Address::Unix(socket);
     Ok(Endpoint { is_tls, ..Endpoint::new(address.to_string(), address) })
 }
@@ -212,20 +214,18 @@ mod tests {
     fn errors_name_the_option_and_the_problem() {
         let long_path = format!("unix:///{}", "x".repeat(200));
         let cases = [
-            ("", "not an address"),
-            ("[ , ]", "not an address"),
-            ("tcp://127.0.0.1", "scheme"),
-            ("unix://", "no path"),
-            (&long_path, "too long"),
-            ("127.0.0.1:0", "no port"),
-            ("127.0.0.1:70000", "cannot be found"),
-            ("127.0.0.1:2379/v3", "not an address"),
-            ("127.0.0.1:2379,http://127.0.0.1", "twice"),
-            ("127.0.0.1:2379,localhost:2379", "the same address"),
+            "",
+            "[ , ]",
+            "tcp://127.0.0.1",
+            "unix://",
+            &long_path,
+            "127.0.0.1:0",
+            "127.0.0.1:70000",
+            "127.0.0.1:2379/v3",
+            "127.0.0.1:2379,http://127.0.0.1",
+            "127.0.0.1:2379,localhost:2379",
         ];
-        for (text, problem) in cases {
-            let message = parse(text).expect_err(text).to_string();
-            assert!(message.contains("--endpoints") && message.contains(problem), "{message}");
-        }
+        let messages = cases.map(|text| format!("{text:?}: {}", parse(text).expect_err(text)));
+        insta::assert_snapshot!(messages.join("\n").replace(&long_path, "LONG_PATH"));
     }
 }

@@ -168,7 +168,7 @@ impl Channel {
         while let Some(data) = poll_fn(|cx| poll_data(&mut payload, cx)).await {
             whole.extend_from_slice(&data?);
             if whole.len() > bytes_max {
-                return Err(Status::out_of_range(format!("the answer has more than {bytes_max} bytes")));
+                return Err(Status::out_of_range(format!("the response is larger than {bytes_max} bytes")));
             }
         }
         // An answer without a payload may have its status in the headers.
@@ -350,7 +350,7 @@ fn without_status(http: StatusCode) -> Status {
         429 | 502..=504 => Code::Unavailable,
         _ => Code::Unknown,
     };
-    Status::new(code, format!("the answer has no gRPC status; that of HTTP is {http}"))
+    Status::new(code, format!("the response has no gRPC status (HTTP status {http})"))
 }
 
 /// Returns the status of a request whose connection or stream broke.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use etcd_client::{Client, ResponseHeader, StatusResponse};
+use run_folder::message::one_line;
 
 use super::sockets::Sockets;
 use super::unary::{Keepalive, UnaryClient};
@@ -42,7 +43,7 @@ pub async fn within<T>(
 ) -> Result<T, String> {
     match tokio::time::timeout(timeout, asked).await {
         Ok(answer) => answer.map_err(|error| reason(&error)),
-        Err(_) => Err(format!("no answer within {} s", timeout.as_secs_f64())),
+        Err(_) => Err(format!("no response within {} s", timeout.as_secs_f64())),
     }
 }
 
@@ -57,7 +58,7 @@ pub fn reason(error: &etcd_client::Error) -> String {
     while let Some(inner) = cause {
         if let Some(io) = inner.downcast_ref::<std::io::Error>() {
             match TlsProblem::from_io(io) {
-                Some(problem) => return problem.to_string(),
+                Some(problem) => return one_line(&problem.to_string()),
                 None if io.kind() == std::io::ErrorKind::NotFound => return "no such socket".to_owned(),
                 None if io.get_ref().is_none() => return io.kind().to_string(),
                 None => {}

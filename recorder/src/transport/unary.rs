@@ -79,7 +79,7 @@ impl UnaryClient {
     pub async fn etcd_client_with(&self, options: ConnectOptions) -> error::Result<Client> {
         let channel = self.of_user.clone().map_or_else(|| self.channel.clone().boxed(), UserChannel::boxed);
         let client = Client::from_channel(channel, Some(options)).await;
-        client.map_err(|error| Error::run(format!("a client of a member cannot be made: {error}")))
+        client.map_err(|error| Error::run(format!("cannot create an etcd client: {error}")))
     }
 
     /// Sends a request and returns its answer, which may have up to `bytes_max` bytes.
@@ -114,7 +114,7 @@ fn decode<M: Message + Default>(mut payload: Bytes) -> Result<M, Status> {
     let is_one_message =
         payload.len() >= PREFIX_BYTES && payload.get_u8() == 0 && payload.get_u32() as usize == payload.len();
     if !is_one_message {
-        return Err(Status::internal("the answer is not one uncompressed gRPC message"));
+        return Err(Status::internal("the response is not a single uncompressed gRPC message"));
     }
     M::decode(payload).map_err(|error| Status::internal(error.to_string()))
 }

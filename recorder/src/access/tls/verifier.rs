@@ -20,27 +20,35 @@ use super::certificate::Certificate;
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 pub(super) enum Rejection {
     #[error(
-        "it signed its certificate itself; name that certificate by --cacert FILE, or add --insecure-skip-tls-verify"
+        "the member's certificate is self-signed\n\
+         hint: pass that certificate to --cacert, or use --insecure-skip-tls-verify"
     )]
     SelfSigned,
-    #[error("its certificate names no host; issue one with a subjectAltName, or add --insecure-skip-tls-verify")]
+    #[error(
+        "the member's certificate contains no host name\n\
+         hint: issue one with a subjectAltName, or use --insecure-skip-tls-verify"
+    )]
     NoHost,
-    #[error("its certificate is not for servers; issue one with serverAuth, or add --insecure-skip-tls-verify")]
+    #[error(
+        "the member's certificate is not valid for server authentication\n\
+         hint: issue one with serverAuth, or use --insecure-skip-tls-verify"
+    )]
     NotForServers,
-    #[error("the certificate of its authority has expired or is not valid yet; name a current one by --cacert FILE")]
+    #[error("the CA certificate has expired or is not valid yet\nhint: pass a valid CA certificate to --cacert")]
     AuthorityOutOfDate,
     #[error(
-        "its certificate is signed by one that may not sign server certificates (CA:TRUE, keyCertSign); name the \
-         member's certificate by --cacert FILE"
+        "the issuer of the member's certificate is not allowed to sign server certificates (it needs CA:TRUE and \
+         keyCertSign)\n\
+         hint: pass the member's own certificate to --cacert"
     )]
     NoAuthority,
     #[error(
-        "the name constraints of its authority can be checked only for a certificate with CA:FALSE and serverAuth; name \
-         the member's certificate by --cacert FILE"
+        "cannot check the CA's name constraints unless the member's certificate has CA:FALSE and serverAuth\n\
+         hint: pass the member's own certificate to --cacert"
     )]
     NameConstraints,
     #[error(
-        "the certificate of its authority has an unknown critical extension; name the member's certificate by --cacert FILE"
+        "the CA certificate has an unknown critical extension\nhint: pass the member's own certificate to --cacert"
     )]
     CriticalExtension,
 }

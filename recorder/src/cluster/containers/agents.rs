@@ -76,7 +76,7 @@ pub(super) async fn expect(
 ) -> Result<(Vec<Agent>, Vec<Sidecar>)> {
     let awaited = names.to_vec();
     let waiting = tokio::task::spawn_blocking(move || listener.expect(&awaited, AGENTS_TIMEOUT));
-    let come = match waiting.await.map_err(|error| Error::run(format!("a task of the recorder failed: {error}")))? {
+    let come = match waiting.await.map_err(|error| Error::run(format!("an internal task failed: {error}")))? {
         Ok(come) => come,
         Err(Error::Run(problem)) => {
             let mut said = String::new();
@@ -91,7 +91,9 @@ pub(super) async fn expect(
     for (((agent, process), sidecar), name) in come.into_iter().zip(&sidecars).zip(names) {
         // The socket's folder is writable for a group, so another process could have connected.
         if engine.state(&sidecar.id).await?.pid != Some(process) {
-            return Err(Error::run(format!("process {process} says that it is the agent at {name}, and is not")));
+            return Err(Error::run(format!(
+                "process {process} connected as the recorder's agent for {name}, but the recorder did not start it"
+            )));
         }
         agents.push(agent);
     }
@@ -108,7 +110,9 @@ pub(super) fn spec(
     keep_offloads: bool,
 ) -> Result<SidecarSpec> {
     let executable = std::env::current_exe().ok().filter(|path| path.is_file()).ok_or_else(|| {
-        Error::environment("the recorder's own program file is not there any more; was it built anew meanwhile?")
+        Error::environment(
+            "the recorder's executable was deleted or replaced while it was running\nhint: run the command again",
+        )
     })?;
     let folder = folder.canonicalize().map_err(|error| Error::run(format!("{}: {error}", folder.display())))?;
     let command = [RECORDER_INSIDE, "agent", SOCKET_DIR_INSIDE, name].into_iter();

@@ -17,7 +17,7 @@ const FAULT_LINES_QUOTED: usize = 4;
 pub async fn clear_stale(engine: &Engine) -> Result<()> {
     let removed = engine.remove_stale().await?;
     if !removed.is_empty() {
-        terminal::line(format_args!("removed what a killed recorder left: {removed}"));
+        terminal::line(format_args!("note: removed Docker resources left behind by a killed recorder: {removed}"));
     }
     Ok(())
 }
@@ -31,7 +31,7 @@ pub async fn clear_left_behind(engine: &Engine) -> Result<()> {
 /// Undoes the faults of killed recorders on containers, and logs it.
 pub async fn undo_left(engine: &Engine) -> Result<()> {
     for undone in process::engine::clear_left_at(engine).await? {
-        terminal::line(format_args!("undid a fault that a killed recorder left: {undone}"));
+        terminal::line(format_args!("note: removed a fault left behind by a killed recorder: {undone}"));
     }
     Ok(())
 }
@@ -59,7 +59,10 @@ pub async fn at_each_member(
 pub(super) fn clear_stale_faults(name: &str, agent: &Agent) -> Result<()> {
     let cleared = agent.clear_faults(false)?;
     if !cleared.is_empty() {
-        terminal::line(format_args!("{name}: cleared what a killed recorder left: {}", cleared.join(", ")));
+        terminal::line(format_args!(
+            "note: {name}: removed faults left behind by a killed recorder: {}",
+            cleared.join(", ")
+        ));
     }
     let foreign = agent.show_faults()?;
     if foreign.is_empty() {
@@ -67,7 +70,7 @@ pub(super) fn clear_stale_faults(name: &str, agent: &Agent) -> Result<()> {
     }
     let shown = foreign[..foreign.len().min(FAULT_LINES_QUOTED)].join("\n  ");
     Err(Error::environment(format!(
-        "{name} has a fault that is not Laggard's, which would falsify the run; `recorder faults clear --all` removes it:\n  \
-         {shown}"
+        "{name} has a network fault that Laggard did not inject and that would distort the results:\n  {shown}\n\
+         hint: remove it with `recorder faults clear --all`"
     )))
 }

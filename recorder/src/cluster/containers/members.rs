@@ -28,7 +28,8 @@ pub fn access_to(cluster: &FoundCluster) -> Result<Access> {
 /// them.
 pub async fn while_locked<T>(act: impl AsyncFnOnce(&[Endpoint], &Access) -> T) -> Result<Option<T>> {
     let engine = Engine::connect().await?;
-    let cluster = engine.find_members().await?.0.ok_or_else(|| Error::run("no container of the cluster runs"))?;
+    let cluster =
+        engine.find_members().await?.0.ok_or_else(|| Error::run("none of the cluster's containers is running"))?;
     let Ok(lock) = engine.lock(&cluster, &SessionLabel::of_this_process("keys")).await else { return Ok(None) };
     let endpoint = |member: &MemberContainer| {
         let name = member.name.clone();
@@ -57,7 +58,7 @@ pub async fn rows(cluster: &FoundCluster) -> Result<Vec<MemberStatusRow>> {
 pub async fn act(engine: &Engine, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
     let status = engine.state(member).await?.status;
     if status == Status::Gone {
-        return Err(Error::run(format!("there is no container {member} any more")));
+        return Err(Error::run(format!("container {member} no longer exists")));
     }
     let condition = condition_of(status);
     debug!(member, %action, ?condition, "acting on a container");

@@ -45,15 +45,16 @@ pub fn check_silence(event: &mut FaultEvent, window: &Window<'_>, answers: &[Sta
         event.confirmed = Some(false);
         event.confirmed_ns = None;
         event.evidence = format!(
-            "the member went on answering ({count} status requests); is the process that was hit a wrapper or a proxy, \
-             and not etcd itself? That process: {}",
+            "the member still responded to {count} status requests, so the target process may be a wrapper or proxy \
+             rather than etcd (target process: {})",
             event.evidence
         );
     }
 }
 
 fn process_counters(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<ProcessCounters, String> {
-    let process = seen.counters.process.ok_or_else(|| "nothing is known of the member".to_owned())?;
+    let process =
+        seen.counters.process.ok_or_else(|| "no measurements of the member's process are available".to_owned())?;
     let percent = |used_ns: u64, ns: f64| used_ns as f64 / ns.max(1.0) * 100.0;
     event.cpu_used_percent = process.cpu_used_ns.map(|used_ns| percent(used_ns, seen.window_ms() * 1e6));
     let before = process.cpu_before_ns.filter(|_| process.watched_before_ns > 0);
@@ -64,9 +65,11 @@ fn process_counters(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<P
 
 fn used(event: &FaultEvent) -> String {
     match (event.cpu_used_percent, event.cpu_before_percent) {
-        (Some(during), Some(before)) => format!("it used {during:.1} % of a CPU, {before:.1} % before"),
-        (Some(during), None) => format!("it used {during:.1} % of a CPU"),
-        _ => "how much CPU it used is not known".to_owned(),
+        (Some(during), Some(before)) => {
+            format!("the process used {during:.1} % of a CPU ({before:.1} % before the fault)")
+        }
+        (Some(during), None) => format!("the process used {during:.1} % of a CPU"),
+        _ => "CPU usage is unknown".to_owned(),
     }
 }
 
@@ -74,8 +77,7 @@ fn used(event: &FaultEvent) -> String {
 pub(super) fn pause(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let process = process_counters(event, seen)?;
     let (still_ms, asked_ms) = (process.held_still_ns as f64 / 1e6, seen.window_ms() * seen.mean_strength());
-    let text =
-        format!("seen standing still for {still_ms:.0} of {asked_ms:.0} ms, {} times; {}", process.times, used(event));
+    let text = format!("paused for {still_ms:.0} of {asked_ms:.0} ms (pauses: {}); {}", process.times, used(event));
     // Between pulses it may use every CPU.
     let is_idle = seen.mean_strength() < 1.0 || event.cpu_used_percent.is_none_or(|percent| percent <= IDLE_PERCENT);
     let is_still = still_ms >= STILL_SHARE_MIN * asked_ms && process.times > 0;
@@ -87,13 +89,13 @@ pub(super) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
     let process = process_counters(event, seen)?;
     let back = match event.answered_ns.zip(event.cleared_ns) {
         Some((answered_ns, cleared_ns)) => {
-            format!("started again, it answered after {:.0} ms", (answered_ns - cleared_ns) as f64 / 1e6)
+            format!("the member responded {:.0} ms after its restart", (answered_ns - cleared_ns) as f64 / 1e6)
         }
-        None => "started again, it has not answered yet".to_owned(),
+        None => "the member has not responded since its restart".to_owned(),
     };
     match process.first_seen_ns {
-        Some(_) => Ok(format!("seen to be gone; {back}")),
-        None => Err(format!("never seen to be gone; {back}")),
+        Some(_) => Ok(format!("the process exited; {back}")),
+        None => Err(format!("the process was not seen to exit; {back}")),
     }
 }
 
@@ -101,13 +103,13 @@ pub(super) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
 pub(super) fn cpu(event: &mut FaultEvent, cpu_percent: f64, seen: &Measurements<'_>) -> Result<String, String> {
     let process = process_counters(event, seen)?;
     let text = format!(
-        "{}; {cpu_percent} % asked; kept from the CPU {} times, {:.0} ms in all",
+        "{}; the limit was {cpu_percent} %; throttled {} times for {:.0} ms in total",
         used(event),
         process.times,
         process.held_still_ns as f64 / 1e6
     );
     if process.times == 0 {
-        return Err(format!("{text}; the member never came near the limit, so choose a lower one"));
+        return Err(format!("{text}; the member never reached the limit, so try a lower one"));
     }
     let most = cpu_percent * LIMIT_SHARE_MAX + LIMIT_SLACK_PERCENT;
     // Below full strength it may use more.
@@ -126,7 +128,7 @@ pub(super) fn fsync(
     event.calls_held = Some(counters.held as i64);
     if counters.held == 0 {
         return Err(format!(
-            "none of {} calls was held to its full time; make the window longer than the delay",
+            "none of {} fsync calls was delayed for the full time; make the fault last longer than the delay",
             counters.received
         ));
     }
@@ -136,7 +138,7 @@ pub(super) fn fsync(
     event.hold_max_us = Some(max_us);
     let peak_us = delay_us * seen.peak();
     let text = format!(
-        "{} of {} calls were held {:.2} ms on average of {} ms asked, {:.2} ms at most",
+        "{} of {} fsync calls were delayed by {:.2} ms on average ({} ms requested), {:.2} ms at most",
         counters.held,
         counters.received,
         ms(mean_us),

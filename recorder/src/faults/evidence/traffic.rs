@@ -47,7 +47,7 @@ pub(super) fn judge(
     let Measurements { asked, window, counters, .. } = *seen;
     let readings = match own.readings {
         Ok(readings) => readings,
-        Err(error) => return Ok(format!("; the kernel does not list etcd's own connections ({error})")),
+        Err(error) => return Ok(format!("; cannot list etcd's connections ({error})")),
     };
     let between = |from_ns, until_ns| Traffic::between(readings, from_ns, until_ns, own.meant);
     let before = between(i64::MIN, window.applied_ns);
@@ -67,7 +67,7 @@ pub(super) fn judge(
         let standing_us = probes.iter().map(|probe| probe.standing.rtt_us).fold(0.0, f64::max);
         return match between(window.applied_ns + UNDER_WAY_NS + (standing_us * 1e3) as i64, window.whole_until_ns) {
             Some(cut_off) if cut_off.acked > 0 => Err(format!(
-                "etcd's own connections went on: {} were acknowledged{}",
+                "etcd's traffic still got through: {} was acknowledged{}",
                 kilobytes(cut_off.acked),
                 by(&cut_off)
             )),
@@ -87,16 +87,21 @@ pub(super) fn judge(
     let data = caught.saturating_sub(headers + if shows_delay(&during, seen) { 0 } else { estimated });
     if (data as f64) < SHARE_MIN * carried as f64 {
         return Err(format!(
-            "only probes felt it: etcd's own connections carried {}, of which the fault met {}{}",
+            "the fault affected the probes but missed etcd's traffic: etcd's connections carried {}, of which only {} \
+             was affected{}",
             kilobytes(carried),
             kilobytes(data),
             by(&during)
         ));
     }
     let rtts = event.etcd_rtt_during_us.zip(event.etcd_rtt_before_us).map(|(during_us, before_us)| {
-        format!(", with a round trip of {:.1} ms, {:.1} ms before", during_us / 1000.0, before_us / 1000.0)
+        format!(", with a round-trip time of {:.1} ms ({:.1} ms before)", during_us / 1000.0, before_us / 1000.0)
     });
-    Ok(format!("; etcd's own connections carried {} through it{}", kilobytes(carried), rtts.unwrap_or_default()))
+    Ok(format!(
+        "; etcd's connections carried {} over the affected link{}",
+        kilobytes(carried),
+        rtts.unwrap_or_default()
+    ))
 }
 
 /// The SYN and SYN-ACK packets of probes that a fault's rules matched.
@@ -135,7 +140,9 @@ fn shows_delay(traffic: &Traffic, seen: &Measurements<'_>) -> bool {
 
 /// Names the connection that carried most, for a message.
 fn by(traffic: &Traffic) -> String {
-    traffic.busiest.map_or_else(String::new, |(local, remote)| format!("; most went between {local} and {remote}"))
+    traffic.busiest.map_or_else(String::new, |(local, remote)| {
+        format!("; the busiest connection was between {local} and {remote}")
+    })
 }
 
 fn kilobytes(bytes: u64) -> String {

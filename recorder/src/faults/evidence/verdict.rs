@@ -58,7 +58,9 @@ pub(super) fn delay(
         None if is_netem(counters) => format!("{} packets went through netem", counters.received),
         None => {
             return Err(
-                "every packet was let go by the healing before its time; make the window longer than the delay".into(),
+                "the fault was removed before any packet was delayed for the full time; make the fault last longer \
+                 than the delay"
+                    .into(),
             );
         }
     };
@@ -71,21 +73,25 @@ pub(super) fn delay(
     else {
         let timeouts = links.during_count as usize - links.during.len();
         if asked_us >= Probe::TIMEOUT.as_micros() as f64 && timeouts >= PROBES_MIN {
-            return Ok(format!("{held}; {timeouts} connect attempts timed out after {} s", Probe::TIMEOUT.as_secs()));
+            return Ok(format!(
+                "{held}; {timeouts} connection attempts timed out after {} s",
+                Probe::TIMEOUT.as_secs()
+            ));
         }
-        let text = format!("{held}; too short or too small for connect times to show it");
+        let text = format!("{held}; the fault was too short or too small to show in TCP connect times");
         // The kernel does not report hold times.
         return match is_netem(counters) {
-            true => {
-                Err(format!("{text}, and netem tells no hold times: make the window longer, or take --mechanism queue"))
-            }
+            true => Err(format!(
+                "{text}, and netem does not report actual delays; make the fault last longer, or use --mechanism \
+                     queue"
+            )),
             false => Ok(text),
         };
     };
     let achieved_us = during_us - base_us;
     event.confirmed_ns = links.first_during(|connect_us| connect_us - base_us >= least_us);
     let text = format!(
-        "connecting took {:.2} ms in the median, {:.2} ms without the fault: {:.2} ms achieved of {} ms asked; {held}",
+        "median TCP connect time was {:.2} ms ({:.2} ms without the fault): {:.2} ms added, {} ms requested; {held}",
         ms(during_us),
         ms(base_us),
         ms(achieved_us),
@@ -109,37 +115,43 @@ fn changing_delay(
     let peak_us = delay_us * seen.peak();
     let (shape, asked_us) = (seen.asked.shape, peak_us * seen.delays_per_connect());
     let mut problems = Vec::new();
-    let mut text = format!("{shape} to {:.2} ms of {} ms asked", ms(peak_us), ms(delay_us));
+    let mut text = format!("{shape} up to {:.2} ms ({} ms requested)", ms(peak_us), ms(delay_us));
     match (event.hold_mean_us, event.hold_max_us) {
         (Some(mean_us), Some(max_us)) => {
             text += &format!(
-                "; {} packets were held {:.2} ms on average and {:.2} ms at most",
+                "; {} packets were delayed by {:.2} ms on average and {:.2} ms at most",
                 seen.counters.held,
                 ms(mean_us),
                 ms(max_us)
             );
             if max_us < PEAK_SHARE_MIN * peak_us - jitter_us {
-                problems.push("the longest hold time is too short");
+                problems.push("the longest delay was shorter than requested");
             }
             if mean_us > HELD_SHARE_MAX * peak_us + SLACK_US + jitter_us {
-                problems.push("the hold times are too long");
+                problems.push("the delays were longer than requested");
             }
         }
         _ if is_netem(seen.counters) => text += &format!("; {} packets went through netem", seen.counters.received),
-        _ => problems.push("no packet was held to its full time"),
+        _ => problems.push("no packet was delayed for the full time"),
     }
     let base_us = links.base_us().unwrap_or(links.standing.rtt_us);
     let slowest_us = links.during.iter().copied().fold(0.0, f64::max);
     let is_shown = asked_us >= 4.0 * NOISE_US && links.during.len() >= PROBES_MIN;
     if is_shown {
-        text +=
-            &format!("; the slowest connect took {:.2} ms, {:.2} ms without the fault", ms(slowest_us), ms(base_us));
+        text += &format!(
+            "; the slowest TCP connect took {:.2} ms ({:.2} ms without the fault)",
+            ms(slowest_us),
+            ms(base_us)
+        );
         event.confirmed_ns = links.first_during(|connect_us| connect_us - base_us >= SHOWN_SHARE_MIN * asked_us);
         if slowest_us - base_us < SHOWN_SHARE_MIN * asked_us - jitter_us {
-            problems.push("no connect was as slow as that");
+            problems.push("no TCP connect showed the requested delay");
         }
     } else if is_netem(seen.counters) {
-        problems.push("too short or too small for connect times to show it, and netem tells no hold times");
+        problems.push(
+            "the fault was too short or too small to show in TCP connect times, and netem does not report actual \
+             delays",
+        );
     }
     if problems.is_empty() { Ok(text) } else { Err(format!("{text}: {}", problems.join(", "))) }
 }
@@ -152,7 +164,8 @@ fn is_netem(counters: &Counters) -> bool {
 /// Checks that the mean hold time is the requested one, within what jitter and a busy machine add.
 fn hold(mean_us: f64, delay_us: f64, jitter_us: f64, held: u64) -> Result<String, String> {
     let ms = |us: f64| us / 1000.0;
-    let hold = format!("{held} packets were held {:.2} ms on average of {} ms asked", ms(mean_us), ms(delay_us));
+    let hold =
+        format!("{held} packets were delayed by {:.2} ms on average ({} ms requested)", ms(mean_us), ms(delay_us));
     // The mean deviates by at most a few standard errors, and no distribution deviates by more than its jitter.
     // Distributions with long tails are cut off, which shifts the mean a little.
     let stray_us = 4.0 * jitter_us / (held as f64).sqrt() + 0.06 * jitter_us;
@@ -169,7 +182,7 @@ pub(super) fn rate(event: &mut FaultEvent, rate: f64, seen: &Measurements<'_>) -
     let waiting = counters.backlog_max.unwrap_or(0);
     event.confirmed_ns = Some(window.applied_ns);
     let text = format!(
-        "{} packets left at {:.3} Mbit/s on average of {:.3} Mbit/s asked, up to {waiting} waiting{}",
+        "{} packets were sent at {:.3} Mbit/s on average (limit {:.3} Mbit/s), with up to {waiting} queued{}",
         counters.received,
         achieved / 1e6,
         rate / 1e6,
@@ -180,7 +193,7 @@ pub(super) fn rate(event: &mut FaultEvent, rate: f64, seen: &Measurements<'_>) -
     let is_felt = achieved >= rate * RATE_FELT_SHARE || waiting > 1;
     match (is_kept, is_felt) {
         (true, true) => Ok(text),
-        (true, false) => Err(format!("{text}; the traffic never came near the limit, so choose a lower one")),
+        (true, false) => Err(format!("{text}; traffic stayed well below the limit, so try a lower one")),
         (false, _) => Err(text),
     }
 }
@@ -193,10 +206,10 @@ pub(super) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
     }
     let held = counters.held;
     let Some(mean_us) = event.hold_mean_us else {
-        return Err("no packet went through the shaper".to_owned());
+        return Err("no packets went through the traffic shaper".to_owned());
     };
     let text =
-        format!("{held} packets stayed in the shaper for {mean_us:.1} us on average{}", connecting(event, links));
+        format!("{held} packets spent {mean_us:.1} us in the traffic shaper on average{}", connecting(event, links));
     if mean_us <= NOISE_US { Ok(text) } else { Err(text) }
 }
 
@@ -204,9 +217,13 @@ pub(super) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
 pub(super) fn null(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let (links, counters) = (seen.links, seen.counters);
     match (counters.matched, counters.received) {
-        (0, _) => Err("no packet crossed the link".to_owned()),
-        (matched, 0) => Ok(format!("{matched} packets were counted and left alone{}", connecting(event, links))),
-        (matched, received) => Err(format!("{received} of {matched} packets were handed to the mechanism")),
+        (0, _) => Err("no packets crossed the link".to_owned()),
+        (matched, 0) => {
+            Ok(format!("{matched} packets were counted and passed through unchanged{}", connecting(event, links)))
+        }
+        (matched, received) => {
+            Err(format!("{received} of {matched} packets reached the fault mechanism, but none should in this control"))
+        }
     }
 }
 
@@ -215,7 +232,7 @@ fn connecting(event: &FaultEvent, links: &Links) -> String {
     let ms = |us: f64| us / 1000.0;
     match (event.probe_during_us, links.base_us()) {
         (Some(during_us), Some(base_us)) => {
-            format!("; connecting took {:.2} ms, {:.2} ms without it", ms(during_us), ms(base_us))
+            format!("; a TCP connect took {:.2} ms ({:.2} ms without the fault)", ms(during_us), ms(base_us))
         }
         _ => String::new(),
     }
@@ -238,7 +255,7 @@ pub(super) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
     let is_bursty = matches!(seen.asked.effect, Effect::Gemodel { .. });
     let shown_percent = if is_bursty { format!("{loss_percent:.2}") } else { loss_percent.to_string() };
     let text = format!(
-        "{} of {} packets were dropped: {:.2} % [{:.2}, {:.2}] achieved of {shown_percent} % asked",
+        "{} of {} packets were dropped: {:.2} % [{:.2}, {:.2}] measured, {shown_percent} % requested",
         counters.dropped,
         counters.received,
         counters.dropped as f64 / counters.received as f64 * 100.0,
@@ -248,13 +265,14 @@ pub(super) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
     let asked = loss_percent / 100.0;
     let expected = counters.received as f64 / packets_per_independent * asked;
     if expected * seen.mean_strength() < DROPS_EXPECTED_MIN {
-        return Err(format!("{text}; too few packets to show it, so make the window longer"));
+        return Err(format!("{text}; too few packets to confirm the fault, so make it last longer"));
     }
     let (low, high) = wilson(Z_JUDGED);
     if seen.asked.shape != Shape::Step {
         // Packets arrive at another pace while they are lost, so the expected share does not follow from the share of
         // time.
-        let text = format!("{text} at its peak ({}, {:.2} of it)", seen.asked.shape, seen.peak());
+        let text =
+            format!("{text} at full strength ({}, peaking at {:.2} of full strength)", seen.asked.shape, seen.peak());
         let is_as_asked = counters.dropped > 0 && low <= asked * seen.peak() + 1e-9;
         return if is_as_asked { Ok(text) } else { Err(text) };
     }
@@ -292,8 +310,8 @@ pub(super) fn partition(event: &mut FaultEvent, seen: &Measurements<'_>) -> Resu
     event.confirmed_ns = event.confirmed_ns.or(Some(seen.window.applied_ns));
     let attempts = match tried {
         // In a short window no attempt times out; it succeeds when the fault is over.
-        0 => "no connect attempt got through".to_owned(),
-        _ => format!("{connected} of {tried} connect attempts got through"),
+        0 => "no connection attempt succeeded".to_owned(),
+        _ => format!("{connected} of {tried} connection attempts succeeded"),
     };
     let text = format!("{} of {} packets were dropped; {attempts}", counters.dropped, counters.received);
     if seen.asked.shape != Shape::Step {
@@ -321,17 +339,17 @@ pub(super) fn reorder(
     let held = match event.hold_mean_us.zip(event.hold_max_us) {
         Some((mean_us, _)) if seen.asked.shape == Shape::Step => hold(mean_us, delay_us, 0.0, counters.held)?,
         Some((_, max_us)) => {
-            let held = format!("{} packets were held, up to {:.2} ms", counters.held, max_us / 1000.0);
+            let held = format!("{} packets were delayed by up to {:.2} ms", counters.held, max_us / 1000.0);
             // At strength 0 packets are held for no time.
             if max_us < PEAK_SHARE_MIN * delay_us * seen.peak() {
                 return Err(held);
             }
             held
         }
-        None => return Err("no packet was held".into()),
+        None => return Err("no packets were delayed".into()),
     };
     let text = format!(
-        "{at_once} of {} packets ({share:.2} % of {reorder_percent} % asked) overtook others; {held}",
+        "{at_once} of {} packets were reordered ({share:.2} % measured, {reorder_percent} % requested); {held}",
         counters.received
     );
     // Packets released early by healing are among them.
@@ -357,13 +375,14 @@ fn reorder_by_probes(
     let held = links.during.iter().filter(|connect_us| is_held(**connect_us)).count();
     event.confirmed_ns = links.first_during(is_held);
     let text = format!(
-        "{held} of {tried} connects took the {} ms; {} packets went through netem, which does not tell those that it held",
+        "{held} of {tried} TCP connects showed the {} ms delay; {} packets went through netem, which does not report \
+         how many it delayed",
         delay_us / 1000.0,
         seen.counters.received
     );
     if tried < PROBES_MIN || delay_us < NOISE_US {
         return Err(format!(
-            "{text}: too short or too small to show it; make the window longer, or take --mechanism queue"
+            "{text}; the fault was too short or too small to confirm, so make it last longer, or use --mechanism queue"
         ));
     }
     if seen.asked.shape != Shape::Step {
@@ -371,7 +390,7 @@ fn reorder_by_probes(
     }
     let asked = 1.0 - (reorder_percent / 100.0).powf(seen.delays_per_connect());
     let (low, high) = wilson(held as f64, tried as f64, Z_JUDGED);
-    let text = format!("{text}; {:.0} % asked", asked * 100.0);
+    let text = format!("{text}; expected {:.0} % of connects to be delayed", asked * 100.0);
     if (low - 1e-9..=high + 1e-9).contains(&asked) { Ok(text) } else { Err(text) }
 }
 
@@ -388,15 +407,18 @@ pub(super) fn noticed_by_tcp(
     let expected = counters.received as f64 * percent / 100.0 * seen.mean_strength();
     event.confirmed_ns = Some(seen.window.applied_ns).filter(|_| noticed > 0);
     let text = format!(
-        "{} packets went through netem, of which {expected:.0} were to be hit; TCP counted {noticed} segments {what}",
+        "{} packets went through netem, of which about {expected:.0} should have been affected; TCP counted {noticed} \
+         segments {what}",
         counters.received
     );
     if expected < DROPS_EXPECTED_MIN {
-        return Err(format!("{text}; too few packets to show it, so make the window longer"));
+        return Err(format!("{text}; too few packets to confirm the fault, so make it last longer"));
     }
     // Any other fault that loses or holds packets causes retransmissions too.
     if matches!(seen.asked.effect, Effect::Corrupt { .. }) && seen.window.is_shared() {
-        return Err(format!("{text}, as they are under the other fault of that time; let them follow each other"));
+        return Err(format!(
+            "{text}, but an overlapping fault may have caused that; inject the faults one after the other"
+        ));
     }
     if noticed as f64 >= NOTICED_SHARE_MIN * expected { Ok(text) } else { Err(text) }
 }

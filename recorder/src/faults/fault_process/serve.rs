@@ -119,9 +119,9 @@ fn wait_for_beginning(at_ns: i64, requests: &Receiver<Request>) -> Result<()> {
     loop {
         let wait_ns = (at_ns - EXACT_STRETCH_NS - monotonic_ns()).max(0);
         match requests.recv_timeout(Duration::from_nanos(wait_ns.unsigned_abs())) {
-            Ok(Request::Heal { .. }) => return Err(Error::run("it was to heal before the fault's time came")),
+            Ok(Request::Heal { .. }) => return Err(Error::run("the fault was cancelled before its start time")),
             Err(RecvTimeoutError::Disconnected) => {
-                return Err(Error::run("the recorder was gone before the fault's time came"));
+                return Err(Error::run("the recorder disconnected before the fault's start time"));
             }
             Ok(Request::KeepAlive | Request::Inject(_) | Request::Prepare { .. }) => {}
             Err(RecvTimeoutError::Timeout) => {

@@ -66,7 +66,8 @@ impl Strength<'_> {
     /// Parses the value, and suggests `example` if it is missing.
     fn parse<T>(&self, example: &str, parse: impl Fn(&Amount) -> Result<T, ValueError>) -> Result<T, OptionError> {
         let Some(value) = self.value else {
-            return Err(OptionError::new(self.name, "is missing").hint(format!("give the strength, as in {example}")));
+            return Err(OptionError::new(self.name, "is missing")
+                .hint(format!("specify the strength of the fault, for example {example}")));
         };
         parse(value).map_err(|error| error.for_option(self.name))
     }
@@ -76,7 +77,8 @@ impl Strength<'_> {
         if self.value.is_none() || self.is_zero() {
             return Ok(effect);
         }
-        Err(OptionError::invalid(self.name, "a fault of this kind has no strength").hint("leave it out, or give 0"))
+        Err(OptionError::invalid(self.name, "this kind of fault does not take a value")
+            .hint("omit the value, or use 0"))
     }
 }
 
@@ -86,7 +88,7 @@ fn parse_burst(text: &str, kind: BurstKind) -> Result<Effect, ValueError> {
     let clients_max = if kind == BurstKind::Read { 64 } else { 10_000 };
     match text.parse() {
         Ok(clients) if clients <= clients_max => Ok(Effect::Maintain { task: Maintenance::Burst { kind, clients } }),
-        _ => Err(ValueError::new(format!("{text:?} is not a number of clients from 1 to {clients_max}"))),
+        _ => Err(ValueError::new(format!("the number of clients must be from 1 to {clients_max}, not {text:?}"))),
     }
 }
 
@@ -99,15 +101,19 @@ fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
         [enter, leave, bad_loss, good_loss] => (enter, leave, bad_loss, good_loss),
         _ => {
             return Err(ValueError::new(format!(
-                "{text:?} is not P,R or P,R,1-H,1-K as of netem's gemodel, as in 1%,10% or 1%,10%,70%,0.1%"
+                "expected netem's gemodel parameters P,R or P,R,1-H,1-K (such as 1%,10% or 1%,10%,70%,0.1%), not \
+                 {text:?}"
             )));
         }
     };
     if enter_percent <= 0.0 || leave_percent <= 0.0 {
-        return Err(ValueError::new("with 0% the link would stay good or bad for ever").hint("both must be more"));
+        return Err(ValueError::new(
+            "with a transition probability of 0%, the link would stay in its good or bad state forever",
+        )
+        .hint("set the first two percentages above 0%"));
     }
     if bad_loss_percent <= 0.0 && good_loss_percent <= 0.0 {
-        return Err(ValueError::new(format!("{text:?} loses nothing, be the link good or bad")));
+        return Err(ValueError::new(format!("{text:?} would drop no packets, because both loss rates are 0%")));
     }
     Ok(Effect::Gemodel { enter_percent, leave_percent, bad_loss_percent, good_loss_percent })
 }
@@ -115,7 +121,7 @@ fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
 /// Parses reordering: the share of packets that overtake others, and the delay of the others.
 fn parse_reorder(text: &str) -> Result<Effect, ValueError> {
     let (share, time) = text.split_once(',').ok_or_else(|| {
-        ValueError::new(format!("{text:?} lacks how long the others are held")).hint("write it as in 25%,10ms")
+        ValueError::new(format!("{text:?} is missing the delay")).hint("use a percentage and a delay, such as 25%,10ms")
     })?;
     let reorder_percent = Amount::from(share.trim()).percent()?;
     let delay_us = Amount::from(time.trim()).time_us()?;

@@ -54,7 +54,7 @@ fn each_kind_is_parsed_described_and_documented() {
 fn what_a_mechanism_cannot_do_is_refused_by_name() {
     let duplicate = Effect::Duplicate { duplicate_percent: 5.0 };
     let refused = check_supported(duplicate, Mechanism::Queue).unwrap_err().to_string();
-    assert!(refused.contains("--mechanism queue") && refused.ends_with("what can: netem"), "{refused}");
+    insta::assert_snapshot!(refused, @"");
     assert!(check_supported(Effect::Pause, Mechanism::Netem).is_err());
     assert!(check_supported(Effect::Pause, Mechanism::Signals).is_ok());
 }

@@ -24,7 +24,9 @@ const TRIAL: &str = "laggard-try";
 /// [`Error::Environment`] that says what to install.
 pub(super) fn tool(name: &str) -> Result<Tool> {
     Tool::find(name, &["-batch", "-"]).ok_or_else(|| {
-        Error::environment(format!("no `{name}` on PATH, which netem faults need; install it (apt install iproute2)"))
+        Error::environment(format!(
+            "netem faults need `{name}`, which is not on PATH\nhint: install it with `apt install iproute2`"
+        ))
     })
 }
 
@@ -51,7 +53,9 @@ pub fn try_here() -> Result<()> {
         ip.run(&format!("link del {TRIAL}")).and(tried)
     });
     tried.map_err(|error| {
-        Error::environment(format!("netem does not work here (does the kernel have sch_netem?): {error}"))
+        Error::environment(format!(
+            "netem is not available: {error}\nhint: check that the kernel has the sch_netem module"
+        ))
     })
 }
 
@@ -70,15 +74,19 @@ impl Tree {
     /// [`Error::Run`] when something else is there already, or the kernel refuses.
     pub fn install(address: Ipv4Addr, faults: u16) -> Result<Self> {
         if !(1..=FAULTS_MAX).contains(&faults) {
-            return Err(Error::run(format!("netem holds up to {FAULTS_MAX} faults a run, and {faults} are asked for")));
+            return Err(Error::run(format!(
+                "netem supports at most {FAULTS_MAX} faults per run, but this run has {faults}"
+            )));
         }
         let (tc, link) = (tool("tc")?, link_of(address)?);
         let found = qdiscs(&tc, &link)?;
         let has_ours = found.iter().any(|qdisc| qdisc.root && qdisc.handle == ROOT);
         if let Some(other) = found.iter().find(|qdisc| qdisc.is_added() && !has_ours) {
             return Err(Error::run(format!(
-                "{link} of {address} has a {} qdisc that is not Laggard's, which would falsify the run; look at it by \
-                 `recorder faults show`, remove it by `recorder faults clear --all`, on another host by `tc qdisc del dev {link} root`",
+                "interface {link} ({address}) has a {} qdisc that Laggard did not add and that would distort the \
+                 results\n\
+                 hint: inspect it with `recorder faults show` and remove it with `recorder faults clear --all`; on a \
+                 remote host, run `tc qdisc del dev {link} root`",
                 other.kind
             )));
         }
@@ -118,17 +126,17 @@ impl Drop for Tree {
 
 /// Returns the names of all links in this namespace.
 fn links() -> Result<Vec<String>> {
-    let names =
-        nix::net::if_::if_nameindex().map_err(|errno| Error::run(format!("no links can be listed: {errno}")))?;
+    let names = nix::net::if_::if_nameindex()
+        .map_err(|errno| Error::run(format!("cannot list network interfaces: {errno}")))?;
     Ok(names.to_slice().iter().map(|link| link.name().to_string_lossy().into_owned()).collect())
 }
 
 /// Returns the name of the link that has an address.
 pub(super) fn link_of(address: Ipv4Addr) -> Result<String> {
-    let failed = |problem: String| Error::run(format!("the link of {address} cannot be found: {problem}"));
+    let failed = |problem: String| Error::run(format!("cannot find the network interface for {address}: {problem}"));
     let mut all = nix::ifaddrs::getifaddrs().map_err(|errno| failed(errno.to_string()))?;
     let has_it = all.find(|link| link.address.and_then(|found| Some(found.as_sockaddr_in()?.ip())) == Some(address));
-    has_it.map(|link| link.interface_name).ok_or_else(|| failed("no link has it".into()))
+    has_it.map(|link| link.interface_name).ok_or_else(|| failed("no interface has this address".into()))
 }
 
 /// A qdisc as reported by `tc -s -j`.
@@ -165,7 +173,7 @@ impl Qdisc {
 /// Returns the qdiscs on a link, with their counters.
 pub(super) fn qdiscs(tc: &Tool, link: &str) -> Result<Vec<Qdisc>> {
     let text = tc.output(&["-s", "-j", "qdisc", "show", "dev", link])?;
-    serde_json::from_str(&text).map_err(|error| tc.failed(format!("{error} in {text:?}")))
+    serde_json::from_str(&text).map_err(|error| tc.failed(format!("cannot parse the output {text:?}: {error}")))
 }
 
 /// Lists the qdiscs on the links of this namespace that the kernel did not create by itself, one a line, as `tc` shows

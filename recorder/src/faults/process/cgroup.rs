@@ -60,7 +60,7 @@ pub fn try_here() -> Result<()> {
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .spawn()
-            .map_err(|error| Error::environment(format!("cat cannot be started: {error}")))?;
+            .map_err(|error| Error::environment(format!("cannot start `cat` as a test process: {error}")))?;
         let pid = child.id() as i32;
         let limited = Group::make(&hierarchy, pid, "try").and_then(|mut group| {
             group.take_in(pid)?;
@@ -74,7 +74,7 @@ pub fn try_here() -> Result<()> {
     };
     attempt().map_err(|error| {
         Error::environment(format!(
-            "no limit can be put on CPU time here: {error} (as root it can; signals need no more)"
+            "cannot limit CPU time with cgroups: {error}\nhint: run as root, or use --mechanism signals"
         ))
     })
 }
@@ -126,7 +126,7 @@ pub(super) struct Limit {
 
 impl Limit {
     pub(super) fn prepare(process: Proc, percent: f64, id: u32) -> Result<Self> {
-        let named = |error: Error| Error::run(format!("{}: its CPU time cannot be limited: {error}", process.name()));
+        let named = |error: Error| Error::run(format!("cannot limit the CPU time of {}: {error}", process.name()));
         let hierarchy = Hierarchy::find().map_err(named)?;
         let mut group = Group::make(&hierarchy, process.pid(), &id.to_string()).map_err(named)?;
         group.take_in(process.pid()).map_err(named)?;

@@ -42,7 +42,7 @@ pub(super) fn process_faults(processes: &[MemberProcess], effect: Effect) -> Res
 /// Has its own worker thread, which drives connections and observations while the fault's thread sleeps until an edge.
 fn own_runtime() -> Result<Runtime> {
     let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build();
-    runtime.map_err(|error| Error::run(format!("no thread can be started to talk to the Docker engine: {error}")))
+    runtime.map_err(|error| Error::run(format!("cannot start a thread for the Docker client: {error}")))
 }
 
 /// Undoes faults of killed recorders, as recorded in their marks. Returns what was undone, one a line.
@@ -59,7 +59,9 @@ pub fn clear_left() -> Result<Vec<String>> {
     }
     // The caller may be a task of another runtime, in which blocking on this one would panic.
     let undoing = std::thread::spawn(move || own_runtime()?.block_on(undo_all(left, None)));
-    let undone = undoing.join().unwrap_or_else(|_| Err(Error::run("undoing faults on containers failed")))?;
+    let undone = undoing
+        .join()
+        .unwrap_or_else(|_| Err(Error::run("cannot remove the faults from the containers: a thread panicked")))?;
     Ok(undone.iter().map(Undone::to_string).collect())
 }
 
@@ -94,10 +96,10 @@ pub fn left_at(engine: &Engine) -> Result<Vec<(String, String)>> {
     let left = left.into_iter().map(|(_, contents)| contents).filter(|contents| is_at(contents, engine));
     let shown = |contents: MarkContents| {
         let state = match contents.change {
-            Change::Paused => "its container is paused",
-            Change::Limited(_) => "its container's CPU time is limited",
+            Change::Paused => "its container was left paused",
+            Change::Limited(_) => "its container was left with a CPU limit",
         };
-        (contents.name, format!("{state} by a recorder that was killed; `recorder faults clear` undoes it"))
+        (contents.name, format!("{state} by a killed recorder; run `recorder faults clear` to undo this"))
     };
     Ok(left.map(shown).collect())
 }
@@ -136,11 +138,11 @@ fn settle(mark: Mark, contents: &MarkContents, undone: Result<Option<Undone>>) -
     let undone = undone.map_err(|error| {
         let state = match contents.change {
             Change::Paused => "paused",
-            Change::Limited(_) => "limited in its CPU time",
+            Change::Limited(_) => "CPU-limited",
         };
         Error::environment(format!(
-            "{}: the container {} of {} may still be {state}, which cannot be undone: {error}; remove this file when that \
-             container, or the Docker engine at {}, is gone for good",
+            "{}: cannot remove the fault recorded in this file, so container {} ({}) may still be {state}: {error}\n\
+             hint: remove this file if that container or the Docker engine at {} no longer exists",
             mark.path().display(),
             contents.container,
             contents.name,
@@ -164,7 +166,7 @@ async fn undo(engine: &Engine, contents: &MarkContents) -> Result<Option<Undone>
             if status != Status::Gone && engine.cpu_limit(container).await?.percent() != before.percent() =>
         {
             engine.set_cpu_limit(container, *before).await?;
-            "has its CPU limit of before again"
+            "had its original CPU limit restored"
         }
         Change::Paused | Change::Limited(_) => return Ok(None),
     };
@@ -198,7 +200,8 @@ impl ContainerFault {
         let name = &process.name;
         let ProcessKind::Container(container) = &process.form else {
             return Err(Error::run(format!(
-                "{name} is a process; the Docker engine holds containers only (--mechanism signals)"
+                "{name} is a plain process, but --mechanism engine only works on containers\n\
+                 hint: use --mechanism signals"
             )));
         };
         let (state, before) = runtime
@@ -211,14 +214,18 @@ impl ContainerFault {
             Effect::Pause => (Change::Paused, None),
             Effect::Cpu { .. } if inside.is_none() => {
                 return Err(Error::environment(format!(
-                    "{name}: the CPU time of its container cannot be seen from here (the Docker engine at {} runs in another \
-                     machine or container), so nothing could show that it was limited",
+                    "{name}: cannot measure the container's CPU usage to confirm the fault, because the Docker engine \
+                     at {} runs on another machine or in a container\n\
+                     hint: run the recorder on the Docker host",
                     engine.socket()
                 )));
             }
             Effect::Cpu { cpu_percent } => (Change::Limited(before), Some(cpu_percent)),
             other => {
-                return Err(Error::run(format!("the Docker engine cannot do the fault {} to {name}", other.kind())));
+                return Err(Error::run(format!(
+                    "--mechanism engine cannot inject a {} fault into {name}",
+                    other.kind()
+                )));
             }
         };
         let (socket, container) = (engine.socket().to_owned(), container.clone());

@@ -33,16 +33,18 @@ impl Proc {
             ProcessKind::ProcessOfOthers(pid) => (pid, false),
             ProcessKind::Container(_) => {
                 return Err(Error::run(format!(
-                    "{name} is a container; only its engine does this to it (--mechanism engine)"
+                    "{name} is a container, so this fault must be injected through Docker\n\
+                     hint: use --mechanism engine"
                 )));
             }
         };
-        let ended = || Error::run(format!("{name}: its process {pid} has ended"));
+        let ended = || Error::run(format!("{name}: process {pid} has exited"));
         let stat = ProcessStat::of(pid).filter(|stat| pid > 0 && !stat.is_dead()).ok_or_else(ended)?;
         let pid = Pid::from_raw(pid);
         if has_group && getpgid(Some(pid)) != Ok(pid) {
             return Err(Error::run(format!(
-                "{name}: process {pid} does not lead a process group of its own; a signal would hit others too"
+                "cannot signal {name} without affecting other processes: process {pid} does not have a process group \
+                 of its own"
             )));
         }
         Ok(Self { name, pid, start_ticks: stat.start_ticks, has_group })
@@ -99,11 +101,13 @@ impl Proc {
     fn signal(&self, signal: Signal) -> Result<()> {
         let (name, pid) = (&self.name, self.pid);
         if self.state().is_none() {
-            return Err(Error::run(format!("{name}: its process {pid} has ended, so {signal} cannot reach it")));
+            return Err(Error::run(format!("cannot send {signal} to {name}: process {pid} has exited")));
         }
         match if self.has_group { killpg(pid, signal) } else { kill(pid, signal) } {
             Err(Errno::ESRCH) if signal == Signal::SIGCONT => Ok(()),
-            sent => sent.map_err(|errno| Error::run(format!("{name}: {signal} to process {pid}: {errno}"))),
+            sent => {
+                sent.map_err(|errno| Error::run(format!("cannot send {signal} to {name} (process {pid}): {errno}")))
+            }
         }
     }
 }

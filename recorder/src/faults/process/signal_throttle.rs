@@ -61,7 +61,7 @@ impl Limit {
         let limiter = std::thread::Builder::new()
             .name("limit".into())
             .spawn(work)
-            .map_err(|error| Error::run(format!("no thread can be started to limit a process: {error}")))?;
+            .map_err(|error| Error::run(format!("cannot start the CPU throttling thread: {error}")))?;
         Ok(Self { percent, shared, limiter: Some(limiter), watch })
     }
 
@@ -109,7 +109,7 @@ impl ProcessFault for Limit {
 
     fn commands(&self) -> String {
         let process = self.shared.process.signalled();
-        format!("kill -STOP {process} and kill -CONT {process} in turns, for {} % of one CPU", self.percent)
+        format!("kill -STOP {process} and kill -CONT {process} alternately, to allow {} % of one CPU", self.percent)
     }
 }
 

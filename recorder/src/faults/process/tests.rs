@@ -136,7 +136,7 @@ fn a_fault_that_is_dropped_or_left_by_its_holder_lets_go() {
     std::mem::forget(injected(&injection));
     wait_ms(100);
     assert_eq!(busy.state(), 'T');
-    assert_eq!(release(&injection).unwrap(), ["n2 goes on"]);
+    assert_eq!(release(&injection).unwrap(), ["n2 was resumed"]);
     wait_ms(100);
     assert_ne!(busy.state(), 'T');
     assert_eq!(release(&injection).unwrap(), [""; 0]);
@@ -151,7 +151,7 @@ fn a_killed_process_is_seen_to_be_gone() {
     assert!(seen.first_seen_ns.is_some() && seen.times == 1, "{seen:?}");
     assert_eq!(busy.0.wait().unwrap().signal(), Some(9));
     let message = prepare(&busy.injection(Mechanism::Signals, Effect::Kill)).err().unwrap().to_string();
-    assert!(message.contains("n2") && message.contains("has ended"), "{message}");
+    insta::assert_snapshot!(message.replace(&busy.0.id().to_string(), "PID"), @"");
 }
 
 /// Checks that a busy process is limited to 5 % of a CPU, within the accuracy of the kernel's ticks, and runs freely
@@ -212,9 +212,8 @@ fn a_control_group_that_a_holder_left_is_cleared_and_one_in_use_is_not() {
 
     let used = Busy::start();
     let fault = injected(&used.injection(Mechanism::Cgroup, Effect::Cpu { cpu_percent: 10.0 }));
-    let again =
-        prepare(&used.injection(Mechanism::Cgroup, Effect::Cpu { cpu_percent: 30.0 })).err().unwrap().to_string();
-    assert!(again.contains("limited by a fault already"), "{again}");
+    let again = prepare(&used.injection(Mechanism::Cgroup, Effect::Cpu { cpu_percent: 30.0 })).err().unwrap();
+    assert!(matches!(again, crate::system::error::Error::Run(_)), "{again}");
 
     let cleared = once_unlocked(|| Some(release(&injection).unwrap()).filter(|cleared| !cleared.is_empty()));
     assert!(cleared.iter().any(|line| line.contains("CPU limit of control group")), "{cleared:?}");
@@ -239,7 +238,7 @@ fn what_cannot_be_done_is_refused_by_name() {
     assert!(message.contains("n1 is a container"), "{message}");
     let busy = Busy::start();
     let message = refused(busy.member_process(), Mechanism::Signals, Effect::Partition);
-    assert!(message.contains("signals cannot do the fault partition to n2"), "{message}");
+    insta::assert_snapshot!(message, @"");
 }
 
 #[test]

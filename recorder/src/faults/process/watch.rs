@@ -73,9 +73,10 @@ impl Watch {
                 std::thread::sleep(LOOK_EVERY);
             }
         };
-        std::thread::Builder::new().name("watch".into()).spawn(work).map_err(|error| {
-            Error::run(format!("{}: no thread can be started to watch it: {error}", process.name()))
-        })?;
+        std::thread::Builder::new()
+            .name("watch".into())
+            .spawn(work)
+            .map_err(|error| Error::run(format!("cannot start a thread to monitor {}: {error}", process.name())))?;
         Ok(watch)
     }
 

@@ -171,7 +171,7 @@ impl Queue {
         match answer.and_then(|(_, body)| body.first_chunk().copied().map(i32::from_ne_bytes)) {
             Some(0) => Ok(()),
             Some(negative_errno) => Err(io::Error::from_raw_os_error(-negative_errno)),
-            None => Err(io::Error::other("the kernel did not acknowledge a queue's configuration")),
+            None => Err(io::Error::other("the kernel did not acknowledge the netfilter queue configuration")),
         }
     }
 

@@ -73,7 +73,8 @@ impl Filter {
         });
         match found.collect::<Vec<_>>() {
             none if none.is_empty() => Err(Error::environment(
-                "no iptables and no nft on PATH, one of which the queue shaper needs; install it (apt install iptables)",
+                "the queue shaper needs iptables or nft, but neither is on PATH\n\
+                 hint: install one, for example with `apt install iptables`",
             )),
             found => Ok(found),
         }
@@ -94,7 +95,7 @@ impl Filter {
         if refused.is_empty() {
             let program = iptables::program(chains.family);
             return Err(Error::environment(format!(
-                "no {program} and no nft on PATH; install one (apt install iptables)"
+                "neither {program} nor nft is on PATH\nhint: install one, for example with `apt install iptables`"
             )));
         }
         Err(Error::run(refused.join("; ")))
@@ -119,7 +120,7 @@ impl Filter {
     /// Returns the number of packets and bytes that each selector's chain has matched.
     pub(super) fn matched(&self, chains: &Chains) -> Result<Vec<(u64, u64)>> {
         let shown = self.show.output(self.syntax.show)?;
-        let missing = || Error::run(format!("the rules' counters are not in {shown:?}"));
+        let missing = || Error::run(format!("cannot find the packet counters in the firewall rules: {shown:?}"));
         (0..chains.len()).map(|number| (self.syntax.matched)(&shown, chains, number).ok_or_else(missing)).collect()
     }
 

@@ -29,7 +29,7 @@ impl StandingDelays {
             let queue = chains.queue(number);
             let strength = Arc::new(1.0_f64.to_bits().into());
             let shaper = Shaper::start(queue, *effect, strength, seed.wrapping_add(number as u64))
-                .map_err(|error| Error::run(format!("the kernel refused packet queue {queue}: {error}")))?;
+                .map_err(|error| Error::run(format!("cannot open netfilter queue {queue}: {error}")))?;
             delays.shapers.push(shaper);
         }
         filter.hook(filter.start()?, &chains)?;

@@ -58,7 +58,7 @@ impl Serving {
     fn run(mut self) -> io::Result<()> {
         let served = self.serve();
         if let (Err(error), Some(recorder)) = (&served, &self.recorder) {
-            let message = format!("the kernel's notifications: {error}");
+            let message = format!("cannot handle seccomp notifications: {error}");
             let _ = recorder.send(&Report::Failed { id: None, message });
         }
         served

@@ -32,7 +32,7 @@ impl Supervisor {
             Ok(Self { child: command.process_group(0).spawn()?, connection: Arc::new(ours) })
         };
         start().map_err(|error: std::io::Error| {
-            Error::run(format!("the supervisor of {member}'s fsync calls cannot be started: {error}"))
+            Error::run(format!("cannot start the helper process that delays {member}'s fsync calls: {error}"))
         })
     }
 
@@ -66,7 +66,9 @@ impl Supervisor {
             self.connection.send_with(&serve::RECORDER, &[its.into()])?;
             Ok(FaultProcess::connected(ours))
         };
-        connect().map_err(|error: std::io::Error| Error::run(format!("the supervisor of fsync calls is gone: {error}")))
+        connect().map_err(|error: std::io::Error| {
+            Error::run(format!("cannot reach the helper process that delays fsync calls: {error}"))
+        })
     }
 }
 

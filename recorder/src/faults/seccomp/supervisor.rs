@@ -148,7 +148,10 @@ impl Supervisor {
         match (request, &mut self.fault) {
             (Request::Prepare { .. }, _) => self.reports.push(Report::Prepared),
             (Request::Inject(Injection { id, .. }), Some(_)) => {
-                self.reports.push(Report::Failed { id: Some(id), message: "a fault is in force already".into() });
+                self.reports.push(Report::Failed {
+                    id: Some(id),
+                    message: "another fsync fault is already active on this member".into(),
+                });
             }
             (Request::Inject(injection), none) => *none = Some(Fault::new(injection, now_ns)),
             (Request::Heal { id, at_ns }, Some(fault)) if fault.injection.id == id => {

@@ -84,7 +84,7 @@ impl Group {
         if is_named(&home, PREFIX) {
             if !Self::clear(hierarchy, &home)? {
                 return Err(Error::environment(format!(
-                    "{}: its CPU time is limited by a fault already",
+                    "cgroup {} is already limited by another fault",
                     home.display()
                 )));
             }
@@ -113,7 +113,7 @@ impl Group {
             }
         }
         Err(Error::environment(format!(
-            "{}: no control group of ours stays near it; something removes them",
+            "cannot create a cgroup for the process in {}: another program keeps removing it",
             home.display()
         )))
     }

@@ -33,9 +33,12 @@ impl Hierarchy {
             .map_err(|error| Error::environment(format!("/proc/self/mountinfo: {error}")))?;
         // A controller is in one hierarchy only; later mounts hide earlier ones.
         let has_cpu = |found: &Self| !found.is_unified || lists(&found.mount.join("cgroup.controllers"), "cpu");
-        mounts.into_iter().rev().filter_map(Self::from_mount).find(has_cpu).ok_or_else(|| {
-            Error::environment("no control groups that divide CPU time (controller cpu) are mounted here")
-        })
+        mounts
+            .into_iter()
+            .rev()
+            .filter_map(Self::from_mount)
+            .find(has_cpu)
+            .ok_or_else(|| Error::environment("no cgroup hierarchy with the cpu controller is mounted"))
     }
 
     /// Returns `None` for other mounts.
@@ -55,7 +58,7 @@ impl Hierarchy {
             ProcessCGroups::from_file(&file).map_err(|error| Error::environment(format!("{file}: {error}")))?;
         let path = self.path_in(&groups);
         path.filter(|folder| folder.is_dir()).ok_or_else(|| {
-            Error::environment(format!("{file}: its control group cannot be seen in {}", self.mount.display()))
+            Error::environment(format!("the cgroup listed in {file} is not visible under {}", self.mount.display()))
         })
     }
 
@@ -88,7 +91,7 @@ impl Hierarchy {
         // If CPU control is enabled nowhere yet, this tries to enable it.
         let place = above().find(|above| is_told(above, "+cpu")).ok_or_else(|| {
             Error::environment(format!(
-                "{}: no control group above it divides CPU time, and none can be made to ({CONTROL})",
+                "cannot enable the cpu controller in {CONTROL} of any parent of cgroup {}",
                 folder.display()
             ))
         })?;

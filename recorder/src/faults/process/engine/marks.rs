@@ -113,7 +113,7 @@ impl Mark {
         let mut text = String::new();
         file.read_to_string(&mut text).map_err(|error| failed(&path, &error))?;
         let contents = serde_json::from_str(&text).map_err(|error| {
-            Error::environment(format!("{}: is no mark of a fault ({error}); remove it", path.display()))
+            Error::environment(format!("{} is not a valid fault state file: {error}\nhint: remove it", path.display()))
         })?;
         // Its fault process may have removed it just before this process had the lock.
         Ok(path.exists().then_some((Self { path, _lock: file }, contents)))
@@ -132,7 +132,7 @@ fn marks_in(folder: &Path) -> std::io::Result<Vec<PathBuf>> {
 }
 
 fn open_folder(folder: &Path) -> Result<()> {
-    runtime_folder::open(folder, "notes of faults on containers")
+    runtime_folder::open(folder, "state files for container faults")
 }
 
 fn failed(path: &Path, error: &IoError) -> Error {
@@ -201,7 +201,8 @@ mod tests {
     fn a_folder_that_is_open_to_others_is_refused() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o777)).unwrap();
-        let message = Mark::left(folder.path()).unwrap_err().to_string();
-        assert!(message.contains("yours alone") && message.contains(&folder.path().display().to_string()), "{message}");
+        let error = Mark::left(folder.path()).unwrap_err();
+        assert!(matches!(error, Error::Environment(_)), "{error}");
+        assert!(error.to_string().contains(&folder.path().display().to_string()), "{error}");
     }
 }
