@@ -79,18 +79,6 @@ fn program_that_ignores_sigterm_is_killed_with_a_warning() {
 }
 
 #[test]
-fn flood_of_output_keeps_its_beginning_and_its_end() {
-    let place = Workplace::new();
-    let body = "echo first\nhead -c 2G /dev/zero >&2\necho >&2\necho\nyes $(printf %01000d 0) | head -c 40M\necho\necho last\ntouch done\nexec sleep 600";
-    let mut command = recorder(&place, body, "--duration 1 --ready-timeout 5m");
-    let stderr = run(command.args(["--ready", "test -e done"])).expect_code(0).stderr;
-    assert!(stderr.contains("warning: server printed too much"), "{stderr}");
-    let log = log(&Recorded::only_one_in(&place.results()), "server-0.log");
-    assert!(log.starts_with("first\n") && log.ends_with("\nlast\n"));
-    assert!((16 << 20..17 << 20).contains(&log.len()), "{} bytes", log.len());
-}
-
-#[test]
 fn programs_end_with_a_killed_recorder_and_their_rows_are_recovered() {
     // Without a sandbox, whose end would kill them anyway.
     let members = Foreign::start(1, "");
@@ -110,4 +98,21 @@ fn programs_end_with_a_killed_recorder_and_their_rows_are_recovered() {
     let folder = folder.unwrap();
     run(place.recorder("recover").arg(folder.dir())).expect_code(0);
     assert!(folder.manifest().unwrap().rows.app > Some(0) && !folder.app_journal().exists());
+}
+
+mod busy {
+    use super::*;
+
+    #[test]
+    fn flood_of_output_keeps_its_beginning_and_its_end() {
+        let place = Workplace::new();
+        let body = "echo first\nhead -c 2G /dev/zero >&2\necho >&2\necho\nyes $(printf %01000d 0) \
+                    | head -c 40M\necho\necho last\ntouch done\nexec sleep 600";
+        let mut command = recorder(&place, body, "--duration 1 --ready-timeout 5m");
+        let stderr = run(command.args(["--ready", "test -e done"])).expect_code(0).stderr;
+        assert!(stderr.contains("warning: server printed too much"), "{stderr}");
+        let log = log(&Recorded::only_one_in(&place.results()), "server-0.log");
+        assert!(log.starts_with("first\n") && log.ends_with("\nlast\n"));
+        assert!((16 << 20..17 << 20).contains(&log.len()), "{} bytes", log.len());
+    }
 }

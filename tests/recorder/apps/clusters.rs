@@ -57,13 +57,18 @@ fn keys_below_the_prefix_are_removed_from_an_external_cluster() {
     assert_eq!(members.etcdctl("get --from-key ! --keys-only").stdout.trim(), "/registry/mine");
 }
 
-#[test]
-fn application_uses_containers_through_the_fault() {
-    let Some(place) = engine::ready() else { return };
-    let fault = "--fault delay --value 1s --target all --scope clients --direction ingress --at 2 --for 3";
-    let command = place.recorder_beside_engine(&format!("run boxed --cluster docker {fault} --duration 8 --warm-up 0"));
-    let writes = record_writes(&place, command);
-    let mut during = writes.iter().filter(|(due_ns, _)| (2_100_000_000..3_500_000_000).contains(due_ns)).peekable();
-    assert!(during.peek().is_some() && during.all(|(_, took_s)| *took_s >= 1.0), "{writes:?}");
-    assert!(writes.iter().any(|(_, took_s)| *took_s < 1.0), "{writes:?}");
+mod containers {
+    use super::*;
+
+    #[test]
+    fn application_uses_containers_through_the_fault() {
+        let Some(place) = engine::ready() else { return };
+        let fault = "--fault delay --value 1s --target all --scope clients --direction ingress --at 2 --for 3";
+        let command =
+            place.recorder_beside_engine(&format!("run boxed --cluster docker {fault} --duration 8 --warm-up 0"));
+        let writes = record_writes(&place, command);
+        let mut during = writes.iter().filter(|(due_ns, _)| (2_100_000_000..3_500_000_000).contains(due_ns)).peekable();
+        assert!(during.peek().is_some() && during.all(|(_, took_s)| *took_s >= 1.0), "{writes:?}");
+        assert!(writes.iter().any(|(_, took_s)| *took_s < 1.0), "{writes:?}");
+    }
 }

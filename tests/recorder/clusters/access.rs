@@ -1,9 +1,6 @@
 //! Clusters that others run, with certificates and users: what `recorder` records there, what it leaves alone, and what it
 //! says where it cannot.
 
-use std::sync::{Mutex, PoisonError};
-use std::time::{Duration, Instant};
-
 use end_to_end::certificates::{Certificates, HERE};
 use end_to_end::external_cluster::Foreign;
 use end_to_end::proxies::forward;
@@ -14,8 +11,8 @@ use end_to_end::{Finished, run, skip};
 /// A password that appears nowhere by chance.
 const PASSWORD: &str = "thicket-41";
 
-/// Locked by tests that slow processes of this machine, which one recorder does at a time.
-pub(crate) static PROCESSES: Mutex<()> = Mutex::new(());
+/// Limit on connections and logins. Identifying an endpoint takes up to 13, and polling until a timeout about 50.
+const ATTEMPTS_MAX: usize = 40;
 
 /// Runs a command of the recorder on these members, with the password in the environment.
 fn recorder(home: &Home, members: &Foreign, arguments: &str) -> Finished {
@@ -23,60 +20,22 @@ fn recorder(home: &Home, members: &Foreign, arguments: &str) -> Finished {
     run(command.env("ETCDCTL_PASSWORD", PASSWORD))
 }
 
+/// As [`recorder`], and checks in the debug log that the command does not keep retrying. The result omits the log.
+fn recorder_without_retries(home: &Home, members: &Foreign, arguments: &str) -> Finished {
+    let mut command = home.command(&format!("{arguments} --endpoints {}", members.typed()));
+    let mut finished = run(command.env("ETCDCTL_PASSWORD", PASSWORD).env("RUST_LOG", "recorder::transport=debug"));
+    let (log, messages): (Vec<_>, Vec<_>) =
+        finished.stderr.split_inclusive('\n').partition(|line| line.contains(" DEBUG "));
+    let attempts = log.iter().filter(|event| !event.contains("connection closed")).count();
+    assert!(attempts <= ATTEMPTS_MAX, "{arguments}: {attempts} connections and logins\n{}", finished.stderr);
+    finished.stderr = messages.concat();
+    finished
+}
+
 /// Checks that no file below the results has the password.
 fn assert_no_password(home: &Home) {
     let found = run(std::process::Command::new("grep").args(["-r", PASSWORD]).arg(home.place.results()));
     assert_eq!(found.code, Some(1), "{}", found.stdout);
-}
-
-#[test]
-fn a_slow_leader_of_others_is_recorded_and_nothing_is_left() {
-    let _processes = PROCESSES.lock().unwrap_or_else(PoisonError::into_inner);
-    if !nix::unistd::geteuid().is_root() {
-        return skip("only root can hold the packets of processes on this machine");
-    }
-    let (home, made) = (Home::new(), Certificates::create());
-    let mut members = Foreign::with_tls(3, &made, "member", "");
-    members.ask_for_users(PASSWORD);
-    members.etcdctl("put laggard/mine yes").expect_code(0);
-    let options = "--rate 100 --warm-up 1 --duration 7 --attach leader --user root --cacert";
-    let fault = "--fault delay --value 40ms --target leader --at 2 --for 2";
-    let run = format!("run slow {fault} {options} {}", made.file("ca.pem").display());
-    recorder(&home, &members, &run).expect_code(0);
-
-    let recorded = Recorded::only_one_in(&home.place.results());
-    recorded.assert_consistent();
-    let before = recorded.calm_median_ms(0.0, 1.9);
-    let during = recorded.median_ms(2.2, 3.9);
-    let after = recorded.calm_median_ms(4.5, 7.0);
-    // The answer is late, and so is what followers are told.
-    assert!(during > before + 40.0 && after < before + 20.0, "{before} {during} {after}");
-    let names: Vec<_> = recorded.manifest.cluster.members.iter().map(|member| member.name.as_str()).collect();
-    assert_eq!(names, ["m0", "m1", "m2"], "as etcd calls them");
-    assert!(recorded.manifest.cluster.members.iter().all(|member| member.client_url.starts_with("https://")));
-    assert_eq!(members.etcdctl("get --prefix laggard/ --keys-only").stdout.trim(), "laggard/mine");
-    assert_no_password(&home);
-    let rules = end_to_end::run(std::process::Command::new("iptables-save").args(["-t", "mangle"]));
-    assert!(!rules.stdout.contains("LAGGARD"), "{}", rules.stdout);
-}
-
-#[test]
-fn members_with_certificates_and_users_are_tested_and_measured() {
-    let (home, made) = (Home::new(), Certificates::create());
-    let [ca, certificate, key] =
-        ["ca.pem", "member.pem", "member.key"].map(|name| made.file(name).display().to_string());
-    let mut members = Foreign::with_tls(3, &made, "member", &format!("--client-cert-auth --trusted-ca-file={ca}"));
-    members.ask_for_users(PASSWORD);
-    let access = format!("--cacert {ca} --cert {certificate} --key {key} --user root");
-    for command in ["status", "test", "bench --operations 50", "run quiet --duration 2 --warm-up 0 --rate 50"] {
-        recorder(&home, &members, &format!("{command} {access}")).expect_code(0);
-    }
-    // The same by the variables of etcdctl, which never say where load goes.
-    let mut command = home.command(&format!("status --endpoints {}", members.typed()));
-    let variables = [("CACERT", &*ca), ("CERT", &certificate), ("KEY", &key), ("USER", "root"), ("PASSWORD", PASSWORD)];
-    command.envs(variables.map(|(name, value)| (format!("ETCDCTL_{name}"), value)));
-    run(&mut command).expect_code(0);
-    assert_no_password(&home);
 }
 
 #[test]
@@ -89,13 +48,9 @@ fn every_refusal_names_the_member_and_what_to_do() {
     let pair = |certificate: &str, key: &str| {
         format!("{ca} --cert {} --key {}", made.file(certificate).display(), made.file(key).display())
     };
-    // The first call builds the programs, which takes its time.
-    home.recorder("--version").expect_code(0);
     let refused = |members: &Foreign, options: &str, expected: &[&str]| {
         for command in ["status", "test", "bench --operations 10", "run no --duration 1"] {
-            let asked = Instant::now();
-            let finished = recorder(&home, members, &format!("{command} {options}"));
-            assert!(asked.elapsed() < Duration::from_secs(6), "{command} {options} took {:?}", asked.elapsed());
+            let finished = recorder_without_retries(&home, members, &format!("{command} {options}"));
             assert!(matches!(finished.code, Some(1..=3)), "{command} {options}: {finished:?}");
             for word in expected.iter().chain([&&*members.endpoints[0]]) {
                 // What the command line says wrongly is no member's fault.
@@ -160,46 +115,110 @@ fn members_behind_a_forwarder_are_recorded_and_not_slowed() {
     assert!(finished.stderr.contains("which is not etcd"), "{}", finished.stderr);
 }
 
-#[test]
-fn what_cannot_be_done_to_members_of_others_is_refused_with_what_can() {
-    let _processes = PROCESSES.lock().unwrap_or_else(PoisonError::into_inner);
-    let (home, members) = (Home::new(), Foreign::start(1, ""));
-    for (options, expected) in [
-        ("--fault kill --target leader", "--fault pause"),
-        ("--fault fsync --value 10ms --target leader", "--fault cpu"),
-        ("--fault partition --target leader", "--scope clients"),
-        ("--fault loss --value 10% --target leader --direction both", "--direction egress"),
-        ("--fault delay --value 10ms --target leader --mechanism netem", "queue"),
-        ("--etcd 3.7", "--etcd"),
-        ("--client-at own", "--client-at"),
-    ] {
-        let finished = recorder(&home, &members, &format!("run no --duration 2 {options}")).expect_code(2);
-        assert!(finished.stderr.contains(expected), "{options}: {}", finished.stderr);
+mod waiting {
+    use super::*;
+
+    #[test]
+    fn members_with_certificates_and_users_are_tested_and_measured() {
+        let (home, made) = (Home::new(), Certificates::create());
+        let [ca, certificate, key] =
+            ["ca.pem", "member.pem", "member.key"].map(|name| made.file(name).display().to_string());
+        let mut members = Foreign::with_tls(3, &made, "member", &format!("--client-cert-auth --trusted-ca-file={ca}"));
+        members.ask_for_users(PASSWORD);
+        let access = format!("--cacert {ca} --cert {certificate} --key {key} --user root");
+        for command in ["status", "test", "bench --operations 50", "run quiet --duration 2 --warm-up 0 --rate 50"] {
+            recorder(&home, &members, &format!("{command} {access}")).expect_code(0);
+        }
+        // The same by the variables of etcdctl, which never say where load goes.
+        let mut command = home.command(&format!("status --endpoints {}", members.typed()));
+        let variables =
+            [("CACERT", &*ca), ("CERT", &certificate), ("KEY", &key), ("USER", "root"), ("PASSWORD", PASSWORD)];
+        command.envs(variables.map(|(name, value)| (format!("ETCDCTL_{name}"), value)));
+        run(&mut command).expect_code(0);
+        assert_no_password(&home);
     }
-    let paused = "run paused --fault pause --target leader --at 1 --for 1 --duration 4 --warm-up 0 --rate 50";
-    recorder(&home, &members, paused).expect_code(0);
-    let recorded = Recorded::only_one_in(&home.place.results());
-    assert!(recorded.median_ms(1.1, 1.5) > 400.0, "it stood still");
+
+    #[test]
+    fn an_own_cluster_has_certificates_and_users() {
+        let home = Home::new();
+        let finished = run(&mut home.up_command("--tls --users")).expect_code(0);
+        assert!(
+            finished.stdout.contains("https://") && finished.stderr.contains("--user=root:laggard"),
+            "{finished:?}"
+        );
+        home.status(0);
+        home.recorder("exec -- etcdctl put key value").expect_code(0);
+        home.recorder("exec -- env -u ETCDCTL_INSECURE_SKIP_TLS_VERIFY etcdctl endpoint health").expect_code(0);
+        let refused = home.recorder("exec -- etcdctl --user root:wrong get key");
+        assert_ne!(refused.code, Some(0), "{refused:?}");
+        home.recorder("test").expect_code(0);
+        home.recorder("bench --operations 50").expect_code(0);
+        home.recorder("down").expect_code(0);
+        home.recorder(
+            "run own --tls --users --cluster sandbox --duration 6 --warm-up 1 --rate 50 --fault kill --at 2 --for 1",
+        )
+        .expect_code(0);
+        let recorded = Recorded::only_one_in(&home.place.results());
+        recorded.assert_consistent();
+        assert!(recorded.manifest.cluster.flags.contains(&"--auto-tls=true".to_owned()));
+    }
 }
 
-#[test]
-fn an_own_cluster_has_certificates_and_users() {
-    let home = Home::new();
-    let finished = run(&mut home.up_command("--tls --users")).expect_code(0);
-    assert!(finished.stdout.contains("https://") && finished.stderr.contains("--user=root:laggard"), "{finished:?}");
-    home.status(0);
-    home.recorder("exec -- etcdctl put key value").expect_code(0);
-    home.recorder("exec -- env -u ETCDCTL_INSECURE_SKIP_TLS_VERIFY etcdctl endpoint health").expect_code(0);
-    let refused = home.recorder("exec -- etcdctl --user root:wrong get key");
-    assert_ne!(refused.code, Some(0), "{refused:?}");
-    home.recorder("test").expect_code(0);
-    home.recorder("bench --operations 50").expect_code(0);
-    home.recorder("down").expect_code(0);
-    home.recorder(
-        "run own --tls --users --cluster sandbox --duration 6 --warm-up 1 --rate 50 --fault kill --at 2 --for 1",
-    )
-    .expect_code(0);
-    let recorded = Recorded::only_one_in(&home.place.results());
-    recorded.assert_consistent();
-    assert!(recorded.manifest.cluster.flags.contains(&"--auto-tls=true".to_owned()));
+mod host_lock {
+    use super::*;
+
+    #[test]
+    fn what_cannot_be_done_to_members_of_others_is_refused_with_what_can() {
+        let (home, members) = (Home::new(), Foreign::start(1, ""));
+        for (options, expected) in [
+            ("--fault kill --target leader", "--fault pause"),
+            ("--fault fsync --value 10ms --target leader", "--fault cpu"),
+            ("--fault partition --target leader", "--scope clients"),
+            ("--fault loss --value 10% --target leader --direction both", "--direction egress"),
+            ("--fault delay --value 10ms --target leader --mechanism netem", "queue"),
+            ("--etcd 3.7", "--etcd"),
+            ("--client-at own", "--client-at"),
+        ] {
+            let finished = recorder(&home, &members, &format!("run no --duration 2 {options}")).expect_code(2);
+            assert!(finished.stderr.contains(expected), "{options}: {}", finished.stderr);
+        }
+        let paused = "run paused --fault pause --target leader --at 1 --for 1 --duration 4 --warm-up 0 --rate 50";
+        recorder(&home, &members, paused).expect_code(0);
+        let recorded = Recorded::only_one_in(&home.place.results());
+        assert!(recorded.median_ms(1.1, 1.5) > 400.0, "it stood still");
+    }
+}
+
+mod paired_host_lock {
+    use super::*;
+
+    #[test]
+    fn a_slow_leader_of_others_is_recorded_and_nothing_is_left() {
+        if !nix::unistd::geteuid().is_root() {
+            return skip("only root can hold the packets of processes on this machine");
+        }
+        let (home, made) = (Home::new(), Certificates::create());
+        let mut members = Foreign::with_tls(3, &made, "member", "");
+        members.ask_for_users(PASSWORD);
+        members.etcdctl("put laggard/mine yes").expect_code(0);
+        let options = "--rate 100 --warm-up 1 --duration 7 --attach leader --user root --cacert";
+        let fault = "--fault delay --value 40ms --target leader --at 2 --for 2";
+        let run = format!("run slow {fault} {options} {}", made.file("ca.pem").display());
+        recorder(&home, &members, &run).expect_code(0);
+
+        let recorded = Recorded::only_one_in(&home.place.results());
+        recorded.assert_consistent();
+        let before = recorded.calm_median_ms(0.0, 1.9);
+        let during = recorded.median_ms(2.2, 3.9);
+        let after = recorded.calm_median_ms(4.5, 7.0);
+        // The answer is late, and so is what followers are told.
+        assert!(during > before + 40.0 && after < before + 20.0, "{before} {during} {after}");
+        let names: Vec<_> = recorded.manifest.cluster.members.iter().map(|member| member.name.as_str()).collect();
+        assert_eq!(names, ["m0", "m1", "m2"], "as etcd calls them");
+        assert!(recorded.manifest.cluster.members.iter().all(|member| member.client_url.starts_with("https://")));
+        assert_eq!(members.etcdctl("get --prefix laggard/ --keys-only").stdout.trim(), "laggard/mine");
+        assert_no_password(&home);
+        let rules = end_to_end::run(std::process::Command::new("iptables-save").args(["-t", "mangle"]));
+        assert!(!rules.stdout.contains("LAGGARD"), "{}", rules.stdout);
+    }
 }

@@ -20,61 +20,6 @@ fn median(sorted: &[f64]) -> f64 {
 }
 
 #[test]
-fn writes_take_the_round_trips_that_raft_needs() {
-    let place = Workplace::new();
-    // A write goes from the clients to their member, on to the leader, to a majority, and back. East has a majority.
-    for (leader, clients, round_trips) in
-        [("east", "east", [0, 2]), ("east", "west", [1, 1]), ("west", "east", [2, 2]), ("west", "west", [3, 1])]
-    {
-        let [east, west] = ["east", "west"].map(|zone| if zone == clients { ",clients" } else { "" });
-        let zones = format!("--zone east=etcd0,etcd1{east} --zone west=etcd2{west} --rtt east-west=60ms");
-        let recorded =
-            record(&place, &format!("{leader}_{clients}"), &format!("{zones} --leader {leader} --duration 3"));
-        assert_eq!(recorded.manifest.leaders.start, Some(if leader == "east" { 0 } else { 2 }));
-        for (member, round_trips) in [0, 2].into_iter().zip(round_trips) {
-            let times_ms = recorded.times_at(member, 0.0, 3.0);
-            let median_ms = median(&times_ms);
-            println!("leader {leader}, clients {clients}, at etcd{member}: {median_ms:.1} ms");
-            // A busy machine raises the median, but not by half a round trip.
-            let expected_ms = f64::from(60 * round_trips);
-            assert!(
-                (0.0..5.0).contains(&(times_ms[0] - expected_ms)) && median_ms < expected_ms + 30.0,
-                "{times_ms:?}"
-            );
-        }
-    }
-    let by_leader = place.table("summary --by leader");
-    assert_eq!(by_leader.iter().filter(|row| row["leader_asked"] == "etcd2").count() * 2, by_leader.len());
-}
-
-#[test]
-fn faults_add_to_standing_conditions() {
-    let place = Workplace::new();
-    let fault = "--value 20ms --at 2 --for 2 --duration 6 --attach leader";
-    let network = record(
-        &place,
-        "network",
-        &format!("--rtt 10ms --leader etcd0 --fault delay --target leader --scope peers {fault}"),
-    );
-    let disk = record(&place, "disk", &format!("--disk-latency 10ms --nodes 1 --fault fsync --target leader {fault}"));
-    for recorded in [&network, &disk] {
-        recorded.assert_consistent();
-        let event = &recorded.faults[0];
-        assert!((20_000.0..23_000.0).contains(&event.hold_mean_us.unwrap()), "{}", event.evidence);
-        let [before_ms, during_ms, after_ms] =
-            [0.0, 2.0, 4.0].map(|from_s| recorded.times_at(0, from_s + 0.2, from_s + 1.8)[0]);
-        assert!((10.0..15.0).contains(&before_ms) && after_ms < 15.0, "{before_ms} {after_ms}");
-        assert!((30.0..45.0).contains(&during_ms), "{during_ms}");
-    }
-    let event = &network.faults[0];
-    assert!((10_000.0..12_000.0).contains(&event.probe_before_us.unwrap()), "{event:?}");
-    assert!((30_000.0..33_000.0).contains(&event.probe_during_us.unwrap()), "{event:?}");
-    let measured = network.manifest.cluster.conditions.unwrap();
-    assert!(measured.round_trips.len() == 3 && measured.round_trips.iter().all(|link| link.measured_us >= 10_000.0));
-    assert!(disk.manifest.cluster.conditions.unwrap().fsyncs[0].measured_us >= 10_000.0);
-}
-
-#[test]
 fn a_fault_hits_every_member_of_a_zone() {
     let place = Workplace::new();
     let zones =
@@ -100,37 +45,6 @@ fn baselines_of_a_plan_have_its_conditions() {
             Recorded::labelled(&place.results(), &format!("baseline_rtt{rtt_ms}ms")).calm_median_ms(0.0, 1.0);
         assert!((rtt_ms..rtt_ms + 25.0).contains(&median_ms), "{median_ms} ms with {rtt_ms} ms");
     }
-}
-
-#[test]
-fn sandbox_like_another_has_its_write_latency() {
-    let home = Home::new();
-    let listeners = home.up("--rtt 20ms --disk-latency 5ms --leader etcd2");
-    // Conditions are not faults, so the latency below must survive this.
-    home.recorder("faults clear").expect_code(0);
-    let recorder = end_to_end::binaries().recorder.display().to_string();
-    let load = format!("--endpoints {MEMBERS_IN_SANDBOX} --allow-remote --rate 40 --mix put=3,get=1 --attach etcd0");
-    let mut original = home.command(&format!("exec -- {recorder} run original {load} --warm-up 0 --duration 12"));
-    thread::scope(|scope| {
-        scope.spawn(|| run(&mut original).expect_code(0));
-        home.recorder(&format!("collect --endpoints {} --duration 10 --interval 2", listeners.join(",")))
-            .expect_code(0);
-    });
-    home.recorder("down").expect_code(0);
-
-    let printed = home.recorder("run copy --like incident --duration 5 --warm-up 1").expect_code(0).stderr;
-    let [original, copy] = ["original", "copy"].map(|label| Recorded::labelled(&home.place.results(), label));
-    let [original_ms, copy_ms] = [&original, &copy].map(|recorded| {
-        let puts = recorded.rows().into_iter().filter(|row| row.kind.is_write());
-        let mut times_ms: Vec<_> = puts.map(|row| (row.end_ns - row.intended_ns) as f64 / 1e6).collect();
-        times_ms.sort_by(f64::total_cmp);
-        median(&times_ms)
-    });
-    println!("{printed}\nmedian write: {original_ms:.1} ms, and {copy_ms:.1} ms in the copy");
-    assert!(original_ms > 45.0 && (0.75..1.25).contains(&(copy_ms / original_ms)));
-    let spec = copy.manifest.spec;
-    assert_eq!(spec.cluster.conditions.leader.as_deref(), Some("etcd2"));
-    assert!((36.0..=44.0).contains(&spec.workload.rate_per_s.unwrap()) && (60..90).contains(&spec.workload.mix.put));
 }
 
 #[test]
@@ -197,4 +111,101 @@ fn like_leaves_out_a_learner() {
     run(&mut place.recorder(&collect)).expect_code(0);
     let stderr = run(&mut place.recorder("run copy --like saved --warm-up 0 --duration 1")).expect_code(0).stderr;
     assert!(stderr.contains("--nodes 1") && stderr.contains("the learner learner is left out"), "{stderr}");
+}
+
+mod alone {
+    use super::*;
+
+    #[test]
+    fn writes_take_the_round_trips_that_raft_needs() {
+        let place = Workplace::new();
+        // A write goes from the clients to their member, on to the leader, to a majority, and back.
+        // East has a majority.
+        for (leader, clients, round_trips) in
+            [("east", "east", [0, 2]), ("east", "west", [1, 1]), ("west", "east", [2, 2]), ("west", "west", [3, 1])]
+        {
+            let [east, west] = ["east", "west"].map(|zone| if zone == clients { ",clients" } else { "" });
+            let zones = format!("--zone east=etcd0,etcd1{east} --zone west=etcd2{west} --rtt east-west=60ms");
+            let recorded =
+                record(&place, &format!("{leader}_{clients}"), &format!("{zones} --leader {leader} --duration 3"));
+            assert_eq!(recorded.manifest.leaders.start, Some(if leader == "east" { 0 } else { 2 }));
+            for (member, round_trips) in [0, 2].into_iter().zip(round_trips) {
+                let times_ms = recorded.times_at(member, 0.0, 3.0);
+                let median_ms = median(&times_ms);
+                println!("leader {leader}, clients {clients}, at etcd{member}: {median_ms:.1} ms");
+                // A busy machine raises the median, but not by half a round trip.
+                let expected_ms = f64::from(60 * round_trips);
+                assert!(
+                    (0.0..5.0).contains(&(times_ms[0] - expected_ms)) && median_ms < expected_ms + 30.0,
+                    "{times_ms:?}"
+                );
+            }
+        }
+        let by_leader = place.table("summary --by leader");
+        assert_eq!(by_leader.iter().filter(|row| row["leader_asked"] == "etcd2").count() * 2, by_leader.len());
+    }
+
+    #[test]
+    fn faults_add_to_standing_conditions() {
+        let place = Workplace::new();
+        let fault = "--value 20ms --at 2 --for 2 --duration 6 --attach leader";
+        let network = record(
+            &place,
+            "network",
+            &format!("--rtt 10ms --leader etcd0 --fault delay --target leader --scope peers {fault}"),
+        );
+        let disk =
+            record(&place, "disk", &format!("--disk-latency 10ms --nodes 1 --fault fsync --target leader {fault}"));
+        for recorded in [&network, &disk] {
+            recorded.assert_consistent();
+            let event = &recorded.faults[0];
+            assert!((20_000.0..23_000.0).contains(&event.hold_mean_us.unwrap()), "{}", event.evidence);
+            let [before_ms, during_ms, after_ms] =
+                [0.0, 2.0, 4.0].map(|from_s| recorded.times_at(0, from_s + 0.2, from_s + 1.8)[0]);
+            assert!((10.0..15.0).contains(&before_ms) && after_ms < 15.0, "{before_ms} {after_ms}");
+            assert!((30.0..45.0).contains(&during_ms), "{during_ms}");
+        }
+        let event = &network.faults[0];
+        assert!((10_000.0..12_000.0).contains(&event.probe_before_us.unwrap()), "{event:?}");
+        assert!((30_000.0..33_000.0).contains(&event.probe_during_us.unwrap()), "{event:?}");
+        let measured = network.manifest.cluster.conditions.unwrap();
+        assert!(
+            measured.round_trips.len() == 3 && measured.round_trips.iter().all(|link| link.measured_us >= 10_000.0)
+        );
+        assert!(disk.manifest.cluster.conditions.unwrap().fsyncs[0].measured_us >= 10_000.0);
+    }
+
+    #[test]
+    fn sandbox_like_another_has_its_write_latency() {
+        let home = Home::new();
+        let listeners = home.up("--rtt 20ms --disk-latency 5ms --leader etcd2");
+        // Conditions are not faults, so the latency below must survive this.
+        home.recorder("faults clear").expect_code(0);
+        let recorder = end_to_end::binaries().recorder.display().to_string();
+        let load =
+            format!("--endpoints {MEMBERS_IN_SANDBOX} --allow-remote --rate 40 --mix put=3,get=1 --attach etcd0");
+        let mut original = home.command(&format!("exec -- {recorder} run original {load} --warm-up 0 --duration 12"));
+        thread::scope(|scope| {
+            scope.spawn(|| run(&mut original).expect_code(0));
+            home.recorder(&format!("collect --endpoints {} --duration 10 --interval 2", listeners.join(",")))
+                .expect_code(0);
+        });
+        home.recorder("down").expect_code(0);
+
+        let printed = home.recorder("run copy --like incident --duration 5 --warm-up 1").expect_code(0).stderr;
+        let [original, copy] = ["original", "copy"].map(|label| Recorded::labelled(&home.place.results(), label));
+        let [original_ms, copy_ms] = [&original, &copy].map(|recorded| {
+            let puts = recorded.rows().into_iter().filter(|row| row.kind.is_write());
+            let mut times_ms: Vec<_> = puts.map(|row| (row.end_ns - row.intended_ns) as f64 / 1e6).collect();
+            times_ms.sort_by(f64::total_cmp);
+            median(&times_ms)
+        });
+        println!("{printed}\nmedian write: {original_ms:.1} ms, and {copy_ms:.1} ms in the copy");
+        assert!(original_ms > 45.0 && (0.75..1.25).contains(&(copy_ms / original_ms)));
+        let spec = copy.manifest.spec;
+        assert_eq!(spec.cluster.conditions.leader.as_deref(), Some("etcd2"));
+        assert!(
+            (36.0..=44.0).contains(&spec.workload.rate_per_s.unwrap()) && (60..90).contains(&spec.workload.mix.put)
+        );
+    }
 }

@@ -2,7 +2,6 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
-use std::sync::PoisonError;
 
 use end_to_end::external_cluster::Foreign;
 use end_to_end::proxies::{EtcdProcess, forward, free_port};
@@ -13,7 +12,6 @@ use run_folder::operation::Outcome;
 use run_folder::sample::{etcd, metric};
 use serde_json::Value;
 
-use super::access::PROCESSES;
 use super::outside_leader::{record_with, status};
 
 const SHORT: &str = "--rate 20 --duration 2 --warm-up 0";
@@ -128,39 +126,44 @@ fn an_endpoint_that_fails_over_is_not_taken_for_its_first_member() {
     assert!(manifest.warnings.iter().any(|warning| warning.contains("the endpoint of m0 led to")), "{manifest:?}");
 }
 
-#[test]
-fn a_member_with_a_unix_socket_and_a_port_is_one_member() {
-    let _processes = PROCESSES.lock().unwrap_or_else(PoisonError::into_inner);
-    let home = Home::new();
-    let folder = home.place.path().display();
-    let socket = format!("unix://{folder}/clients.sock");
-    let port = format!("http://127.0.0.1:{}", free_port());
-    let peer = format!("http://127.0.0.1:{}", free_port());
-    let _member = EtcdProcess::start(
-        &format!(
-            "--name solo --data-dir {folder}/data --listen-client-urls {socket},{port} --advertise-client-urls {port} \
-             --listen-peer-urls {peer} --initial-advertise-peer-urls {peer} --initial-cluster solo={peer}"
-        ),
-        port.clone(),
-    );
-    // A relative path, in a list as JSON has it.
-    let both = format!(r#"--endpoints ["unix://clients.sock","{port}",]"#);
+mod host_lock {
+    use super::*;
 
-    let status: Value =
-        serde_json::from_str(&home.recorder(&format!("status --format json {both}")).expect_code(0).stdout).unwrap();
-    assert_eq!(status["members"].as_array().unwrap().len(), 1, "{status}");
-    assert_eq!(status["members"][0]["member_id"], member_id(&port));
-    home.recorder(&format!("test {both} --skip lease")).expect_code(0);
-    home.recorder(&format!("bench --endpoints {socket} --operations 20 --warm-up 0")).expect_code(0);
+    #[test]
+    fn a_member_with_a_unix_socket_and_a_port_is_one_member() {
+        let home = Home::new();
+        let folder = home.place.path().display();
+        let socket = format!("unix://{folder}/clients.sock");
+        let port = format!("http://127.0.0.1:{}", free_port());
+        let peer = format!("http://127.0.0.1:{}", free_port());
+        let _member = EtcdProcess::start(
+            &format!(
+                "--name solo --data-dir {folder}/data --listen-client-urls {socket},{port} \
+                 --advertise-client-urls {port} \
+                 --listen-peer-urls {peer} --initial-advertise-peer-urls {peer} --initial-cluster solo={peer}"
+            ),
+            port.clone(),
+        );
+        // A relative path, in a list as JSON has it.
+        let both = format!(r#"--endpoints ["unix://clients.sock","{port}",]"#);
 
-    let fault = "--rate 20 --duration 3 --warm-up 0 --target leader --at 1 --for 1 --fault";
-    let paused = home.recorder(&format!("run paused {both} {fault} pause")).expect_code(0);
-    assert!(paused.stderr.contains("lead to the same member"), "{}", paused.stderr);
-    let recorded = Recorded::labelled(&home.place.results(), "paused");
-    assert_eq!(recorded.manifest.cluster.members[0].client_url, "unix://clients.sock");
-    assert!(recorded.median_ms(1.0, 1.5) > 300.0);
-    assert!(!recorded.samples(etcd::PROPOSALS_PENDING, 0).is_empty());
-    let delayed =
-        home.recorder(&format!("run delayed {both} {fault} delay --value 5ms --scope clients")).expect_code(2);
-    assert!(delayed.stderr.contains("Unix socket has no packets"), "{}", delayed.stderr);
+        let status: Value =
+            serde_json::from_str(&home.recorder(&format!("status --format json {both}")).expect_code(0).stdout)
+                .unwrap();
+        assert_eq!(status["members"].as_array().unwrap().len(), 1, "{status}");
+        assert_eq!(status["members"][0]["member_id"], member_id(&port));
+        home.recorder(&format!("test {both} --skip lease")).expect_code(0);
+        home.recorder(&format!("bench --endpoints {socket} --operations 20 --warm-up 0")).expect_code(0);
+
+        let fault = "--rate 20 --duration 3 --warm-up 0 --target leader --at 1 --for 1 --fault";
+        let paused = home.recorder(&format!("run paused {both} {fault} pause")).expect_code(0);
+        assert!(paused.stderr.contains("lead to the same member"), "{}", paused.stderr);
+        let recorded = Recorded::labelled(&home.place.results(), "paused");
+        assert_eq!(recorded.manifest.cluster.members[0].client_url, "unix://clients.sock");
+        assert!(recorded.median_ms(1.0, 1.5) > 300.0);
+        assert!(!recorded.samples(etcd::PROPOSALS_PENDING, 0).is_empty());
+        let delayed =
+            home.recorder(&format!("run delayed {both} {fault} delay --value 5ms --scope clients")).expect_code(2);
+        assert!(delayed.stderr.contains("Unix socket has no packets"), "{}", delayed.stderr);
+    }
 }

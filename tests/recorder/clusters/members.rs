@@ -367,48 +367,52 @@ fn watching_tells_an_election_and_a_recovery_as_they_happen() {
     home.assert_nothing_left();
 }
 
-#[test]
-#[ignore = "make test-all"]
-fn members_in_containers_are_treated_alike() {
-    let Some(place) = engine::ready() else { return };
-    let recorder = |arguments: &str| run(&mut place.recorder_beside_engine(arguments));
-    let status = || -> Value {
-        serde_json::from_str(&recorder("status --cluster docker --format json").stdout).unwrap_or_default()
-    };
-    let healthy = || wait_until("all are healthy", ELECTION, || status()["healthy"] == true);
-    recorder("up --cluster docker").expect_code(0);
-    let outcome = std::panic::catch_unwind(|| {
-        let leader = status()["leader"].as_str().expect("a leader").to_owned();
-        for (action, problem) in [("kill", "its container has ended"), ("pause", "its container is paused")] {
-            recorder(&format!("{action} {leader} --cluster docker")).expect_code(0);
-            wait_until("it is shown", ELECTION, || {
-                row(&status(), &leader)["problem"].as_str().is_some_and(|shown| shown.starts_with(problem))
-            });
-            let refused = recorder(&format!("{action} {leader} --cluster docker")).expect_code(2);
-            assert!(refused.stderr.contains(&leader), "{}", refused.stderr);
-            let back = recorder(&format!("restart {leader} --cluster docker")).expect_code(0);
-            assert!(back.stderr.contains("is back after"), "{}", back.stderr);
+mod last {
+    use super::*;
+
+    #[test]
+    #[ignore = "make test-all"]
+    fn members_in_containers_are_treated_alike() {
+        let Some(place) = engine::ready() else { return };
+        let recorder = |arguments: &str| run(&mut place.recorder_beside_engine(arguments));
+        let status = || -> Value {
+            serde_json::from_str(&recorder("status --cluster docker --format json").stdout).unwrap_or_default()
+        };
+        let healthy = || wait_until("all are healthy", ELECTION, || status()["healthy"] == true);
+        recorder("up --cluster docker").expect_code(0);
+        let outcome = std::panic::catch_unwind(|| {
+            let leader = status()["leader"].as_str().expect("a leader").to_owned();
+            for (action, problem) in [("kill", "its container has ended"), ("pause", "its container is paused")] {
+                recorder(&format!("{action} {leader} --cluster docker")).expect_code(0);
+                wait_until("it is shown", ELECTION, || {
+                    row(&status(), &leader)["problem"].as_str().is_some_and(|shown| shown.starts_with(problem))
+                });
+                let refused = recorder(&format!("{action} {leader} --cluster docker")).expect_code(2);
+                assert!(refused.stderr.contains(&leader), "{}", refused.stderr);
+                let back = recorder(&format!("restart {leader} --cluster docker")).expect_code(0);
+                assert!(back.stderr.contains("is back after"), "{}", back.stderr);
+                healthy();
+            }
+            recorder("pause follower --cluster docker").expect_code(0);
+            wait_until("it is shown", ELECTION, || status()["healthy"] == false);
+            let paused = status()["members"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .find(|row| !row["problem"].is_null())
+                .map(|row| row["member"].clone());
+            let paused = paused.as_ref().and_then(Value::as_str).expect("one is paused").to_owned();
+            recorder(&format!("resume {paused} --cluster docker")).expect_code(0);
             healthy();
+            // What others do to containers is seen just as well.
+            run(&mut engine::docker(&format!("stop --time 1 {leader}"))).expect_code(0);
+            wait_until("it is shown", ELECTION, || row(&status(), &leader)["role"] == "unreachable");
+            run(&mut engine::docker(&format!("start {leader}"))).expect_code(0);
+            healthy();
+        });
+        recorder("down --cluster docker").expect_code(0);
+        if let Err(panic) = outcome {
+            std::panic::resume_unwind(panic);
         }
-        recorder("pause follower --cluster docker").expect_code(0);
-        wait_until("it is shown", ELECTION, || status()["healthy"] == false);
-        let paused = status()["members"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .find(|row| !row["problem"].is_null())
-            .map(|row| row["member"].clone());
-        let paused = paused.as_ref().and_then(Value::as_str).expect("one is paused").to_owned();
-        recorder(&format!("resume {paused} --cluster docker")).expect_code(0);
-        healthy();
-        // What others do to containers is seen just as well.
-        run(&mut engine::docker(&format!("stop --time 1 {leader}"))).expect_code(0);
-        wait_until("it is shown", ELECTION, || row(&status(), &leader)["role"] == "unreachable");
-        run(&mut engine::docker(&format!("start {leader}"))).expect_code(0);
-        healthy();
-    });
-    recorder("down --cluster docker").expect_code(0);
-    if let Err(panic) = outcome {
-        std::panic::resume_unwind(panic);
     }
 }

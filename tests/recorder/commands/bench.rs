@@ -609,51 +609,55 @@ fn wrong_arguments_are_named_before_anything_is_done() {
     }
 }
 
-#[test]
-#[ignore = "make test-all"]
-fn containers_are_measured_those_that_are_up_at_their_addresses() {
-    if !answers() {
-        return;
-    }
-    let taken = lines_of("ps --all --filter name=^/etcd[0-9]+$ --format {{.Names}}");
-    if !taken.is_empty() {
-        return skip(&format!("there are containers called {}, which this test did not make", taken.join(", ")));
-    }
-    images();
-    let home = Home::new();
-    let beside_engine = |arguments: &str| {
-        let mut command = home.place.recorder_beside_engine(arguments);
-        command.env("XDG_RUNTIME_DIR", home.runtime_folder());
-        run(&mut command)
-    };
-    struct Up<'a>(&'a dyn Fn(&str) -> Finished);
-    impl Drop for Up<'_> {
-        fn drop(&mut self) {
-            (self.0)("down --cluster docker --volumes");
+mod containers {
+    use super::*;
+
+    #[test]
+    #[ignore = "make test-all"]
+    fn containers_are_measured_those_that_are_up_at_their_addresses() {
+        if !answers() {
+            return;
         }
+        let taken = lines_of("ps --all --filter name=^/etcd[0-9]+$ --format {{.Names}}");
+        if !taken.is_empty() {
+            return skip(&format!("there are containers called {}, which this test did not make", taken.join(", ")));
+        }
+        images();
+        let home = Home::new();
+        let beside_engine = |arguments: &str| {
+            let mut command = home.place.recorder_beside_engine(arguments);
+            command.env("XDG_RUNTIME_DIR", home.runtime_folder());
+            run(&mut command)
+        };
+        struct Up<'a>(&'a dyn Fn(&str) -> Finished);
+        impl Drop for Up<'_> {
+            fn drop(&mut self) {
+                (self.0)("down --cluster docker --volumes");
+            }
+        }
+        // None is up: it makes its own, and removes them.
+        let report = json(&beside_engine("bench --cluster docker --operations 100 --warm-up 0 --json").expect_code(0));
+        assert_flawless(&report, 100);
+        assert_eq!((&report["cluster"]["backend"], &report["cluster"]["adopted"]), (&"docker".into(), &false.into()));
+        assert_eq!(lines_of("ps --all --filter label=laggard.made-by=recorder --quiet"), Vec::<String>::new());
+        assert_tidy(&home);
+
+        let up = Up(&beside_engine);
+        let listeners = beside_engine("up --cluster docker").expect_code(0).stdout;
+        let listener = listeners.lines().next().and_then(|line| line.split_once("http://")).expect("a listener").1;
+        put_users_keys(listener);
+        let report = json(&beside_engine("bench --operations 100 --warm-up 0 --json").expect_code(0));
+        assert_flawless(&report, 100);
+        let cluster = &report["cluster"];
+        assert_eq!((&cluster["backend"], &cluster["adopted"]), (&Value::from("docker"), &Value::from(true)));
+        assert_only_users_keys(listener);
+
+        run(&mut docker("stop --time 1 etcd2")).expect_code(0);
+        let report = json(&beside_engine("bench --operations 100 --warm-up 0 --json").expect_code(0));
+        assert_adds_up(&report);
+        assert!(report["warnings"].to_string().contains("etcd2 is not healthy"), "{}", report["warnings"]);
+        assert_only_users_keys(listener);
+        drop(up);
+        assert_tidy(&home);
     }
-    // None is up: it makes its own, and removes them.
-    let report = json(&beside_engine("bench --cluster docker --operations 100 --warm-up 0 --json").expect_code(0));
-    assert_flawless(&report, 100);
-    assert_eq!((&report["cluster"]["backend"], &report["cluster"]["adopted"]), (&"docker".into(), &false.into()));
-    assert_eq!(lines_of("ps --all --filter label=laggard.made-by=recorder --quiet"), Vec::<String>::new());
-    assert_tidy(&home);
-
-    let up = Up(&beside_engine);
-    let listeners = beside_engine("up --cluster docker").expect_code(0).stdout;
-    let listener = listeners.lines().next().and_then(|line| line.split_once("http://")).expect("a listener").1;
-    put_users_keys(listener);
-    let report = json(&beside_engine("bench --operations 100 --warm-up 0 --json").expect_code(0));
-    assert_flawless(&report, 100);
-    let cluster = &report["cluster"];
-    assert_eq!((&cluster["backend"], &cluster["adopted"]), (&Value::from("docker"), &Value::from(true)));
-    assert_only_users_keys(listener);
-
-    run(&mut docker("stop --time 1 etcd2")).expect_code(0);
-    let report = json(&beside_engine("bench --operations 100 --warm-up 0 --json").expect_code(0));
-    assert_adds_up(&report);
-    assert!(report["warnings"].to_string().contains("etcd2 is not healthy"), "{}", report["warnings"]);
-    assert_only_users_keys(listener);
-    drop(up);
-    assert_tidy(&home);
 }

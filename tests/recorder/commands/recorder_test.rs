@@ -469,54 +469,61 @@ fn all_left() -> Vec<String> {
         .collect()
 }
 
-#[test]
-#[ignore = "make test-all"]
-fn containers_are_tested_once_and_removed_with_their_data() {
-    let Some(place) = ready() else { return };
-    let _removed = Removed(&place);
-    let tested = parsed(&recorder(&place, "test --cluster docker --once --json").expect_code(0));
-    all_passed(&tested);
-    assert_eq!((&tested["cluster"]["backend"], all_left()), (&"docker".into(), vec![]));
+mod last {
+    use super::*;
 
-    // Left up, tested again, and removed.
-    recorder(&place, "test --cluster docker --skip lease").expect_code(0);
-    assert_eq!(lines_of("ps --filter name=^/etcd[0-9]+$ --quiet").len(), 3);
-    recorder(&place, "test --cluster docker --skip lease --skip member-failure").expect_code(0);
-    recorder(&place, "test --cleanup --cluster docker").expect_code(0);
-    assert_eq!(all_left(), Vec::<String>::new());
-}
+    #[test]
+    #[ignore = "make test-all"]
+    fn containers_are_tested_once_and_removed_with_their_data() {
+        let Some(place) = ready() else { return };
+        let _removed = Removed(&place);
+        let tested = parsed(&recorder(&place, "test --cluster docker --once --json").expect_code(0));
+        all_passed(&tested);
+        assert_eq!((&tested["cluster"]["backend"], all_left()), (&"docker".into(), vec![]));
 
-#[test]
-#[ignore = "make test-all"]
-fn a_paused_container_is_named_and_data_of_others_stay() {
-    let Some(place) = ready() else { return };
-    let _removed = Removed(&place);
-    recorder(&place, "up --cluster docker").expect_code(0);
-    run(&mut docker("pause etcd1")).expect_code(0);
-    let began = Instant::now();
-    let tested = parsed(&recorder(&place, "test --cluster docker --json").expect_code(1));
-    assert!(began.elapsed() < BROKEN_TIMEOUT, "{:?}", began.elapsed());
-    let seen = only_failure(&tested, "members", &["etcd1"]);
-    assert!(seen.contains("its container is paused"), "{seen}");
-    run(&mut docker("unpause etcd1")).expect_code(0);
-    wait_until("they agree again", Duration::from_secs(20), || {
-        recorder(&place, "status --cluster docker").code == Some(0)
-    });
+        // Left up, tested again, and removed.
+        recorder(&place, "test --cluster docker --skip lease").expect_code(0);
+        assert_eq!(lines_of("ps --filter name=^/etcd[0-9]+$ --quiet").len(), 3);
+        recorder(&place, "test --cluster docker --skip lease --skip member-failure").expect_code(0);
+        recorder(&place, "test --cleanup --cluster docker").expect_code(0);
+        assert_eq!(all_left(), Vec::<String>::new());
+    }
 
-    // A signal while a container is down.
-    let under_way = started(place.recorder_beside_engine(&format!("test --cluster docker {}", only("member-failure"))));
-    let running = || lines_of("ps --filter name=^/etcd[0-9]+$ --quiet").len();
-    wait_until("a container is killed", Duration::from_secs(30), || running() == 2);
-    signal(under_way.id() as i32, Signal::SIGINT);
-    Finished::from(under_way.wait_with_output().unwrap()).expect_code(130);
-    assert_eq!(running(), 3);
-    wait_until("it is back", Duration::from_secs(20), || recorder(&place, "status --cluster docker").code == Some(0));
+    #[test]
+    #[ignore = "make test-all"]
+    fn a_paused_container_is_named_and_data_of_others_stay() {
+        let Some(place) = ready() else { return };
+        let _removed = Removed(&place);
+        recorder(&place, "up --cluster docker").expect_code(0);
+        run(&mut docker("pause etcd1")).expect_code(0);
+        let began = Instant::now();
+        let tested = parsed(&recorder(&place, "test --cluster docker --json").expect_code(1));
+        assert!(began.elapsed() < BROKEN_TIMEOUT, "{:?}", began.elapsed());
+        let seen = only_failure(&tested, "members", &["etcd1"]);
+        assert!(seen.contains("its container is paused"), "{seen}");
+        run(&mut docker("unpause etcd1")).expect_code(0);
+        wait_until("they agree again", Duration::from_secs(20), || {
+            recorder(&place, "status --cluster docker").code == Some(0)
+        });
 
-    // `recorder up` made it, so its data may be needed.
-    recorder(&place, "test --cleanup --cluster docker").expect_code(0);
-    assert_eq!(lines_of("ps --all --filter label=laggard.made-by=recorder --quiet").len(), 0);
-    assert_eq!(lines_of("volume ls --filter label=laggard.made-by=recorder --quiet").len(), 3);
-    recorder(&place, "up --cluster docker").expect_code(0);
-    recorder(&place, "down --cluster docker --volumes").expect_code(0);
-    assert_eq!(all_left(), Vec::<String>::new());
+        // A signal while a container is down.
+        let under_way =
+            started(place.recorder_beside_engine(&format!("test --cluster docker {}", only("member-failure"))));
+        let running = || lines_of("ps --filter name=^/etcd[0-9]+$ --quiet").len();
+        wait_until("a container is killed", Duration::from_secs(30), || running() == 2);
+        signal(under_way.id() as i32, Signal::SIGINT);
+        Finished::from(under_way.wait_with_output().unwrap()).expect_code(130);
+        assert_eq!(running(), 3);
+        wait_until("it is back", Duration::from_secs(20), || {
+            recorder(&place, "status --cluster docker").code == Some(0)
+        });
+
+        // `recorder up` made it, so its data may be needed.
+        recorder(&place, "test --cleanup --cluster docker").expect_code(0);
+        assert_eq!(lines_of("ps --all --filter label=laggard.made-by=recorder --quiet").len(), 0);
+        assert_eq!(lines_of("volume ls --filter label=laggard.made-by=recorder --quiet").len(), 3);
+        recorder(&place, "up --cluster docker").expect_code(0);
+        recorder(&place, "down --cluster docker --volumes").expect_code(0);
+        assert_eq!(all_left(), Vec::<String>::new());
+    }
 }

@@ -296,28 +296,6 @@ fn two_sweeps_into_one_folder_are_refused_and_an_interrupt_can_be_resumed() {
 }
 
 #[test]
-fn runs_share_a_cluster_and_a_load_is_a_share_of_its_measured_capacity() {
-    let place = place_with(&short(
-        "[[experiment]]\nlabel = \"load{load}\"\nload = [\"10%\", \"20%\"]\nfault = \"delay\"\nvalue = \"50ms\"\nwindow = \"full\"\n",
-    ));
-    sweep(&place, "--reuse-cluster").expect_code(0);
-    assert_nothing_left(place.path());
-    let manifests = manifests(&place);
-    let labels: Vec<_> = manifests.iter().map(|manifest| manifest.spec.label.as_str()).collect();
-    assert_eq!(labels, ["capacity", "baseline_load10", "baseline_load20", "load10", "load20"]);
-    assert_eq!(manifests.iter().map(|manifest| manifest.cluster.earlier_runs).collect::<Vec<_>>(), [0, 0, 1, 2, 3]);
-    let ids: Vec<_> = manifests[1..].iter().map(|manifest| &manifest.cluster.members[0].id).collect();
-    assert!(ids.windows(2).all(|pair| pair[0] == pair[1]), "one cluster: {ids:?}");
-    let capacity_per_s = manifests[0].generator.as_ref().unwrap().achieved_rate_per_s;
-    let load = &manifests[4].spec.workload;
-    assert!((load.rate_per_s.unwrap() - 0.2 * capacity_per_s).abs() < 1e-6 * capacity_per_s, "{load:?}");
-    let load = load.load.as_ref().unwrap();
-    assert_eq!((load.percent, load.capacity_per_s), (20.0, capacity_per_s));
-    let folders = RunFolder::list(&place.results()).unwrap();
-    assert_eq!(load.capacity_run, folders[0].name());
-}
-
-#[test]
 fn a_failed_run_on_a_shared_cluster_costs_the_others_nothing_but_a_fresh_one() {
     let place = place_with(&short(
         "[[experiment]]\nlabel = \"rare\"\nfault = \"loss\"\nvalue = \"0.001%\"\nwindow = \"full\"\n\
@@ -330,20 +308,6 @@ fn a_failed_run_on_a_shared_cluster_costs_the_others_nothing_but_a_fresh_one() {
     assert_eq!(finished_labels(&place), ["baseline", "delay50_full", "fsync9_full"]);
     let earlier: Vec<_> = manifests(&place).iter().map(|manifest| manifest.cluster.earlier_runs).collect();
     assert_eq!(earlier, [0, 1, 0, 1], "the cluster of the failed run is not trusted");
-    assert_nothing_left(place.path());
-}
-
-#[test]
-fn a_single_run_measures_the_capacity_that_its_load_is_a_share_of() {
-    let place = Workplace::new();
-    let made =
-        run(&mut place.recorder("run half --load 10% --duration 2 --warm-up 0.5 --pacing poisson")).expect_code(0);
-    let manifests = manifests(&place);
-    let [capacity, half] = &manifests[..] else { panic!("two runs, not {}", manifests.len()) };
-    assert_eq!(capacity.spec.label.as_str(), "capacity");
-    assert!(made.stdout.lines().count() == 1 && made.stdout.trim().ends_with("_half"), "{}", made.stdout);
-    let capacity_per_s = capacity.generator.as_ref().unwrap().achieved_rate_per_s;
-    assert!((half.spec.workload.rate_per_s.unwrap() / capacity_per_s - 0.1).abs() < 1e-9);
     assert_nothing_left(place.path());
 }
 
@@ -464,4 +428,45 @@ fn labels_have_versions_instead_of_paths_and_older_labels_are_resumed() {
     older.write(&place.results()).expect("the sweep is written");
     sweep(&place, "--resume").expect_code(0);
     assert_eq!(labels(&place), older_labels);
+}
+
+mod busy {
+    use super::*;
+
+    #[test]
+    fn runs_share_a_cluster_and_a_load_is_a_share_of_its_measured_capacity() {
+        let place = place_with(&short(
+            "[[experiment]]\nlabel = \"load{load}\"\nload = [\"10%\", \"20%\"]\n\
+             fault = \"delay\"\nvalue = \"50ms\"\nwindow = \"full\"\n",
+        ));
+        sweep(&place, "--reuse-cluster").expect_code(0);
+        assert_nothing_left(place.path());
+        let manifests = manifests(&place);
+        let labels: Vec<_> = manifests.iter().map(|manifest| manifest.spec.label.as_str()).collect();
+        assert_eq!(labels, ["capacity", "baseline_load10", "baseline_load20", "load10", "load20"]);
+        assert_eq!(manifests.iter().map(|manifest| manifest.cluster.earlier_runs).collect::<Vec<_>>(), [0, 0, 1, 2, 3]);
+        let ids: Vec<_> = manifests[1..].iter().map(|manifest| &manifest.cluster.members[0].id).collect();
+        assert!(ids.windows(2).all(|pair| pair[0] == pair[1]), "one cluster: {ids:?}");
+        let capacity_per_s = manifests[0].generator.as_ref().unwrap().achieved_rate_per_s;
+        let load = &manifests[4].spec.workload;
+        assert!((load.rate_per_s.unwrap() - 0.2 * capacity_per_s).abs() < 1e-6 * capacity_per_s, "{load:?}");
+        let load = load.load.as_ref().unwrap();
+        assert_eq!((load.percent, load.capacity_per_s), (20.0, capacity_per_s));
+        let folders = RunFolder::list(&place.results()).unwrap();
+        assert_eq!(load.capacity_run, folders[0].name());
+    }
+
+    #[test]
+    fn a_single_run_measures_the_capacity_that_its_load_is_a_share_of() {
+        let place = Workplace::new();
+        let made =
+            run(&mut place.recorder("run half --load 10% --duration 2 --warm-up 0.5 --pacing poisson")).expect_code(0);
+        let manifests = manifests(&place);
+        let [capacity, half] = &manifests[..] else { panic!("two runs, not {}", manifests.len()) };
+        assert_eq!(capacity.spec.label.as_str(), "capacity");
+        assert!(made.stdout.lines().count() == 1 && made.stdout.trim().ends_with("_half"), "{}", made.stdout);
+        let capacity_per_s = capacity.generator.as_ref().unwrap().achieved_rate_per_s;
+        assert!((half.spec.workload.rate_per_s.unwrap() / capacity_per_s - 0.1).abs() < 1e-9);
+        assert_nothing_left(place.path());
+    }
 }

@@ -13,33 +13,6 @@ fn newest_sweep(place: &Workplace) -> SweepManifest {
 }
 
 #[test]
-#[ignore = "make test-all"]
-fn drawn_timelines_end_well_and_no_answer_was_wrong() {
-    let place = Workplace::new();
-    let drawn = "torture --seed 1 --timelines 2 --length 10s";
-    let shown = run(&mut place.recorder(&format!("{drawn} --dry-run"))).expect_code(0);
-    assert_eq!(shown.stdout.matches("  recorder run torture1_t0").count(), 2, "{}", shown.stdout);
-    assert!(!place.results().exists(), "nothing is recorded");
-
-    let ended = run(&mut place.recorder(drawn)).expect_code(0);
-    assert_nothing_left(place.path());
-    assert!(ended.stdout.contains("2 of 2 timelines are well"), "{}", ended.stdout);
-    let sweep = newest_sweep(&place);
-    assert_eq!((sweep.seed, sweep.runs.len()), (1, 2));
-    assert!(sweep.ended_unix_ns.is_some());
-    for planned in &sweep.runs {
-        let name = planned.finished().expect("every run is finished");
-        let folder = RunFolder::open(&place.results().join(name)).expect("its folder is there");
-        let events = run_folder::reader::faults(&folder).expect("faults can be read");
-        let numbers = planned.spec.faults().count() as i64;
-        assert!(numbers > 0 && (0..numbers).all(|number| events.iter().any(|event| event.number == Some(number))));
-        // What was shown beforehand is what was made, and stands in the sweep, so that it can be made again.
-        assert!(sweep.plan.contains(&format!("# recorder run {} --fault ", planned.spec.label)), "{}", sweep.plan);
-    }
-    run(&mut place.analyze("check --sweep latest")).expect_code(0);
-}
-
-#[test]
 fn interrupted_timelines_are_kept_and_leave_nothing() {
     let place = Workplace::new();
     let mut command = place.recorder("torture --seed 2 --timelines 3 --length 10s");
@@ -68,4 +41,35 @@ fn what_cannot_be_drawn_is_refused_before_anything_is_made() {
         assert!(refused.stderr.contains(problem), "{}", refused.stderr);
     }
     assert!(!place.results().exists());
+}
+
+mod long {
+    use super::*;
+
+    #[test]
+    #[ignore = "make test-all"]
+    fn drawn_timelines_end_well_and_no_answer_was_wrong() {
+        let place = Workplace::new();
+        let drawn = "torture --seed 1 --timelines 2 --length 10s";
+        let shown = run(&mut place.recorder(&format!("{drawn} --dry-run"))).expect_code(0);
+        assert_eq!(shown.stdout.matches("  recorder run torture1_t0").count(), 2, "{}", shown.stdout);
+        assert!(!place.results().exists(), "nothing is recorded");
+
+        let ended = run(&mut place.recorder(drawn)).expect_code(0);
+        assert_nothing_left(place.path());
+        assert!(ended.stdout.contains("2 of 2 timelines are well"), "{}", ended.stdout);
+        let sweep = newest_sweep(&place);
+        assert_eq!((sweep.seed, sweep.runs.len()), (1, 2));
+        assert!(sweep.ended_unix_ns.is_some());
+        for planned in &sweep.runs {
+            let name = planned.finished().expect("every run is finished");
+            let folder = RunFolder::open(&place.results().join(name)).expect("its folder is there");
+            let events = run_folder::reader::faults(&folder).expect("faults can be read");
+            let numbers = planned.spec.faults().count() as i64;
+            assert!(numbers > 0 && (0..numbers).all(|number| events.iter().any(|event| event.number == Some(number))));
+            // What was shown beforehand is what was made, and stands in the sweep, so that it can be made again.
+            assert!(sweep.plan.contains(&format!("# recorder run {} --fault ", planned.spec.label)), "{}", sweep.plan);
+        }
+        run(&mut place.analyze("check --sweep latest")).expect_code(0);
+    }
 }

@@ -115,28 +115,32 @@ fn parallel_makes_the_parts_over_ssh() {
     assert_whole(&place);
 }
 
-#[test]
-fn kubernetes_accepts_the_job_and_its_pods_make_all_parts() {
-    let installed = run(&mut Command::new(workspace().join(".ci/kubernetes")));
-    if installed.code != Some(0) {
-        return skip(&format!("there is no API server of Kubernetes: {}", installed.stderr.trim()));
-    }
-    let place = place_for("kubernetes");
-    let mut apply = Command::new(workspace().join("tests/support/schedulers/kubernetes"));
-    apply.args("kubectl apply --dry-run=server --validate=strict --output json --filename job".split(' '));
-    let applied = run(apply.current_dir(place.path())).expect_code(0);
-    let applied: Value = serde_json::from_str(&applied.stdout).expect("valid JSON");
-    let [config_map, job] = &applied["items"].as_array().expect("a list")[..] else { panic!("{applied}") };
-    assert_eq!(config_map["data"]["plan"], PLAN);
+mod busy {
+    use super::*;
 
-    let command = job["spec"]["template"]["spec"]["containers"][0]["command"].as_array().expect("a command");
-    let mut parts = BTreeSet::new();
-    for index in 0..job["spec"]["completions"].as_u64().expect("a number") {
-        let words = command.iter().skip(1).map(|word| word.as_str().expect("a word"));
-        let words = words.map(|word| word.replace("$(JOB_COMPLETION_INDEX)", &index.to_string()));
-        let shown = run(place.recorder("").args(words).arg("--dry-run")).expect_code(0);
-        assert!(shown.stdout.contains("2 runs to make"), "{}", shown.stdout);
-        parts.insert(shown.stdout);
+    #[test]
+    fn kubernetes_accepts_the_job_and_its_pods_make_all_parts() {
+        let installed = run(&mut Command::new(workspace().join(".ci/kubernetes")));
+        if installed.code != Some(0) {
+            return skip(&format!("there is no API server of Kubernetes: {}", installed.stderr.trim()));
+        }
+        let place = place_for("kubernetes");
+        let mut apply = Command::new(workspace().join("tests/support/schedulers/kubernetes"));
+        apply.args("kubectl apply --dry-run=server --validate=strict --output json --filename job".split(' '));
+        let applied = run(apply.current_dir(place.path())).expect_code(0);
+        let applied: Value = serde_json::from_str(&applied.stdout).expect("valid JSON");
+        let [config_map, job] = &applied["items"].as_array().expect("a list")[..] else { panic!("{applied}") };
+        assert_eq!(config_map["data"]["plan"], PLAN);
+
+        let command = job["spec"]["template"]["spec"]["containers"][0]["command"].as_array().expect("a command");
+        let mut parts = BTreeSet::new();
+        for index in 0..job["spec"]["completions"].as_u64().expect("a number") {
+            let words = command.iter().skip(1).map(|word| word.as_str().expect("a word"));
+            let words = words.map(|word| word.replace("$(JOB_COMPLETION_INDEX)", &index.to_string()));
+            let shown = run(place.recorder("").args(words).arg("--dry-run")).expect_code(0);
+            assert!(shown.stdout.contains("2 runs to make"), "{}", shown.stdout);
+            parts.insert(shown.stdout);
+        }
+        assert_eq!(parts.len(), 3, "{parts:?}");
     }
-    assert_eq!(parts.len(), 3, "{parts:?}");
 }

@@ -119,16 +119,19 @@ fn the_first_interrupt_ends_a_run_cleanly() {
 #[test]
 fn a_second_interrupt_ends_it_at_once() {
     let place = Workplace::new();
-    // A total loss keeps operations waiting for their deadline, so a clean end takes its time.
     let recorder =
         start(&place, "run stubborn --duration 60 --rate 100 --fault loss --value 100% --target all --warm-up 0.5");
     wait_for_rows(&place);
     std::thread::sleep(Duration::from_secs(1));
+    // A stopped process cannot finish the run, however late the second signal arrives.
+    let own = mentioning(place.path(), "run stubborn");
+    let inner = *own.iter().find(|pid| **pid != recorder.id() as i32).expect("the inner process is there");
+    signal(inner, Signal::SIGSTOP);
     signal(recorder.id() as i32, Signal::SIGTERM);
     signal(recorder.id() as i32, Signal::SIGINT);
-    let asked = std::time::Instant::now();
     wait(recorder).expect_code(130);
-    assert!(asked.elapsed() < Duration::from_secs(3), "at once, not after {:?}", asked.elapsed());
+    let manifest = only_folder_in(&place.results()).manifest().unwrap();
+    assert_eq!(manifest.status, Status::Running, "the run must be killed, not finished");
     assert_nothing_left(place.path());
     assert!(!place.results().join(".laggard-data").exists(), "members' data were left behind");
 }

@@ -47,35 +47,40 @@ fn operations_share_as_many_connections_as_were_asked_for() {
     }
 }
 
-#[test]
-fn an_open_loop_has_as_many_workers_as_its_limit_allows_each_with_one_operation_at_a_time() {
-    let place = Workplace::new();
-    // Far more is due than three workers can do.
-    let arguments = "run limited --rate 500 --concurrency 3 --duration 2 --deadline 500ms --warm-up 0 --attach target \
-                     --fault delay --value 50ms --at 0.5 --for 1.5";
-    run(&mut place.recorder(arguments)).expect_code(0);
-    let mut sent = BTreeMap::<i32, Vec<_>>::new();
-    let sent_by = |row: Operation| sent.entry(row.worker).or_default().extend(row.start_ns.zip(Some(row.end_ns)));
-    reader::each_operation(&Recorded::only_one_in(&place.results()).folder, sent_by).expect("its operations");
-    assert_eq!(sent.keys().copied().collect::<Vec<_>>(), [0, 1, 2]);
-    for times in sent.values_mut() {
-        times.sort_unstable();
-        assert!(times.len() > 1 && times.windows(2).all(|pair| pair[0].1 <= pair[1].0), "{times:?}");
-    }
-}
+mod alone {
+    use super::*;
 
-#[test]
-fn a_run_says_how_well_its_generator_kept_up() {
-    for (arguments, is_open) in [("--concurrency 2", false), ("--rate 200", true)] {
+    #[test]
+    fn an_open_loop_has_as_many_workers_as_its_limit_allows_each_with_one_operation_at_a_time() {
         let place = Workplace::new();
-        run(&mut place.recorder(&format!("run healthy --duration 2 --warm-up 0.5 {arguments}"))).expect_code(0);
-        let manifest = Recorded::only_one_in(&place.results()).manifest;
-        let generator = manifest.generator.expect("it is described");
-        // Every kernel that these tests run on keeps the scheduler's statistics.
-        let busy = generator.busy_percent.expect("the share is known");
-        assert!((0.1..93.0).contains(&busy), "{busy} % busy");
-        assert_eq!(generator.own_lag_p99_us.is_some(), is_open, "{generator:?}");
-        assert_eq!(generator.client_saturated, None, "{generator:?}");
-        assert!(!manifest.warnings.iter().any(|warning| warning.starts_with("client saturated")));
+        // Far more is due than three workers can do.
+        let arguments = "run limited --rate 500 --concurrency 3 --duration 2 --deadline 500ms \
+                         --warm-up 0 --attach target \
+                         --fault delay --value 50ms --at 0.5 --for 1.5";
+        run(&mut place.recorder(arguments)).expect_code(0);
+        let mut sent = BTreeMap::<i32, Vec<_>>::new();
+        let sent_by = |row: Operation| sent.entry(row.worker).or_default().extend(row.start_ns.zip(Some(row.end_ns)));
+        reader::each_operation(&Recorded::only_one_in(&place.results()).folder, sent_by).expect("its operations");
+        assert_eq!(sent.keys().copied().collect::<Vec<_>>(), [0, 1, 2]);
+        for times in sent.values_mut() {
+            times.sort_unstable();
+            assert!(times.len() > 1 && times.windows(2).all(|pair| pair[0].1 <= pair[1].0), "{times:?}");
+        }
+    }
+
+    #[test]
+    fn a_run_says_how_well_its_generator_kept_up() {
+        for (arguments, is_open) in [("--concurrency 2", false), ("--rate 200", true)] {
+            let place = Workplace::new();
+            run(&mut place.recorder(&format!("run healthy --duration 2 --warm-up 0.5 {arguments}"))).expect_code(0);
+            let manifest = Recorded::only_one_in(&place.results()).manifest;
+            let generator = manifest.generator.expect("it is described");
+            // Every kernel that these tests run on keeps the scheduler's statistics.
+            let busy = generator.busy_percent.expect("the share is known");
+            assert!((0.1..93.0).contains(&busy), "{busy} % busy");
+            assert_eq!(generator.own_lag_p99_us.is_some(), is_open, "{generator:?}");
+            assert_eq!(generator.client_saturated, None, "{generator:?}");
+            assert!(!manifest.warnings.iter().any(|warning| warning.starts_with("client saturated")));
+        }
     }
 }

@@ -202,25 +202,6 @@ fn a_killed_recorder_leaves_members_healed_and_nothing_else() {
 
 #[test]
 #[ignore = "make test-all"]
-fn a_member_that_restarts_under_a_fault_fails_the_run() {
-    let Some(place) = ready() else { return };
-    let _kept = Kept::up(&place);
-    let options = "run restarted --fault delay --value 50ms --target etcd1 --scope peers --duration 60 --warm-up 1 \
-                   --rate 50 --mechanism queue --client-at host";
-    let under_way = started(&place, options);
-    wait_until("the fault is in force", Duration::from_secs(30), || !faults(&place).is_empty());
-    run(&mut docker("restart --time 1 etcd1")).expect_code(0);
-    let ended = Finished::from(under_way.wait_with_output().expect("it ends")).expect_code(1);
-    // Seen before it was up again, or after.
-    let what = ["container etcd1 was restarted", "container etcd1 has ended"];
-    assert!(what.iter().any(|what| ended.stderr.contains(what)), "{}", ended.stderr);
-    let recorded = Recorded::only_one_in(&place.results());
-    assert!(recorded.manifest.status.to_string().contains("whatever fault was in its network went with it"));
-    assert_eq!((faults(&place), helpers_left()), (vec![], vec![]));
-}
-
-#[test]
-#[ignore = "make test-all"]
 fn faults_that_people_left_are_shown_refused_and_cleared() {
     let Some(place) = ready() else { return };
     let _kept = Kept::up(&place);
@@ -276,4 +257,27 @@ fn what_cannot_be_is_said_and_nothing_is_recorded() {
     assert_eq!(helpers_left(), Vec::<String>::new());
     drop(kept);
     assert_eq!(all_left(), Vec::<String>::new());
+}
+
+mod last {
+    use super::*;
+
+    #[test]
+    #[ignore = "make test-all"]
+    fn a_member_that_restarts_under_a_fault_fails_the_run() {
+        let Some(place) = ready() else { return };
+        let _kept = Kept::up(&place);
+        let options = "run restarted --fault delay --value 50ms --target etcd1 --scope peers --duration 60 --warm-up 1 \
+                       --rate 50 --mechanism queue --client-at host";
+        let under_way = started(&place, options);
+        wait_until("the fault is in force", Duration::from_secs(30), || !faults(&place).is_empty());
+        run(&mut docker("restart --time 1 etcd1")).expect_code(0);
+        let ended = Finished::from(under_way.wait_with_output().expect("it ends")).expect_code(1);
+        // Seen before it was up again, or after.
+        let what = ["container etcd1 was restarted", "container etcd1 has ended"];
+        assert!(what.iter().any(|what| ended.stderr.contains(what)), "{}", ended.stderr);
+        let recorded = Recorded::only_one_in(&place.results());
+        assert!(recorded.manifest.status.to_string().contains("whatever fault was in its network went with it"));
+        assert_eq!((faults(&place), helpers_left()), (vec![], vec![]));
+    }
 }

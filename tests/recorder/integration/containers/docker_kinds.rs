@@ -204,19 +204,6 @@ fn two_faults_at_once_hit_each_its_own_member() {
 }
 
 #[test]
-fn members_in_containers_are_defragmented_and_lead() {
-    let Some(place) = ready() else { return };
-    let options = "run care --cluster docker --db-size 20MB --rate 50 --duration 5 --warm-up 1";
-    let mut command = place.recorder_beside_engine(options);
-    let ended = run(command.args(["--do", "move-leader target=follower at=1s; defrag target=leader at=3s"]));
-    let recorded = run_of(&place, ended, options);
-    assert_eq!(recorded.faults.iter().map(|fault| fault.kind.as_str()).collect::<Vec<_>>(), ["move-leader", "defrag"]);
-    let leaders = &recorded.manifest.leaders;
-    assert!(leaders.end.is_some() && leaders.start != leaders.end, "{leaders:?}");
-    assert_eq!(all_left(), Vec::<String>::new());
-}
-
-#[test]
 fn what_containers_cannot_have_is_refused_by_name() {
     let Some(place) = ready() else { return };
     for (fault, code, parts) in [
@@ -333,4 +320,24 @@ fn kill_9_of_the_fault_process_alone_fails_the_run_which_lets_the_container_go()
     assert!(ended.stderr.contains("fault process"), "{}", ended.stderr);
     assert!(!is_paused("etcd1"));
     assert_eq!(helpers_left(), Vec::<String>::new());
+}
+
+mod last {
+    use super::*;
+
+    #[test]
+    fn members_in_containers_are_defragmented_and_lead() {
+        let Some(place) = ready() else { return };
+        let options = "run care --cluster docker --db-size 20MB --rate 50 --duration 5 --warm-up 1";
+        let mut command = place.recorder_beside_engine(options);
+        let ended = run(command.args(["--do", "move-leader target=follower at=1s; defrag target=leader at=3s"]));
+        let recorded = run_of(&place, ended, options);
+        assert_eq!(
+            recorded.faults.iter().map(|fault| fault.kind.as_str()).collect::<Vec<_>>(),
+            ["move-leader", "defrag"]
+        );
+        let leaders = &recorded.manifest.leaders;
+        assert!(leaders.end.is_some() && leaders.start != leaders.end, "{leaders:?}");
+        assert_eq!(all_left(), Vec::<String>::new());
+    }
 }
