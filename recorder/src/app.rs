@@ -103,16 +103,20 @@ impl App {
     pub async fn used_member(&self, cluster: &Cluster) -> Result<UsedMember> {
         let Startup { spec, reporter, instances, .. } = &*self.startup;
         let active = match spec.elected() {
-            Some((program, election)) => reporter
-                .active()
-                .map(|name| (program, name.copy))
-                .ok_or_else(|| Error::run(format!("--target used: no {} is active; name the member", election.role)))?,
+            Some((program, election)) => reporter.active().map(|name| (program, name.copy)).ok_or_else(|| {
+                Error::run(format!(
+                    "--target used: the application has no active {}\nhint: use --target with a member name instead",
+                    election.role
+                ))
+            })?,
             None => (&spec.programs[0], 0),
         };
         let process_ids = instances.process_ids(&active.0.name, active.1);
         let addresses: Vec<_> = cluster.members.iter().map(|member| member.client_address.tcp()).collect();
         let found = self.location.run(async move { used_member::find(&process_ids, &addresses) }).await?;
-        found.map_err(|problem| Error::run(format!("--target used: {problem}; name the member instead")))
+        found.map_err(|problem| {
+            Error::run(format!("--target used: {problem}\nhint: use --target with a member name instead"))
+        })
     }
 
     /// Returns the programs of which no copy has printed anything.

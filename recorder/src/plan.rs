@@ -122,7 +122,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     let rate = options.rate.or((has_app && !sets_load).then_some(APP_RATE_PER_S));
     let rate_option = match (rate, load) {
         (Some(_), Some(_)) => {
-            return Err(OptionError::new("--load", "cannot be used with --rate").hint("leave one out"));
+            return Err(OptionError::new("--load", "cannot be used with --rate").hint("use only one of them"));
         }
         (Some(_), None) => Some("--rate"),
         (None, Some(_)) => Some("--load"),
@@ -130,7 +130,8 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     };
     let duration_ms = match options.duration {
         Some(Millis(0)) => {
-            return Err(OptionError::new("--duration", "is 0").hint("give the length of the run, as in 30s"));
+            return Err(OptionError::new("--duration", "must be greater than 0")
+                .hint("set the length of the run, for example --duration 30s"));
         }
         Some(Millis(duration_ms)) => Some(duration_ms),
         None if operations.is_some() && rate_option.is_none() => None,
@@ -138,16 +139,16 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     };
     check_operations(operations)?;
     if load.is_some_and(|load| load.0 <= 0.0) {
-        return Err(OptionError::new("--load", "must be more than 0%"));
+        return Err(OptionError::new("--load", "must be greater than 0%"));
     }
     let pacing = match (options.pacing, rate_option) {
         (None, None) => Pacing::Closed,
         (None, Some(_)) => Pacing::Constant,
         (Some(Pacing::Constant | Pacing::Poisson), None) => {
-            return Err(OptionError::new("--pacing", "constant and poisson need --rate or --load"));
+            return Err(OptionError::new("--pacing", "constant or poisson requires --rate or --load"));
         }
         (Some(Pacing::Closed | Pacing::Even), Some(option)) => {
-            return Err(OptionError::new(option, "is for --pacing constant or poisson"));
+            return Err(OptionError::new(option, "can only be used with --pacing constant or poisson"));
         }
         (Some(pacing), _) => pacing,
     };
@@ -155,15 +156,15 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
         check_rate(rate, duration_ms)?;
     }
     if let (Some(_), Some(option)) = (operations, rate_option) {
-        let cause = format!("does not go with {option}");
-        return Err(OptionError::new("--operations", cause).hint("limit the run by --duration"));
+        let cause = format!("cannot be used with {option}");
+        return Err(OptionError::new("--operations", cause).hint("use --duration to limit the run"));
     }
     if pacing == Pacing::Even {
         let (Some(operations), Some(duration_ms)) = (operations, duration_ms) else {
-            return Err(OptionError::new("--pacing", "even needs both --operations and --duration"));
+            return Err(OptionError::new("--pacing", "even requires both --operations and --duration"));
         };
         if operations * 1000 > RATE_PER_S_MAX * duration_ms {
-            let cause = format!("over --duration is more than {RATE_PER_S_MAX} a second");
+            let cause = format!("divided by --duration exceeds the limit of {RATE_PER_S_MAX} operations per second");
             return Err(OptionError::new("--operations", cause));
         }
     }
@@ -177,7 +178,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
     let needs_end =
         workload.leases.map(|_| "--leases").or(workload.lock.map(|_| "--candidates")).or(has_app.then_some("--app"));
     if let (Some(option), None) = (needs_end, duration_ms) {
-        return Err(OptionError::new(option, "needs a run whose end is known").hint("add --duration 30"));
+        return Err(OptionError::new(option, "requires a run with a fixed duration").hint("add --duration 30s"));
     }
     Ok(workload)
 }
@@ -197,11 +198,13 @@ fn check_operations(operations: Option<u64>) -> Result<(), OptionError> {
 
 fn check_rate(rate: f64, duration_ms: Option<u64>) -> Result<(), OptionError> {
     if !(RATE_PER_S_MIN..=RATE_PER_S_MAX as f64).contains(&rate) {
-        let cause = format!("must be between {RATE_PER_S_MIN} and {RATE_PER_S_MAX} a second");
+        let cause = format!("must be between {RATE_PER_S_MIN} and {RATE_PER_S_MAX} operations per second");
         return Err(OptionError::new("--rate", cause));
     }
     if duration_ms.is_some_and(|duration_ms| rate * (duration_ms as f64) < 1000.0) {
-        return Err(OptionError::new("--rate", "× --duration is less than one operation").hint("raise one of them"));
+        return Err(
+            OptionError::new("--rate", "× --duration is less than one operation").hint("increase --rate or --duration")
+        );
     }
     Ok(())
 }
@@ -220,8 +223,8 @@ pub fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, OptionError> 
     let fault = FaultArgs::from_cli(args.fault_type, Some(&args.delay_value), "delay_value", Target::Leader, shared);
     let fault = first_fault(&fault, shared)?.map(|fault| FaultSpec { at_ms, for_ms: Some(for_ms), ..fault });
     if fault.is_some() && for_ms == 0 {
-        return Err(OptionError::new("duration_seconds", "is 0, so the fault would be lifted at once")
-            .hint("give its length, or the fault type none"));
+        return Err(OptionError::new("duration_seconds", "must be greater than 0")
+            .hint("set how long the fault lasts, or use the fault type `none` to run without a fault"));
     }
     let duration_ms = match at_ms + for_ms + at_ms {
         0 => SLOW_LEADER_DEFAULT_MS,
@@ -232,7 +235,7 @@ pub fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, OptionError> 
         operations: Some(SLOW_LEADER_OPERATIONS),
         ..workload(Pacing::Even, Attachment::RoundRobin, shared)?
     };
-    let names = WindowOptions { first: Some(["inject_at_seconds", "duration_seconds"]), duration: "the run's length" };
+    let names = WindowOptions { first: Some(["inject_at_seconds", "duration_seconds"]), duration: "the run duration" };
     planned("slow-leader", &args.label, workload, fault.into_iter().collect(), shared, names)
 }
 
@@ -241,7 +244,8 @@ pub fn slow_follower(args: &SlowFollowerCommand) -> Result<PlannedRun, OptionErr
     let shared = &args.shared;
     let Millis(duration_ms) = args.duration_s;
     if duration_ms == 0 {
-        return Err(OptionError::new("duration_s", "is 0").hint("give the length of the run in seconds"));
+        return Err(OptionError::new("duration_s", "must be greater than 0")
+            .hint("set the length of the run in seconds, for example 30"));
     }
     let fault = FaultArgs::from_cli(args.fault_type, Some(&args.fault_value), "fault_value", Target::Follower, shared);
     let fault = first_fault(&fault, shared)?.map(|fault| FaultSpec { at_ms: args.inject_at_s.0, ..fault });
@@ -265,13 +269,19 @@ fn planned(
     if let Some(fault) = faults.iter().find(|fault| matches!(fault.target, Target::All | Target::AllButLeader))
         && workload.attachment == Attachment::HealthyFollower
     {
-        let cause = format!("with --target {} there is none", fault.target);
-        return Err(OptionError::invalid("--attach", cause).value(&workload.attachment));
+        let cause = format!("--target {} leaves no healthy follower to connect to", fault.target);
+        return Err(OptionError::invalid("--attach", cause)
+            .value(&workload.attachment)
+            .hint("use a different --attach or --target"));
     }
     let nodes = shared.nodes.unwrap_or_default().0;
     let conditions = conditions::spec(&shared.conditions, nodes)?;
     if conditions.places_clients() && matches!(workload.client_at, ClientPlace::Target | ClientPlace::Member(_)) {
-        return Err(OptionError::invalid("--client-at", "--zone or --rtt places the clients too").hint("leave one out"));
+        return Err(OptionError::invalid(
+            "--client-at",
+            "the location of the clients is already set by --zone or --rtt",
+        )
+        .hint("use only one of them"));
     }
     if let (Attachment::Target, Some(Target::Zone { members, .. })) =
         (&workload.attachment, faults.first().map(|fault| &fault.target))
@@ -309,17 +319,21 @@ fn check_without_fault(options: &RunOptions) -> Result<(), OptionError> {
         ("--peer", shared.peer.is_some()),
     ]);
     if let (Some(option), FaultKind::None) = (given, options.fault) {
-        return Err(OptionError::new(option, "needs a fault").hint("add --fault delay --value 100ms"));
+        return Err(
+            OptionError::new(option, "requires a fault").hint("add a fault, for example --fault delay --value 100ms")
+        );
     }
     if options.target != Target::Follower && shared.attach == Some(Attachment::Target) {
-        return Err(OptionError::new("--attach", "without a fault means the follower that would be hit by default")
-            .value(Attachment::Target)
-            .hint("name other members by --attach leader or --attach etcd2"));
+        return Err(OptionError::new(
+            "--attach",
+            "ignores --target in a run without a fault, and would connect to the default follower",
+        )
+        .value(Attachment::Target)
+        .hint("choose the member directly, for example --attach leader or --attach etcd2"));
     }
     if !options.also.is_empty() {
-        return Err(
-            OptionError::new("--also", "adds to a fault").hint("give the first one by --fault delay --value 100ms")
-        );
+        return Err(OptionError::new("--also", "requires --fault")
+            .hint("set the first fault with --fault, for example --fault delay --value 100ms"));
     }
     Ok(())
 }

@@ -85,7 +85,7 @@ impl Recording {
                 }
                 rows
             })
-            .map_err(|error| Error::run(format!("the recording thread cannot be started: {error}")))?;
+            .map_err(|error| Error::run(format!("cannot start the recording thread: {error}")))?;
         Ok(Self { sink: RowSink { notes, shared }, thread, failure, lock })
     }
 

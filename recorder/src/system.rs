@@ -36,7 +36,7 @@ pub fn lock<T: ?Sized>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_,
 /// Returns a runtime that runs its tasks on the current thread.
 pub fn runtime() -> error::Result<Runtime> {
     let runtime = Builder::new_current_thread().enable_all().build();
-    runtime.map_err(|error| error::Error::environment(format!("the runtime cannot be started: {error}")))
+    runtime.map_err(|error| error::Error::environment(format!("cannot start the async runtime: {error}")))
 }
 
 /// Whether an address belongs to this process's network namespace.

@@ -40,7 +40,8 @@ pub fn load(source: &str) -> Result<(AppSpec, bool), ValueError> {
             .map_err(|error| error.to_string())
             .and_then(|text| parse(&plain_name(source.trim_end_matches(".toml")), &text))
             .map_err(|problem| {
-                ValueError::new(format!("{source}: {problem}")).hint("`recorder app patroni` prints an example")
+                ValueError::new(format!("{source}: {problem}"))
+                    .hint("run `recorder app patroni` to see an example application file")
             })?;
         return Ok((spec, false));
     }
@@ -64,7 +65,10 @@ pub fn probe(text: &str) -> Result<ProbeSpec, ValueError> {
 /// Checks the value of `--event`.
 pub fn check_pattern(pattern: &str) -> Result<(), String> {
     if log::compile(pattern)?.is_match(b"") {
-        return Err(format!("{pattern:?} matches an empty line; give text that only the event's lines have"));
+        return Err(format!(
+            "the pattern {pattern:?} matches an empty line\n\
+             hint: use a pattern that matches only the event's log lines"
+        ));
     }
     Ok(())
 }
@@ -75,11 +79,13 @@ fn is_url(text: &str) -> bool {
 
 /// Splits a command into words as a shell would, without running one.
 fn split_command(text: &str) -> Result<Vec<String>, ValueError> {
-    let words = shlex::split(text).ok_or_else(|| ValueError::new("a quote is not closed"))?;
+    let words = shlex::split(text).ok_or_else(|| ValueError::new("the command has an unclosed quote"))?;
     if let Some(operator) = words.iter().find(|word| ["|", "||", "&", "&&", ">", "<", "2>&1"].contains(&word.as_str()))
     {
-        return Err(ValueError::new(format!("{operator} needs a shell, and none is used"))
-            .hint("put the command into a script"));
+        return Err(ValueError::new(format!(
+            "`{operator}` is not supported, because the command is not run in a shell"
+        ))
+        .hint("put the command in a shell script"));
     }
     check_command(&words).map_err(ValueError::new)?;
     Ok(words)
@@ -115,25 +121,25 @@ fn parse(default_name: &str, text: &str) -> Result<AppSpec, String> {
 /// Checks everything that does not depend on the machine.
 pub fn check(spec: &AppSpec) -> Result<(), String> {
     if spec.programs.is_empty() {
-        return Err("there is no [[program]]".into());
+        return Err("at least one [[program]] block is required".into());
     }
     for (what, count) in
         [("programs", spec.programs.len()), ("probes", spec.probes.len()), ("events", spec.events.len())]
     {
         if count > ITEMS_MAX {
-            return Err(format!("there are {count} {what}, and the limit is {ITEMS_MAX}"));
+            return Err(format!("too many {what}: found {count}, but the limit is {ITEMS_MAX}"));
         }
     }
     check_unique("programs", spec.programs.iter().map(|program| &program.name))?;
     check_unique("probes", spec.probes.iter().map(|probe| &probe.name))?;
     if spec.programs.iter().filter(|program| program.election.is_some()).count() > 1 {
-        return Err("only one program can have an election".into());
+        return Err("only one [[program]] can define an `election`".into());
     }
     if spec.too_slow.ms == 0 || spec.too_slow.ms > spec.deadline.ms {
-        return Err("too-slow must be longer than 0, and no longer than deadline".into());
+        return Err("`too-slow` must be greater than 0 and must not exceed `deadline`".into());
     }
     for pattern in &spec.path {
-        glob::Pattern::new(pattern).map_err(|error| format!("path: {pattern:?}: {}", error.msg))?;
+        glob::Pattern::new(pattern).map_err(|error| format!("invalid pattern {pattern:?} in `path`: {}", error.msg))?;
     }
     check_variables(&spec.env)?;
     spec.setup.iter().try_for_each(|command| check_command(command)).map_err(|problem| format!("setup: {problem}"))?;
@@ -144,7 +150,7 @@ pub fn check(spec: &AppSpec) -> Result<(), String> {
         check_program(program).map_err(|problem| format!("program {:?}: {problem}", program.name))?;
     }
     for probe in &spec.probes {
-        let checked = if probe.name.is_empty() { Err("it needs a name".into()) } else { check_probe(probe) };
+        let checked = if probe.name.is_empty() { Err("`name` is required".into()) } else { check_probe(probe) };
         checked.map_err(|problem| format!("probe {:?}: {problem}", probe.name))?;
     }
     Ok(())
@@ -152,21 +158,23 @@ pub fn check(spec: &AppSpec) -> Result<(), String> {
 
 fn check_unique<'a>(what: &str, names: impl Iterator<Item = &'a String>) -> Result<(), String> {
     match names.sorted().tuple_windows().find(|(name, next)| name == next) {
-        Some((name, _)) => Err(format!("two {what} have the name {name:?}")),
+        Some((name, _)) => Err(format!("two {what} are named {name:?}, but names must be unique")),
         None => Ok(()),
     }
 }
 
 fn check_program(program: &ProgramSpec) -> Result<(), String> {
     if !program.name.chars().all(is_name_character) {
-        return Err("a name may have letters, digits, '-', '_' and '.'".into());
+        return Err("the name can only contain letters, digits, '-', '_' and '.'".into());
     }
     check_command(&program.command)?;
     check_copies(program.copies)?;
     check_variables(&program.env)?;
     for (name, content) in &program.files {
         if !name.replace("{copy}", "0").chars().all(is_name_character) {
-            return Err(format!("file {name:?}: its name may have letters, digits, '-', '_', '.' and {{copy}}"));
+            return Err(format!(
+                "file {name:?}: the name can only contain letters, digits, '-', '_', '.' and {{copy}}"
+            ));
         }
         placeholders::check(content).map_err(|problem| format!("file {name:?}: {problem}"))?;
     }
@@ -179,7 +187,7 @@ fn check_program(program: &ProgramSpec) -> Result<(), String> {
 fn check_probe(probe: &ProbeSpec) -> Result<(), String> {
     check_copies(probe.copies)?;
     if probe.rate.is_some_and(|rate| !RATE_PER_S.contains(&rate)) {
-        return Err(format!("rate must be between {} and {} a second", RATE_PER_S.start(), RATE_PER_S.end()));
+        return Err(format!("`rate` must be between {} and {} per second", RATE_PER_S.start(), RATE_PER_S.end()));
     }
     let has_http_keys = probe.method.is_some() || !probe.headers.is_empty() || !probe.body.is_empty();
     match (&probe.url, probe.command.is_empty()) {
@@ -187,10 +195,10 @@ fn check_probe(probe: &ProbeSpec) -> Result<(), String> {
             let mut texts = [url, &probe.body].into_iter().chain(probe.headers.values());
             texts.try_for_each(|text| placeholders::check(text).map(drop))
         }
-        (Some(url), true) => Err(format!("{url:?} begins with neither http:// nor https://")),
-        (None, false) if has_http_keys => Err("method, headers and body need a url".into()),
+        (Some(url), true) => Err(format!("the URL {url:?} must start with http:// or https://")),
+        (None, false) if has_http_keys => Err("`method`, `headers` and `body` can only be used with `url`".into()),
         (None, false) => check_command(&probe.command),
-        _ => Err("it needs either a url or a command".into()),
+        _ => Err("exactly one of `url` and `command` is required".into()),
     }
 }
 
@@ -202,7 +210,11 @@ fn check_command(words: &[String]) -> Result<(), String> {
 }
 
 fn check_copies(copies: Copies) -> Result<(), String> {
-    if (1..=ITEMS_MAX).contains(&copies.count(1)) { Ok(()) } else { Err(format!("copies must be 1 to {ITEMS_MAX}")) }
+    if (1..=ITEMS_MAX).contains(&copies.count(1)) {
+        Ok(())
+    } else {
+        Err(format!("`copies` must be between 1 and {ITEMS_MAX}"))
+    }
 }
 
 fn check_variables(variables: &BTreeMap<String, String>) -> Result<(), String> {
@@ -236,11 +248,11 @@ pub fn check_installed(spec: &AppSpec) -> Result<()> {
     }
     let hint = if spec.install.is_empty() {
         let shipped = SHIPPED.map(|(name, _)| name).join(", ");
-        format!("name a program on PATH, the path of an executable file, a .toml file, or one of {shipped}")
+        format!("use a program on PATH, the path to an executable, a .toml file, or one of {shipped}")
     } else {
         spec.install.clone()
     };
-    Err(Error::environment(format!("--app {}: not found: {missing}; {hint}", spec.name)))
+    Err(Error::environment(format!("--app {}: command not found: {missing}\nhint: {hint}", spec.name)))
 }
 
 #[cfg(test)]

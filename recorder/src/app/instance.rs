@@ -93,17 +93,12 @@ impl Instance {
             }
         };
         self.keeper_id.store(0, Ordering::Relaxed);
-        timeout(LOG_DRAIN, reading).await.map_err(|_| io::Error::other("its keeper was killed"))??;
+        timeout(LOG_DRAIN, reading).await.map_err(|_| io::Error::other("its supervisor process was killed"))??;
         Ok(end)
     }
 
     fn killed_warning(&self) -> String {
-        format!(
-            "{} did not exit within {} after SIGTERM, and was killed{}",
-            self.name,
-            self.stop_timeout,
-            self.log_end()
-        )
+        format!("{} did not exit within {} of SIGTERM and was killed{}", self.name, self.stop_timeout, self.log_end())
     }
 }
 
@@ -128,7 +123,7 @@ impl Instances {
         let supervised = instance.clone();
         let task = tokio::spawn(async move {
             let killed = supervised.supervise(&reporter).await.unwrap_or_else(|error| {
-                reporter.fail(format!("{} cannot be run: {error}", supervised.name));
+                reporter.fail(format!("cannot run {}: {error}", supervised.name));
                 None
             });
             killed.into_iter().chain(supervised.log.finish()).collect()
@@ -175,7 +170,9 @@ impl Instances {
                 task
             });
             for ended in join_all(tasks).await {
-                warnings.extend(ended.unwrap_or_else(|error| vec![format!("a program's task failed: {error}")]));
+                warnings.extend(ended.unwrap_or_else(|error| {
+                    vec![format!("internal error while supervising the application: {error}")]
+                }));
             }
         }
         warnings

@@ -29,7 +29,7 @@ const INPUT_CLOSED: Signal = Signal::SIGUSR1;
 /// process has a single thread.
 pub fn keep(ids: Option<(u32, u32)>, command: &[OsString]) -> u8 {
     let code = run(ids, command).unwrap_or_else(|error| {
-        terminal::line(format_args!("{} cannot be started: {error}", command[0].display()));
+        terminal::line(format_args!("error: cannot start {}: {error}", command[0].display()));
         NOT_STARTED
     });
     kill_descendants();
@@ -38,7 +38,7 @@ pub fn keep(ids: Option<(u32, u32)>, command: &[OsString]) -> u8 {
 
 fn run(ids: Option<(u32, u32)>, command: &[OsString]) -> io::Result<u8> {
     if let Some((user, group)) = ids {
-        map_user(user, group).map_err(|error| io::Error::other(format!("a user namespace was refused: {error}")))?;
+        map_user(user, group).map_err(|error| io::Error::other(format!("cannot create a user namespace: {error}")))?;
     }
     prctl::set_child_subreaper(true)?;
     let signals: SigSet = [Signal::SIGCHLD, Signal::SIGTERM, INPUT_CLOSED].into_iter().collect();
@@ -111,7 +111,7 @@ fn kill_descendants() {
         let processes = procfs::process::all_processes().into_iter().flatten().flatten();
         let children = processes.filter(|process| process.stat().is_ok_and(|stat| stat.ppid == own_id));
         if children.filter(|child| kill(Pid::from_raw(child.pid), Signal::SIGKILL).is_ok()).count() == 0 {
-            terminal::line("processes that the program started cannot be killed, and are still running");
+            terminal::line("warning: cannot kill some of the application's child processes; they are still running");
             return;
         }
         // The next iteration handles an error.

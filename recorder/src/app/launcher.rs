@@ -91,7 +91,7 @@ impl Launcher {
     pub(super) fn new(spec: &AppSpec, cluster: &Cluster, parent: &Path) -> Result<Self> {
         let identity = Identity::new(spec);
         let dir = parent.join("app");
-        let failed = |error| Error::run(format!("{}: cannot be written: {error}", dir.display()));
+        let failed = |error| Error::run(format!("cannot write {}: {error}", dir.display()));
         std::fs::DirBuilder::new().mode(0o700).create(&dir).and_then(|()| identity.give(&dir)).map_err(failed)?;
         let dir = std::path::absolute(&dir).map_err(failed)?;
         let mut credentials = cluster.client.sockets().access().credentials();
@@ -128,7 +128,7 @@ impl Launcher {
             let path = self.dir.join(self.expand(name, copy)?);
             std::fs::write(&path, self.expand(content, copy)?)
                 .and_then(|()| self.identity.give(&path))
-                .map_err(|error| format!("{}: cannot be written: {error}", path.display()))?;
+                .map_err(|error| format!("cannot write {}: {error}", path.display()))?;
         }
         Ok(())
     }
@@ -256,6 +256,6 @@ impl KeptProcess {
 pub(super) fn describe_exit(status: ExitStatus) -> String {
     match status.code() {
         Some(code) => format!("code {code}"),
-        None => format!("its keeper ended by {status}"),
+        None => format!("its supervisor process was killed by {status}"),
     }
 }

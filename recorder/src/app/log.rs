@@ -39,7 +39,7 @@ pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
     RegexBuilder::new(pattern).unicode(false).build().map_err(|error| {
         let error = error.to_string();
         let cause = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
-        format!("{pattern:?} is not a regular expression: {cause}")
+        format!("invalid regular expression {pattern:?}: {cause}")
     })
 }
 
@@ -96,10 +96,10 @@ impl ReportedOperation {
     fn parse(line: &[u8], now_unix_s: f64) -> Result<Self, String> {
         let operation: Self = serde_json::from_slice(line).map_err(|error| error.to_string())?;
         if (operation.start_unix_s - now_unix_s).abs() > OPERATION_AGE_S_MAX {
-            return Err("start_unix_s is not the present time in seconds since 1970".into());
+            return Err("start_unix_s must be a recent Unix timestamp in seconds".into());
         }
         if !(0.0..=OPERATION_AGE_S_MAX).contains(&operation.duration_s) {
-            return Err("duration_s is not between 0 and a day".into());
+            return Err("duration_s must be in seconds, between 0 and 1 day".into());
         }
         let error = operation.error.filter(|error| !error.is_empty()).map(|error| excerpt(error.as_bytes()));
         Ok(Self { name: excerpt(operation.name.as_bytes()), error, ..operation })
@@ -143,7 +143,7 @@ impl Log {
         reporter: Arc<Reporter>,
     ) -> Result<Self, String> {
         let path = folder.join(format!("{}-{}.log", name.program, name.copy));
-        let file = File::create(&path).map_err(|error| format!("{}: cannot be written: {error}", path.display()))?;
+        let file = File::create(&path).map_err(|error| format!("cannot write {}: {error}", path.display()))?;
         let content =
             Content { file, written_bytes: 0, omitted_lines: 0, last_lines: VecDeque::new(), fatal_line: None };
         Ok(Self { name, path, patterns, reporter, content: Mutex::new(content) })
@@ -152,7 +152,7 @@ impl Log {
     /// Reads the output of one process to its end. Blocks.
     pub(super) fn read(&self, output: impl Read) {
         if let Err(error) = self.read_lines(BufReader::new(output)) {
-            self.reporter.fail(format!("{}: cannot be written: {error}", self.path.display()));
+            self.reporter.fail(format!("cannot write {}: {error}", self.path.display()));
         }
     }
 
@@ -171,8 +171,9 @@ impl Log {
             // A program that is killed may leave half a line.
             if let Some(problem) = problem.filter(|_| is_complete) {
                 self.reporter.fail(format!(
-                    "{} printed an operation that cannot be read ({problem}); print one object a line, with \
-                     laggard_operation, start_unix_s, duration_s and, if it failed, error{}",
+                    "{} printed an invalid operation record ({problem}){}\n\
+                     hint: print one JSON object per line, with the keys laggard_operation, start_unix_s, duration_s \
+                     and (on failure) error",
                     self.name,
                     self.quote_end()
                 ));
@@ -205,9 +206,9 @@ impl Log {
         let lines = content.fatal_line.iter().chain(&content.last_lines).map(|line| printable(line)).collect_vec();
         let lines = lines.iter().map(String::as_str).filter(|line| !line.is_empty()).collect_vec();
         if lines.is_empty() {
-            return format!("; {} printed nothing", self.name);
+            return format!("; {} produced no output", self.name);
         }
-        format!("; the log of {} ends with:{}", self.name, log_tail::quote(&lines))
+        format!("; last log lines of {}:{}", self.name, log_tail::quote(&lines))
     }
 
     /// Appends the last lines to a file that was cut short, and returns a warning about it.
@@ -217,10 +218,13 @@ impl Log {
             return None;
         }
         let kept = match content.append_last_lines() {
-            Ok(()) => format!("its last {LAST_LINES} lines"),
-            Err(error) => format!("not its end ({error})"),
+            Ok(()) => format!("and the last {LAST_LINES} lines"),
+            Err(error) => format!("(cannot append the last lines: {error})"),
         };
-        Some(format!("{} printed too much: its log has the first {FILE_MIB_MAX} MiB and {kept}", self.name))
+        Some(format!(
+            "{} produced too much output, so its log was truncated to the first {FILE_MIB_MAX} MiB {kept}",
+            self.name
+        ))
     }
 }
 
@@ -266,9 +270,9 @@ mod tests {
     #[test]
     fn times_in_other_units_are_refused() {
         let in_ms = parse(r#"{"laggard_operation":"put","start_unix_s":1800000000000,"duration_s":0.1}"#);
-        assert_eq!(in_ms.unwrap_err(), "start_unix_s is not the present time in seconds since 1970");
+        assert_eq!(in_ms.unwrap_err(), "start_unix_s must be a recent Unix timestamp in seconds");
         let in_ns = parse(r#"{"laggard_operation":"put","start_unix_s":1800000000,"duration_s":2000000}"#);
-        assert_eq!(in_ns.unwrap_err(), "duration_s is not between 0 and a day");
+        assert_eq!(in_ns.unwrap_err(), "duration_s must be in seconds, between 0 and 1 day");
     }
 
     #[test]

@@ -78,7 +78,9 @@ fn parse(text: &str) -> Result<Vec<Piece<'_>>, String> {
             _ => parse_name(inner).ok_or_else(|| {
                 let names = Variable::VARIANTS.join(", ");
                 format!(
-                    "there is no placeholder {braces}; there are {names}, port.NAME and forms such as endpoint.0 and endpoints.space, and {{{braces}}} is plain text"
+                    "unknown placeholder {braces}\n\
+                     hint: use one of {names}, port.NAME, or a form such as endpoint.0 or endpoints.space; write \
+                     {{{braces}}} for literal braces"
                 )
             })?,
         });
@@ -179,7 +181,7 @@ impl Placeholders {
             Piece::Variable(variable) => Ok(self.value(variable, copy)),
             Piece::Member(variable, member) if member < self.urls.len() => Ok(self.value(variable, member)),
             Piece::Member(_, member) => Err(format!(
-                "a placeholder names member {member}, but the last member has the number {}",
+                "a placeholder refers to member {member}, but the members are numbered 0 to {}",
                 self.urls.len() - 1
             )),
             Piece::List(variable, separator) => {
@@ -223,7 +225,7 @@ impl Placeholders {
         let mut candidates = std::iter::repeat_with(|| rand::random_range(PORTS)).take(PORT_TRIES);
         let port = candidates
             .find(|port| !ports.values().contains(port) && TcpListener::bind((Ipv4Addr::UNSPECIFIED, *port)).is_ok())
-            .ok_or_else(|| format!("no free port was found between {} and {}", PORTS.start, PORTS.end))?;
+            .ok_or_else(|| format!("cannot find a free port between {} and {}", PORTS.start, PORTS.end))?;
         ports.insert(key, port);
         Ok(port)
     }
@@ -263,7 +265,7 @@ mod tests {
         let text = "{endpoint.1} {address.0} {host.1} {client-port}|{endpoints.space}|{addresses.semicolon}";
         let expected = "https://[::1]:2 a:1 ::1 1|https://a:1 https://[::1]:2|a:1;[::1]:2";
         assert_eq!(placeholders("/d").expand(text, 0).unwrap(), expected);
-        assert!(placeholders("/d").expand("{endpoint.2}", 0).unwrap_err().contains("names member 2"));
+        insta::assert_snapshot!(placeholders("/d").expand("{endpoint.2}", 0).unwrap_err(), @"");
     }
 
     #[test]

@@ -133,8 +133,8 @@ impl Probe {
 }
 
 async fn http_action(url: &str, spec: &ProbeSpec, copy: usize, launcher: &Launcher) -> Result<Action, String> {
-    let uri: Uri = url.parse().map_err(|error| format!("{url} is not a URL: {error}"))?;
-    let authority = uri.authority().ok_or_else(|| format!("{url} has no host"))?;
+    let uri: Uri = url.parse().map_err(|error| format!("invalid URL {url}: {error}"))?;
+    let authority = uri.authority().ok_or_else(|| format!("the URL {url} has no host name"))?;
     let is_tls = uri.scheme_str() == Some("https");
     let host = authority.host().trim_matches(['[', ']']);
     let port = authority.port_u16().unwrap_or(if is_tls { 443 } else { 80 });
@@ -158,7 +158,7 @@ async fn http_action(url: &str, spec: &ProbeSpec, copy: usize, launcher: &Launch
 
 /// Sends a request to the first address that accepts a connection: `localhost` has two.
 async fn send_http(request: &Request<Bytes>, addresses: &[SocketAddr], sockets: &Sockets) -> Result<(), String> {
-    let mut problem = "the host has no address".to_owned();
+    let mut problem = "the host name did not resolve to any address".to_owned();
     for address in addresses {
         match sockets.open((*address).into(), Protocol::Http).await {
             Err(error) => problem = error.to_string(),

@@ -124,12 +124,18 @@ impl Reporter {
         let mut state = lock(&self.state);
         let when = match state.stage {
             Stage::Starting => Some("before the application was ready"),
-            Stage::Recording { clock, .. } if clock.from_monotonic_ns(at_monotonic_ns) < 0 => Some("in the warm-up"),
+            Stage::Recording { clock, .. } if clock.from_monotonic_ns(at_monotonic_ns) < 0 => {
+                Some("during the warm-up")
+            }
             Stage::Recording { .. } | Stage::Ended => None,
         };
         if let Some(when) = when {
-            let hint = if status.success() { "; it must keep running, in the foreground" } else { "" };
-            self.fail(format!("{instance} exited ({how}) {when}{hint}{log_end}"));
+            let hint = if status.success() {
+                "\nhint: the program must stay in the foreground and keep running until the run finishes"
+            } else {
+                ""
+            };
+            self.fail(format!("{instance} exited ({how}) {when}{log_end}{hint}"));
         }
         let row = AppRow { detail: Some(how), ..instance.row(AppKind::Exit) };
         self.record(&mut state, row, at_monotonic_ns);
@@ -166,8 +172,8 @@ impl Reporter {
             self.sink.app(AppRow { intended_ns: at_ns, end_ns: at_ns + row.end_ns, ..row });
         } else {
             self.fail(format!(
-                "the application reported more than {ROWS_MAX} operations and events, the last of them {:?}; narrow its \
-                 pattern, lower its rate, or shorten the run",
+                "the application exceeded the limit of {ROWS_MAX} operations and events (the last was {:?})\n\
+                 hint: use a more specific event pattern, lower the operation rate, or shorten the run",
                 row.name
             ));
         }

@@ -94,8 +94,14 @@ pub(super) fn mask_text(text: &str) -> String {
 
 /// Returns the value of `{secret.NAME}`.
 pub(super) fn lookup(name: &str) -> Result<String, String> {
-    NAMED.get(name).cloned().ok_or_else(|| format!(
-        "{{secret.{name}}}: set this environment variable to at least {BYTES_MIN} characters; its name must end in one of {}", SUFFIXES.join(", ")))
+    NAMED.get(name).cloned().ok_or_else(|| {
+        format!(
+            "no usable value for the placeholder {{secret.{name}}}\n\
+             hint: set the environment variable {name} to at least {BYTES_MIN} characters; its name must end in one \
+             of {}",
+            SUFFIXES.join(", ")
+        )
+    })
 }
 
 /// Replaces the secrets in a definition with `{secret.NAME}`, because the manifest has the definition.

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use run_folder::message::one_line;
 use run_folder::spec::{AppSpec, ProbeSpec, ProgramSpec};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -57,7 +58,7 @@ impl Startup {
             for copy in 0..spec.copies.count(self.members) {
                 let what = format!("the probe {:?} did not succeed", spec.name);
                 let probe = self.wait_for(spec, copy, deadline).await.map_err(|problem| {
-                    self.not_ready(&format!("{what} ({problem})"), &self.instances.first_log_end())
+                    self.not_ready(&what, &format!(" ({}){}", one_line(&problem), self.instances.first_log_end()))
                 })?;
                 lock(&self.probes).push(Arc::new(probe));
             }
@@ -79,14 +80,13 @@ impl Startup {
         for instance in &started {
             let Some(ready) = &program.ready else { break };
             if let Err(problem) = self.wait_for(ready, instance.name.copy, deadline).await {
-                return Err(
-                    self.not_ready(&format!("{} was not ready ({problem})", instance.name), &instance.log_end())
-                );
+                let details = format!(" ({}){}", one_line(&problem), instance.log_end());
+                return Err(self.not_ready(&format!("{} was not ready", instance.name), &details));
             }
         }
         while let Some(election) = program.election.as_ref().filter(|_| self.reporter.active().is_none()) {
             if Instant::now() >= deadline {
-                let what = format!("no copy of {} logged {:?}", program.name, election.active);
+                let what = format!("no instance of {} logged {:?}", program.name, election.active);
                 return Err(self.not_ready(&what, &started[0].log_end()));
             }
             sleep(READY_POLL).await;
@@ -110,7 +110,10 @@ impl Startup {
         Err(problem)
     }
 
-    fn not_ready(&self, what: &str, log_end: &str) -> String {
-        format!("{what} within {}; if it needs longer, raise --ready-timeout{log_end}", self.spec.ready_timeout)
+    fn not_ready(&self, what: &str, details: &str) -> String {
+        format!(
+            "{what} within {}{details}\nhint: increase --ready-timeout if the application needs more time to start",
+            self.spec.ready_timeout
+        )
     }
 }

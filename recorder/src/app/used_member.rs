@@ -24,7 +24,7 @@ pub struct UsedMember {
 pub(super) fn find(roots: &[i32], addresses: &[Option<SocketAddr>]) -> Result<UsedMember, String> {
     let connections = connections::lister()
         .and_then(|lister| connections::list(&lister))
-        .map_err(|error| format!("connections cannot be listed: {error}"))?;
+        .map_err(|error| format!("cannot list TCP connections: {error}"))?;
     for root in roots {
         let sockets = socket_inodes(*root);
         let mut bytes = vec![0; addresses.len()];

@@ -21,19 +21,19 @@ pub(super) fn spec(shared: &SharedOptions) -> Result<Option<Box<AppSpec>>, Optio
             ("--probe", !shared.probe.is_empty()),
             ("--event", !shared.event.is_empty()),
         ]);
-        return given.map_or(Ok(None), |option| Err(OptionError::new(option, "needs --app")));
+        return given.map_or(Ok(None), |option| Err(OptionError::new(option, "requires --app")));
     };
     let (mut app, is_command) = definition::load(source).map_err(|error| error.for_option("--app"))?;
     if let Some(ready) = &shared.ready {
         if !is_command {
-            return Err(OptionError::new("--ready", "is for an --app that is a command")
-                .hint("a file has `ready` for each program"));
+            return Err(OptionError::new("--ready", "can only be used when --app is a command")
+                .hint("in an application file, set `ready` in each [[program]]"));
         }
         app.programs[0].ready = Some(definition::probe(ready).map_err(|error| error.for_option("--ready"))?);
     }
     match shared.ready_timeout {
         Some(Millis(ms @ 1..=READY_TIMEOUT_MS_MAX)) => app.ready_timeout = Time { ms: ms as u32 },
-        Some(_) => return Err(OptionError::new("--ready-timeout", "must be longer than 0 and at most an hour")),
+        Some(_) => return Err(OptionError::new("--ready-timeout", "must be greater than 0 and at most 1 hour")),
         None => {}
     }
     for probe in &shared.probe {
@@ -59,7 +59,7 @@ pub(super) fn check_used_targets(
     for fault in faults.iter_mut().filter(|fault| fault.target == Target::Used) {
         if workload.app.is_none() {
             if named_members(shared) > 0 {
-                return Err(OptionError::new("--target", "needs --app").value(Target::Used));
+                return Err(OptionError::new("--target", "requires --app").value(Target::Used));
             }
             fault.target = Target::Member(Target::Used.to_string());
             continue;
@@ -72,9 +72,9 @@ pub(super) fn check_used_targets(
         if let Some(option) = conflict {
             return Err(OptionError::new(
                 option,
-                "needs the target before the run, and --target used is known only later",
+                "needs to know the target before the run starts, but `--target used` selects it during the run",
             )
-            .hint("name the member, or leave one out"));
+            .hint("use a member name as the target, for example --target etcd1"));
         }
     }
     Ok(())
@@ -85,10 +85,10 @@ pub(super) fn check_measures(app: Option<&AppSpec>, harm: AppHarm) -> Result<(),
     let lacking = match (app, harm) {
         (None, _) => "--app",
         (Some(app), AppHarm::Failovers | AppHarm::Inactive(_) | AppHarm::Overlap(_)) if app.elected().is_none() => {
-            "an application with an election"
+            "an application file that defines an `election`"
         }
         (Some(app), AppHarm::Events) if app.events.is_empty() => "--event",
         _ => return Ok(()),
     };
-    Err(OptionError::invalid("--find", format!("whether {harm} can be seen only with {lacking}")))
+    Err(OptionError::invalid("--find", format!("detecting whether {harm} requires {lacking}")))
 }

@@ -65,9 +65,9 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
     let key_bytes_min = KEY_PREFIX.len() as u32 + digits;
     if typed.key_size.0 < key_bytes_min {
         let hint = format!(
-            "with the prefix {KEY_PREFIX} and a number of {digits} digits a key has at least {key_bytes_min} bytes"
+            "use at least {key_bytes_min} bytes, to fit the prefix {KEY_PREFIX} and a {digits}-digit key number"
         );
-        return Err(OptionError::new("--key-size", format!("is {}", typed.key_size.0)).hint(hint).into());
+        return Err(OptionError::new("--key-size", format!("{} is too small", typed.key_size.0)).hint(hint).into());
     }
     in_range("--key-size", typed.key_size.0, key_bytes_min, KEY_BYTES_MAX)?;
     // Members at endpoints are checked against their own quota, which may be larger.
@@ -154,7 +154,8 @@ impl Length {
         check_operations(typed.operations)?;
         let duration_ms = typed.duration.map(|duration| duration.0);
         if duration_ms == Some(0) {
-            return Err(OptionError::new("--duration", "is 0").hint("give the time for each kind, as in 30s"));
+            return Err(OptionError::new("--duration", "must be greater than 0")
+                .hint("set how long to benchmark each operation type, for example --duration 30s"));
         }
         let default = duration_ms.is_none().then_some(DEFAULT_OPERATIONS);
         let operations = typed.operations.or(default);
@@ -165,8 +166,8 @@ impl Length {
         check_rate(rate, duration_ms)?;
         match (operations, duration_ms) {
             (Some(_), Some(_)) => {
-                Err(OptionError::invalid("--rate", "a rate, a number of operations and a duration do not go together")
-                    .hint("leave out --rate, --operations or --duration"))
+                Err(OptionError::invalid("--rate", "cannot be used with both --operations and --duration")
+                    .hint("remove one of --rate, --operations and --duration"))
             }
             (_, Some(duration_ms)) => {
                 let expected = Some(rate * duration_ms as f64 / 1000.0);
@@ -206,12 +207,13 @@ impl Length {
         }
         let fitting = room / (WRITING_KINDS * operation_bytes);
         let cause = format!(
-            "and --value-size: puts and transactions would write {:.1} GB, and by default a cluster that holds {:.1} GB \
-             refuses every write",
+            "× --value-size is too large: the benchmark would write {:.1} GB, but etcd's default storage quota is \
+             {:.1} GB",
             written / 1e9,
             quota::DEFAULT_QUOTA_BYTES as f64 / 1e9
         );
-        Err(OptionError::new("--operations", cause).hint(format!("{fitting} operations of this size fit")))
+        Err(OptionError::new("--operations", cause)
+            .hint(format!("use --operations {fitting} or less, or lower --value-size")))
     }
 }
 
@@ -283,31 +285,27 @@ mod tests {
 
     #[test]
     fn wrong_options_are_named() {
-        for (options, parts) in [
-            ("--concurrency 0", ["--concurrency is 0", "between 1 and"]),
-            ("--connections 0", ["--connections is 0", "between 1 and"]),
-            ("--operations 0", ["--operations", "between 1 and"]),
-            ("--duration 0", ["--duration is 0", "30s"]),
-            ("--duration soon", ["--duration", "soon"]),
-            ("--rate 0", ["--rate", "between"]),
-            ("--rate NaN", ["--rate", "between"]),
-            ("--rate 0.1 --duration 1", ["--rate", "less than one operation"]),
-            ("--rate 1 --duration 1 --operations 1", ["--rate", "do not go together"]),
-            ("--rate 0.01 --operations 100000", ["--operations at this --rate", "24 hours"]),
-            ("--key-size 0", ["--key-size is 0", "at least 17 bytes"]),
-            ("--key-size 16", ["--key-size is 16", "laggard/bench/"]),
-            ("--key-size 5000", ["--key-size is 5000", "4096"]),
-            ("--value-size 0", ["--value-size is 0", "between 1 and 64MiB"]),
-            ("--value-size 65MiB", ["--value-size is 68157440", "64MiB"]),
-            ("--value-size 1500000", ["--value-size", "626 operations of this size fit"]),
-            ("--deadline 0", ["--deadline", "longer than 0"]),
-            ("--warm-up never", ["--warm-up", "never"]),
-        ] {
-            let message = planned(options).expect_err(options).to_string();
-            for part in parts {
-                assert!(message.contains(part), "{options}: no {part:?} in: {message}");
-            }
-        }
+        let cases = [
+            "--concurrency 0",
+            "--connections 0",
+            "--operations 0",
+            "--duration 0",
+            "--duration soon",
+            "--rate 0",
+            "--rate NaN",
+            "--rate 0.1 --duration 1",
+            "--rate 1 --duration 1 --operations 1",
+            "--rate 0.01 --operations 100000",
+            "--key-size 0",
+            "--key-size 16",
+            "--key-size 5000",
+            "--value-size 0",
+            "--value-size 65MiB",
+            "--value-size 1500000",
+            "--deadline 0",
+            "--warm-up never",
+        ];
+        insta::assert_snapshot!(cases.map(|text| format!("{text}: {}", planned(text).expect_err(text))).join("\n"));
         assert!(planned("--value-size 1500000 --operations 600").is_ok());
         assert!(planned("--key-size 17").is_ok(), "the prefix and three digits");
     }

@@ -49,9 +49,10 @@ impl Names<'_> {
 
     fn unknown(&self, option: &str, name: &str) -> OptionError {
         let zones = self.zones.iter().map(|zone| &zone.name).join(", ");
-        let zones = if zones.is_empty() { "--zone defines zones".to_owned() } else { format!("the zones {zones}") };
-        OptionError::invalid(option, format!("there is no member or zone {name:?}"))
-            .hint(format!("the members are {}, and {zones}", self.members.join(", ")))
+        let zones =
+            if zones.is_empty() { "use --zone to define a zone".to_owned() } else { format!("the zones are {zones}") };
+        OptionError::invalid(option, format!("unknown member or zone {name:?}"))
+            .hint(format!("the members are {}; {zones}", self.members.join(", ")))
     }
 
     fn check_zones(&self) -> Result<(), OptionError> {
@@ -63,20 +64,21 @@ impl Names<'_> {
                 || self.hosts().contains(name.as_str())
                 || self.zones[..index].iter().any(|z| z.name == *name)
             {
-                return Err(OptionError::invalid("--zone", format!("the name {name} is taken")).hint("choose another"));
+                return Err(OptionError::invalid("--zone", format!("the name {name} is reserved or already in use"))
+                    .hint("choose a different zone name"));
             }
             for (position, host) in zone.hosts.iter().enumerate() {
                 if !self.hosts().contains(host.as_str()) {
-                    return Err(OptionError::invalid("--zone", format!("there is no member {host:?}"))
-                        .hint(format!("a zone can have {}", self.hosts().join(", "))));
+                    return Err(OptionError::invalid("--zone", format!("unknown member {host:?}"))
+                        .hint(format!("a zone can contain {}", self.hosts().join(", "))));
                 }
                 let earlier = self.zones[..index].iter().find(|other| other.hosts.contains(host));
                 if let Some(other) = earlier.or(zone.hosts[..position].contains(host).then_some(zone)) {
                     return Err(OptionError::invalid(
                         "--zone",
-                        format!("{host} is in {} and again in {name}", other.name),
+                        format!("{host} is listed twice: in zone {} and in zone {name}", other.name),
                     )
-                    .hint("name it once"));
+                    .hint("list each member only once"));
                 }
             }
         }
@@ -92,7 +94,8 @@ impl Names<'_> {
             ],
         };
         if members.is_empty() {
-            return Err(OptionError::invalid(option, format!("the zone {name} has no member")).hint("name another"));
+            return Err(OptionError::invalid(option, format!("zone {name} contains no etcd members"))
+                .hint("choose a zone that contains a member"));
         }
         Ok(members)
     }
@@ -120,15 +123,18 @@ impl Names<'_> {
         let splits = pair.match_indices('-').map(|(at, _)| [&pair[..at], &pair[at + 1..]]);
         let best = splits.max_set_by_key(|ends| ends.iter().filter(|end| self.is_end(end)).count());
         let Some(ends) = best.first() else {
-            return Err(OptionError::invalid("--rtt", format!("{pair:?} is not a pair"))
-                .hint("write it as in east-west=60ms, or east-east=1ms within a zone"));
+            return Err(OptionError::invalid("--rtt", format!("{pair:?} is not a pair of zones or members"))
+                .hint("use the form east-west=60ms, or east-east=1ms for links within a zone"));
         };
         if let Some(unknown) = ends.iter().find(|end| !self.is_end(end)) {
             return Err(self.unknown("--rtt", unknown));
         }
         if best.len() > 1 {
-            return Err(OptionError::invalid("--rtt", format!("{pair} can be split into two zones in several ways"))
-                .hint("rename a zone"));
+            return Err(OptionError::invalid(
+                "--rtt",
+                format!("{pair} is ambiguous: it matches more than one pair of zones"),
+            )
+            .hint("rename a zone"));
         }
         Ok(ends.map(str::to_owned))
     }
@@ -141,17 +147,23 @@ fn check_all_apply(conditions: &Conditions, names: &Names<'_>) -> Result<(), Opt
     if let Some(unused) = (0..conditions.round_trips.len()).find(|index| !used.contains(index)) {
         let round_trip = &conditions.round_trips[unused];
         let hint = match (&round_trip.ends, names.members.len()) {
-            (None, 1) => "a single member has no peers, so name its link, as in clients-etcd0=2ms",
-            (None, _) => "a time alone is for links between zones that no other value names",
-            (Some(_), _) => "name each pair once, with two different hosts in it",
+            (None, 1) => {
+                "a single-member cluster has no peer links; set the client link instead, for example clients-etcd0=2ms"
+            }
+            (None, _) => {
+                "remove it: a value without a pair only applies to links between zones that have no --rtt of their own"
+            }
+            (Some(_), _) => "list each pair only once, and make sure that it covers two different hosts",
         };
-        return Err(OptionError::new("--rtt", "applies to no link").value(round_trip).hint(hint));
+        return Err(OptionError::new("--rtt", "does not apply to any link").value(round_trip).hint(hint));
     }
     let used: Vec<_> = names.members.iter().filter_map(|member| conditions.disk_latency_index(member)).collect();
     match (0..conditions.disk_latencies.len()).find(|index| !used.contains(index)) {
-        Some(unused) => Err(OptionError::new("--disk-latency", "applies to no member, because other values name them")
-            .value(&conditions.disk_latencies[unused])
-            .hint("leave it out")),
+        Some(unused) => {
+            Err(OptionError::new("--disk-latency", "has no effect, because other --disk-latency values override it")
+                .value(&conditions.disk_latencies[unused])
+                .hint("remove this value"))
+        }
         None => Ok(()),
     }
 }
@@ -159,7 +171,8 @@ fn check_all_apply(conditions: &Conditions, names: &Names<'_>) -> Result<(), Opt
 fn check_jitter(conditions: &Conditions) -> Result<(), OptionError> {
     let times_us = conditions.round_trips.iter().map(|round_trip| round_trip.time_us).filter(|time_us| *time_us > 0);
     if conditions.rtt_jitter_us > times_us.min().unwrap_or(0) {
-        return Err(OptionError::new("--rtt-jitter", "is larger than a time of --rtt").hint("lower it, or raise --rtt"));
+        return Err(OptionError::new("--rtt-jitter", "must not exceed the smallest non-zero --rtt")
+            .hint("lower --rtt-jitter, or raise --rtt"));
     }
     Ok(())
 }
@@ -178,9 +191,9 @@ pub fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), OptionError> 
     let Some((option, time_us)) = round_trips.chain(disks).find(|(_, time_us)| *time_us >= timeout_us) else {
         return Ok(());
     };
-    let cause = format!("is not below the election timeout ({})", us_as_typed(timeout_us));
+    let cause = format!("must be less than the election timeout ({})", us_as_typed(timeout_us));
     Err(OptionError::new(option, cause).value(us_as_typed(time_us)).hint(format!(
-        "lower it, or raise the timeout to ten times as much by --etcd-flag {ELECTION_TIMEOUT_FLAG}=TIME"
+        "lower it, or use --etcd-flag {ELECTION_TIMEOUT_FLAG}=TIME to raise the timeout to ten times this value"
     )))
 }
 
@@ -207,7 +220,8 @@ pub fn in_sandbox(option: &str, places: &Places) -> Result<Places, OptionError> 
 
 /// Returns the error for an option that does not go with `other`.
 pub fn needs_sandbox(option: &str, other: &str) -> OptionError {
-    OptionError::invalid(option, "only a sandbox has standing conditions").hint(format!("leave {other} out"))
+    OptionError::invalid(option, "only supported for sandbox clusters")
+        .hint(format!("remove {other} to run in a sandbox"))
 }
 
 /// Returns the fault with zones as its target and its peer, where it names them.
@@ -226,7 +240,7 @@ pub(super) fn with_zones(
     {
         let members = names.members_at(peer_option, name)?;
         if members.len() > 1 && matches!(fault.effect, Effect::Rate { .. }) {
-            return Err(needs_one_member(peer_option, name, "a rate", &members));
+            return Err(needs_one_member(peer_option, name, "a bandwidth limit", &members));
         }
         fault.peer = Some(Peer::Zone { name: name.clone(), members });
     }
@@ -235,15 +249,15 @@ pub(super) fn with_zones(
     {
         let members = names.members_at(target_option, name)?;
         if members.len() > 1 && fault.effect.is_maintenance() {
-            return Err(needs_one_member(target_option, name, "a task", &members));
+            return Err(needs_one_member(target_option, name, "a maintenance task", &members));
         }
         if members.len() > 1 && fault.peer == Some(Peer::OtherFollower) {
-            return Err(needs_one_member(target_option, name, "the link to another follower", &members));
+            return Err(needs_one_member(target_option, name, "a fault on the link to the other follower", &members));
         }
         if let Some(peer) = fault.peer.as_ref().filter(|peer| peer.names().iter().any(|end| members.contains(end))) {
-            return Err(OptionError::new(peer_option, format!("lies within the target {name}"))
+            return Err(OptionError::new(peer_option, format!("is inside the target zone {name}"))
                 .value(peer)
-                .hint("name a member or a zone outside it"));
+                .hint("choose a member or zone outside the target zone"));
         }
         fault.target = Target::Zone { name: name.clone(), members };
     }
@@ -251,9 +265,9 @@ pub(super) fn with_zones(
 }
 
 fn needs_one_member(option: &str, zone: &str, purpose: &str, members: &[String]) -> OptionError {
-    OptionError::new(option, format!("has several members, and {purpose} needs one"))
+    OptionError::new(option, format!("is a zone with several members, but {purpose} requires a single member"))
         .value(zone)
-        .hint(format!("name one of {}", members.join(", ")))
+        .hint(format!("use one of {}", members.join(", ")))
 }
 
 /// Returns the attachment with the first member of a zone in place of the zone.

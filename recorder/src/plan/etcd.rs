@@ -24,7 +24,7 @@ pub fn check_members(etcd: &EtcdSpec, nodes: u8) -> Result<()> {
     let names: Vec<_> = (0..nodes).map(member_name).collect();
     match etcd.members().find(|member| !names.iter().any(|name| name == member)) {
         Some(unknown) => Err(Error::usage(format!(
-            "--etcd, --etcd-flag: there is no member {unknown}; the members are {}",
+            "unknown member {unknown} in --etcd or --etcd-flag\nhint: the members are {}",
             names.join(", ")
         ))),
         None => Ok(()),
@@ -46,14 +46,14 @@ pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
         let (name, value) = etcd_flags::parse(flag)
             .map_err(|problem| OptionError::invalid("--etcd-flag", problem.to_string()).value(text))?;
         if member.is_some() && [etcd_flags::TLS, etcd_flags::PEER_TLS, etcd_flags::USERS].contains(&name.as_str()) {
-            return Err(OptionError::invalid("--etcd-flag", "all members need this alike")
+            return Err(OptionError::invalid("--etcd-flag", "this flag must be the same on all members")
                 .value(text)
-                .hint("leave the member out"));
+                .hint("remove the member prefix to set it on all members"));
         }
         if !etcd.set_flag(member, &name, &value) {
-            return Err(OptionError::invalid("--etcd-flag", format!("{name} is given twice"))
+            return Err(OptionError::invalid("--etcd-flag", format!("{name} is set twice"))
                 .value(text)
-                .hint("leave one out"));
+                .hint("remove one of the values"));
         }
     }
     let short = [

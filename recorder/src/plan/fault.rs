@@ -22,7 +22,7 @@ pub(super) struct WindowOptions {
 /// Returns the faults of `--also` and `--do`.
 pub(super) fn additional(options: &RunOptions) -> Result<Vec<FaultSpec>, OptionError> {
     if options.also.len() >= usize::from(FAULTS_MAX) {
-        return Err(OptionError::invalid("--also", format!("a run has up to {FAULTS_MAX} faults")));
+        return Err(OptionError::invalid("--also", format!("a run can have at most {FAULTS_MAX} faults")));
     }
     let also = options.also.iter().map(|fault| ("--also", &fault.0));
     let tasks = options.tasks.iter().map(|task| ("--do", &task.0));
@@ -62,16 +62,26 @@ pub(super) fn check_disturbance(fault: &FaultSpec, nodes: u8) -> Result<(), Opti
     check_members(fault, ["target", "peer"], nodes).map_err(|error| error.within("--survive"))?;
     let kind = fault.effect.kind();
     let (cause, hint) = match fault {
-        FaultSpec { effect: Effect::Kill, .. } => {
-            ("no cluster keeps a dead leader", "every trial shows what that costs")
+        FaultSpec { effect: Effect::Kill, .. } => (
+            "no timeout setting can prevent an election after the leader is killed",
+            "use a different fault, such as 'pause for=1s'; every trial already measures failover after a kill",
+        ),
+        FaultSpec { effect: Effect::Pass | Effect::Null, .. } => {
+            ("this fault has no effect on the cluster", "use a fault such as 'pause for=1s'")
         }
-        FaultSpec { effect: Effect::Pass | Effect::Null, .. } => ("it disturbs nothing", "take a fault, such as pause"),
-        FaultSpec { effect: Effect::Maintain { .. }, .. } => ("it is maintenance", "take a fault, such as pause"),
-        FaultSpec { at_ms: 1.., .. } => ("the fault is repeated, with time between", "leave at out"),
-        FaultSpec { for_ms: None | Some(0), .. } => ("it has no length", "say how long it lasts, as in 'pause for=1s'"),
-        FaultSpec { follow_leader: true, .. } => {
-            ("each repetition hits the member that leads", "leave follow-leader out")
+        FaultSpec { effect: Effect::Maintain { .. }, .. } => {
+            ("maintenance tasks are not supported here", "use a fault such as 'pause for=1s'")
         }
+        FaultSpec { at_ms: 1.., .. } => {
+            ("a start time cannot be set, because the fault is repeated at intervals", "remove `at=`")
+        }
+        FaultSpec { for_ms: None | Some(0), .. } => {
+            ("the fault needs a duration", "add `for=`, for example 'pause for=1s'")
+        }
+        FaultSpec { follow_leader: true, .. } => (
+            "follow-leader is not supported, because the target is selected again for each repetition",
+            "remove `follow-leader`",
+        ),
         _ => return Ok(()),
     };
     Err(OptionError::invalid("--survive", cause).value(kind).hint(hint))
@@ -94,14 +104,14 @@ pub(super) fn check_windows(
         }
         if let Some(earlier) = faults[..index].iter().position(|other| excludes(fault, other)) {
             let cause = format!(
-                "fault {} ({}) and fault {} ({}) would be at the same member at the same time, and only one of them would act",
+                "fault {} ({}) and fault {} ({}) overlap on the same member, so only one would take effect",
                 earlier + 1,
                 faults[earlier].effect,
                 index + 1,
                 fault.effect
             );
             return Err(OptionError::invalid(option, cause)
-                .hint("let them follow each other, or hit other members, other traffic or other directions"));
+                .hint("schedule them one after the other, or use a different target, scope or direction"));
         }
     }
     Ok(())
@@ -117,21 +127,29 @@ fn check_window(
         let past_the_end = format!("past the end of the run ({duration} is {} s)", duration_ms as f64 / 1e3);
         if fault.at_ms >= duration_ms {
             let at_s = fault.at_ms as f64 / 1e3;
-            return Err(OptionError::invalid(at, format!("the fault would begin at {at_s} s, {past_the_end}")));
+            return Err(OptionError::invalid(at, format!("the fault would start at {at_s} s, {past_the_end}"))
+                .hint("start the fault earlier, or make the run longer"));
         }
         if fault.for_ms.is_some_and(|for_ms| fault.at_ms + for_ms > duration_ms) {
-            return Err(OptionError::invalid(lasting, format!("the fault would end {past_the_end}")));
+            return Err(OptionError::invalid(lasting, format!("the fault would extend {past_the_end}"))
+                .hint("shorten the fault, or make the run longer"));
         }
     }
     if fault.effect.is_burst() && fault.for_ms.is_none() {
-        return Err(OptionError::new(lasting, "is missing").hint("say how long the burst lasts, as in 10s"));
+        return Err(
+            OptionError::new(lasting, "is required for a burst").hint("set how long the burst lasts, for example 10s")
+        );
     }
     let Some(for_ms) = fault.for_ms else { return Ok(()) };
     if fault.effect.is_maintenance() && !fault.effect.is_burst() {
-        return Err(OptionError::invalid(lasting, "maintenance lasts as long as it takes").hint("leave this out"));
+        return Err(OptionError::invalid(
+            lasting,
+            "a maintenance task runs until it completes, so it cannot have a duration",
+        )
+        .hint("remove the duration"));
     }
     if for_ms == 0 {
-        return Err(OptionError::new(lasting, "is 0, so the fault would be lifted at once"));
+        return Err(OptionError::new(lasting, "must be greater than 0"));
     }
     if let Effect::Delay { delay_us, jitter_us, .. } | Effect::Fsync { delay_us, jitter_us, .. } = fault.effect
         && for_ms * 1000 <= delay_us + jitter_us

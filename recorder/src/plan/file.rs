@@ -107,8 +107,12 @@ impl PlanFile {
     /// Reads a plan file.
     pub fn read(path: &Path) -> Result<(Self, String)> {
         let text = run_folder::input::read_text(path, PLAN_MAX_MIB).map_err(|error| {
-            let hint = if error.kind() == ErrorKind::FileTooLarge { "; use ranges, or split it" } else { "" };
-            Error::usage(format!("{}: the plan cannot be read: {error}{hint}", path.display()))
+            let hint = if error.kind() == ErrorKind::FileTooLarge {
+                "\nhint: use ranges instead of long lists, or split the plan"
+            } else {
+                ""
+            };
+            Error::usage(format!("cannot read the plan {}: {error}{hint}", path.display()))
         })?;
         Ok((Self::parse(&path.display().to_string(), &text)?, text))
     }
@@ -167,7 +171,7 @@ impl PlanFile {
                 "baselines" => plan.baselines = Some(source.number(value, "baselines", 0, 1_000)? as u32),
                 "shuffle" => match value.get_ref() {
                     DeValue::Boolean(shuffle) => plan.shuffle = *shuffle,
-                    _ => return Err(source.error(value.span(), "shuffle is true or false")),
+                    _ => return Err(source.error(value.span(), "shuffle must be true or false")),
                 },
                 "hosts" => {
                     for host in source.values("hosts", value)? {
@@ -190,7 +194,10 @@ impl PlanFile {
             }
         }
         if plan.blocks.is_empty() {
-            return Err(Error::usage(format!("{name}: the plan has no [[experiment]]")));
+            return Err(Error::usage(format!(
+                "{name}: the plan has no [[experiment]] block\n\
+                 hint: run `recorder sweep --preset quick --print-plan` to see an example"
+            )));
         }
         plan.blocks.sort_by_key(|block| (block.role == Role::Control, block.line));
         Ok(plan)
@@ -222,14 +229,21 @@ impl Source<'_> {
 
     fn unknown(&self, span: Range<usize>, word: &str, known: &[&str]) -> Error {
         if word == "seed" {
-            return self.error(span, "the seed stands at the top of the plan; each run gets one of its own from it");
+            return self.error(
+                span,
+                "seed cannot be set inside a block\n\
+                 hint: move it to the top of the plan; each run's seed is derived from it",
+            );
         }
         let likeness = |known: &&&str| strsim::jaro_winkler(word, known);
         let nearest = known.iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
         if let Some(nearest) = nearest.filter(|nearest| likeness(nearest) > LIKE) {
-            return self.error(span, &format!("there is no {word:?} here; did you mean {nearest:?}?"));
+            return self.error(span, &format!("unknown key {word:?}\nhint: did you mean {nearest:?}?"));
         }
-        self.error(span, &format!("there is no {word:?} here; known are {}", known.iter().sorted().join(", ")))
+        self.error(
+            span,
+            &format!("unknown key {word:?}\nhint: valid keys here are {}", known.iter().sorted().join(", ")),
+        )
     }
 
     fn number(&self, value: &Spanned<DeValue<'_>>, what: &str, min: u64, max: u64) -> Result<u64> {
@@ -239,12 +253,12 @@ impl Source<'_> {
         };
         number
             .filter(|number| (min..=max).contains(number))
-            .ok_or_else(|| self.error(value.span(), &format!("{what} is a whole number from {min} to {max}")))
+            .ok_or_else(|| self.error(value.span(), &format!("{what} must be an integer from {min} to {max}")))
     }
 
     fn common(&self, value: &Spanned<DeValue<'_>>) -> Result<Vec<Factor>> {
         let DeValue::Table(table) = value.get_ref() else {
-            return Err(self.error(value.span(), "[run] is a table of options of `recorder run`"));
+            return Err(self.error(value.span(), "[run] must be a table of `recorder run` options"));
         };
         let known: Vec<&str> = RunOptions::keys().iter().copied().chain([WINDOW]).collect();
         let mut common = Vec::new();
@@ -254,8 +268,10 @@ impl Source<'_> {
                 return Err(self.unknown(key.span(), name, &known));
             }
             if let DeValue::Array(_) | DeValue::Table(_) = value.get_ref() {
-                let problem =
-                    format!("{name} is a list or a range; those stand in an [[experiment]], where they make runs");
+                let problem = format!(
+                    "{name} cannot be a list or a range in [run]\n\
+                     hint: move it to an [[experiment]] block to get one run per value"
+                );
                 return Err(self.error(value.span(), &problem));
             }
             common.push(Factor { name: name.to_owned(), values: vec![self.scalar(name, value)?] });
@@ -269,7 +285,14 @@ impl Source<'_> {
         value: &Spanned<DeValue<'_>>,
         block: impl Fn(&DeTable<'_>, Range<usize>) -> Result<T>,
     ) -> Result<Vec<T>> {
-        let not_tables = || self.error(value.span(), &format!("write [[{word}]] above the options of its runs"));
+        let not_tables = || {
+            self.error(
+                value.span(),
+                &format!(
+                    "{word} must be an array of tables\nhint: start each block with [[{word}]], in double brackets"
+                ),
+            )
+        };
         let DeValue::Array(array) = value.get_ref() else { return Err(not_tables()) };
         let of_value = |value: &Spanned<DeValue<'_>>| match value.get_ref() {
             DeValue::Table(table) => block(table, value.span()),
@@ -282,9 +305,11 @@ impl Source<'_> {
         let factor = |(key, value): (&Spanned<toml::de::DeString<'_>>, &Spanned<DeValue<'_>>)| {
             let name = key.get_ref().to_string();
             if name == "version" {
-                return Err(
-                    self.error(key.span(), "write etcd = \"3.7\" for a version; the other keys are flags of etcd")
-                );
+                return Err(self.error(
+                    key.span(),
+                    "unknown key \"version\" in [[etcd]]\n\
+                     hint: use etcd = \"3.7\" to select a version; all other keys are etcd flags",
+                ));
             }
             Ok(Factor { values: self.values(&name, value)?, name })
         };
@@ -298,7 +323,8 @@ impl Source<'_> {
             let name = key.get_ref().as_ref();
             match name {
                 "label" if matches!(value.get_ref(), DeValue::Array(_) | DeValue::Table(_)) => {
-                    let problem = "label is one text; put what differs into it, as in {value}";
+                    let problem = "label must be a single string\n\
+                         hint: use a placeholder such as {value} to give each run its own label";
                     return Err(self.error(value.span(), problem));
                 }
                 "label" => label = Some(self.scalar(name, value)?),
@@ -306,7 +332,7 @@ impl Source<'_> {
                     combine = match self.scalar(name, value)?.text.as_str() {
                         "cross" => Combine::Cross,
                         "zip" => Combine::Zip,
-                        _ => return Err(self.error(value.span(), "combine is \"cross\" or \"zip\"")),
+                        _ => return Err(self.error(value.span(), "combine must be \"cross\" or \"zip\"")),
                     }
                 }
                 _ if !known.contains(&name) => return Err(self.unknown(key.span(), name, &known)),
@@ -314,10 +340,10 @@ impl Source<'_> {
             }
         }
         let line = self.line(header.start);
-        let missing = "label is missing; name the runs, as in label = \"delay{value.number}_{window}\"";
+        let missing = "this block has no label\nhint: add one, for example label = \"delay{value.number}_{window}\"";
         let label = label.ok_or_else(|| self.error(header, missing))?;
         if label.text.len() > TEMPLATE_BYTES_MAX {
-            let problem = format!("label is longer than {TEMPLATE_BYTES_MAX} characters; shorten it");
+            let problem = format!("label must be at most {TEMPLATE_BYTES_MAX} characters long");
             return Err(Error::usage(format!("{}:{}: {problem}", self.name, label.line)));
         }
         Ok(Block { line, role, label, combine, factors })
@@ -326,7 +352,7 @@ impl Source<'_> {
     fn values(&self, name: &str, value: &Spanned<DeValue<'_>>) -> Result<Vec<Located>> {
         match value.get_ref() {
             DeValue::Array(array) if array.is_empty() => {
-                Err(self.error(value.span(), &format!("{name} is an empty list")))
+                Err(self.error(value.span(), &format!("{name} must not be an empty list")))
             }
             DeValue::Array(array) => array.iter().map(|value| self.scalar(name, value)).collect(),
             DeValue::Table(table) => self.range(name, value.span(), table),
@@ -350,7 +376,7 @@ impl Source<'_> {
                         "linear" => Scale::Linear,
                         "log" => Scale::Log,
                         other => {
-                            let problem = format!("{name}: scale is \"linear\" or \"log\", not {other:?}");
+                            let problem = format!("{name}: scale must be \"linear\" or \"log\", not {other:?}");
                             return Err(self.error(value.span(), &problem));
                         }
                     };
@@ -360,13 +386,15 @@ impl Source<'_> {
         }
         let (Some(from), Some(to), Some(count)) = (from, to, count) else {
             return Err(problem(
-                "a range is { from = \"1ms\", to = \"100ms\", count = 6 }, and scale = \"log\" if wanted",
+                "a range requires `from`, `to` and `count`\n\
+                 hint: use the form { from = \"1ms\", to = \"100ms\", count = 6 }, optionally with scale = \"log\"",
             ));
         };
         self.range_values.set(self.range_values.get() + count);
         if self.range_values.get() > RANGE_VALUES_MAX {
             return Err(problem(&format!(
-                "the plan's ranges have more than {RANGE_VALUES_MAX} values; lower their counts"
+                "the plan's ranges expand to more than {RANGE_VALUES_MAX} values\n\
+                 hint: lower `count` in the ranges"
             )));
         }
         let line = self.line(span.start);
@@ -382,7 +410,8 @@ impl Source<'_> {
             DeValue::Boolean(truth) => truth.to_string(),
             _ => {
                 let problem = format!(
-                    "{name} is a text, a plain number, true or false, or in an [[experiment]] a list or a range of them"
+                    "{name} must be a string, a decimal number or a boolean (or, in an [[experiment]], a list or a \
+                     range)"
                 );
                 return Err(self.error(value.span(), &problem));
             }

@@ -63,8 +63,8 @@ impl SearchPlan {
         let scale = if mild.is_zero() || severe.is_zero() { Scale::Linear } else { Scale::Log };
         let Percent(tolerance) = options.tolerance.unwrap_or(DEFAULT_TOLERANCE);
         if tolerance < TOLERANCE_PERCENT_MIN {
-            return Err(OptionError::new("--tolerance", format!("is {tolerance}%"))
-                .hint("values have three digits, so take at least 1%")
+            return Err(OptionError::new("--tolerance", format!("{tolerance}% is too small"))
+                .hint("use at least 1%; the search rounds values to three significant digits")
                 .into());
         }
         let plan = Self {
@@ -80,7 +80,8 @@ impl SearchPlan {
         };
         if label.as_str().len() + VALUE_CHARS_MAX > LABEL_CHARS_MAX {
             return Err(Error::usage(format!(
-                "{}: with the value in it, the name of a run would be longer than {LABEL_CHARS_MAX} characters; take a shorter one",
+                "label {} is too long: it would exceed {LABEL_CHARS_MAX} characters once the fault value is appended\n\
+                 hint: use a shorter label",
                 label
             )));
         }
@@ -133,9 +134,11 @@ impl SearchPlan {
 /// Refuses a range as the value of a single run.
 pub(super) fn refuse_range(options: &RunOptions) -> Result<(), OptionError> {
     match &options.value {
-        Some(value) if value.as_str().contains(TO) => Err(OptionError::new("--value", "is the range of a search")
-            .value(value)
-            .hint("say what is searched, as in --find 50%, or give one value")),
+        Some(value) if value.as_str().contains(TO) => {
+            Err(OptionError::new("--value", "is a range, which requires --find")
+                .value(value)
+                .hint("add a search goal such as --find 50%, or use a single value"))
+        }
         _ => Ok(()),
     }
 }
@@ -143,30 +146,32 @@ pub(super) fn refuse_range(options: &RunOptions) -> Result<(), OptionError> {
 /// Returns the milder and the more severe bound, in one unit.
 fn bounds(options: &RunOptions) -> Result<(Quantity, Quantity), OptionError> {
     let Some(is_falling) = is_falling(options.fault) else {
-        return Err(OptionError::new("--find", "searches the strength of a fault")
-            .hint("name one that has any, as in --fault delay"));
+        return Err(OptionError::new("--find", "requires a fault whose strength it can vary")
+            .hint("use a fault such as --fault delay or --fault loss"));
     };
     let text = options.value.as_ref().map_or("", Amount::as_str);
     let wrong = |cause: &str| {
-        OptionError::invalid("--value", cause).value(text).hint("give the bounds of the search, as in 1ms..100ms")
+        OptionError::invalid("--value", cause)
+            .value(text)
+            .hint("set the range to search, for example --value 1ms..100ms")
     };
-    let (one, other) = text.split_once(TO).ok_or_else(|| wrong("is a single value"))?;
+    let (one, other) = text.split_once(TO).ok_or_else(|| wrong("--find requires a range"))?;
     let quantity = |text: &str| {
         Quantity::parse_non_negative(text).ok_or_else(|| wrong(&format!("{text:?} is not a number with a unit")))
     };
     let (one, other) = (quantity(one)?, quantity(other)?);
     let one = if one.is_zero() { one.in_unit_of(other).unwrap_or(one) } else { one };
-    let other = other.in_unit_of(one).ok_or_else(|| wrong("the bounds are not of one kind"))?;
+    let other = other.in_unit_of(one).ok_or_else(|| wrong("the bounds have incompatible units"))?;
     if is_falling && (one.is_zero() || other.is_zero()) {
-        return Err(wrong("at 0 nothing passes at all"));
+        return Err(wrong("both bounds must be greater than 0, because a limit of 0 blocks the member completely"));
     }
     if options.fault == FaultKind::Fsync && (one.is_zero() || other.is_zero()) {
         return Err(wrong(
-            "at 0 nothing would hold the calls and answer them, so runs there are no zero of the others",
+            "both bounds must be greater than 0, because a run at 0 does not intercept fsync and is not comparable",
         ));
     }
     if one.size() == other.size() {
-        return Err(wrong("there is nothing between the bounds"));
+        return Err(wrong("the bounds must be different"));
     }
     let (less, more) = if one.size() < other.size() { (one, other) } else { (other, one) };
     Ok(if is_falling { (more, less) } else { (less, more) })
@@ -180,21 +185,24 @@ fn with_window(options: &RunOptions) -> Result<RunOptions, OptionError> {
         ("--follow-leader", options.shared.follow_leader),
     ]);
     if let Some(option) = several {
-        let cause = "does not go with --find, which compares the time before one fault with that during it";
+        let cause = "cannot be used with --find, which requires a single fault on a fixed target";
         return Err(OptionError::new(option, cause));
     }
     if options.operations.is_some() {
-        return Err(OptionError::new("--operations", "does not go with --find, which needs the length of the run")
-            .hint("give --duration"));
+        return Err(OptionError::new(
+            "--operations",
+            "cannot be used with --find, which requires a fixed run duration",
+        )
+        .hint("use --duration instead"));
     }
     let duration = options.duration.unwrap_or(Millis(default_run_ms(options)));
     let at = options.at.unwrap_or(Millis(duration.0 / 3));
     if at == Millis(0) {
         return Err(OptionError::new(
             "--at",
-            "is 0, so there is nothing before the fault that --find could compare with",
+            "must be greater than 0, because --find uses the time before the fault as its baseline",
         )
-        .hint("leave it out"));
+        .hint("remove --at to start the fault a third of the way into the run"));
     }
     Ok(RunOptions { duration: Some(duration), at: Some(at), ..options.clone() })
 }

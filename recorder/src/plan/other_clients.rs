@@ -24,7 +24,7 @@ pub(super) fn leases(shared: &SharedOptions) -> Result<Option<LeaseSpec>, Option
             ("--renew", shared.renew.is_some()),
             ("--lease-kind", shared.lease_kind.is_some()),
         ]);
-        return given.map_or(Ok(None), |option| Err(OptionError::new(option, "needs --leases")));
+        return given.map_or(Ok(None), |option| Err(OptionError::new(option, "requires --leases")));
     };
     in_range("--leases", count, 1, LEASES_MAX)?;
     let ttl_s = ttl_s("--ttl", shared.ttl.unwrap_or(TTL_DEFAULT))?;
@@ -34,7 +34,7 @@ pub(super) fn leases(shared: &SharedOptions) -> Result<Option<LeaseSpec>, Option
 
 pub(super) fn watchers(shared: &SharedOptions) -> Result<u32, OptionError> {
     let Some(watchers) = shared.watchers else {
-        return shared.watch_kind.map_or(Ok(0), |_| Err(OptionError::new("--watch-kind", "needs --watchers")));
+        return shared.watch_kind.map_or(Ok(0), |_| Err(OptionError::new("--watch-kind", "requires --watchers")));
     };
     in_range("--watchers", watchers, 1, WATCHERS_MAX)?;
     Ok(watchers)
@@ -43,7 +43,7 @@ pub(super) fn watchers(shared: &SharedOptions) -> Result<u32, OptionError> {
 /// Returns the candidates and their lock.
 pub(super) fn lock(shared: &SharedOptions) -> Result<Option<LockSpec>, OptionError> {
     let Some(candidates) = shared.candidates else {
-        return shared.lock.map_or(Ok(None), |_| Err(OptionError::new("--lock", "needs --candidates")));
+        return shared.lock.map_or(Ok(None), |_| Err(OptionError::new("--lock", "requires --candidates")));
     };
     in_range("--candidates", candidates, 1, CANDIDATES_MAX)?;
     let lock = shared.lock.unwrap_or(Lock::new(LockKind::Etcd));
@@ -52,13 +52,12 @@ pub(super) fn lock(shared: &SharedOptions) -> Result<Option<LockSpec>, OptionErr
 
 fn lock_spec(candidates: u32, lock: Lock) -> Result<LockSpec, OptionError> {
     let ttl_s = ttl_s("ttl", lock.ttl)?;
-    let renew_ms = renew_ms(["renew", "its ttl"], lock.renew, ttl_s)?;
+    let renew_ms = renew_ms(["renew", "ttl"], lock.renew, ttl_s)?;
     // As etcd's client, which counts from the last answer.
     let give_up = lock.give_up.unwrap_or(Millis(lock.ttl.0 - renew_ms));
     if !(1..lock.ttl.0).contains(&give_up.0) {
-        return Err(
-            OptionError::new("give-up", format!("is {give_up}")).hint("it must be longer than 0 and shorter than ttl")
-        );
+        return Err(OptionError::new("give-up", format!("{give_up} is out of range"))
+            .hint("use a value greater than 0 and less than ttl"));
     }
     Ok(LockSpec { candidates, kind: lock.kind, ttl_s, renew_ms, give_up_ms: give_up.0 })
 }
@@ -74,7 +73,9 @@ pub(super) fn on_timeout(shared: &SharedOptions) -> Result<Option<TimeoutSpec>, 
 
 fn ttl_s(option: &str, ttl: Millis) -> Result<u32, OptionError> {
     if !(1000..=TTL_MS_MAX).contains(&ttl.0) || !ttl.0.is_multiple_of(1000) {
-        return Err(OptionError::invalid(option, "etcd takes whole seconds, here up to an hour").value(ttl));
+        return Err(
+            OptionError::invalid(option, "must be a whole number of seconds, from 1 second to 1 hour").value(ttl)
+        );
     }
     Ok((ttl.0 / 1000) as u32)
 }
@@ -84,8 +85,8 @@ fn renew_ms([option, ttl]: [&str; 2], renew: Option<Millis>, ttl_s: u32) -> Resu
     // As etcd's client.
     let renew = renew.unwrap_or(Millis(ttl_ms / 3));
     if !(1..ttl_ms).contains(&renew.0) {
-        let hint = format!("it must be longer than 0 and shorter than {ttl}");
-        return Err(OptionError::new(option, format!("is {renew}")).hint(hint));
+        let hint = format!("use a value greater than 0 and less than {ttl}");
+        return Err(OptionError::new(option, format!("{renew} is out of range")).hint(hint));
     }
     Ok(renew.0)
 }

@@ -43,8 +43,8 @@ pub(super) fn check_member(option: &str, name: &str, nodes: u8) -> Result<(), Op
     if names.is_empty() || names.iter().any(|known| known == name) {
         return Ok(());
     }
-    Err(OptionError::invalid(option, format!("there is no member {name:?}")).hint(format!(
-        "the members are {}; those of containers with other names are known with --cluster docker",
+    Err(OptionError::invalid(option, format!("unknown member {name:?}")).hint(format!(
+        "the members are {}; add --cluster docker to use the member names of running containers",
         names.join(", ")
     )))
 }
@@ -110,10 +110,10 @@ pub(super) fn workload(
 fn keepalive_timeout_ms(shared: &SharedOptions) -> Result<Option<u64>, OptionError> {
     let Some(Millis(timeout_ms)) = shared.keepalive_timeout else { return Ok(None) };
     if shared.keepalive == Some(Millis(0)) {
-        return Err(OptionError::new("--keepalive-timeout", "needs a --keepalive above 0"));
+        return Err(OptionError::new("--keepalive-timeout", "cannot be used with --keepalive 0"));
     }
     if !(1..=KEEPALIVE_TIMEOUT_MS_MAX).contains(&timeout_ms) {
-        return Err(OptionError::new("--keepalive-timeout", "must be longer than 0 and at most 10 minutes"));
+        return Err(OptionError::new("--keepalive-timeout", "must be greater than 0 and at most 10 minutes"));
     }
     Ok((timeout_ms != KEEPALIVE_TIMEOUT_MS).then_some(timeout_ms))
 }
@@ -125,10 +125,13 @@ pub(super) fn database(shared: &SharedOptions) -> Result<Option<DatabaseSpec>, O
             ("--db-history", shared.db_history.is_some()),
             ("--db-value-size", shared.db_value_size.is_some()),
         ]);
-        return given.map_or(Ok(None), |option| Err(OptionError::new(option, "needs --db-size")));
+        return given.map_or(Ok(None), |option| Err(OptionError::new(option, "requires --db-size")));
     };
     if !(DB_BYTES_MIN..=DB_BYTES_MAX).contains(&bytes) {
-        return Err(OptionError::new("--db-size", "must be between 1MB and 7GB: a member refuses writes at 8.6GB"));
+        return Err(OptionError::new(
+            "--db-size",
+            "must be between 1MB and 7GB, to stay below the storage quota of 8.6GB",
+        ));
     }
     let value_bytes = shared.db_value_size.map_or(DatabaseSpec::default_value_bytes(), |size| size.0);
     if !DB_VALUE_BYTES.contains(&value_bytes) {
@@ -138,7 +141,9 @@ pub(super) fn database(shared: &SharedOptions) -> Result<Option<DatabaseSpec>, O
     let database = DatabaseSpec { bytes, history_percent, value_bytes };
     if database.revisions() > DB_REVISIONS_MAX {
         let size = bytes_in_words(bytes);
-        let cause = format!("{size} in values of {value_bytes} bytes is more than {DB_REVISIONS_MAX} revisions");
+        let cause = format!(
+            "filling {size} with {value_bytes}-byte values would exceed the limit of {DB_REVISIONS_MAX} revisions"
+        );
         return Err(OptionError::invalid("--db-value-size", cause)
             .hint(format!("use at least {}kB", bytes.div_ceil(DB_REVISIONS_MAX) as f64 / 1e3)));
     }
@@ -156,7 +161,7 @@ pub(super) fn concurrency(typed: Option<u32>, pacing: Pacing, value_bytes: u32) 
 
 pub(super) fn deadline_ms(Millis(deadline_ms): Millis) -> Result<u64, OptionError> {
     if !(1..=DEADLINE_MS_MAX).contains(&deadline_ms) {
-        return Err(OptionError::new("--deadline", "must be longer than 0 and at most 10 minutes"));
+        return Err(OptionError::new("--deadline", "must be greater than 0 and at most 10 minutes"));
     }
     Ok(deadline_ms)
 }
@@ -165,5 +170,6 @@ pub(super) fn in_range(option: &str, value: u32, min: u32, max: u32) -> Result<(
     if (min..=max).contains(&value) {
         return Ok(());
     }
-    Err(OptionError::new(option, format!("is {value}")).hint(format!("it must be between {min} and {max}")))
+    Err(OptionError::new(option, format!("{value} is out of range"))
+        .hint(format!("use a value between {min} and {max}")))
 }

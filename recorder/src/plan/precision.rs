@@ -24,15 +24,17 @@ impl Precision {
         let name_end = text.find(|c: char| !(c.is_ascii_alphanumeric() || c == '.')).unwrap_or(text.len());
         let (name, width) = text.split_at(name_end);
         let known = Measure::ALL.map(Measure::name).join(", ");
-        let measure = Measure::ALL
-            .into_iter()
-            .find(|measure| measure.name() == name)
-            .ok_or_else(|| ValueError::new(format!("begin with one of {known}, as in --until 'p99 ±10%'")))?;
+        let measure = Measure::ALL.into_iter().find(|measure| measure.name() == name).ok_or_else(|| {
+            ValueError::new(format!("expected a metric ({known}) followed by a precision"))
+                .hint("use a value such as --until 'p99 ±10%'")
+        })?;
         let width = width.trim();
         let width = ["±", "+-"].iter().find_map(|sign| width.strip_prefix(sign)).unwrap_or(width).trim();
         let Percent(percent) = width.parse()?;
         if percent == 0.0 {
-            return Err(ValueError::new("no effect is known exactly").hint("give more than 0%"));
+            return Err(
+                ValueError::new("the precision must be greater than 0%").hint("use a value such as --until 'p99 ±10%'")
+            );
         }
         Ok(Self { measure, percent })
     }
@@ -68,19 +70,9 @@ mod tests {
             assert_eq!((precision.measure.name(), &*precision.to_string()), shown);
         }
         assert!((Precision::parse("p99 10%").unwrap().half_width().exp() - 1.1).abs() < 1e-12);
-        for (text, part) in [
-            ("", "begin with one of p50, p90, p99, p99.9, throughput"),
-            ("p98 10%", "begin with one of"),
-            ("10%", "begin with one of"),
-            ("p9910%", "begin with one of"),
-            ("p99", "a percentage such as 20%"),
-            ("p99 ±10", "write 10%"),
-            ("p99 ±-10%", "between 0% and 100%"),
-            ("p99 ±10ms", "a percentage such as 20%"),
-            ("p99 ±0%", "more than 0%"),
-        ] {
-            let problem = Precision::parse(text).expect_err(text).to_string();
-            assert!(problem.contains("--until") && problem.contains(part), "{text}: {problem}");
-        }
+        let cases = ["", "p98 10%", "10%", "p9910%", "p99", "p99 ±10", "p99 ±-10%", "p99 ±10ms", "p99 ±0%"];
+        insta::assert_snapshot!(
+            cases.map(|text| format!("{text}: {}", Precision::parse(text).expect_err(text))).join("\n")
+        );
     }
 }

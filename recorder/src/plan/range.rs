@@ -15,15 +15,15 @@ pub(super) fn values(from: &str, to: &str, count: u64, scale: Scale) -> Result<V
     let (first, last) = (quantity(from)?, quantity(to)?);
     // Zero may be typed without a unit.
     let first = if first.is_zero() { first.in_unit_of(last).unwrap_or(first) } else { first };
-    let last = last
-        .in_unit_of(first)
-        .ok_or_else(|| format!("from = {from:?} and to = {to:?} are not of one kind; give both the same unit"))?;
+    let last = last.in_unit_of(first).ok_or_else(|| {
+        format!("from = {from:?} and to = {to:?} have incompatible units\nhint: use the same unit for both")
+    })?;
     if first.size() >= last.size() {
-        return Err(format!("from = {from:?} is not less than to = {to:?}"));
+        return Err(format!("from = {from:?} must be less than to = {to:?}"));
     }
     if scale == Scale::Log && first.is_zero() {
         return Err(format!(
-            "scale = \"log\" never comes to from = {from:?}; begin above 0, or take scale = \"linear\""
+            "a logarithmic range cannot start at {from:?}\nhint: set `from` above 0, or use scale = \"linear\""
         ));
     }
     let mut values = vec![first];
@@ -33,7 +33,8 @@ pub(super) fn values(from: &str, to: &str, count: u64, scale: Scale) -> Result<V
     values.push(last);
     if let Some(pair) = values.windows(2).find(|pair| pair[0].size() >= pair[1].size()) {
         return Err(format!(
-            "count is {count}, so many that {} and {} come out the same; take fewer",
+            "count = {count} is too high for this range: adjacent values round to {} and {}\n\
+             hint: lower `count`, or widen the range",
             pair[0], pair[1]
         ));
     }
@@ -62,16 +63,16 @@ mod tests {
 
     #[test]
     fn ranges_that_make_no_list_are_refused_with_the_reason() {
-        let refused = |from, to, count, scale, part: &str| {
-            let problem = values(from, to, count, scale).expect_err(from);
-            assert!(problem.contains(part), "{problem}");
-        };
-        refused("0ms", "9ms", 3, Scale::Log, "scale = \"log\"");
-        refused("1ms", "9%", 3, Scale::Linear, "the same unit");
-        refused("1", "9ms", 3, Scale::Linear, "the same unit");
-        refused("9ms", "1ms", 3, Scale::Linear, "not less than");
-        refused("1s", "1000ms", 3, Scale::Linear, "not less than");
-        refused("leader", "follower", 3, Scale::Linear, "\"leader\" is not a number");
-        refused("1", "3", 5, Scale::Linear, "come out the same");
+        let cases = [
+            ("0ms", "9ms", 3, Scale::Log),
+            ("1ms", "9%", 3, Scale::Linear),
+            ("1", "9ms", 3, Scale::Linear),
+            ("9ms", "1ms", 3, Scale::Linear),
+            ("1s", "1000ms", 3, Scale::Linear),
+            ("leader", "follower", 3, Scale::Linear),
+            ("1", "3", 5, Scale::Linear),
+        ];
+        let errors = cases.map(|(from, to, count, scale)| values(from, to, count, scale).expect_err(from));
+        insta::assert_snapshot!(errors.join("\n"));
     }
 }

@@ -19,7 +19,7 @@ pub fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
     } else {
         "--target leader and --scope all"
     };
-    Err(Error::usage(format!("{what} needs more than the one member that there is; take {options}")))
+    Err(Error::usage(format!("{what} requires at least 2 members, but the cluster has only one\nhint: use {options}")))
 }
 
 /// Checks a run on a new cluster, all of whose members are known.
@@ -29,12 +29,18 @@ pub fn check(spec: &RunSpec) -> Result<()> {
     for fault in spec.faults() {
         let is_in_member = matches!(spec.workload.client_at, ClientPlace::Target | ClientPlace::Member(_));
         let (option, cause) = match (members, fault.effect) {
-            (1, Effect::Maintain { task: Maintenance::MoveLeader }) => ("--do", "no other member could lead"),
-            (1, Effect::Maintain { task: Maintenance::Replace }) => ("--do", "no other member has the data"),
-            (1, effect) if effect.is_on_packets() && is_in_member => {
-                ("--client-at", "inside the only member, the clients have no link that could be slowed")
+            (1, Effect::Maintain { task: Maintenance::MoveLeader }) => {
+                ("--do", "cannot move leadership in a single-member cluster")
             }
-            (2, _) if fault.peer == Some(Peer::OtherFollower) => ("--peer", "two members have only one follower"),
+            (1, Effect::Maintain { task: Maintenance::Replace }) => {
+                ("--do", "cannot replace the only member, because its data would be lost")
+            }
+            (1, effect) if effect.is_on_packets() && is_in_member => {
+                ("--client-at", "a network fault cannot affect clients that run in the network of the only member")
+            }
+            (2, _) if fault.peer == Some(Peer::OtherFollower) => {
+                ("--peer", "a two-member cluster has only one follower")
+            }
             _ => {
                 check_partners(fault, members)?;
                 continue;
@@ -45,10 +51,14 @@ pub fn check(spec: &RunSpec) -> Result<()> {
     // Without a fault, the clients avoid the default target too.
     let hits_follower = spec.fault.is_none() || spec.faults().any(|fault| fault.target != Target::Leader);
     if spec.workload.attachment == Attachment::HealthyFollower && (members == 1 || members == 2 && hits_follower) {
-        let cause = if members == 1 { "a single member has no follower" } else { "the only follower is the target" };
+        let cause = if members == 1 {
+            "a single-member cluster has no follower"
+        } else {
+            "the only follower is the fault target"
+        };
         return Err(OptionError::invalid("--attach", cause)
             .value(Attachment::HealthyFollower)
-            .hint("name a member, or use --nodes 3")
+            .hint("use a member name with --attach, or use --nodes 3")
             .into());
     }
     Ok(())

@@ -124,8 +124,8 @@ fn check_total(file: &PlanFile, runs_per_repeat: usize, repeat: u32) -> Result<(
     let total = runs_per_repeat.saturating_mul(repeat as usize);
     if total > RUNS_MAX {
         return Err(Error::usage(format!(
-            "{}: with its baselines and repeats, the plan has at least {total} runs, and a sweep has at most {RUNS_MAX}; use \
-             fewer values or repeats",
+            "{}: the plan has at least {total} runs including baselines and repeats, but the limit is {RUNS_MAX}\n\
+             hint: use fewer values or repeats",
             file.name
         )));
     }
@@ -213,13 +213,17 @@ fn check_labels(file: &PlanFile, kinds: &[(RunSpec, &Block)], baselines: &[(Role
     let mut seen = BTreeSet::new();
     for (spec, block) in kinds {
         if added.contains(&spec.label) || spec.label.as_str().starts_with(CAPACITY) {
-            let problem =
-                format!("the label {} is that of a run which the sweep adds itself; choose another", spec.label);
+            let problem = format!(
+                "the label {} is reserved for runs that the sweep adds automatically\n\
+                 hint: choose a different label",
+                spec.label
+            );
             return Err(file.error(block.label.line, problem));
         }
         if !seen.insert(&spec.label) {
             let problem = format!(
-                "two different runs have the label {}; put what differs into it, as in {{value}} or {{target}}",
+                "two different runs have the label {}\n\
+                 hint: add a placeholder such as {{value}} or {{target}} to make the labels unique",
                 spec.label
             );
             return Err(file.error(block.label.line, problem));
@@ -234,7 +238,7 @@ fn labelled(file: &PlanFile, bases: Vec<(Combination<'_>, RunSpec)>) -> Result<V
     let mut baselines = Vec::new();
     for (base, spec) in bases {
         let label = Label::new(BASELINE.to_owned() + &labels::suffix(file, &base.settings, &differing))
-            .map_err(|error| Error::usage(format!("{}: a baseline's {error}", file.name)))?;
+            .map_err(|error| Error::usage(format!("{}: cannot generate a label for a baseline: {error}", file.name)))?;
         baselines.push((Role::Baseline, RunSpec { label, ..spec }));
     }
     Ok(baselines)

@@ -92,7 +92,7 @@ impl TunePlan {
         places: Places,
     ) -> Result<Self, OptionError> {
         if nodes.0 < 3 {
-            let cause = "fewer than 3 members cannot elect a leader in place of one that was killed";
+            let cause = "tuning kills the leader, and electing a new one requires a cluster of at least 3 members";
             return Err(OptionError::invalid("--nodes", cause).value(nodes.0).hint("use --nodes 3"));
         }
         survive.iter().try_for_each(|disturbance| fault::check_disturbance(disturbance, nodes.0))?;

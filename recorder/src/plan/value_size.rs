@@ -24,8 +24,8 @@ pub(super) fn check_range(value_bytes: u32, min: u32) -> Result<(), OptionError>
     if (min..=VALUE_BYTES_MAX).contains(&value_bytes) {
         return Ok(());
     }
-    Err(OptionError::new("--value-size", format!("is {value_bytes}"))
-        .hint(format!("it must be between {min} and {}MiB", VALUE_BYTES_MAX >> 20)))
+    Err(OptionError::new("--value-size", format!("{value_bytes} is out of range"))
+        .hint(format!("use a size between {min} and {}MiB", VALUE_BYTES_MAX >> 20)))
 }
 
 /// Lowers a default concurrency so that large values do not exhaust memory.
@@ -39,7 +39,7 @@ pub(super) fn check_concurrency(value_bytes: u32, concurrency: u32) -> Result<()
     if u64::from(concurrency) <= fitting {
         return Ok(());
     }
-    let cause = format!("× --value-size is more than {} of memory", bytes_in_words(IN_FLIGHT_BYTES_MAX));
+    let cause = format!("× --value-size would need more than {} of memory", bytes_in_words(IN_FLIGHT_BYTES_MAX));
     Err(OptionError::new("--concurrency", cause).hint(format!("use --concurrency {fitting} or less")))
 }
 
@@ -49,7 +49,7 @@ pub(super) fn check_lists(value_bytes: u32, keys: u32) -> Result<(), OptionError
     if u64::from(keys).min(LIST_KEYS.unsigned_abs()) <= fitting {
         return Ok(());
     }
-    let cause = format!("a list would return more than {}", bytes_in_words(LIST_BYTES_MAX));
+    let cause = format!("a single list request would return more than {}", bytes_in_words(LIST_BYTES_MAX));
     Err(OptionError::invalid("--value-size", cause)
         .hint(format!("use --keys {fitting} or less, or remove list from --mix")))
 }
@@ -76,7 +76,7 @@ pub fn check_request_limit(spec: &RunSpec) -> Result<()> {
     }
     // A transaction has its key three times.
     let needed = value_bytes + 3 * u64::from(workload.key_bytes) + ENVELOPE_BYTES;
-    let cause = format!("is {value_bytes}, too large for etcd's max-request-bytes of {limit}");
+    let cause = format!("{value_bytes} is too large for etcd's max-request-bytes ({limit})");
     let hint = format!("lower it, or use --etcd-flag max-request-bytes={}MiB", needed.div_ceil(1 << 20));
     Err(OptionError::new("--value-size", cause).hint(hint).into())
 }

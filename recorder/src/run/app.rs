@@ -1,6 +1,7 @@
 //! Starts and stops the application of a run, and removes its keys from a cluster that outlives it.
 
 use run_folder::Manifest;
+use run_folder::message::one_line;
 
 use super::scenario::Scenario;
 use crate::app::{App, KEY_PREFIX, definition};
@@ -40,7 +41,7 @@ impl Scenario<'_> {
         if self.spec.workload.app.as_ref().is_some_and(|app| !app.events.is_empty()) {
             manifest.warnings.extend(manifest.silent_programs.iter().map(|program| {
                 format!(
-                    "{program} printed nothing, so its events were not measured; let it print a line when it starts"
+                    "{program} produced no output, so its events were not measured; make it print a line at startup"
                 )
             }));
         }
@@ -65,7 +66,9 @@ impl Scenario<'_> {
                 Err(error) => error.to_string(),
             };
         Some(format!(
-            "the application's keys may be left in the cluster ({problem}); `etcdctl del --prefix {KEY_PREFIX}` removes them"
+            "the application's keys may remain in the cluster ({}); run `etcdctl del --prefix {KEY_PREFIX}` to remove \
+             them",
+            one_line(&problem)
         ))
     }
 }

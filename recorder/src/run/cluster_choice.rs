@@ -81,7 +81,8 @@ impl Choice {
                 etcd.set_program(None, version);
             }
             Some(program) if found.backend == Backend::Docker => terminal::line(format_args!(
-                "warning: --etcd {program} is ignored: containers have the etcd of their image; see --image"
+                "warning: ignoring --etcd {program}, because containers run the etcd in their image; use --image to \
+                 change it"
             )),
             _ => {}
         }
@@ -108,17 +109,18 @@ impl Choice {
         if let Some(name) =
             names.iter().enumerate().find(|(at, name)| names[..*at].contains(name)).map(|(_, name)| name)
         {
-            return Err(Error::usage(format!("--hosts: {name} is named twice; each member needs a host of its own")));
+            return Err(Error::usage(format!(
+                "--hosts: {name} is listed twice\nhint: use a separate host for each member"
+            )));
         }
         if names.len() == 2 {
-            terminal::line("warning: a cluster of 2 members stops when one does; name 3 hosts");
+            terminal::line("warning: a two-member cluster loses quorum if either member fails; use 3 hosts");
         }
         match u8::try_from(names.len()) {
             Ok(hosts @ ..=HOSTS_MAX) => Ok(Self { backend: Backend::Hosts, hosts, ..Self::sandbox() }),
-            _ => Err(Error::usage(format!(
-                "--hosts: {} are more than the {HOSTS_MAX} members of a cluster",
-                names.len()
-            ))),
+            _ => {
+                Err(Error::usage(format!("--hosts lists {} hosts, but at most {HOSTS_MAX} are supported", names.len())))
+            }
         }
     }
 
@@ -160,7 +162,7 @@ impl Choice {
             if self.backend == Backend::Hosts {
                 if ![DEFAULT_NODES, self.hosts].contains(&spec.cluster.nodes) {
                     return Err(Error::usage(format!(
-                        "--hosts names {} hosts for a run with {} members; name as many",
+                        "--hosts lists {} hosts, but the run has {} members\nhint: list one host per member",
                         self.hosts, spec.cluster.nodes
                     )));
                 }
@@ -178,20 +180,23 @@ impl Choice {
                 (Backend::Docker | Backend::Hosts, ClientPlace::Auto) => *at = ClientPlace::Host,
                 (Backend::Hosts, ClientPlace::Own | ClientPlace::Target | ClientPlace::Member(_)) => {
                     return Err(Error::usage(
-                        "--client-at: with --hosts, all runs have their clients in one place: name a host there, in a plan under [run], or \
-                         leave it out, and they are on this machine",
+                        "--client-at: with --hosts, the clients of all runs must be on the same host\n\
+                         hint: set --client-at to a host name (in a plan, under [run]), or remove it to run the \
+                         clients on this host",
                     ));
                 }
                 (Backend::Docker, ClientPlace::Own | ClientPlace::Target | ClientPlace::Member(_))
                     if app_needs_host =>
                 {
                     return Err(Error::usage(
-                        "--client-at: only root can start --app in the network of a container; take --client-at host",
+                        "--client-at: running --app in a container's network requires root\n\
+                         hint: use --client-at host",
                     ));
                 }
                 (Backend::Sandbox, ClientPlace::Host) => {
                     return Err(Error::usage(
-                        "--client-at host: a sandbox has no way to the host; leave it out, name a member, or take --cluster docker",
+                        "--client-at host: a sandbox cluster is not reachable from the host network\n\
+                         hint: remove --client-at, set it to a member name, or use --cluster docker",
                     ));
                 }
                 _ => {}
@@ -207,7 +212,9 @@ impl Choice {
             resolve_versions(&mut cluster.etcd);
         }
         let set_twice = |option: &str| {
-            Error::usage(format!("{option}: the run or the plan sets it too, to another value; leave one out"))
+            Error::usage(format!(
+                "{option} conflicts with a value that the run or plan already sets\nhint: set it in only one place"
+            ))
         };
         if self.names_etcd && self.backend != Backend::Docker && cluster.etcd.program("all").is_some() {
             return Err(set_twice("--etcd"));
@@ -219,8 +226,8 @@ impl Choice {
         plan::etcd::check_members(&cluster.etcd, cluster.nodes)?;
         if self.members.is_some() && !cluster.etcd.is_empty() {
             return Err(Error::usage(
-                "the containers that run keep their etcd and its flags; leave --etcd, --etcd-flag and a plan's [[etcd]] out, or \
-                 take --cluster sandbox",
+                "cannot change the etcd version or flags of containers that are already running\n\
+                 hint: use --cluster sandbox, or remove --etcd, --etcd-flag and any [[etcd]] blocks in the plan",
             ));
         }
         Ok(())
@@ -272,7 +279,7 @@ impl Choice {
         }
         match typed.into_iter().find(|(_, name)| !names.contains(name)) {
             Some((option, name)) => Err(Error::usage(format!(
-                "{option}: there is no member {name:?}; the members are {}",
+                "{option}: unknown member {name:?}\nhint: the members are {}",
                 names.join(", ")
             ))),
             None => Ok(()),
@@ -285,31 +292,35 @@ impl Choice {
         let able = kinds::mechanisms(effect);
         let problem = match mechanism {
             Mechanism::Request if effect.restarts() => {
-                "a container that is started again has another network, without what the recorder had in it; take --cluster sandbox"
+                "cannot restart members in containers during a run, because a restart resets the container's network \
+                 setup\n\
+                 hint: use --cluster sandbox"
                     .to_owned()
             }
             Mechanism::Engine | Mechanism::Request => return Ok(()),
             Mechanism::Netem | Mechanism::Queue if self.mechanisms.contains(&mechanism) => return Ok(()),
             Mechanism::Netem | Mechanism::Queue if able == [mechanism] => format!(
-                "a fault of kind {kind} needs --mechanism {name}, and the kernel of the Docker engine has not what that needs"
+                "{kind} faults require --mechanism {name}, which the Docker host's kernel does not support\n\
+                 hint: run `recorder doctor` to see what is supported"
             ),
             Mechanism::Netem | Mechanism::Queue => {
-                format!("the kernel of the Docker engine has not what --mechanism {name} needs")
+                format!(
+                    "the Docker host's kernel does not support --mechanism {name}\n\
+                     hint: run `recorder doctor` to see what is supported"
+                )
             }
             Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp if able.contains(&Mechanism::Engine) => {
                 format!(
-                    "--mechanism {name} acts on processes of the sandbox (--cluster sandbox); containers get a fault of kind {kind} by \
-                 --mechanism engine"
+                    "--mechanism {name} is not supported for containers\n\
+                     hint: use --mechanism engine for {kind} faults in containers, or use --cluster sandbox"
                 )
             }
             Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => {
                 let why = match effect {
-                    Effect::Kill => {
-                        "one that is started again has another network, without what the recorder had in it"
-                    }
-                    _ => "what holds a member's calls has to start it",
+                    Effect::Kill => "restarting a container resets its network setup",
+                    _ => "the recorder must start etcd itself to intercept its system calls",
                 };
-                format!("members in containers get no fault of kind {kind}: {why}; take --cluster sandbox for that")
+                format!("{kind} faults are not supported in containers: {why}\nhint: use --cluster sandbox")
             }
         };
         Err(Error::environment(problem))
@@ -320,7 +331,9 @@ impl Choice {
 fn check_on_hosts(fault: &FaultSpec, members: u8) -> Result<()> {
     if let Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace } = fault.effect {
         let kind = fault.effect.kind();
-        return Err(Error::usage(format!("--do {kind}: works in a sandbox only; leave --hosts out for that")));
+        return Err(Error::usage(format!(
+            "--do {kind} is only supported for sandbox clusters\nhint: remove --hosts to run in a sandbox"
+        )));
     }
     check_partners(fault, members)
 }
@@ -348,7 +361,8 @@ fn refuse_options_for_own(places: &Places) -> Result<()> {
     let cluster = (places.cluster != ClusterKind::Auto).then_some("--cluster");
     match cluster.into_iter().chain(places.etcd.typed()).next() {
         Some(option) => Err(Error::usage(format!(
-            "{option} is for a cluster that is made, and --endpoints names one that runs; leave one out"
+            "{option} only applies to new clusters, so it cannot be used with --endpoints\n\
+             hint: use only one of them"
         ))),
         None => Ok(()),
     }
@@ -391,7 +405,9 @@ async fn look_at_engine(places: &Places) -> Result<Choice> {
         Err(error) => Err(error),
     };
     let found = found.map_err(|error| match places.cluster {
-        ClusterKind::Auto => Error::environment(format!("{error}; or leave the containers alone: --cluster sandbox")),
+        ClusterKind::Auto => {
+            Error::environment(format!("{error}\nhint: use --cluster sandbox to run without the containers"))
+        }
         _ => error,
     })?;
     match (&found, places.cluster) {
@@ -401,8 +417,15 @@ async fn look_at_engine(places: &Places) -> Result<Choice> {
                 in_use::refuse(found).await?;
             }
             let names = found.naming.members(found.members.len() as u8);
-            let others = if places.endpoints.is_some() { "" } else { "; --cluster sandbox leaves them alone" };
-            terminal::line(format_args!("using the containers {names} ({}), which stay up{others}", found.image));
+            let others = if places.endpoints.is_some() {
+                ""
+            } else {
+                "; use --cluster sandbox to run on a separate cluster instead"
+            };
+            terminal::line(format_args!(
+                "using the containers {names} ({}), which will be left running{others}",
+                found.image
+            ));
         }
         (None, _) => {}
     }

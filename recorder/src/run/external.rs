@@ -1,6 +1,7 @@
 //! Clusters that others run, given by `--endpoints`: their members, and the faults that are possible there.
 
 use run_folder::RunSpec;
+use run_folder::message::one_line;
 use run_folder::spec::{Backend, ClientPlace, Direction, Effect, FaultSpec, Scope, Target, WorkloadSpec};
 
 use crate::access::Access;
@@ -68,7 +69,8 @@ pub(super) struct Found {
 
 /// Finds the members at `--endpoints`, with the names that they have in their cluster.
 pub(super) fn find(places: &Places) -> Result<Found> {
-    let typed = places.endpoints.as_deref().ok_or_else(|| Error::usage("--endpoints has to name the members"))?;
+    let typed =
+        places.endpoints.as_deref().ok_or_else(|| Error::usage("--endpoints is required for an external cluster"))?;
     let endpoints = addresses::parse(typed)?;
     check(&endpoints, places.allow_remote)?;
     // Also in a dry run.
@@ -107,8 +109,8 @@ fn with_member_names(survey: &Survey) -> Vec<Endpoint> {
 fn find_processes(endpoints: &[Endpoint]) -> Result<Vec<LocalProcess>> {
     if let Some(shared) = endpoints.iter().find(|endpoint| endpoint.is_shared()) {
         return Err(Error::environment(format!(
-            "{} leads to several members, so a fault has no target; name the members' own addresses, or record without \
-             a fault",
+            "cannot select a fault target, because the endpoint {} routes to several members\n\
+             hint: list each member's own address in --endpoints, or run without a fault",
             shared.name
         )));
     }
@@ -124,7 +126,7 @@ pub(super) fn keep_to_own_keys(workload: &mut WorkloadSpec) {
 
 /// Prepares the specs of runs on these members, which get the faults that are possible there.
 pub(super) fn apply(specs: &mut [&mut RunSpec], found: &Found) -> Result<()> {
-    found.members.notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
+    found.members.notes.iter().for_each(|note| terminal::line(format_args!("warning: {}", one_line(note))));
     let members = found.members.endpoints.len();
     if let Some(error) = &found.no_process
         && specs.iter().any(|spec| spec.has_fault())
@@ -134,11 +136,14 @@ pub(super) fn apply(specs: &mut [&mut RunSpec], found: &Found) -> Result<()> {
     for spec in specs {
         if !spec.cluster.etcd.is_empty() {
             return Err(Error::usage(
-                "[[etcd]]: the members at --endpoints keep their etcd and its flags; leave one out",
+                "cannot change the etcd version or flags of an external cluster\n\
+                 hint: remove the plan's [[etcd]] blocks, or remove --endpoints",
             ));
         }
         if usize::from(spec.cluster.nodes) != DEFAULT_NODES && usize::from(spec.cluster.nodes) != members {
-            return Err(Error::usage(format!("--nodes: --endpoints names {members} members; leave --nodes out")));
+            return Err(Error::usage(format!(
+                "--nodes does not match the number of members in --endpoints ({members})\nhint: remove --nodes"
+            )));
         }
         for fault in spec.faults() {
             check_fault(fault)?;
@@ -148,7 +153,8 @@ pub(super) fn apply(specs: &mut [&mut RunSpec], found: &Found) -> Result<()> {
         }
         if !matches!(spec.workload.client_at, ClientPlace::Auto | ClientPlace::Host) {
             return Err(Error::usage(
-                "--client-at: the clients of members at --endpoints are on this machine; leave it out",
+                "--client-at cannot be used with --endpoints: the clients always run on this host\n\
+                 hint: remove --client-at",
             ));
         }
         spec.workload.client_at = ClientPlace::Host;
@@ -165,16 +171,18 @@ fn check_packets(fault: &FaultSpec, found: &Found) -> Result<()> {
     let lacks_ports = found.members.processes.iter().any(|process| process.listeners.is_empty());
     if has_socket_file && fault.scope == Scope::Clients || lacks_ports {
         return Err(Error::usage(format!(
-            "--fault {kind}: traffic through a Unix socket has no packets; use --fault pause or cpu"
+            "--fault {kind}: network faults do not work on Unix sockets\nhint: use --fault pause or --fault cpu"
         )));
     }
     match found.voters {
         0 => Err(Error::environment(format!(
-            "--fault {kind}: no member has listed the others in time, so their ports are unknown; try again, or name a --user who may list them"
+            "--fault {kind}: cannot determine the peer ports, because no member returned the member list in time\n\
+             hint: try again, or use a --user with permission to list members"
         ))),
         voters if voters > endpoints.len() && fault.scope != Scope::Clients => Err(Error::usage(format!(
-            "--fault {kind}: what a member sends to others is slowed only if all {voters} run on this machine and are named by \
-             --endpoints; slow its clients instead, by --target NAME --scope clients"
+            "--fault {kind}: a fault on peer traffic requires all {voters} members to run on this host and be listed \
+             in --endpoints\n\
+             hint: use --target NAME --scope clients to affect only client traffic"
         ))),
         _ => Ok(()),
     }
@@ -187,25 +195,35 @@ fn check_fault(fault: &FaultSpec) -> Result<()> {
     let refused = |why: &str| Err(Error::usage(format!("{option} {kind}: {why}")));
     let is_between_members = fault.effect.is_on_packets() && fault.scope != Scope::Clients;
     match fault.effect {
-        Effect::Kill => refused("the recorder cannot start members of others again; take --fault pause"),
-        effect if effect.restarts() => {
-            refused("the recorder cannot start members of others again; do it yourself while it records")
+        Effect::Kill => {
+            refused("cannot restart members of an external cluster after killing them\nhint: use --fault pause")
         }
+        effect if effect.restarts() => refused(
+            "cannot restart members of an external cluster\n\
+             hint: record without this task, and perform it manually during the run",
+        ),
         Effect::Maintain { .. } => Ok(()),
         Effect::Fsync { .. } => refused(
-            "a member's disk can be slow only if the recorder starts the member; leave --endpoints out, or take --fault cpu",
+            "cannot slow the disk of a member that the recorder did not start\n\
+             hint: remove --endpoints, or use --fault cpu",
         ),
         // A member that is not heard opens new connections, which look like those of the others.
         Effect::Partition if is_between_members => refused(
-            "members on one machine find a way around it; cut off only their clients (--scope clients), or take --fault pause",
+            "cannot partition external members that share a host, because they would reconnect and bypass the fault\n\
+             hint: use --scope clients to cut off only the clients, or use --fault pause",
         ),
         _ if is_between_members && fault.direction != Direction::Egress => refused(
-            "of members on one machine, only what they send can be told apart; add --direction egress or --scope clients",
+            "when external members share a host, only their outgoing peer traffic can be targeted\n\
+             hint: add --direction egress or --scope clients",
         ),
         _ if is_between_members
             && (fault.peer.is_some() || matches!(fault.target, Target::All | Target::AllButLeader)) =>
         {
-            refused("members on one machine have one address; slow a single member, on all its links")
+            refused(
+                "cannot target a single link or several members, because external members on one host share an IP \
+                 address\n\
+                 hint: use --target with a single member, without --peer",
+            )
         }
         _ => {
             // A control group would take a service out of the group that limits it.
@@ -214,10 +232,12 @@ fn check_fault(fault: &FaultSpec) -> Result<()> {
             let able: Vec<_> = able.map(|mechanism| mechanism.as_str()).collect();
             match fault.mechanism {
                 _ if able.is_empty() => refused(
-                    "it needs netem, which would hit everything on this machine's loopback; take loss, or leave --endpoints out",
+                    "not supported for external clusters: it requires netem, which would affect all loopback traffic \
+                     on this host\n\
+                     hint: use --fault loss, or remove --endpoints",
                 ),
                 Some(asked) if !able.contains(&asked.as_str()) => refused(&format!(
-                    "--mechanism {} does not work on processes that others have started; take {}",
+                    "--mechanism {} is not supported for external clusters\nhint: use --mechanism {}",
                     asked.as_str(),
                     able.join(" or ")
                 )),

@@ -18,7 +18,7 @@ pub(super) fn lock_cluster(id: u64) -> Result<Option<UnixListener>> {
     if id == 0 {
         return Ok(None);
     }
-    let in_use = "another recorder on this machine uses this cluster; begin when it has ended";
+    let in_use = "another recorder on this host is using this cluster\nhint: wait for it to finish, then try again";
     lock(&format!("laggard-cluster-{id:x}")).map(Some).ok_or_else(|| Error::environment(in_use))
 }
 
@@ -42,7 +42,10 @@ impl HostGuard {
     /// processes of this machine: each would remove the other's rules.
     pub(super) fn take(processes: &[LocalProcess], has_rules: bool) -> Result<Self> {
         let lock = lock("laggard-faults-on-processes").ok_or_else(|| {
-            Error::environment("another recorder slows processes of this machine; begin when it has ended")
+            Error::environment(
+                "another recorder is injecting faults into processes on this host\n\
+                 hint: wait for it to finish, then try again",
+            )
         })?;
         if has_rules {
             faults::try_here(Mechanism::Queue)?;
@@ -53,7 +56,7 @@ impl HostGuard {
             match ProcessStat::of(id) {
                 Some(stat) if stat.is_stopped() => {
                     return Err(Error::environment(format!(
-                        "process {id}, a member, is stopped; continue it by kill -CONT {id}"
+                        "etcd process {id} is suspended\nhint: run `kill -CONT {id}` to resume it"
                     )));
                 }
                 stat => watched.extend(stat.map(|stat| (id, stat.start_ticks))),
@@ -72,7 +75,7 @@ impl Drop for HostGuard {
             let stat = ProcessStat::of(*id).filter(|stat| stat.start_ticks == *start_ticks);
             // Fails if it has just ended.
             if stat.is_some_and(ProcessStat::is_stopped) && kill(Pid::from_raw(*id), Signal::SIGCONT).is_ok() {
-                terminal::line(format_args!("process {id} was still stopped, and goes on"));
+                terminal::line(format_args!("note: resumed etcd process {id}, which was still suspended"));
             }
         }
     }

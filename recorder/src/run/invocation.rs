@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use run_folder::RunFolder;
 use run_folder::manifest::Status;
+use run_folder::message::one_line;
 use run_folder::spec::{Effect, Load, RunSpec, WorkloadSpec};
 
 use crate::access::Access;
@@ -178,7 +179,8 @@ async fn remove_earlier_keys(batch: &Batch, members: &ClusterSource) {
         // If no member answers, the run reports it.
         Ok(()) | Err(Left::Unserved(_)) => {}
         Err(Left::Unremoved(problem)) => terminal::line(format_args!(
-            "warning: keys that an earlier run left are still in the cluster ({problem}), and may be found by this one"
+            "warning: cannot remove keys left by an earlier run ({}); this run may read them",
+            one_line(&problem)
         )),
     }
 }
@@ -191,7 +193,7 @@ async fn remove_own_keys(batch: &Batch, members: &ClusterSource, signals: signal
     };
     let removed = tokio::select! {
         removed = remove_keys(batch, members) => removed,
-        () = impatience => Err(Left::Unremoved(format!("not done within {} s", INTERRUPTED_TIMEOUT.as_secs()))),
+        () = impatience => Err(Left::Unremoved(format!("timed out after {} s", INTERRUPTED_TIMEOUT.as_secs()))),
     };
     match (recorded, removed) {
         // No member answered, so nothing was written.
@@ -199,8 +201,10 @@ async fn remove_own_keys(batch: &Batch, members: &ClusterSource, signals: signal
         (_, Err(problem)) => {
             let prefix = key_prefix(batch);
             terminal::line(format_args!(
-                "warning: keys that begin with {prefix} may be left in the cluster ({problem}); the next run on this cluster removes \
-                 them, and so does `etcdctl del --prefix {prefix}`"
+                "warning: keys with the prefix {prefix} may remain in the cluster ({}); the next run will remove \
+                 them, or you can run `etcdctl del --prefix {}`",
+                one_line(&problem.to_string()),
+                run_folder::shell::quoted(prefix)
             ));
         }
     }
@@ -231,7 +235,7 @@ async fn remove_keys(batch: &Batch, members: &ClusterSource) -> std::result::Res
     tokio::select! {
         removed = &mut removed => removed,
         () = tokio::time::sleep(REMOVAL_SAID_AFTER) => {
-            terminal::line("removing the keys that were written");
+            terminal::line("removing the test keys from the cluster");
             removed.await
         }
     }
@@ -286,7 +290,8 @@ fn with_capacity(planned: &PlannedRun) -> Result<PlannedRun> {
         Supervisor::new()?.run(|| record_batch(&Batch { runs: vec![(measuring.clone(), EndMessage::Aside)] }))?;
     let measured = folders_of(&measuring).into_iter().find(|folder| code == 0 && !known.contains(folder));
     let Some(measured) = measured else {
-        let message = "the capacity that --load is a share of could not be measured; see above, or give a --rate";
+        let message = "cannot apply --load, because measuring the cluster's capacity did not complete\n\
+             hint: see the messages above, or use --rate instead of --load";
         return Err(if code == exit_code::INTERRUPTED {
             Error::Interrupted(message.into())
         } else {
@@ -307,14 +312,20 @@ pub fn at_load(spec: &RunSpec, capacity: &RunFolder) -> Result<RunSpec> {
     let manifest = capacity.manifest()?;
     let capacity_per_s = manifest.generator.as_ref().map_or(0.0, |generator| generator.achieved_rate_per_s);
     if manifest.status != Status::Finished || capacity_per_s <= 0.0 {
-        return Err(Error::run(format!("{}: this run was to measure the capacity, and did not", capacity.name())));
+        return Err(Error::run(format!(
+            "cannot apply --load, because run {} failed to measure the cluster's capacity\n\
+             hint: try again, or use --rate instead of --load",
+            capacity.name()
+        )));
     }
     let load = spec.workload.load.clone().map(|load| Load { capacity_per_s, capacity_run: capacity.name(), ..load });
     let rate_per_s = load.as_ref().map(|load| load.percent / 100.0 * load.capacity_per_s);
     let due = rate_per_s.unwrap_or(0.0) * spec.workload.duration_ms.unwrap_or(0) as f64 / 1000.0;
     if due < 1.0 {
         return Err(Error::run(format!(
-            "--load: of the {capacity_per_s:.0} operations a second that the cluster can do, this is none in the run's time"
+            "--load is too low: at the measured capacity of {capacity_per_s:.0} operations per second, the run would \
+             send less than one operation\n\
+             hint: increase --load or --duration"
         )));
     }
     Ok(RunSpec { workload: WorkloadSpec { load, rate_per_s, ..spec.workload.clone() }, ..spec.clone() })

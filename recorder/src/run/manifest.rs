@@ -73,7 +73,9 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
     manifest.warnings.extend(cluster.setup_notes.iter().chain(&cluster.notes).cloned());
     manifest.warnings.extend(known_faults::describe_for_run(&cluster.version, &manifest.spec));
     if cluster.data_file_system == "tmpfs" {
-        manifest.warnings.push("the members' data lie on a tmpfs, where fsync costs nothing".into());
+        manifest.warnings.push(
+            "etcd's data is on a tmpfs, where fsync does nothing, so write latency is unrealistically low".into(),
+        );
     }
 }
 
@@ -112,16 +114,16 @@ fn fault(manifest: &mut Manifest, number: usize, injected: Injected) {
     let end_ns = manifest.clock.workload_end_ns;
     if injected.cleared_ns.is_some_and(|cleared_ns| cleared_ns - end_ns > IDLE_WINDOW_NS) {
         let end_s = end_ns as f64 / 1e9;
-        manifest.warnings.push(format!("the workload ended at {end_s:.1} s, before the fault was lifted"));
+        manifest.warnings.push(format!("the workload finished at {end_s:.1} s, before the fault was removed"));
     }
     if number == 0
         && let (Attachment::Leader, Some(leader)) = (&manifest.spec.workload.attachment, injected.leader)
         && manifest.leaders.start != Some(leader)
     {
         let now = manifest.leader_name(leader);
-        manifest
-            .warnings
-            .push(format!("the clients stayed where the leader was at the start; {now} led at the injection"));
+        manifest.warnings.push(format!(
+            "{now} was the leader when the fault was injected, but the clients stayed connected to the initial leader"
+        ));
     }
     for target in injected.targets {
         if !manifest.fault_targets.contains(&target) {
@@ -139,7 +141,7 @@ pub(super) fn generator(manifest: &mut Manifest, start: &Usage, recording: &Reco
             let total_ticks = total.saturating_sub(total_before).max(1);
             manifest.host.steal_percent = steal.saturating_sub(steal_before) as f64 * 100.0 / total_ticks as f64;
         }
-        None => manifest.warnings.push("/proc/stat cannot be read, so this machine's steal time is unknown".into()),
+        None => manifest.warnings.push("cannot read /proc/stat, so this host's CPU steal time is unknown".into()),
     }
     manifest.host.load_average[1] = host_info::load_average();
     let live = recording.sink().live();

@@ -1,6 +1,7 @@
 //! Creates the folder of a run, and completes or removes it at the end.
 
 use run_folder::manifest::{Manifest, Status};
+use run_folder::message::one_line;
 use run_folder::{RunFolder, RunSpec, older_files};
 use tracing::debug;
 
@@ -92,9 +93,13 @@ pub(super) fn close(
     // Holds the lock until the manifest has the run's result.
     let Finished { rows, lost, lock: _lock } = finished;
     manifest.rows = rows.as_ref().copied().unwrap_or_default();
+    manifest.warnings = manifest.warnings.iter().map(|warning| flatten(warning)).collect();
     let recorded = rows.and_then(|_| match lost {
         0 => Ok(()),
-        lost => Err(Error::run(format!("{lost} rows were lost because the disk could not keep up"))),
+        lost => Err(Error::run(format!(
+            "{lost} rows of the recording were lost because the disk could not keep up\n\
+             hint: lower the request rate, or use --dir to record to a faster disk"
+        ))),
     });
     let tables_whole = recorded.is_ok();
     // What ended the run comes first, because incomplete tables may follow from it.
@@ -113,10 +118,12 @@ pub(super) fn close(
     }
     if result.is_err() && !planned.is_temporary {
         let dir = folder.dir().display();
-        terminal::line(format_args!("what was recorded is in {dir}"));
+        terminal::line(format_args!("note: the data recorded so far is in {dir}"));
         if !tables_whole {
             let dir = run_folder::shell::quoted(&dir.to_string());
-            terminal::line(format_args!("its tables are not whole; `recorder recover {dir}` rebuilds them"));
+            terminal::line(format_args!(
+                "warning: the run's data files are incomplete; run `recorder recover {dir}` to rebuild them"
+            ));
         }
     }
     result
@@ -125,6 +132,23 @@ pub(super) fn close(
 fn status_of(result: &Result<()>) -> Status {
     match result {
         Ok(()) => Status::Finished,
-        Err(error) => Status::Failed { reason: error.to_string(), recovered: false },
+        Err(error) => Status::Failed { reason: flatten(&error.to_string()), recovered: false },
+    }
+}
+
+/// Puts a message on one line for the manifest, with its hints and the log lines that it quotes.
+fn flatten(message: &str) -> String {
+    one_line(message).replace(":\n  ", ": ").lines().map(str::trim).collect::<Vec<_>>().join(" | ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn stored_failure_reason_is_one_line() {
+        let status = status_of(&Err(Error::run("etcd0 exited:\n  first\n  second\nhint: try again")));
+        let reason = "etcd0 exited: first | second; try again".to_owned();
+        assert_eq!(status, Status::Failed { reason, recovered: false });
     }
 }

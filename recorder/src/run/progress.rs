@@ -52,7 +52,7 @@ impl Estimate {
 
 impl std::fmt::Display for Estimate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let filling = if self.omits_filling { " plus filling time" } else { "" };
+        let filling = if self.omits_filling { " plus database fill time" } else { "" };
         write!(f, "{}{filling}", units::in_words(self.ms / 1000))
     }
 }
@@ -178,7 +178,7 @@ impl Display {
             FaultPhase::Before if self.spec.fault.is_some() => "before",
             FaultPhase::Before => "no fault",
             FaultPhase::FaultOn => "fault on",
-            FaultPhase::Healed => "healed",
+            FaultPhase::Healed => "after",
         }
     }
 

@@ -36,7 +36,7 @@ pub(super) fn print_result(folder: &RunFolder) -> Result<()> {
             (Some(number), 2..) => format!("fault {} ({})", number + 1, event.kind),
             _ => "fault".to_owned(),
         };
-        let judged = if event.confirmed == Some(true) { "confirmed" } else { "not judged" };
+        let judged = if event.confirmed == Some(true) { "confirmed" } else { "not checked" };
         let role = in_brackets(&event.role);
         let link =
             event.peer.map_or(String::new(), |peer| format!(", link to {}", manifest.member_name(peer as usize)));
@@ -46,7 +46,7 @@ pub(super) fn print_result(folder: &RunFolder) -> Result<()> {
             let asked_clear_ns = event.asked_clear_ns.unwrap_or(cleared_ns);
             let late_ms = |time_ns: i64, asked_ns: i64| (time_ns - asked_ns) as f64 / 1e6;
             terminal::line(format_args!(
-                "  in force from {:.3} s to {:.3} s; it began {:.1} ms and ended {:.1} ms later than planned",
+                "  active from {:.3} s to {:.3} s (injected {:.1} ms and removed {:.1} ms later than planned)",
                 applied_ns as f64 / 1e9,
                 cleared_ns as f64 / 1e9,
                 late_ms(applied_ns, event.asked_ns),
@@ -66,7 +66,9 @@ pub(super) fn print_result(folder: &RunFolder) -> Result<()> {
 fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     let hint = format!("`analyze verdict --pattern {}`", manifest.spec.label);
     if manifest.rows.operations > OPERATIONS_MAX {
-        terminal::line(format_args!("the run is too long to evaluate here; use {hint}"));
+        terminal::line(format_args!(
+            "note: the run is too large to summarize automatically; run {hint} to see the results"
+        ));
         return Ok(());
     }
     let (mut findings, kind) = findings::recording::client_findings(folder, manifest)?;
@@ -81,10 +83,10 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     });
     text::list(&findings).into_iter().for_each(terminal::line);
     if let Some(caveat) = imitation_caveat(&manifest.spec.workload) {
-        terminal::line(format_args!("  imitation: {caveat}"));
+        terminal::line(format_args!("  simulated clients: {caveat}"));
     }
     if has_latency {
-        terminal::line(format_args!("  {hint} adds wrong answers, elections, recovery and disks"));
+        terminal::line(format_args!("  run {hint} to also check consistency, elections, recovery and disks"));
     }
     Ok(())
 }
@@ -109,7 +111,8 @@ pub(super) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepPro
     let events = run_folder::reader::faults(folder)?;
     let (faults, warnings) = (manifest.spec.faults().count(), manifest.warnings.len());
     if faults > FAULTS_NAMED {
-        let warnings = if warnings > 0 { format!(", {warnings} warnings in its manifest") } else { String::new() };
+        let warnings =
+            if warnings > 0 { format!(", {warnings} warnings in the run's manifest.json") } else { String::new() };
         terminal::line(format_args!("{line}; {faults} faults confirmed{warnings} ({})", sweep_progress.outlook()));
         return Ok(());
     }
@@ -119,7 +122,7 @@ pub(super) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepPro
         targets.dedup();
         let role = own().next().map(|event| event.role.clone()).unwrap_or_default();
         // Parts of a fault between two moves may be too short to be judged, and none of a finished run is refuted.
-        let judged = if own().any(|event| event.confirmed == Some(true)) { "confirmed" } else { "not judged" };
+        let judged = if own().any(|event| event.confirmed == Some(true)) { "confirmed" } else { "not checked" };
         line += &format!("; {} on {}{} {judged}", fault.in_words(), targets.join(", "), in_brackets(&role));
     }
     for warning in &manifest.warnings {
@@ -166,19 +169,21 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
     let load = match workload.pacing {
         Pacing::Closed => format!("closed loop with {} workers, {amount}", workload.concurrency),
         Pacing::Even => format!("{amount}, evenly paced"),
-        Pacing::Constant => format!("open loop, {} operations a second, {amount}", workload.rate_per_s.unwrap_or(0.0)),
+        Pacing::Constant => {
+            format!("open loop, {} operations per second, {amount}", workload.rate_per_s.unwrap_or(0.0))
+        }
         Pacing::Poisson => {
-            format!("open loop, {} operations a second (Poisson), {amount}", workload.rate_per_s.unwrap_or(0.0))
+            format!("open loop, {} operations per second (Poisson), {amount}", workload.rate_per_s.unwrap_or(0.0))
         }
     };
     let attached = match &workload.attachment {
         Attachment::RoundRobin if spec.cluster.backend == Backend::Endpoints => "round-robin".to_owned(),
         Attachment::RoundRobin => "round-robin over all members".to_owned(),
-        Attachment::Balanced => "balanced over the members that are connected".to_owned(),
-        Attachment::Leader => "attached to the leader".to_owned(),
-        Attachment::Target => "attached to the fault's target".to_owned(),
-        Attachment::HealthyFollower => "attached to a healthy follower".to_owned(),
-        Attachment::Member(name) => format!("attached to {name}"),
+        Attachment::Balanced => "balanced across the reachable members".to_owned(),
+        Attachment::Leader => "connected to the leader".to_owned(),
+        Attachment::Target => "connected to the fault target".to_owned(),
+        Attachment::HealthyFollower => "connected to a healthy follower".to_owned(),
+        Attachment::Member(name) => format!("connected to {name}"),
     };
     let faults: Vec<_> = spec.faults().map(fault_in_words).collect();
     let fault = if faults.is_empty() { "no fault".to_owned() } else { faults.join(" and ") };
@@ -186,10 +191,10 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
     let members = counted(spec.cluster.nodes.into(), noun);
     let members = match spec.cluster.backend {
         Backend::Sandbox | Backend::Hosts => {
-            let place = if spec.cluster.backend == Backend::Hosts { "on hosts of their own" } else { "in a sandbox" };
+            let place = if spec.cluster.backend == Backend::Hosts { "on separate hosts" } else { "in a sandbox" };
             match spec.cluster.etcd.settings() {
-                settings if settings.is_empty() => format!("{members} of etcd {version} {place}"),
-                settings => format!("{members} of etcd {version} ({settings}) {place}"),
+                settings if settings.is_empty() => format!("{members} running etcd {version} {place}"),
+                settings => format!("{members} running etcd {version} ({settings}) {place}"),
             }
         }
         Backend::Docker => format!("{members} in containers"),
@@ -201,8 +206,8 @@ pub(super) fn in_words(spec: &RunSpec, version: &str) -> String {
         ClientPlace::Auto | ClientPlace::Own => String::new(),
         ClientPlace::Host if spec.cluster.backend != Backend::Docker => String::new(),
         ClientPlace::Host => " from the host".to_owned(),
-        ClientPlace::Target => " from within the target".to_owned(),
-        ClientPlace::Member(name) => format!(" from within {name}"),
+        ClientPlace::Target => " from the target's network".to_owned(),
+        ClientPlace::Member(name) => format!(" from {name}'s network"),
     };
     format!(
         "{}: {members}; {load}, clients {attached}{place}{}; {fault}; seed {}",

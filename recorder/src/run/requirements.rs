@@ -50,7 +50,10 @@ pub fn check(planned: &PlannedRun) -> Result<ClusterSource> {
 pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
     plan::value_size::check_request_limit(&planned.spec)?;
     if planned.places.keep_raw && planned.spec.workload.sample_interval().is_none() {
-        return Err(Error::usage("--keep-raw: with --sample-interval off, no logs or metrics are read; leave one out"));
+        return Err(Error::usage(
+            "--keep-raw cannot be used with --sample-interval off, which disables log and metrics collection\n\
+             hint: use only one of them",
+        ));
     }
     if let Some(app) = &planned.spec.workload.app {
         definition::check_installed(app)?;
@@ -79,7 +82,9 @@ fn check_app_can_verify(cluster: &ClusterSpec) -> Result<()> {
     let has_tls = cluster.etcd.flags(&member_name(0)).get(etcd_flags::TLS).is_some_and(|value| *value != "false");
     if has_tls && cluster.backend != Backend::Sandbox {
         return Err(Error::usage(
-            "--tls: only the members of a sandbox have certificates that --app can verify; take --cluster sandbox",
+            "--tls with --app requires a sandbox cluster: elsewhere the members use self-signed certificates that the \
+             application cannot verify\n\
+             hint: use --cluster sandbox",
         ));
     }
     Ok(())
@@ -89,7 +94,10 @@ fn check_app_can_verify(cluster: &ClusterSpec) -> Result<()> {
 pub fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etcd::Program>> {
     let programs = etcd_programs(cluster, options)?;
     if crate::system::programs::find("ip").is_none() {
-        return Err(Error::environment("no `ip` on PATH, which the sandbox needs; install it (apt install iproute2)"));
+        return Err(Error::environment(
+            "the sandbox requires the `ip` command, which was not found on PATH\n\
+             hint: install iproute2 (Debian, Ubuntu: `apt install iproute2`)",
+        ));
     }
     Ok(programs)
 }
@@ -137,14 +145,16 @@ pub fn places(planned: &PlannedRun) -> Result<()> {
 
 /// Checks and creates a folder that is written to from the sandbox, and returns its resolved path.
 pub fn place(option: &str, place: &Path) -> Result<PathBuf> {
-    let message = |problem: String| format!("{option}: {}: {problem}; choose another place", place.display());
+    let message = |problem: String| {
+        format!("{option}: cannot use {}: {problem}\nhint: choose a different folder", place.display())
+    };
     // Created first, because only an existing path can be resolved.
     let resolved = std::fs::create_dir_all(place).and_then(|()| place.canonicalize());
     let resolved = resolved.map_err(|error| Error::run(message(error.to_string())))?;
     if resolved.starts_with("/run") {
         // An error means that the folder is not empty, so it was not created here.
         let _ = std::fs::remove_dir(&resolved);
-        return Err(Error::usage(message("lies below /run, which the sandbox replaces".into())));
+        return Err(Error::usage(message("folders under /run are not visible inside the sandbox".into())));
     }
     Ok(resolved)
 }

@@ -59,7 +59,7 @@ impl Scenario<'_> {
         if self.cluster.platform.may_be_degraded() {
             return Ok(leader.ok().flatten());
         }
-        leader?.map(Some).ok_or_else(|| Error::run("the cluster lost its leader before the start"))
+        leader?.map(Some).ok_or_else(|| Error::run("the cluster lost its leader before the run started"))
     }
 
     /// Connects the clients, writes what the workload needs, and notes the store's revision after that.
@@ -71,11 +71,13 @@ impl Scenario<'_> {
             !matches!(spec.workload.attachment, Attachment::RoundRobin | Attachment::Balanced | Attachment::Member(_));
         let first = manifest.member_name(0).to_owned();
         if leader.is_none() && is_by_role {
-            manifest.warnings.push(format!("--attach: no leader was known at the start, so {first} was taken for it"));
+            manifest.warnings.push(format!(
+                "--attach: no leader was found at the start of the run, so {first} was treated as the leader"
+            ));
         } else if reachable_leader != leader && spec.workload.attachment == Attachment::Leader {
             manifest
                 .warnings
-                .push(format!("--attach leader: the leader is not among the endpoints, so the clients use {first}"));
+                .push(format!("--attach leader: the leader is not listed in --endpoints, so the clients use {first}"));
         }
         let route = Arc::new(start::route(spec, cluster, reachable_leader.unwrap_or(0)));
         // If a signal interrupts these, dropping the cluster's clients ends their requests.

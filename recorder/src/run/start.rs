@@ -1,6 +1,7 @@
 //! Starts the cluster of a run, places its clients, and starts the processes that will inject faults.
 
 use run_folder::RunFolder;
+use run_folder::message::one_line;
 use run_folder::spec::{ClientPlace, RunSpec, Target};
 
 use crate::cluster::Cluster;
@@ -46,7 +47,9 @@ pub(super) async fn start(
     match (started, setting.members) {
         (Err(error), ClusterSource::Containers) => {
             // Removes the containers created so far. If the engine has gone away, the next recorder removes them.
-            containers::abandon().await.unwrap_or_else(|error| terminal::line(format_args!("warning: {error}")));
+            containers::abandon()
+                .await
+                .unwrap_or_else(|error| terminal::line(format_args!("warning: {}", one_line(&error.to_string()))));
             Err(error)
         }
         // The sweep goes on, because a host that is not reached now may be reached later.
@@ -164,7 +167,7 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
     match asked {
         Some(asked) if asked.trim_start_matches('v') != cluster.version => {
             let error = Error::environment(format!(
-                "the members run etcd {}, but --etcd-version or $ETCD_VERSION asks for {asked}; {}",
+                "the members run etcd {}, but --etcd-version or $ETCD_VERSION requires {asked}\nhint: {}",
                 cluster.version,
                 cluster.platform.version_hint()
             ));
@@ -179,7 +182,7 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
 pub(super) async fn end_cluster(cluster: Cluster) -> Vec<String> {
     let problems = cluster.end().await;
     for problem in &problems {
-        terminal::line(format_args!("warning: {problem}"));
+        terminal::line(format_args!("warning: {}", one_line(problem)));
     }
     problems
 }
@@ -190,8 +193,10 @@ async fn client_member(spec: &RunSpec, cluster: &Cluster) -> Result<Option<usize
     Ok(match &spec.workload.client_at {
         ClientPlace::Member(name) => names.iter().position(|known| known == name),
         ClientPlace::Target => {
-            let leader =
-                cluster.leader().await?.ok_or_else(|| Error::run("the cluster lost its leader before the start"))?;
+            let leader = cluster
+                .leader()
+                .await?
+                .ok_or_else(|| Error::run("the cluster lost its leader before the run started"))?;
             first_targets(spec, &names, leader).first().copied()
         }
         ClientPlace::Auto | ClientPlace::Own | ClientPlace::Host => None,

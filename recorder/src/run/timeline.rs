@@ -184,8 +184,9 @@ impl Run<'_> {
                     return Ok(false);
                 }
                 return Err(Error::run(format!(
-                    "fault {} ({}) was to hit {} while fault {} ({}) does, and only one of them would act; let them follow each \
-                     other, or hit other members, other traffic or other directions",
+                    "cannot inject fault {} ({}) on {} while fault {} ({}) is active there, because only one would \
+                     take effect\n\
+                     hint: schedule them one after the other, or use a different target, scope or direction",
                     number + 1,
                     fault.effect,
                     self.context.cluster.members[*member].name,

@@ -32,7 +32,7 @@ impl DataDir {
     pub fn create_for(what: &str, option: &str, path: &Path) -> Result<Self> {
         let failed = |error: std::io::Error| {
             Error::run(format!(
-                "{}: {what} cannot be kept here: {error}; choose another place with {option}",
+                "cannot store {what} in {}: {error}\nhint: use {option} to choose a different folder",
                 path.display()
             ))
         };
@@ -52,7 +52,7 @@ impl DataDir {
 impl Drop for DataDir {
     fn drop(&mut self) {
         if let Err(error) = fs::remove_dir_all(&self.path) {
-            terminal::line(format_args!("{}: cannot be removed: {error}", self.path.display()));
+            terminal::line(format_args!("warning: cannot remove {}: {error}", self.path.display()));
         }
         remove_if_empty(self.path.parent());
     }
@@ -68,7 +68,7 @@ pub fn remove_stale(folder: &Path) {
         // Held until the folder is gone, so that two recorders do not remove the same one.
         let Some(_lock) = unused(run.dir()) else { continue };
         if fs::remove_dir_all(run.dir()).is_ok() {
-            terminal::line(format_args!("removed data of a killed run: {}", run.dir().display()));
+            terminal::line(format_args!("note: removed data left behind by a killed run: {}", run.dir().display()));
         }
     }
     remove_if_empty(Some(folder));

@@ -31,7 +31,7 @@ fn parse(text: &str) -> Result<Targets, String> {
     // `Targets` takes any unknown word for a module, so a misspelt level would select nothing in silence.
     let mut words = text.split(',').filter(|directive| !directive.contains('='));
     if let Some(word) = words.find(|word| word.parse::<LevelFilter>().is_err() && !word.starts_with(CRATE)) {
-        return Err(format!("{word:?} is neither a level nor a module of the recorder"));
+        return Err(format!("{word:?} is not a log level or a recorder module"));
     }
     text.parse::<Targets>().map_err(|error| error.to_string())
 }

@@ -4,7 +4,11 @@ mod option;
 
 use std::fmt::Display;
 
+use itertools::Itertools;
 pub use option::{OptionError, ValueError};
+
+/// Separates a hint from the text before it.
+const HINT: &str = "\nhint: ";
 
 /// Result type of the recorder.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
@@ -28,7 +32,7 @@ pub enum Error {
     #[error("{0}")]
     Interrupted(String),
     /// A child process has printed the error and ended with this code.
-    #[error("ended with code {0}")]
+    #[error("exited with code {0}")]
     Said(u8),
     /// The run folder could not be written or read.
     #[error(transparent)]
@@ -90,7 +94,7 @@ impl Error {
 }
 
 /// Collects the results of independent attempts, all of which are made even if some fail. If some failed, the error has
-/// the first one's kind, all their messages, and the results of the others.
+/// the first one's kind, all their messages, the results of the others, and then their hints.
 pub fn all_done<T: Display, I: IntoIterator<Item = T>>(
     attempts: impl IntoIterator<Item = Result<I>>,
 ) -> Result<Vec<T>> {
@@ -102,14 +106,18 @@ pub fn all_done<T: Display, I: IntoIterator<Item = T>>(
         }
     }
     let Some(first) = failed.first() else { return Ok(done) };
-    let mut said = failed.iter().map(Error::to_string).collect::<Vec<_>>().join("; ");
+    let messages = failed.iter().map(Error::to_string).collect_vec();
+    let mut message = messages.iter().filter_map(|message| message.split(HINT).next()).join("; ");
     if !done.is_empty() {
-        let done: Vec<_> = done.iter().map(T::to_string).collect();
-        said += &format!(" (what could be done is done: {})", done.join(", "));
+        message += &format!(" (the other steps succeeded: {})", done.iter().join(", "));
+    }
+    for hint in messages.iter().flat_map(|message| message.split(HINT).skip(1)).dedup() {
+        message += HINT;
+        message += hint;
     }
     Err(match first {
-        Error::Environment(_) => Error::Environment(said),
-        _ => Error::Run(said),
+        Error::Environment(_) => Error::Environment(message),
+        _ => Error::Run(message),
     })
 }
 
@@ -124,12 +132,15 @@ mod tests {
             tried += 1;
             match number % 2 {
                 0 => Ok(Some(format!("{number} is done"))),
-                _ => Err(Error::environment(format!("{number} is odd"))),
+                _ => Err(Error::environment(format!("{number} is odd\nhint: add 1"))),
             }
         }));
         let error = error.unwrap_err();
         assert_eq!(tried, 4);
-        assert_eq!(error.to_string(), "1 is odd; 3 is odd (what could be done is done: 0 is done, 2 is done)");
+        assert_eq!(
+            error.to_string(),
+            "1 is odd; 3 is odd (the other steps succeeded: 0 is done, 2 is done)\nhint: add 1"
+        );
         assert_eq!(error.code(), exit_code::ENVIRONMENT);
         assert_eq!(all_done([Ok(vec![1, 2]), Ok(Vec::new()), Ok(vec![3])]).unwrap(), [1, 2, 3]);
     }

@@ -42,7 +42,7 @@ impl Prompt {
     /// stays blocked afterwards, as do the other [`signals::handled`].
     pub fn confirm(&mut self, question: &str, timeout: Duration) -> Result<Option<bool>> {
         let failed =
-            |error: io::Error| Error::environment(format!("the terminal cannot be used for a question: {error}"));
+            |error: io::Error| Error::environment(format!("cannot prompt for confirmation on the terminal: {error}"));
         let handled = signals::handled();
         let signals = handled.thread_block().and_then(|()| SignalFd::new(&handled));
         let signals = signals.map_err(|errno| failed(errno.into()))?;
@@ -59,7 +59,7 @@ impl Prompt {
                 Input::Signal => {
                     // After SIGHUP, the terminal is gone.
                     let _ = writeln!(self.terminal);
-                    return Err(Error::Interrupted("interrupted; nothing was begun".into()));
+                    return Err(Error::Interrupted("interrupted; nothing was started".into()));
                 }
             }
         }

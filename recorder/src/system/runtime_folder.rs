@@ -31,7 +31,7 @@ pub fn beside(kind: &str) -> PathBuf {
 
 /// Creates the folder if it is missing, and checks that no other user can use it. `what` says what it has, in errors.
 pub fn open(folder: &Path, what: &str) -> Result<()> {
-    let failed = |error| Error::environment(format!("{}: {error}", folder.display()));
+    let failed = |error| Error::environment(format!("cannot create or access {}: {error}", folder.display()));
     match DirBuilder::new().mode(0o700).create(folder) {
         Err(error) if error.kind() != AlreadyExists => return Err(failed(error)),
         _ => {}
@@ -39,7 +39,8 @@ pub fn open(folder: &Path, what: &str) -> Result<()> {
     let found = std::fs::symlink_metadata(folder).map_err(failed)?;
     if !found.is_dir() || found.uid() != geteuid().as_raw() || found.mode() & 0o077 != 0 {
         return Err(Error::environment(format!(
-            "{}: is not a folder of yours alone, and has {what}; remove it, or set XDG_RUNTIME_DIR to a folder of yours",
+            "cannot store {what} in {}: it must be a folder that you own and that other users cannot access\n\
+             hint: remove it, or set XDG_RUNTIME_DIR to a folder that you own",
             folder.display()
         )));
     }

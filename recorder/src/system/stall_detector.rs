@@ -55,7 +55,8 @@ impl StallDetector {
             }
             judge.wall_clock_warning()
         });
-        let thread = thread.map_err(|error| Error::run(format!("the clock watch cannot be started: {error}")))?;
+        let thread =
+            thread.map_err(|error| Error::run(format!("cannot start the thread that detects host stalls: {error}")))?;
         Ok(Self { end: Some(end), thread: Some(thread), trouble })
     }
 
@@ -68,9 +69,9 @@ impl StallDetector {
     pub fn finish(mut self) -> (Option<Error>, Option<String>) {
         self.end = None;
         let warning = self.thread.take().and_then(|thread| {
-            thread
-                .join()
-                .unwrap_or_else(|_| Some("the stall detector failed, so pauses of this machine are unknown".into()))
+            thread.join().unwrap_or_else(|_| {
+                Some("the stall detector failed, so it is unknown whether this host stalled during the run".into())
+            })
         });
         let trouble = self.trouble.borrow().clone().map(Error::Run);
         (trouble, warning)
@@ -119,10 +120,15 @@ impl Jump {
         let at_s = clock.from_monotonic_ns(self.after_monotonic_ns) as f64 / 1e9;
         let for_s = self.for_ns as f64 / 1e9;
         if self.is_sleep {
-            return format!("the machine slept for {for_s:.1} s, from {at_s:.1} s on; keep it awake and run again");
+            return format!(
+                "the host went to sleep for {for_s:.1} s at {at_s:.1} s into the run\n\
+                 hint: disable sleep, then run again"
+            );
         }
         format!(
-            "the recorder did not run for {for_s:.1} s, from {at_s:.1} s on: it or its machine was suspended, or had no CPU"
+            "the recorder stalled for {for_s:.1} s at {at_s:.1} s into the run: it was starved of CPU, or it or the \
+             host was suspended\n\
+             hint: run again when the host is idle, and do not suspend the recorder"
         )
     }
 }
@@ -161,7 +167,10 @@ impl Judge {
     fn wall_clock_warning(&self) -> Option<String> {
         let off_s = self.off_ns as f64 / 1e9;
         (self.off_ns.abs() > SET_NS).then(|| {
-            format!("the wall clock was set during the run ({off_s:+.1} s): times of day may be off by that much")
+            format!(
+                "the system clock jumped during the run ({off_s:+.1} s), so wall-clock timestamps may be off by that \
+                 much"
+            )
         })
     }
 }
@@ -210,8 +219,9 @@ mod tests {
         let after_monotonic_ns = START.monotonic_ns + 200_000_000;
         let paused = Jump { is_sleep: false, after_monotonic_ns, for_ns: 3_000_000_000 };
         assert_eq!(judge(&[(200, 200, 200), (3_000, 3_000, 3_000)]), (Some(paused), None));
-        let words = paused.in_words(RunClock::starting_in(Duration::ZERO));
-        assert!(words.starts_with("the recorder did not run for 3.0 s, from "), "{words}");
+        let clock = RunClock::starting_in(Duration::ZERO);
+        let at_start = Jump { after_monotonic_ns: -clock.from_monotonic_ns(0), ..paused };
+        insta::assert_snapshot!(at_start.in_words(clock), @"");
     }
 
     #[test]

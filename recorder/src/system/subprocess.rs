@@ -48,7 +48,7 @@ impl Supervisor {
     pub fn run(&mut self, inside: impl FnOnce() -> Result<u8>) -> Result<u8> {
         let supervisor = getpid();
         // SAFETY: the process has a single thread, so the child may go on using the heap and locks.
-        match unsafe { fork() }.map_err(|errno| failed("a fork", errno))? {
+        match unsafe { fork() }.map_err(|errno| failed("fork", errno))? {
             ForkResult::Child => {
                 let code = bind_to(supervisor).and_then(|()| inside()).unwrap_or_else(|error| {
                     crate::system::terminal::error(&error);
@@ -76,20 +76,25 @@ impl Supervisor {
                 Ok(WaitStatus::Exited(_, code)) => return Ok(u8::try_from(code).unwrap_or(u8::MAX)),
                 Ok(WaitStatus::Signaled(..)) if self.signals > 1 && self.kills => {
                     return Err(Error::Interrupted(
-                        "ended at once; `recorder recover` makes the newest run folder whole".into(),
+                        "aborted by a second signal, so the newest run folder may be incomplete\n\
+                         hint: run `recorder recover RUN_FOLDER` to repair it"
+                            .into(),
                     ));
                 }
                 Ok(WaitStatus::Signaled(_, signal, _)) if self.kills => {
                     return Err(Error::run(format!(
-                        "the recorder's process was ended by {signal}; if it left a run folder, `recorder recover` makes that whole"
+                        "the recorder process was killed by {signal}\n\
+                         hint: if it left a run folder, run `recorder recover RUN_FOLDER` to repair it"
                     )));
                 }
                 Ok(WaitStatus::Signaled(_, signal, _)) => {
-                    crate::system::terminal::line(format_args!("the process of a run was ended by {signal}"));
+                    crate::system::terminal::line(format_args!(
+                        "error: the process recording the run was killed by {signal}"
+                    ));
                     return Ok(exit_code::RUN_FAILED);
                 }
                 Ok(_) => {}
-                Err(errno) => return Err(failed("waiting for a run", errno)),
+                Err(errno) => return Err(failed("waiting for it to exit", errno)),
             }
         }
     }
@@ -98,11 +103,11 @@ impl Supervisor {
 /// Makes this process end with its parent, and moves it out of the terminal's process group: Ctrl-C reaches the parent
 /// alone, which passes it on exactly once.
 fn bind_to(parent: Pid) -> Result<()> {
-    prctl::set_pdeathsig(Signal::SIGKILL).map_err(|errno| failed("the parent-death signal", errno))?;
+    prctl::set_pdeathsig(Signal::SIGKILL).map_err(|errno| failed("setting the parent-death signal", errno))?;
     if getppid() != parent {
-        return Err(Error::run("the recorder was killed while it started a run"));
+        return Err(Error::run("the recorder was killed while starting a run"));
     }
-    setpgid(Pid::from_raw(0), Pid::from_raw(0)).map_err(|errno| failed("a process group", errno))?;
+    setpgid(Pid::from_raw(0), Pid::from_raw(0)).map_err(|errno| failed("creating a process group", errno))?;
     // The parent waits for this signal; older kernels tell the runtime of ended processes by it.
     let mut unblocked = SigSet::empty();
     unblocked.add(Signal::SIGCHLD);
@@ -116,7 +121,7 @@ fn bind_to(parent: Pid) -> Result<()> {
 /// process forked later would share.
 pub fn find_out<T: Serialize + DeserializeOwned>(inside: impl FnOnce() -> Result<T>) -> Result<T> {
     let broken =
-        |error: io::Error| Error::environment(format!("another process of the recorder cannot be asked: {error}"));
+        |error: io::Error| Error::environment(format!("cannot communicate with a recorder subprocess: {error}"));
     let (answer, childs_end) = Connection::pair().map_err(broken)?;
     let mut supervisor = Supervisor::new()?;
     let code = supervisor.run(move || {
@@ -124,7 +129,7 @@ pub fn find_out<T: Serialize + DeserializeOwned>(inside: impl FnOnce() -> Result
         Ok(0)
     })?;
     match code {
-        0 if supervisor.interrupted() => Err(Error::Interrupted("interrupted; nothing was begun".into())),
+        0 if supervisor.interrupted() => Err(Error::Interrupted("interrupted; nothing was started".into())),
         0 => answer.receive().map_err(broken)?.ok_or_else(|| broken(io::ErrorKind::UnexpectedEof.into())),
         // The child has printed why.
         code => Err(Error::Said(code)),
@@ -132,7 +137,7 @@ pub fn find_out<T: Serialize + DeserializeOwned>(inside: impl FnOnce() -> Result
 }
 
 fn failed(what: &str, errno: nix::errno::Errno) -> Error {
-    Error::environment(format!("a process for a run cannot be had: {what} failed ({errno})"))
+    Error::environment(format!("cannot run a recorder subprocess: {what} failed ({errno})"))
 }
 
 /// Runs `inside` in a child process without a sandbox, and returns its exit code. Signals are blocked until `inside`

@@ -21,8 +21,11 @@ struct Expected {
     suggestions: &'static [&'static str],
 }
 
-const TIME: Expected =
-    Expected { unit: Unit::MICROSECOND, description: "a time such as 100ms, 1.5s or 1m30s", suggestions: &["ms", "s"] };
+const TIME: Expected = Expected {
+    unit: Unit::MICROSECOND,
+    description: "a duration such as 100ms, 1.5s or 1m30s",
+    suggestions: &["ms", "s"],
+};
 const PERCENTAGE: Expected =
     Expected { unit: Unit::PERCENT, description: "a percentage such as 20%", suggestions: &["%"] };
 const BIT_RATE: Expected = Expected {
@@ -101,7 +104,7 @@ impl Amount {
             Some(quantity) if quantity.is_bare() && quantity.is_zero() => Some(0.0),
             Some(quantity) if quantity.is_bare() => {
                 let with_unit = expected.suggestions.iter().map(|unit| format!("{text}{unit}")).join(" or ");
-                return Err(ValueError::new(format!("{text:?} has no unit")).hint(format!("write {with_unit}")));
+                return Err(ValueError::new(format!("{text:?} has no unit")).hint(format!("use {with_unit}")));
             }
             quantity => quantity.and_then(|quantity| quantity.number_in(expected.unit)),
         };
@@ -113,7 +116,7 @@ impl Amount {
             return Err(ValueError::new(format!("{:?} is not between 0 and 24 hours", self.text)));
         }
         if time_us != 0.0 && time_us.round() == 0.0 {
-            return Err(ValueError::new(format!("{:?} is less than a microsecond", self.text)));
+            return Err(ValueError::new(format!("{:?} is below the minimum of 1 microsecond", self.text)));
         }
         Ok(time_us.round() as u64)
     }
@@ -188,7 +191,9 @@ impl FromStr for ByteCount {
     fn from_str(text: &str) -> Result<Self, ValueError> {
         let is_fraction = units::parse_in(text, Unit::NONE).is_ok_and(|bytes| bytes.fract() != 0.0);
         match units::parse_in(text, Unit::BYTE) {
-            Ok(bytes) if bytes > f64::from(u32::MAX) => Err(ValueError::new("too large for a request")),
+            Ok(bytes) if bytes > f64::from(u32::MAX) => {
+                Err(ValueError::new("the size is too large for an etcd request"))
+            }
             Ok(bytes) if bytes >= 0.0 && !is_fraction => Ok(Self(bytes.round() as u32)),
             _ => Err(ValueError::new("expected a number of bytes, or a size such as 1kB or 2MiB")),
         }

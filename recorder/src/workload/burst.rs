@@ -123,7 +123,7 @@ impl Totals {
         let error = self.last_error.map(|error| format!(" ({error})")).unwrap_or_default();
         let bytes = bytes_in_words(self.bytes);
         let text =
-            format!("{} {requests} with {bytes} were acknowledged, {} failed{error}", self.acknowledged, self.failed);
+            format!("{} {requests} ({bytes} in total) succeeded, {} failed{error}", self.acknowledged, self.failed);
         if self.acknowledged > 0 { Ok(text) } else { Err(text) }
     }
 }

@@ -49,7 +49,7 @@ pub async fn remove_at(members: &[(String, Address)], sockets: &Sockets, prefix:
         remove_pages(&serving, sockets, prefix).await.map_err(Left::Unremoved)
     };
     let removed = tokio::time::timeout(TIMEOUT, removed).await;
-    removed.unwrap_or_else(|_| Err(Left::Unremoved(format!("not done within {} s", TIMEOUT.as_secs()))))
+    removed.unwrap_or_else(|_| Err(Left::Unremoved(format!("timed out after {} s", TIMEOUT.as_secs()))))
 }
 
 /// Returns the members that answer and know a leader; the others would delay the removal.
@@ -63,7 +63,7 @@ async fn serving(members: &[(String, Address)], sockets: &Sockets) -> Result<Vec
         for ((name, address), answer) in members.iter().zip(answers) {
             match answer {
                 Ok(answer) if answer.status.leader() != 0 => serving.push(*address),
-                Ok(_) => problems.push(format!("{name} knows no leader")),
+                Ok(_) => problems.push(format!("{name} has no leader")),
                 Err(problem) => problems.push(format!("{name}: {problem}")),
             }
         }

@@ -187,16 +187,18 @@ impl RunningRequests {
                 trace!(op_id = due.op_id, endpoint = due.endpoint, error = status.message(), "a request failed");
                 if ran_out_of_files(&status) {
                     self.context.sink.note_error(
-                        "operations failed with `connect` because the recorder ran out of open files; lower \
+                        "requests failed to connect because the recorder ran out of file descriptors; lower \
                          --connections, or raise the hard limit (`ulimit -Hn`)",
                     );
                 }
                 let advice = if is_too_large(&status) { TOO_LARGE_ADVICE } else { "" };
                 let error = etcd_client::Error::from(status);
                 match kind {
-                    ErrorKind::Other => self.context.sink.note_error(&format!("an unclassified error: {error}")),
+                    ErrorKind::Other => {
+                        self.context.sink.note_error(&format!("a request failed with an unrecognized error: {error}"))
+                    }
                     ErrorKind::Refused => {
-                        self.context.sink.note_error(&format!("an operation was refused: {}{advice}", reason(&error)));
+                        self.context.sink.note_error(&format!("a request was rejected: {}{advice}", reason(&error)));
                     }
                     _ => {}
                 }

@@ -17,7 +17,8 @@ pub(super) async fn execute(workload: Arc<RunningRequests>, place: &NetworkLocat
         .collect();
     let mut end_ns = 0;
     for worker in workers {
-        let worker_end_ns = worker.await.map_err(|error| Error::run(format!("a worker failed: {error}")))?;
+        let worker_end_ns =
+            worker.await.map_err(|error| Error::run(format!("internal error in a load generator worker: {error}")))?;
         end_ns = end_ns.max(worker_end_ns);
     }
     Ok(end_ns)

@@ -63,9 +63,9 @@ impl ConnectionPool {
         let set_count = (limit.saturating_sub(other_files) / members).max(1).min(clients);
         let warning = (set_count < clients).then(|| {
             format!(
-                "{clients} leases, candidates and watchers share {set_count} connections to each member, so they may \
-                 notice a hanging member later than separate clients: the hard limit of open files is {limit}; raise \
-                 it to {needed} (`ulimit -n {needed}` as root, or `nofile` in /etc/security/limits.conf)"
+                "the hard limit on open files is {limit}, so {clients} lease, lock and watch clients share \
+                 {set_count} connections per member and may be slower to detect an unresponsive member; raise the \
+                 limit to {needed} (`ulimit -n {needed}` as root, or `nofile` in /etc/security/limits.conf)"
             )
         });
         let mut sets = Vec::new();
@@ -104,7 +104,8 @@ impl ConnectionPool {
 pub(super) fn keepalive_warning(spec: &WorkloadSpec) -> Option<String> {
     let keepalive_ms = spec.keepalive_ms.filter(|ms| *ms < GRPC_GO_KEEPALIVE_MIN_MS)?;
     let mut warning = format!(
-        "--keepalive {}: Go clients such as etcdctl wait at least 10s, so they notice a hanging member later than in this run",
+        "--keepalive {} is below the 10s minimum of Go clients such as etcdctl, so this run detects an unresponsive \
+         member sooner than they would",
         ms_as_typed(keepalive_ms)
     );
     if keepalive_ms < ETCD_KEEPALIVE_MIN_MS {

@@ -42,7 +42,7 @@ pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     }
     let mut quota = QuotaWatch::new(cluster).await?;
     quota.check("--db-size", database.bytes).await?;
-    terminal::line(format_args!("filling the database with {}", bytes_in_words(database.bytes)));
+    terminal::line(format_args!("filling the database with {} of data", bytes_in_words(database.bytes)));
     let next = Arc::new(AtomicU64::new(0));
     let fillers = (0..FILLERS).map(|_| {
         let (members, next, prefix) = (members.clone(), next.clone(), prefix.clone());
@@ -71,7 +71,7 @@ pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     let filled = async {
         for filler in join_all(fillers).await {
             let filled = filler.unwrap_or_else(|error| Err(error.to_string()));
-            filled.map_err(|problem| Error::run(format!("--db-size: the database could not be filled: {problem}")))?;
+            filled.map_err(|problem| Error::run(format!("--db-size: cannot fill the database: {problem}")))?;
         }
         Ok(true)
     };

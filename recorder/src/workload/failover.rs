@@ -95,8 +95,9 @@ impl<C: Clone> Failover<C> {
     pub(super) fn check_access(&self, option: &str) -> error::Result<()> {
         let Some(denial) = &self.denial else { return Ok(()) };
         Err(Error::run(format!(
-            "{option}: etcd denied a client's requests ({denial}), so the results do not show the cluster's health; check \
-             that the password and the permissions of --user stay valid during the run"
+            "{option}: etcd denied a client's requests ({denial}), so the results do not reflect the cluster's \
+             health\n\
+             hint: check that the password and permissions of --user stay valid throughout the run"
         )))
     }
 
@@ -114,7 +115,7 @@ impl<C: Clone> Failover<C> {
     where
         Asked: Future<Output = Result<T, EtcdError>>,
     {
-        let mut problem = "there is no member".to_owned();
+        let mut problem = "no member is available".to_owned();
         for _ in 0..self.members.len() {
             let client = self.client().await;
             match self.request(ANSWER_TIMEOUT, question(client)).await {

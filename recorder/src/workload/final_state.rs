@@ -80,7 +80,7 @@ async fn read(spec: &RunSpec, cluster: &Cluster) -> std::result::Result<(i64, Ve
                 Ok(Ok(revision)) => return Ok((revision, keys)),
                 Ok(Err(problem)) if Instant::now() + PAUSE >= deadline => return Err(problem),
                 Ok(Err(_)) => tokio::time::sleep(PAUSE).await,
-                Err(_) => return Err(format!("not done within {} s", TIMEOUT.as_secs())),
+                Err(_) => return Err(format!("timed out after {} s", TIMEOUT.as_secs())),
             }
         }
     });
@@ -111,7 +111,7 @@ async fn hash(member: &Member, revision: i64) -> std::result::Result<MemberHash,
                 }
                 Ok(Err(error)) if Instant::now() + PAUSE >= deadline => return Err(reason(&error)),
                 Ok(Err(_)) => tokio::time::sleep(PAUSE).await,
-                Err(_) => return Err(format!("no hash within {} s", HASH_TIMEOUT.as_secs())),
+                Err(_) => return Err(format!("the HashKV request timed out after {} s", HASH_TIMEOUT.as_secs())),
             }
         }
     });

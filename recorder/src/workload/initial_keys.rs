@@ -30,8 +30,8 @@ pub(super) async fn take(workload: Arc<Requests>, members: Vec<KvClient>) -> Vec
         Ok(has_value) => has_value,
         Err(problem) => {
             return vec![format!(
-                "what the keys hold could not be read before the start ({problem}): comparisons of transactions may fail \
-                 until they have seen it"
+                "cannot read the existing keys before the run ({problem}), so the first transaction on each key may \
+                 fail its comparison"
             )];
         }
     };
@@ -45,7 +45,7 @@ pub(super) async fn take(workload: Arc<Requests>, members: Vec<KvClient>) -> Vec
     match fill(workload, asked, lacking).await {
         (filled, _) if filled == all => Vec::new(),
         (filled, problem) => {
-            vec![format!("{} keys could not be given a value before the start ({problem})", all - filled)]
+            vec![format!("cannot initialize {} keys before the run ({problem})", all - filled)]
         }
     }
 }

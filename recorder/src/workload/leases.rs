@@ -53,7 +53,7 @@ impl Workload for Leases {
                 cluster.client.spawn(lease.keep(context.clone()))
             });
             for ended in join_all(tasks).await {
-                ended.map_err(|error| Error::run(format!("a task that renews a lease failed: {error}")))??;
+                ended.map_err(|error| Error::run(format!("internal error in a lease renewal task: {error}")))??;
             }
             Ok(())
         })
@@ -72,10 +72,11 @@ pub(super) async fn check_ttl(cluster: &Cluster, option: &str, ttl_s: u32) -> Re
     });
     match granted_s.await? {
         Ok(granted_s) if granted_s > i64::from(ttl_s) => Err(Error::run(format!(
-            "{option} {ttl_s}s: the shortest that this cluster grants, by its election timeout, is {granted_s}s"
+            "{option} {ttl_s}s is below this cluster's minimum lease TTL, which depends on its election timeout\n\
+             hint: use a TTL of at least {granted_s}s"
         ))),
         Ok(_) => Ok(()),
-        Err(problem) => Err(Error::run(format!("{option}: no lease was granted: {problem}"))),
+        Err(problem) => Err(Error::run(format!("{option}: cannot create a lease: {problem}"))),
     }
 }
 

@@ -80,7 +80,7 @@ impl Workload for Candidates {
                 cluster.client.spawn(candidate.compete_until_end(context.clone(), holders.clone()))
             });
             for ended in join_all(tasks).await {
-                ended.map_err(|error| Error::run(format!("a candidate failed: {error}")))??;
+                ended.map_err(|error| Error::run(format!("internal error in a lock client: {error}")))??;
             }
             let (end_ns, (count, free_since_ns)) =
                 (context.clock.now_ns().min(context.end_ns()), *lock(&holders.state));
@@ -234,7 +234,11 @@ async fn try_to_queue_up(client: Client, prefix: &str, lease: i64) -> std::resul
             [own] if own.create_revision() == own_revision => return Ok(own_revision),
             // Only the last one before this key is watched, so that one deletion notifies only one candidate.
             [own, last] if own.create_revision() == own_revision => last,
-            _ => return Err(EtcdError::ElectError("the lease has gone, and its key with it".into())),
+            _ => {
+                return Err(EtcdError::ElectError(
+                    "the lease expired or was revoked, so its lock key was deleted".into(),
+                ));
+            }
         };
         wait_for_deletion(&client, last.key(), answer.header().map_or(0, ResponseHeader::revision)).await?;
     }
@@ -250,7 +254,7 @@ pub(super) async fn wait_for_deletion(
     let mut watched = client.watch_client().watch(key, Some(options)).await?;
     loop {
         let message = watched.message().await?.filter(|message| !message.canceled());
-        let message = message.ok_or_else(|| EtcdError::WatchError("the member ended the watch".into()))?;
+        let message = message.ok_or_else(|| EtcdError::WatchError("the member closed the watch".into()))?;
         if message.events().iter().any(|event| event.event_type() == EventType::Delete) {
             return Ok(());
         }

@@ -21,7 +21,7 @@ use crate::system::lock;
 pub(super) async fn execute(workload: Arc<RunningRequests>, place: &NetworkLocation) -> Result<i64> {
     let schedule = Schedule::of(workload.spec(), workload.context.seed);
     let ended = place.run(dispatch(workload, schedule)).await?;
-    ended.map_err(|error| Error::run(format!("the timer that paces operations failed: {error}")))
+    ended.map_err(|error| Error::run(format!("the timer for scheduling requests failed: {error}")))
 }
 
 /// Starts each operation when it is due, or as soon as the limit allows, and waits until all have their rows and the

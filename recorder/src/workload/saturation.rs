@@ -22,11 +22,14 @@ const OWN_LAG_P99_US_MAX: f64 = 20_000.0;
 /// operations in flight did not cause. Either may be unknown.
 pub fn reason(busy_percent: Option<f64>, own_lag_p99_us: Option<f64>) -> Option<String> {
     let busy = busy_percent.filter(|percent| *percent >= BUSY_PERCENT_MAX).map(|percent| {
-        format!("the clients' threads ran or waited for a CPU {percent:.0} % of the time (limit {BUSY_PERCENT_MAX} %)")
+        format!(
+            "the client threads were running or waiting for a CPU {percent:.0} % of the time (threshold \
+             {BUSY_PERCENT_MAX} %)"
+        )
     });
     let late = own_lag_p99_us.filter(|lag_us| *lag_us >= OWN_LAG_P99_US_MAX).map(|lag_us| {
         let (lag_ms, max_ms) = (lag_us / 1000.0, OWN_LAG_P99_US_MAX / 1000.0);
-        format!("1 of 100 operations began {lag_ms:.0} ms late or more for no other reason (limit {max_ms} ms)")
+        format!("the load generator sent 1 % of requests at least {lag_ms:.0} ms late (threshold {max_ms} ms)")
     });
     let reasons: Vec<_> = [busy, late].into_iter().flatten().collect();
     (!reasons.is_empty()).then(|| reasons.join(", and "))

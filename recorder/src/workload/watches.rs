@@ -43,7 +43,8 @@ impl Workload for Watchers {
             return Ok(None);
         }
         let revision = revision(setup.spec, setup.cluster).await?;
-        let revision = revision.ok_or_else(|| Error::run("--watchers: no member says which revision is the newest"))?;
+        let revision =
+            revision.ok_or_else(|| Error::run("--watchers: cannot read the current revision from any member"))?;
         let kind = match setup.spec.workload.watch_kind {
             WatchKind::Etcd => ClientKind::Plain,
             WatchKind::Kubernetes => ClientKind::ApiServerWatch,
@@ -64,7 +65,7 @@ impl Workload for Watchers {
     fn run<'a>(&'a mut self, cluster: &'a Cluster, context: &'a Arc<Context>) -> LocalBoxFuture<'a, Result<()>> {
         Box::pin(async move {
             let tasks = self.0.drain(..).map(|watcher| cluster.client.spawn(watcher.watch_until_end(context.clone())));
-            let error = |error| Error::run(format!("a watcher failed: {error}"));
+            let error = |error| Error::run(format!("internal error in a watch client: {error}"));
             let watchers: Vec<Watcher> =
                 join_all(tasks).await.into_iter().collect::<std::result::Result<_, _>>().map_err(error)?;
             // Once all have ended, so that each is asked for the same writes.

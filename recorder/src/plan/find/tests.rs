@@ -23,11 +23,6 @@ fn plan(options: &str) -> SearchPlan {
     search(options).unwrap_or_else(|error| panic!("{options}: {error}"))
 }
 
-fn refused(options: &str, parts: &[&str]) {
-    let problem = search(options).expect_err(options).to_string();
-    assert!(parts.iter().all(|part| problem.contains(part)), "{problem}");
-}
-
 #[test]
 fn the_bound_that_hurts_less_is_known_of_each_kind() {
     let bounds = |options: &str| {
@@ -74,24 +69,28 @@ fn the_capacity_is_measured_where_the_load_is_a_share_of_it() {
 
 #[test]
 fn searches_that_cannot_be_are_refused() {
-    refused("--fault delay --value 5ms --find 50%", &["--value 5ms", "1ms..100ms"]);
-    refused("--fault delay --value 5ms..5ms --find 50%", &["nothing between"]);
-    refused("--fault delay --value 5ms..fast --find 50%", &["\"fast\""]);
-    refused("--fault delay --value 5ms..10% --find 50%", &["not of one kind"]);
-    refused("--fault delay --value 5%..10% --find 50%", &["--value", "\"5%\""]);
-    refused("--fault null --value 1ms..5ms --find 50%", &["--fault delay"]);
-    refused("--value 1ms..5ms --find 50%", &["--fault delay"]);
-    refused("--fault rate --value 0..5mbit --find 50%", &["--value", "nothing passes"]);
-    refused("--fault fsync --value 0..5ms --find 50%", &["--value", "at 0"]);
-    refused("--fault reorder --value 1%..5% --find 50%", &["--fault delay"]);
-    refused("--fault delay --value 1ms..5ms --find 50% --at 0", &["--at is 0"]);
-    refused("--fault delay --value 1ms..5ms --find 50% --also pause", &["--also does not go with --find"]);
-    refused("--fault delay --value 1ms..5ms --find 50% --target leader --follow-leader", &["--follow-leader does not"]);
-    refused("--fault delay --value 1ms..5ms --find 50% --at 40", &["--at", "past the end"]);
-    refused("--fault delay --value 1ms..5ms --find 50% --operations 100", &["--operations"]);
-    refused("--fault delay --value 1ms..5ms --find 50% --tolerance 0.1%", &["--tolerance", "1%"]);
+    let cases = [
+        "--fault delay --value 5ms --find 50%",
+        "--fault delay --value 5ms..5ms --find 50%",
+        "--fault delay --value 5ms..fast --find 50%",
+        "--fault delay --value 5ms..10% --find 50%",
+        "--fault delay --value 5%..10% --find 50%",
+        "--fault null --value 1ms..5ms --find 50%",
+        "--value 1ms..5ms --find 50%",
+        "--fault rate --value 0..5mbit --find 50%",
+        "--fault fsync --value 0..5ms --find 50%",
+        "--fault reorder --value 1%..5% --find 50%",
+        "--fault delay --value 1ms..5ms --find 50% --at 0",
+        "--fault delay --value 1ms..5ms --find 50% --also pause",
+        "--fault delay --value 1ms..5ms --find 50% --target leader --follow-leader",
+        "--fault delay --value 1ms..5ms --find 50% --at 40",
+        "--fault delay --value 1ms..5ms --find 50% --operations 100",
+        "--fault delay --value 1ms..5ms --find 50% --tolerance 0.1%",
+    ];
+    insta::assert_snapshot!(cases.map(|text| format!("{text}: {}", search(text).expect_err(text))).join("\n"));
     for aim in ["100%", "0%", "half", "p99", "p98=5ms", "p99=5", "p99=0ms"] {
-        refused(&format!("--fault delay --value 1ms..5ms --find {aim}"), &["--find"]);
+        let error = search(&format!("--fault delay --value 1ms..5ms --find {aim}")).expect_err(aim);
+        assert!(error.to_string().contains("--find"), "{error}");
     }
     let single = parse_args("--fault delay --value 1ms..5ms").unwrap();
     let problem = super::super::run(&single.label, &single.options).expect_err("a range").to_string();

@@ -81,19 +81,30 @@ impl<'a> Combination<'a> {
     fn middle_third(&self, options: &RunOptions) -> Result<Option<Millis>> {
         let Some(window) = self.get(WINDOW) else { return Ok(None) };
         if self.get("fault").is_none() {
-            return Err(self.file.error(window.line, format!("{WINDOW} places a fault, and there is none here")));
+            return Err(self.file.error(
+                window.line,
+                format!("{WINDOW} is set, but this block has no fault\nhint: set `fault`, or remove `{WINDOW}`"),
+            ));
         }
         if options.fault == FaultKind::None {
             return Ok(None);
         }
         if let Some(Setting { key, line, .. }) = self.get("at").or(self.get("for")) {
-            return Err(self.file.error(*line, format!("{key} and {WINDOW} both place the fault; leave one out")));
+            return Err(self.file.error(
+                *line,
+                format!("`{key}` and `{WINDOW}` both set the timing of the fault\nhint: use only one of them"),
+            ));
         }
         match (window.text, options.duration) {
             ("full", _) => Ok(None),
             ("mid", Some(duration)) => Ok(Some(Millis(duration.0 / 3))),
-            ("mid", None) => Err(self.file.error(window.line, "window = \"mid\" needs the duration of the run")),
-            (other, _) => Err(self.file.error(window.line, format!("{WINDOW} is \"full\" or \"mid\", not {other:?}"))),
+            ("mid", None) => Err(self.file.error(
+                window.line,
+                "window = \"mid\" requires a run duration\nhint: set one, for example duration = \"30s\"",
+            )),
+            (other, _) => {
+                Err(self.file.error(window.line, format!("{WINDOW} must be \"full\" or \"mid\", not {other:?}")))
+            }
         }
     }
 

@@ -41,8 +41,10 @@ impl<'a> Expansion<'a> {
             };
             count = count.saturating_add(rows.saturating_mul(etcd_count));
             if count > RUNS_MAX {
-                let problem =
-                    format!("the lists make more than {RUNS_MAX} runs; use fewer values, or combine = \"zip\"");
+                let problem = format!(
+                    "the lists expand to more than {RUNS_MAX} runs\n\
+                     hint: use fewer values, or set combine = \"zip\""
+                );
                 return Err(file.error(block.line, problem));
             }
             blocks.push((block, lists));
@@ -79,9 +81,13 @@ fn block_lists<'a>(file: &'a PlanFile, block: &'a Block, duration: Option<&'a st
         lists.push(vec![Setting { key: "duration", text, line: block.line, is_etcd_flag: false }]);
     }
     match lists.iter().map(|list| list[0]).find(|setting| ETCD_KEYS.contains(&setting.key)) {
-        Some(Setting { key, line, .. }) if !file.etcd.is_empty() => {
-            Err(file.error(line, format!("{key} stands in [[etcd]] blocks, or in those of the runs, but not in both")))
-        }
+        Some(Setting { key, line, .. }) if !file.etcd.is_empty() => Err(file.error(
+            line,
+            format!(
+                "`{key}` cannot be set here, because the plan has [[etcd]] blocks\n\
+                 hint: move the setting to the [[etcd]] blocks"
+            ),
+        )),
         _ => Ok(lists),
     }
 }
@@ -116,7 +122,8 @@ fn zipped_length(file: &PlanFile, lists: &[List<'_>]) -> Result<usize> {
     let longest = longest(lists);
     let Some(odd) = lists.iter().find(|list| ![1, longest].contains(&list.len())) else { return Ok(longest) };
     let problem = format!(
-        "{} has {} values where another list has {longest}; combine = \"zip\" takes one of each",
+        "{} has {} values, but another list has {longest}\n\
+         hint: combine = \"zip\" requires lists of the same length",
         odd[0].key,
         odd.len()
     );

@@ -22,10 +22,13 @@ pub(super) fn fill(
     while let Some((before, after)) = rest.split_once('{') {
         label += before;
         let (name, after) =
-            after.split_once('}').ok_or_else(|| file.error(template.line, "label: a { is not closed"))?;
+            after.split_once('}').ok_or_else(|| file.error(template.line, "label has a `{` without a closing `}`"))?;
         let number_key = name.strip_suffix(".number");
         let Some(setting) = settings.iter().find(|setting| setting.key == number_key.unwrap_or(name)) else {
-            return Err(file.error(template.line, format!("label: {{{name}}} names no option of this block")));
+            return Err(file.error(
+                template.line,
+                format!("label uses the placeholder {{{name}}}, but this block does not set that option"),
+            ));
         };
         let text = shown(file, setting);
         label += &if number_key.is_some() { number_for_label(text) } else { sanitize(text) };

@@ -54,23 +54,23 @@ fn a_range_is_the_list_that_it_stands_for() {
 
 #[test]
 fn ranges_that_cannot_be_name_their_line_and_their_option() {
-    let at_line_3 = |value: &str, parts: &[&str]| {
+    let ranges = [
+        "{ from = \"1ms\", to = \"9ms\", count = 1 }",
+        "{ from = \"0ms\", to = \"9ms\", count = 3, scale = \"log\" }",
+        "{ from = \"1ms\", to = \"9%\", count = 3 }",
+        "{ from = \"9ms\", to = \"1ms\", count = 3 }",
+        "{ from = \"1ms\", to = \"9ms\", count = 3, scale = \"cubic\" }",
+        "{ from = \"1ms\", to = \"9ms\", number = 3 }",
+        "{ from = \"1ms\", to = \"9ms\" }",
+        "{ from = \"1%\", to = \"9%\", count = 3 }",
+    ];
+    let errors = ranges.map(|value| {
         let text = format!("[[experiment]]\nlabel = \"d{{value}}\"\nvalue = {value}\nfault = \"delay\"\n");
-        let problem = refused(&text);
-        assert!(problem.starts_with("plan.toml:3: "), "{problem}");
-        assert!(parts.iter().all(|part| problem.contains(part)), "{problem}");
-    };
-    at_line_3("{ from = \"1ms\", to = \"9ms\", count = 1 }", &["value: count is a whole number from 2"]);
-    at_line_3("{ from = \"0ms\", to = \"9ms\", count = 3, scale = \"log\" }", &["value: scale"]);
-    at_line_3("{ from = \"1ms\", to = \"9%\", count = 3 }", &["value: ", "the same unit"]);
-    at_line_3("{ from = \"9ms\", to = \"1ms\", count = 3 }", &["value: ", "not less than"]);
-    at_line_3("{ from = \"1ms\", to = \"9ms\", count = 3, scale = \"cubic\" }", &["value: scale is", "cubic"]);
-    at_line_3("{ from = \"1ms\", to = \"9ms\", number = 3 }", &["number", "count"]);
-    at_line_3("{ from = \"1ms\", to = \"9ms\" }", &["value: a range is"]);
-    // Invalid values are reported by the option, as on the command line.
-    at_line_3("{ from = \"1%\", to = \"9%\", count = 3 }", &["--value", "1%"]);
+        format!("{value}: {}", refused(&text))
+    });
+    insta::assert_snapshot!(errors.join("\n"));
     let problem = refused("[run]\nrate = { from = 1, to = 9, count = 3 }\n[[experiment]]\nlabel = \"d\"\n");
-    assert!(problem.starts_with("plan.toml:2: rate is a list or a range"), "{problem}");
+    insta::assert_snapshot!(problem, @"");
 }
 
 #[test]
@@ -435,5 +435,5 @@ fn every_run_is_made_with_every_etcd() {
     // Flags that the recorder sets, and etcds in two places.
     assert!(refused(&format!("{runs}[[etcd]]\ndata-dir = \"/\"\n")).contains("plan.toml:7: --etcd-flag data-dir"));
     let both = refused(&format!("{runs}etcd = \"3.5\"\n[[etcd]]\netcd = \"3.6\"\n"));
-    assert!(both.starts_with("plan.toml:6: etcd stands in [[etcd]] blocks"), "{both}");
+    insta::assert_snapshot!(both, @"");
 }

@@ -22,7 +22,8 @@ use crate::docker::Engine;
 use crate::recording::RowSink;
 use crate::system::clock::{self, RunClock};
 
-const READER_FAILED: &str = "a reader of the members' logs failed, so signs of trouble may be missing";
+const READER_FAILED: &str =
+    "reading the members' logs failed, so some etcd log warnings may be missing from the recording";
 /// Interval between two reads of the logs; lines of one sign within it share a row.
 const PASS: Duration = Duration::from_millis(100);
 const PASS_NS: i64 = 100_000_000;
@@ -79,7 +80,7 @@ impl MemberLogs {
             let thread = std::thread::Builder::new().name("logs".into()).spawn(move || follow_files(files, &ended));
             match thread {
                 Ok(thread) => (logs.end_files, logs.files) = (Some(end), Some(thread)),
-                Err(error) => logs.problems.push(format!("the members' logs are not read: no thread: {error}")),
+                Err(error) => logs.problems.push(format!("cannot start a thread to read the members' logs: {error}")),
             }
         }
         logs
@@ -108,7 +109,7 @@ impl Drop for MemberLogs {
 }
 
 fn unread(name: &str, why: &str) -> String {
-    format!("{name}: its log could not be read to the end, so that signs in it may be missing: {why}")
+    format!("cannot read the full log of {name}, so some of its warnings may be missing from the recording: {why}")
 }
 
 /// A log file that is read as it grows, also after restarts of its member.
@@ -173,7 +174,7 @@ async fn follow_container(
             piece = pieces.next() => match piece {
                 Some(Ok(piece)) => reader.take(&piece),
                 Some(Err(error)) => break Some(error),
-                None => break Some("the engine has ended it".to_owned()),
+                None => break Some("Docker closed the log stream".to_owned()),
             },
             _ = ticks.tick() => reader.record(false),
             _ = end.wait_for(|is_over| *is_over) => break None,

@@ -71,7 +71,9 @@ impl MemberSampler {
         let mut client = match client(member.location.sockets(), member.own_address).await {
             Ok(client) => client,
             Err(error) => {
-                return lock(&self.coverage).failures.push(format!("{} was not sampled: {error}", member.name));
+                return lock(&self.coverage)
+                    .failures
+                    .push(format!("cannot monitor the status of {}: {error}", member.name));
             }
         };
         let mut ticker = Ticker::new(Slot::Status, STATUS_INTERVAL, self.clock, &self.sink);
@@ -162,8 +164,8 @@ impl MemberSampler {
         let mut warnings = coverage.failures.clone();
         warnings.extend(coverage.redirected.iter().map(|(endpoint, responder)| {
             format!(
-                "the endpoint of {0} led to {1} during the run: those responses are attributed to {1}, and {0} counts \
-                 as not responding meanwhile",
+                "{1} responded on {0}'s endpoint during the run; those responses are attributed to {1}, and {0} is \
+                 counted as unresponsive for that time",
                 names[*endpoint],
                 member_name(names, *responder)
             )

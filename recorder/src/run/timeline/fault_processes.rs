@@ -82,11 +82,16 @@ impl FaultProcesses {
         }
         for _ in sites {
             let report = tokio::time::timeout(PREPARE_MAX, prepared.recv()).await;
-            match report.map_err(|_| Error::run("a fault process does not answer; was it stopped?"))? {
+            match report.map_err(|_| {
+                Error::run(
+                    "timed out waiting for a fault injector to start\n\
+                     hint: check whether its process or container is paused",
+                )
+            })? {
                 Some((_, Report::Prepared)) => {}
                 Some((site, Report::Failed { message, .. })) => return Err(started.failed(site, &message)),
-                Some((site, other)) => return Err(started.failed(site, &format!("it said {other:?}"))),
-                None => return Err(Error::run("the fault processes ended unexpectedly")),
+                Some((site, other)) => return Err(started.failed(site, &format!("unexpected response: {other:?}"))),
+                None => return Err(Error::run("the fault injector processes exited unexpectedly")),
             }
         }
         lock(&started.router).preparation = None;
@@ -113,23 +118,23 @@ impl FaultProcesses {
         match self.fault_processes.iter().find(|(at, _)| *at == site) {
             Some((_, fault_process)) if fault_process.send(request) => Ok(()),
             Some(_) => Err(self.failed(site, ENDED)),
-            None => Err(Error::run(format!("there is no fault process {}", self.place(site)))),
+            None => Err(Error::run(format!("no fault injector is running {}", self.place(site)))),
         }
     }
 
     /// Returns the error for what a fault process could not do.
     pub(super) fn failed(&self, site: Site, problem: &str) -> Error {
-        Error::run(format!("fault process {}: {problem}", self.place(site)))
+        Error::run(format!("the fault injector {} failed: {problem}", self.place(site)))
     }
 
     /// Returns a site's name for messages.
     pub(super) fn place(&self, site: Site) -> String {
         match site {
-            Site::Router => "in the router".to_owned(),
-            Site::Member(member) => format!("at {}", self.members[member]),
-            Site::Disk(member) => format!("at the disk of {}", self.members[member]),
-            Site::Client => "at the clients".to_owned(),
-            Site::Host => "beside the recorder".to_owned(),
+            Site::Router => "on the sandbox router".to_owned(),
+            Site::Member(member) => format!("on {}", self.members[member]),
+            Site::Disk(member) => format!("for {}'s disk", self.members[member]),
+            Site::Client => "in the clients' network".to_owned(),
+            Site::Host => "on this host".to_owned(),
         }
     }
 }
@@ -150,7 +155,7 @@ impl InjectionChannel<'_> {
 
     /// Waits for the next report of any fault process.
     pub(super) async fn report(&mut self) -> Result<(Site, Report)> {
-        self.reports.recv().await.ok_or_else(|| Error::run("the fault processes ended unexpectedly"))
+        self.reports.recv().await.ok_or_else(|| Error::run("the fault injector processes exited unexpectedly"))
     }
 }
 
@@ -178,10 +183,8 @@ mod tests {
             router: Arc::default(),
             members: vec!["etcd0".into(), "etcd1".into()],
         };
-        let message = |site| fault_processes.send(site, &Request::KeepAlive).unwrap_err().to_string();
-        assert_eq!(message(Site::Member(1)), "fault process at etcd1: it ended unexpectedly");
-        assert_eq!(message(Site::Member(0)), "there is no fault process at etcd0");
-        assert_eq!(message(Site::Router), "there is no fault process in the router");
-        assert_eq!(message(Site::Host), "there is no fault process beside the recorder");
+        let sites = [Site::Member(1), Site::Member(0), Site::Router, Site::Host];
+        let errors = sites.map(|site| fault_processes.send(site, &Request::KeepAlive).unwrap_err().to_string());
+        insta::assert_snapshot!(errors.join("\n"), @"");
     }
 }

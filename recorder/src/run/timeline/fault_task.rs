@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use run_folder::FaultEvent;
+use run_folder::message::one_line;
 use run_folder::spec::{Attachment, Effect, FaultSpec, Peer, Scope, Target};
 
 use super::window::{self, Stretch, WindowResult};
@@ -65,7 +66,11 @@ pub(super) async fn execute(
         if is_past() {
             run.release(number);
             if done.is_empty() {
-                return Err(Error::run("the fault's window was over before its target was known and free"));
+                return Err(Error::run(
+                    "the fault was not injected: its time window passed while waiting for the target to be identified \
+                     or released by another fault\n\
+                     hint: make the fault last longer, or leave more time between faults",
+                ));
             }
             break HealReason::Asked;
         }
@@ -94,22 +99,25 @@ pub(super) async fn execute(
             window::judge(event, &stretch, &held, run);
             if moves > 1 && is_short && event.confirmed == Some(false) {
                 event.confirmed = None;
-                event.evidence = format!("too short between two moves to be judged; {}", event.evidence);
+                event.evidence =
+                    format!("too little time between leader changes to confirm the fault; {}", event.evidence);
             }
         }
         run.record(&events);
         conclude(&events, at + 1 == moves, run, injected);
     }
     if moves > 1 {
-        let changes = moves - 1;
-        injected.warnings.push(format!("the fault moved with the leadership {changes} times"));
+        let changes = findings::text::numbers::counted(moves as u64 - 1, "leader change");
+        injected.warnings.push(format!("the fault followed the leader through {changes}"));
     }
     match reason {
         HealReason::Asked => Ok(()),
         HealReason::Deadline => {
-            Err(Error::run("the fault was healed early: the recorder did not run for several seconds"))
+            Err(Error::run("the fault was removed early, because the recorder stalled for several seconds"))
         }
-        HealReason::InputClosed => Err(Error::run("the fault was healed early: the fault process lost the recorder")),
+        HealReason::InputClosed => Err(Error::run(
+            "the fault was removed early, because the fault injector lost its connection to the recorder",
+        )),
     }
 }
 
@@ -130,7 +138,8 @@ pub(super) async fn wait_for_time(fault: &FaultSpec, at_ns: i64, run: &Run<'_>, 
         () = over.wait(false) => {
             let at_s = fault.at_ms as f64 / 1000.0;
             Err(Error::run(format!(
-                "the workload ended before the fault was to begin at {at_s} s; let the run last longer"
+                "the workload finished before the fault was due to start at {at_s} s\n\
+                 hint: make the run longer, or start the fault earlier"
             )))
         }
     }
@@ -159,8 +168,11 @@ pub(super) async fn choose_targets<'a>(
             Some(found) => break found,
             None if context.clock.now_ns() > deadline_ns || over.is_stopped() => {
                 return Err(Error::run(match stretch.leader {
-                    Some(_) => "the fault needs the leader, which is not among the endpoints; name all members",
-                    None => "the cluster has no leader, so the fault's target is not defined",
+                    Some(_) => {
+                        "cannot inject the fault, because the leader is not listed in --endpoints\n\
+                         hint: list all members in --endpoints"
+                    }
+                    None => "cannot select the fault target, because the cluster has no leader",
                 }));
             }
             None => tokio::time::sleep(LEADER_POLL).await,
@@ -181,9 +193,9 @@ async fn with_used_member(fault: &FaultSpec, context: &Context<'_>, injected: &m
     let used = app.used_member(context.cluster).await?;
     let name = context.cluster.members[used.member].name.clone();
     if used.is_one_of_several {
-        injected
-            .warnings
-            .push(format!("--target used: the application uses several members, of which {name} was the busiest"));
+        injected.warnings.push(format!(
+            "--target used: the application uses several members, so the busiest one ({name}) was selected"
+        ));
     }
     Ok(FaultSpec { target: Target::Member(name), ..fault.clone() })
 }
@@ -204,14 +216,15 @@ fn attach_clients(
         let name = &names[member];
         if fault.scope == Scope::Clients {
             return Err(Error::run(format!(
-                "the clients are inside {name}'s network, so what they and {name} say to each other has no link that could be \
-                 slowed; choose another --client-at, --target or --scope"
+                "cannot inject a fault between the clients and {name}, because the clients run inside {name}'s \
+                 network\n\
+                 hint: use a different --client-at, --target or --scope"
             )));
         }
         if fault.effect != Effect::Null {
             injected.warnings.push(format!(
-                "the clients are inside {name}'s network, which the fault hits: what they say to the other members is slowed too, \
-                 and what they say to {name} is not"
+                "the clients run inside the network of the fault target {name}, so the fault affects their requests \
+                 to the other members, but not their requests to {name}"
             ));
         }
     }
@@ -221,9 +234,13 @@ fn attach_clients(
     if follows && stretch.number == 0 && !is_hit {
         context.route.move_to(targets[0]);
         let name = &names[targets[0]];
-        injected.warnings.push(format!("the leader changed before the injection: the clients moved to {name}"));
+        injected.warnings.push(format!(
+            "the leader changed before the fault was injected, so the clients switched to the new target {name}"
+        ));
     } else if !follows && is_hit && touches_clients(fault) {
-        injected.warnings.push("the clients are attached to the fault's target, though not by --attach target".into());
+        injected
+            .warnings
+            .push("the clients are connected to the fault target, although --attach target was not used".into());
     }
     Ok(())
 }
@@ -302,8 +319,13 @@ async fn release(injections: Vec<Injection>) {
     // The task does not panic, and the run has failed already.
     for release in tokio::task::spawn_blocking(all).await.unwrap_or_default() {
         match release {
-            Ok(lines) => lines.iter().for_each(|line| terminal::line(format_args!("after the fault's end: {line}"))),
-            Err(error) => terminal::line(format_args!("warning: a member may still be held: {error}")),
+            Ok(lines) => {
+                lines.iter().for_each(|line| terminal::line(format_args!("note: cleaning up after the fault: {line}")))
+            }
+            Err(error) => terminal::line(format_args!(
+                "warning: a member may still be paused or throttled: {}",
+                one_line(&error.to_string())
+            )),
         }
     }
 }
@@ -330,15 +352,15 @@ pub(super) fn conclude(events: &[FaultEvent], is_last: bool, run: &Run<'_>, inje
         }
         if event.clear_confirmed_ns.is_none() && is_last {
             let seconds = window::CLEAR_TIMEOUT_NS / 1_000_000_000;
-            injected.warnings.push(format!("{name}: nothing showed within {seconds} s that the fault was gone"));
+            injected.warnings.push(format!("{name}: could not confirm within {seconds} s that the fault was removed"));
         }
         for (edge, time_ns, asked_ns) in
-            [("began", event.applied_ns, Some(event.asked_ns)), ("ended", event.cleared_ns, event.asked_clear_ns)]
+            [("injected", event.applied_ns, Some(event.asked_ns)), ("removed", event.cleared_ns, event.asked_clear_ns)]
         {
             let late_ns = time_ns.zip(asked_ns).map_or(0, |(time_ns, asked_ns)| (time_ns - asked_ns).abs());
             if late_ns > EDGE_LATE_NS {
                 let late_ms = late_ns as f64 / 1e6;
-                injected.warnings.push(format!("{name}: the fault {edge} {late_ms:.0} ms off its time"));
+                injected.warnings.push(format!("{name}: the fault was {edge} {late_ms:.0} ms off schedule"));
             }
         }
     }

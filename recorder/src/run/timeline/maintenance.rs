@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use run_folder::message::one_line;
 use run_folder::spec::{FaultSpec, Maintenance};
 
 use super::fault_task::{choose_targets, conclude, wait_for_time};
@@ -38,8 +39,8 @@ pub(super) async fn execute(
         event.asked_ns = due_ns;
         if task == Maintenance::MoveLeader && event.role == "leader" {
             let name = &context.cluster.members[event.target as usize].name;
-            injected.warnings.push(format!("{name} led already, so that the leadership did not move"));
-            event.evidence = "it led already".into();
+            injected.warnings.push(format!("{name} was already the leader, so move-leader had no effect"));
+            event.evidence = "the member was already the leader".into();
             event.clear_confirmed_ns = Some(at_ns);
             continue;
         }
@@ -47,7 +48,7 @@ pub(super) async fn execute(
         run.record(std::slice::from_ref(event));
         let result = tokio::select! {
             result = perform(fault, task, event.target as usize, run) => result,
-            () = over.wait(true) => Err(Error::run("the run was ended before this was done")),
+            () = over.wait(true) => Err(Error::run("the run was stopped before the maintenance task completed")),
         };
         due_ns = context.clock.now_ns();
         // There was no planned end, so that it is never late.
@@ -55,10 +56,10 @@ pub(super) async fn execute(
         let MaintenanceResult { seen, killed } = result.unwrap_or_else(|error| Err(error.to_string()).into());
         event.confirmed = Some(seen.is_ok());
         event.confirmed_ns = seen.is_ok().then_some(due_ns);
-        event.evidence = seen.unwrap_or_else(|problem| Request::Maintenance(task).explain(problem));
+        event.evidence = seen.unwrap_or_else(|problem| one_line(&Request::Maintenance(task).explain(problem)));
         if let Some(killed) = killed {
             let name = &context.cluster.members[event.target as usize].name;
-            event.evidence = format!("it {killed}; {}", event.evidence);
+            event.evidence = format!("the member {killed}; {}", event.evidence);
             injected.warnings.push(format!("{name} {killed}; the run shows a crash, not a clean restart"));
         }
         injected.cleared_ns = Some(due_ns);

@@ -190,7 +190,7 @@ impl Watch<'_> {
         let context = run.context;
         let (only_if_stopped, at_ns, until_ns) = (stretch.fault.for_ms.is_some(), stretch.at_ns, stretch.until_ns);
         // Deadline for the next report, and what it should say.
-        let mut due = (at_ns + ANSWER_MAX_NS, "that the fault is in force");
+        let mut due = (at_ns + ANSWER_MAX_NS, "that the fault was injected");
         let mut keep_alive = tokio::time::interval(KEEP_ALIVE_INTERVAL);
         let mut asked = false;
         loop {
@@ -200,7 +200,8 @@ impl Watch<'_> {
                     let (site, report) = report?;
                     self.take_in(site, report)?;
                     if self.is_in_force() && !was_in_force {
-                        due = (until_ns.map_or(i64::MAX, |until_ns| until_ns + ANSWER_MAX_NS), "that the fault is over");
+                        let due_ns = until_ns.map_or(i64::MAX, |until_ns| until_ns + ANSWER_MAX_NS);
+                        due = (due_ns, "that the fault was removed");
                         run.enter();
                         self.complete_applied(events);
                         run.record(events);
@@ -212,14 +213,14 @@ impl Watch<'_> {
                 () = over.wait(only_if_stopped), if !asked => {
                     self.heal_all()?;
                     asked = true;
-                    due = (due.0.min(context.clock.now_ns() + ANSWER_MAX_NS), "that the fault is over");
+                    due = (due.0.min(context.clock.now_ns() + ANSWER_MAX_NS), "that the fault was removed");
                 }
                 () = another_leads(stretch, context), if stretch.fault.follow_leader && was_in_force && !asked => {
                     self.heal_all()?;
                     (asked, self.held.moved) = (true, true);
                     let now_ns = context.clock.now_ns();
                     events.iter_mut().for_each(|event| event.asked_clear_ns = Some(now_ns));
-                    due = (due.0.min(now_ns + ANSWER_MAX_NS), "that the fault is over");
+                    due = (due.0.min(now_ns + ANSWER_MAX_NS), "that the fault was removed");
                 }
                 _ = keep_alive.tick() => {
                     let (due_ns, what) = due;
@@ -295,7 +296,10 @@ impl Watch<'_> {
         let silent = self.sites.iter().filter(|site| !self.ended.contains(site));
         let places: Vec<_> = silent.map(|site| self.channel.fault_processes.place(*site)).collect();
         let places = places.join(" and ");
-        Error::run(format!("the fault process {places} does not say {what}; was it, or its container, stopped?"))
+        Error::run(format!(
+            "timed out waiting for the fault injector {places} to report {what}\n\
+             hint: check whether its process or container is paused"
+        ))
     }
 }
 

@@ -16,10 +16,10 @@ pub fn parse(text: &str) -> Result<(String, String), String> {
     };
     let name = name.replace('_', "-");
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-') {
-        return Err("this is not a flag of etcd; give one as in election-timeout=5000".to_owned());
+        return Err("invalid etcd flag name\nhint: use NAME=VALUE, for example election-timeout=5000".to_owned());
     }
     if super::is_reserved(&name) {
-        return Err("the recorder sets this flag itself; leave it out".to_owned());
+        return Err("this flag is set by the recorder and cannot be overridden\nhint: remove the flag".to_owned());
     }
     let value = match (value, integer_unit(&name)) {
         (Some(value), Some((unit, expected))) => {
@@ -28,7 +28,9 @@ pub fn parse(text: &str) -> Result<(String, String), String> {
         (Some(value), None) => value.to_owned(),
         // A switch, such as --unsafe-no-fsync.
         (None, None) if has_dashes => "true".to_owned(),
-        (None, _) => return Err("give a flag's name and value, as in election-timeout=5000".to_owned()),
+        (None, _) => {
+            return Err("the flag has no value\nhint: use NAME=VALUE, for example election-timeout=5000".to_owned());
+        }
     };
     Ok((name, value))
 }
@@ -41,9 +43,11 @@ fn unquote(value: &str) -> &str {
 /// Returns the unit of a flag that etcd takes only as an integer, and a description of its values.
 fn integer_unit(name: &str) -> Option<(Unit, &'static str)> {
     match name {
-        "election-timeout" | "heartbeat-interval" => Some((Unit::MILLISECOND, "whole milliseconds, as in 2000 or 2s")),
-        "auth-token-ttl" => Some((Unit::SECOND, "whole seconds, as in 300 or 5m")),
-        _ if name.ends_with("-bytes") => Some((Unit::BYTE, "a size, as in 1000000, 1MB or 8Gi")),
+        "election-timeout" | "heartbeat-interval" => {
+            Some((Unit::MILLISECOND, "a whole number of milliseconds, such as 2000 or 2s"))
+        }
+        "auth-token-ttl" => Some((Unit::SECOND, "a whole number of seconds, such as 300 or 5m")),
+        _ if name.ends_with("-bytes") => Some((Unit::BYTE, "a size such as 1000000, 1MB or 8Gi")),
         _ => None,
     }
 }
@@ -103,19 +107,17 @@ mod tests {
 
     #[test]
     fn errors_say_what_is_expected() {
-        for (text, expected) in [
-            ("--election-timeout", "name and value"),
-            ("pre-vote", "name and value"),
-            ("=1", "not a flag"),
-            ("ELECTION_TIMEOUT=1", "not a flag"),
-            ("ETCD_DATA_DIR=/", "sets this flag itself"),
-            ("experimental-data-dir=/", "sets this flag itself"),
-            ("election-timeout=2G", "whole milliseconds"),
-            ("heartbeat-interval=1500us", "whole milliseconds"),
-            ("quota-backend-bytes=100m", "a size"),
-        ] {
-            let problem = parse(text).expect_err(text);
-            assert!(problem.contains(expected), "{text}: {problem}");
-        }
+        let cases = [
+            "--election-timeout",
+            "pre-vote",
+            "=1",
+            "ELECTION_TIMEOUT=1",
+            "ETCD_DATA_DIR=/",
+            "experimental-data-dir=/",
+            "election-timeout=2G",
+            "heartbeat-interval=1500us",
+            "quota-backend-bytes=100m",
+        ];
+        insta::assert_snapshot!(cases.map(|text| format!("{text}: {}", parse(text).expect_err(text))).join("\n"));
     }
 }
