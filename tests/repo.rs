@@ -2,5 +2,6 @@
 
 pub(crate) mod docs;
 mod edges;
+mod help;
 mod interface;
 mod schedule;

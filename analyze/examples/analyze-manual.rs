@@ -6,5 +6,5 @@ use clap::CommandFactory;
 mod manual;
 
 fn main() -> std::io::Result<()> {
-    manual::write(analyze::cli::Cli::command())
+    manual::write(analyze::cli::HELP.add_long_help(analyze::cli::Cli::command()))
 }

@@ -1,13 +1,16 @@
 //! The command line.
 
+mod help;
+
 use clap::Parser;
 
 use crate::Messages;
 use crate::commands::{self, Command, EXIT_CODES};
+pub use help::HELP;
 
-/// Tables and plots from the runs that `recorder` recorded.
+/// Analyze the runs recorded by `recorder`, or diagnose an etcd cluster from its logs and metrics.
 #[derive(Debug, Parser)]
-#[command(name = "analyze", version, about, after_help = EXIT_CODES, propagate_version = true)]
+#[command(name = "analyze", version, max_term_width = 110, after_long_help = EXIT_CODES, propagate_version = true)]
 pub struct Cli {
     #[command(subcommand)]
     command: Command,

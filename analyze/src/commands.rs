@@ -72,12 +72,12 @@ const CANNOT_TELL: u8 = 5;
 /// The exit codes, as `--help` shows them.
 pub const EXIT_CODES: &str = "\
 Exit codes:
-  0  done; unfinished and failed runs may have been left out, each named on standard error
-  1  some run could not be read, or the result could not be written
-  2  the command line is wrong
-  3  there is nothing to analyse: no such folder, no run matches, or none is finished
+  0  success; any unfinished or failed runs that were skipped are listed on standard error
+  1  a run could not be read, or the result could not be written
+  2  invalid arguments
+  3  nothing to analyze: the folder does not exist, no run matches, or no run is finished
   4  gate: a rule does not hold; check: a guarantee is violated
-  5  gate, check: nothing fails, but something cannot be told
+  5  gate, check: nothing failed, but some results could not be decided
 
 Data goes to standard output, everything else to standard error.";
 
@@ -91,32 +91,32 @@ fn with_exit_codes(help: &str) -> String {
 pub(crate) enum Command {
     #[command(flatten)]
     Table(TableCommand),
-    /// Compare two runs or two sets of runs, as after `recorder reproduce RUN`
-    #[command(after_help = with_exit_codes(compare::HELP))]
+    /// Compare two runs or two sets of runs
+    #[command(after_long_help = with_exit_codes(compare::HELP))]
     Compare(compare::CompareArgs),
-    /// Name the member and the cause of a slow cluster, from its logs and metrics
-    #[command(after_help = diagnose::HELP)]
+    /// Find which member makes a cluster slow, and why, from logs and metrics
+    #[command(after_long_help = diagnose::HELP)]
     Diagnose(diagnose::Diagnose),
-    /// Draw runs as SVG and print the file's path
-    #[command(after_help = EXIT_CODES)]
+    /// Plot runs as an SVG file, and print its path
+    #[command(after_long_help = EXIT_CODES)]
     Plot(plot::Plot),
-    /// Draw Raft as in a textbook, or a recorded run: terms, leaders, elections, replication lag
-    #[command(after_help = with_exit_codes(diagram::HELP))]
+    /// Draw how Raft works, or the terms, elections and replication lag of a run
+    #[command(after_long_help = with_exit_codes(diagram::HELP))]
     Diagram(diagram::Diagram),
-    /// Check runs against rules, as in `during.put.p99 <= 3 * before`; the exit code is the result
-    #[command(after_help = with_exit_codes(gate::HELP))]
+    /// Fail a CI job when runs break a rule, such as a limit on p99 latency
+    #[command(after_long_help = with_exit_codes(gate::HELP))]
     Gate(gate::GateArgs),
-    /// Explain the columns of every table, with their units
-    #[command(after_help = EXIT_CODES)]
+    /// Describe the columns of each table, with their units
+    #[command(after_long_help = EXIT_CODES)]
     Columns(columns::Columns),
-    /// Write all results of runs into one self-contained HTML file, and print its path
-    #[command(after_help = with_exit_codes(report::HELP))]
+    /// Write all results to one self-contained HTML file, and print its path
+    #[command(after_long_help = with_exit_codes(report::HELP))]
     Report(report::Report),
-    /// Pack runs into one checksummed file, which every command accepts in place of a folder; or verify one
-    #[command(after_help = with_exit_codes(bundle::HELP))]
+    /// Pack runs into one checksummed file that --dir accepts, or verify such a file
+    #[command(after_long_help = with_exit_codes(bundle::HELP))]
     Bundle(bundle::Bundle),
-    /// Convert files of the older shell scripts to run folders, and print their paths
-    #[command(after_help = with_exit_codes(import::HELP))]
+    /// Convert results of the older shell scripts to run folders
+    #[command(after_long_help = with_exit_codes(import::HELP))]
     Import(import::Import),
 }
 
@@ -151,53 +151,53 @@ macro_rules! tables {
 }
 
 tables! {
-    /// List runs: status, fault, target, measured window; also unfinished and failed ones
-    #[command(after_help = EXIT_CODES, mut_arg("include_failed", |always| always.hide(true)))]
+    /// List all runs with their status, fault and target
+    #[command(after_long_help = EXIT_CODES)]
     List(List) as "runs",
-    /// Summarise runs by kind of operation and phase: counts, throughput, exact percentiles
-    #[command(after_help = EXIT_CODES)]
+    /// Show counts, throughput and latency percentiles before, during and after a fault
+    #[command(after_long_help = EXIT_CODES)]
     Summary(Summary) as "summary",
     /// Count operations in each second of each run
-    #[command(after_help = EXIT_CODES)]
+    #[command(after_long_help = EXIT_CODES)]
     Throughput(Throughput) as "throughput",
-    /// Show how many times slower a fault made things, with 95 % intervals
-    #[command(after_help = with_exit_codes(delta::HELP))]
+    /// Show how much a fault changed latency and throughput, with 95 % intervals
+    #[command(after_long_help = with_exit_codes(delta::HELP))]
     Delta(Delta) as "delta",
-    /// Show the distribution of latencies: a dense grid of exact quantiles by run, kind and phase
-    #[command(after_help = EXIT_CODES)]
+    /// Show the latency distribution by run, operation kind and phase
+    #[command(after_long_help = EXIT_CODES)]
     Cdf(Cdf) as "cdf",
-    /// Run an SQL query over the operations, samples, faults and computed tables of runs
-    #[command(after_help = with_exit_codes(query::HELP))]
+    /// Query operations and other tables with SQL, or export them, for example to pandas
+    #[command(after_long_help = with_exit_codes(query::HELP))]
     Query(Sql),
-    /// Show how much performance is lost at each value of a fault, and from which value on it is too much
-    #[command(after_help = with_exit_codes(severity::HELP))]
+    /// Show how much performance is lost as a fault gets stronger
+    #[command(after_long_help = with_exit_codes(severity::HELP))]
     Severity(Severity) as "severity",
-    /// Show the effect of a slow member on clients, by the location of the fault and of the clients
-    #[command(after_help = with_exit_codes(placement::HELP))]
+    /// Show how the effect depends on where the fault and the clients are
+    #[command(after_long_help = with_exit_codes(placement::HELP))]
     Placement(Placements) as "placement",
-    /// Show disks, network, replication and CPU of each member in each second
-    #[command(after_help = with_exit_codes(&samples::help()))]
+    /// Show each member's disk, network, replication and CPU metrics, second by second
+    #[command(after_long_help = with_exit_codes(&samples::help()))]
     Samples(Samples) as "samples_by_second",
-    /// Show how runs recovered after their faults: recovery times, operations lost, gaps without a write
-    #[command(after_help = with_exit_codes(recovery::HELP))]
+    /// Show how long recovery took after a fault, and how many operations were lost
+    #[command(after_long_help = with_exit_codes(recovery::HELP))]
     Recovery(Recovery) as "recovery",
-    /// Show how soon a fault slowed clients, appeared in members' logs or metrics, and caused an election
-    #[command(after_help = with_exit_codes(detection::HELP))]
+    /// Show how soon a fault affected clients, appeared in logs, or caused an election
+    #[command(after_long_help = with_exit_codes(detection::HELP))]
     Detection(Detection) as "detection",
-    /// Compare etcd's versions and flags under the same fault: which is worse, in what, and how certainly
-    #[command(after_help = with_exit_codes(etcd::HELP))]
+    /// Compare etcd versions or flags under the same fault
+    #[command(after_long_help = with_exit_codes(etcd::HELP))]
     Etcd(Etcd) as "etcd",
-    /// Show which measurements of the members changed during a fault
-    #[command(after_help = with_exit_codes(causes::HELP))]
+    /// Show which member metrics changed during a fault
+    #[command(after_long_help = with_exit_codes(causes::HELP))]
     Causes(Causes) as "causes",
-    /// Show what applications did: failed and slow requests, exits, events, failovers, time without an active copy
-    #[command(after_help = with_exit_codes(app::HELP))]
+    /// Show the effect on an application: failed requests, exits and failovers
+    #[command(after_long_help = with_exit_codes(app::HELP))]
     App(App) as "app_summary",
-    /// Describe the effect of a fault in one sentence and a list of findings, by run, label or sweep
-    #[command(after_help = with_exit_codes(verdict::HELP))]
+    /// Describe the effect of each fault in one sentence and a list of findings
+    #[command(after_long_help = with_exit_codes(verdict::HELP))]
     Verdict(Verdict) as "verdict",
-    /// Check whether the cluster's answers are consistent with etcd's guarantees, and whether recordings are complete
-    #[command(after_help = with_exit_codes(check::HELP))]
+    /// Check that responses meet etcd's guarantees and that recordings are complete
+    #[command(after_long_help = with_exit_codes(check::HELP))]
     Check(Check),
 }
 
@@ -231,10 +231,10 @@ pub trait Query {
 /// Format and destination of a table.
 #[derive(Debug, Clone, PartialEq, Args)]
 pub struct TableOutput {
-    /// Format of the table
+    /// Output format: table, json, csv or parquet
     #[arg(long, value_enum, default_value = "table")]
     pub format: Format,
-    /// File to write instead of standard output
+    /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     pub output: Option<PathBuf>,
 }
@@ -281,7 +281,11 @@ impl Answer {
 fn find_metrics(names: &[String], known: &[&'static str]) -> Result<Vec<&'static str>> {
     let found = names.iter().map(|name| {
         known.iter().copied().find(|metric| metric == name).ok_or_else(|| {
-            Error::invalid_value(OptionName::Metric, name, format!("no such metric; there are {}", known.join(", ")))
+            Error::invalid_value(
+                OptionName::Metric,
+                name,
+                format!("unknown metric\nhint: use one of {}", known.join(", ")),
+            )
         })
     });
     found.collect()

@@ -3,8 +3,7 @@
 use std::io::{self, Write};
 use std::process::ExitCode;
 
-use analyze::cli::Cli;
-use clap::Parser;
+use analyze::cli::{Cli, HELP};
 
 // mimalloc, because runs allocate and free megabytes each. The default allocator returns them to the system every time,
 // which takes a quarter of the run time.
@@ -12,7 +11,7 @@ use clap::Parser;
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
-    let messages = Cli::parse().run();
+    let messages = HELP.parse::<Cli>().run();
     let mut stderr = io::stderr().lock();
     // A closed standard error is ignored: the exit code has the result.
     for note in &messages.notes {

@@ -6,5 +6,5 @@ use clap::CommandFactory;
 mod manual;
 
 fn main() -> std::io::Result<()> {
-    manual::write(recorder::cli::Cli::command())
+    manual::write(recorder::cli::HELP.add_long_help(recorder::cli::Cli::command()))
 }

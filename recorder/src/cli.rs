@@ -7,6 +7,7 @@ pub mod collect;
 pub mod conditions;
 mod etcd_options;
 pub mod fault;
+mod help;
 mod keys;
 mod places;
 mod profiles;
@@ -30,6 +31,7 @@ use bench::BenchCommand;
 use cluster_test::TestCommand;
 use collect::CollectCommand;
 pub use etcd_options::EtcdOptions;
+pub use help::HELP;
 pub use keys::ETCD_KEYS;
 pub(crate) use places::host_name;
 pub use places::{ClusterKind, ClusterParser, ExternalOptions, Places};
@@ -43,11 +45,11 @@ use up::{DownCommand, ExecCommand, FaultsCommand, MemberCommand, UpCommand};
 
 /// Record what a slow member does to the clients of an etcd cluster.
 ///
-/// Each run uses a real etcd cluster (that of running containers, else processes in a sandbox, without Docker or
-/// root), drives a workload, slows a member down, verifies that the fault worked, heals it, and
-/// leaves one run folder.
+/// Each run sends a workload to a real etcd cluster, injects a fault, confirms it, removes it, and writes a run folder
+/// for `analyze`. It uses etcd containers if any are running; otherwise it starts a sandbox, which needs neither Docker
+/// nor root.
 #[derive(Debug, Parser)]
-#[command(name = "recorder", version, max_term_width = 110, after_help = EXIT_CODES)]
+#[command(name = "recorder", version, max_term_width = 110, after_long_help = EXIT_CODES)]
 pub struct Cli {
     /// The subcommand.
     #[command(subcommand)]
@@ -60,9 +62,9 @@ pub struct Cli {
 /// `recorder hosts`.
 #[derive(Debug, Subcommand)]
 pub enum HostsCommand {
-    /// Remove the programs that were copied to hosts, and what killed recorders left there
+    /// Remove copied binaries and leftovers of killed recorders from hosts
     Clean {
-        /// The hosts, as in `--hosts`
+        /// SSH hosts, separated by commas
         #[arg(value_name = "HOST", required = true, value_delimiter = ',', value_parser = host_name)]
         hosts: Vec<String>,
     },
@@ -75,116 +77,113 @@ pub fn name_of(choice: &impl ValueEnum) -> String {
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0    the run finished, and its fault is proven to have worked
-  1    the run failed, or its folder could not be written; what was recorded is kept and marked
-  2    a wrong argument; nothing was recorded
-  3    this machine lacks something that the run needs; nothing was recorded
-  130  a signal ended the run; what was recorded is kept and marked";
+  0    the run finished, and its fault was confirmed
+  1    the run failed, or its folder could not be written; partial results are kept and marked
+  2    invalid arguments; nothing was recorded
+  3    a requirement is missing on this machine; nothing was recorded
+  130  interrupted by a signal; partial results are kept and marked";
 
 /// The subcommands.
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Record one run, with an option for every factor; or search for the value of a fault with a given effect by
-    /// --find
-    #[command(after_help = run::RUN_HELP)]
+    /// Record one run: send a workload, inject a fault, and print its effect
+    #[command(after_long_help = run::RUN_HELP)]
     Run(Box<RunCommand>),
-    /// Record a run with a slow leader: 10,000 puts paced evenly, round-robin over all members
+    /// Record a run with a slow leader, using the older scripts' arguments
     ///
-    /// The fault goes on the member that leads at INJECT_AT_SECONDS and is lifted DURATION_SECONDS later. The run
-    /// takes INJECT_AT + DURATION + INJECT_AT seconds (120 where that is 0).
-    #[command(
-        after_help = "Examples:\n  recorder slow-leader 0ms 0 baseline none 0\n  recorder slow-leader 20ms 60 slowleader_mid20ms delay 30"
-    )]
+    /// Sends 10,000 evenly paced puts, round-robin over all members. The fault is injected into the member that is the
+    /// leader at INJECT_AT_SECONDS, and removed DURATION_SECONDS later. The run takes INJECT_AT + DURATION + INJECT_AT
+    /// seconds, or 120 seconds if that sum is 0.
+    #[command(after_long_help = EXIT_CODES)]
     SlowLeader(Box<SlowLeaderCommand>),
-    /// Record a run with a slow follower: closed loop, clients attached to it
+    /// Record a run with a slow follower, using the older scripts' arguments
     ///
-    /// The fault lasts from INJECT_AT_S (0: from the start, a `_full` run; later: a `_mid` run) to the end. It hits
-    /// the second member, or the third if that one leads.
-    #[command(
-        after_help = "Examples:\n  recorder slow-follower 0ms 120 baseline delay 0\n  recorder slow-follower 100ms 120 delay100_mid delay 60\n  recorder slow-follower 20% 120 loss20_full loss 0"
-    )]
+    /// Clients send requests to the slow follower in a closed loop. The fault lasts from INJECT_AT_S to the end of the
+    /// run: 0 makes a `_full` run, a later time a `_mid` run. It targets the second member, or the third if the second
+    /// is the leader.
+    #[command(after_long_help = EXIT_CODES)]
     SlowFollower(Box<SlowFollowerCommand>),
-    /// Record a sweep: all runs of a plan, one after the other, with baselines and controls
-    #[command(after_help = sweep::SWEEP_HELP, override_usage = "recorder sweep [OPTIONS] <PLAN.toml | --preset PRESET>")]
+    /// Record a series of runs to compare faults, workloads or etcd versions
+    #[command(after_long_help = sweep::SWEEP_HELP, override_usage = "recorder sweep [OPTIONS] [PLAN.toml | --preset PRESET]")]
     Sweep(Box<SweepCommand>),
-    /// Record random faults in random windows, generated from a seed, and check that the cluster recovers from each
-    #[command(after_help = torture::TORTURE_HELP)]
+    /// Inject random faults, and check that the cluster recovers from each
+    #[command(after_long_help = torture::TORTURE_HELP)]
     Torture(TortureCommand),
-    /// Find the shortest heartbeat interval and election timeout that fit a network and a disk
-    #[command(after_help = tune::TUNE_HELP)]
+    /// Find the shortest heartbeat interval and election timeout for a network and disk
+    #[command(after_long_help = tune::TUNE_HELP)]
     Tune(Box<TuneCommand>),
-    /// Measure latency and throughput of puts, gets and transactions, and print them beside typical ranges
-    #[command(after_help = bench::BENCH_HELP)]
+    /// Measure the latency and throughput of puts, gets and transactions
+    #[command(after_long_help = bench::BENCH_HELP)]
     Bench(Box<BenchCommand>),
-    /// Record a run again, with the settings in its manifest
+    /// Record an earlier run again with the same settings
     Reproduce {
         /// The run folder to repeat
         run: PathBuf,
-        /// Start the commands of the run's application, although it is not a shipped one
+        /// Allow running the commands of a custom application
         #[arg(long)]
         trust_app: bool,
         /// Places that the run needs on this machine.
         #[command(flatten)]
         places: Places,
     },
-    /// List the shipped applications of --app, or print the file of one as a start for your own
+    /// List the built-in applications for --app, or print one as a template
     App {
-        /// The application to print
+        /// The application to print; omit it to list all
         #[arg(value_parser = SHIPPED.map(|(name, _)| name))]
         name: Option<String>,
     },
-    /// Complete the folder of a killed run from its journals
+    /// Rebuild the folder of a killed run from its journals
     Recover {
         /// The run folder
         run: PathBuf,
     },
-    /// Check what this machine supports, and print what to install or set for anything that is missing
+    /// Check what this machine supports, and show how to install what is missing
     Doctor {
-        /// Folder that runs would be recorded in
+        /// Results folder to check
         #[arg(long, value_name = "DIR", default_value = DEFAULT_RESULTS_DIR)]
         dir: PathBuf,
-        /// Check these hosts instead, on which `--hosts` starts members
+        /// Check these SSH hosts instead of this machine
         #[arg(long, value_name = "HOST,...", value_delimiter = ',', value_parser = host_name)]
         hosts: Vec<String>,
         /// The etcd of members.
         #[command(flatten)]
         etcd: EtcdOptions,
     },
-    /// Manage the hosts on which `--hosts` starts members
+    /// Clean up the SSH hosts used with --hosts
     #[command(subcommand)]
     Hosts(HostsCommand),
-    /// Start a cluster that stays up, and print its members' addresses
-    #[command(after_help = up::UP_HELP)]
+    /// Start a cluster in the background, and print its endpoints
+    #[command(after_long_help = up::UP_HELP)]
     Up(UpCommand),
-    /// Show a cluster's members, once or live: who leads, who is behind, who does not answer
-    #[command(after_help = status::HELP)]
+    /// Show each member's role, lag and health, once or continuously
+    #[command(after_long_help = status::HELP)]
     Status(StatusCommand),
-    /// Save the status and metrics of a cluster, live or from Prometheus, for `analyze diagnose`; changes nothing
-    #[command(after_help = collect::HELP)]
+    /// Save a cluster's status and metrics for `analyze diagnose` (read-only)
+    #[command(after_long_help = collect::HELP)]
     Collect(CollectCommand),
-    /// Kill a member of the running cluster, as kill -9 does
-    #[command(after_help = up::MEMBER_HELP)]
+    /// Kill a member of the running cluster with SIGKILL
+    #[command(after_long_help = up::MEMBER_HELP)]
     Kill(MemberCommand),
-    /// Start a member again with its data; a running one is shut down cleanly first
-    #[command(after_help = up::MEMBER_HELP)]
+    /// Restart a member with its data, shutting it down cleanly if it is running
+    #[command(after_long_help = up::MEMBER_HELP)]
     Restart(MemberCommand),
-    /// Pause a member: it keeps its connections and answers nothing
-    #[command(after_help = up::MEMBER_HELP)]
+    /// Pause a member: its connections stay open, but it stops responding
+    #[command(after_long_help = up::MEMBER_HELP)]
     Pause(MemberCommand),
     /// Resume a paused member
-    #[command(after_help = up::MEMBER_HELP)]
+    #[command(after_long_help = up::MEMBER_HELP)]
     Resume(MemberCommand),
     /// Stop the running cluster
-    #[command(after_help = up::DOWN_HELP)]
+    #[command(after_long_help = up::DOWN_HELP)]
     Down(DownCommand),
-    /// Test whether a cluster keeps etcd's guarantees: the running one, or a new one
-    #[command(after_help = cluster_test::TEST_HELP)]
+    /// Test whether a running or new cluster meets etcd's guarantees
+    #[command(after_long_help = cluster_test::TEST_HELP)]
     Test(TestCommand),
-    /// Show or clear faults in the running cluster: those of killed recorders, or those added by hand
-    #[command(after_help = up::FAULTS_HELP)]
+    /// Show or remove faults left by a killed recorder or added manually
+    #[command(after_long_help = up::FAULTS_HELP)]
     Faults(FaultsCommand),
     /// Run a program inside the network of the running cluster
-    #[command(after_help = up::EXEC_HELP, override_usage = "recorder exec [OPTIONS] -- PROGRAM [ARGUMENTS]...")]
+    #[command(after_long_help = up::EXEC_HELP, override_usage = "recorder exec [OPTIONS] -- PROGRAM [ARGUMENTS]...")]
     Exec(ExecCommand),
     /// Run a fault until standard input closes or the deadline passes (started by the recorder itself)
     #[command(hide = true)]

@@ -2,8 +2,7 @@
 
 use std::process::ExitCode;
 
-use clap::Parser;
-use recorder::cli::{Cli, Command, HostsCommand};
+use recorder::cli::{Cli, Command, HELP, HostsCommand};
 use recorder::commands::{
     self, bench, client_host, cluster_test, collect, doctor, hosts, like, random_faults, reproduce, severity_search,
     status, sweep, tune, up,
@@ -17,7 +16,7 @@ use recorder::{access, agent, app, plan};
 use run_folder::RunFolder;
 
 fn main() -> ExitCode {
-    let cli = Cli::parse();
+    let cli = HELP.parse::<Cli>();
     app::launcher::remember_user();
     // Helper processes inherit the variable from a recorder that has warned already.
     if let Err(warning) = debug_log::init()

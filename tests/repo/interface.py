@@ -67,13 +67,13 @@ class Programs:
     folder: Path
     home: Path
 
-    def start(self, program: str, *args: str) -> subprocess.Popen[str]:
+    def start(self, program: str, *args: str, stderr: int | None = None) -> subprocess.Popen[str]:
         # Keeps the programs from finding the user's sandbox, containers or cluster.
         env = {name: value for name, value in os.environ.items() if not name.startswith(("ETCD", "NODES"))}
         env |= {"XDG_RUNTIME_DIR": str(self.home), "DOCKER_HOST": "unix:///nonexistent/docker.sock"}
         command = [str(self.folder / program), *args]
         return subprocess.Popen(
-            command, cwd=self.home, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True
+            command, cwd=self.home, env=env, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True
         )
 
     def run(self, program: str, *args: str, codes: tuple[int, ...] = (0,)) -> str:
@@ -89,13 +89,15 @@ def commands(programs: Programs, *command: str) -> Iterator[str]:
     """Yields a command, its subcommands, options and their values, as in `recorder run --fault=delay`."""
     name = " ".join(command)
     yield name
-    section = option = ""
+    option = ""
+    # Subcommands come first, under any number of headings.
+    lists_commands = True
     for line in programs.run(*command, "--help").splitlines():
         text = line.lstrip()
         indent = len(line) - len(text)
         if indent == 0:
-            section = text
-        elif section == "Commands:" and indent == 2:
+            lists_commands &= text not in ("Arguments:", "Options:")
+        elif lists_commands and indent == 2:
             if (subcommand := text.split()[0]) != "help":
                 yield from commands(programs, *command, subcommand)
         elif indent <= 6 and (flags := re.match(r"(?:(-\w), )?(--[\w-]+)", text)):
@@ -105,6 +107,20 @@ def commands(programs: Programs, *command: str) -> Iterator[str]:
             yield f"{option}={value[1]}"
         if values := re.search(r"\[possible values: (.*)\]", text):
             yield from (f"{option}={value}" for value in values[1].split(", "))
+
+
+def accepts_option(programs: Programs, line: str) -> bool:
+    """Whether the parser accepts an option that the help does not show, as in `recorder down --cacert`."""
+    *command, option = line.split()
+    if not option.startswith("--"):
+        return False
+    for value in [""] if "=" in option else ["=1", "", "=put"]:
+        # Arguments before --help are parsed, and nothing is run. The option may take the first --help as its value.
+        process = programs.start(*command, option + value, "--help", "--help", stderr=subprocess.DEVNULL)
+        process.communicate()
+        if process.returncode == 0:
+            return True
+    return False
 
 
 def columns(programs: Programs) -> Iterator[str]:
@@ -240,7 +256,10 @@ def main() -> None:
         path = ROOT / f"tests/fixtures/interface/{name}.txt"
         released = set(path.read_text().splitlines())
         with tempfile.TemporaryDirectory(prefix="laggard-") as home:
-            lines = offered(name, Programs(args.programs.resolve(), Path(home)), args.python)
+            programs = Programs(args.programs.resolve(), Path(home))
+            lines = offered(name, programs, args.python)
+            if name in ("recorder", "analyze"):
+                lines |= {line for line in released - lines if accepts_option(programs, line)}
         if args.action == "freeze":
             path.write_text("".join(f"{line}\n" for line in sorted(released | lines)))
         elif not released:

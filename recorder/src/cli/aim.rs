@@ -76,21 +76,20 @@ impl FromStr for SearchTarget {
         let Some((name, time)) = text.split_once('=') else {
             let Ok(Percent(percent)) = text.parse() else {
                 return Err(ValueError::new(
-                    "give a share of the throughput, as in 50%, or a response time, as in p99=100ms",
+                    "expected a percentage of throughput, such as 50%, or a response time, such as p99=100ms",
                 ));
             };
             if percent <= 0.0 || percent >= 100.0 {
-                return Err(ValueError::new("the share must be more than 0% and less than 100%"));
+                return Err(ValueError::new("the percentage must be above 0% and below 100%"));
             }
             return Ok(Self::Throughput { share: percent / 100.0 });
         };
         let measure = Measure::ALL.into_iter().find(|known| known.name() == name);
         let Some(Measure::ResponseTime { name, quantile }) = measure else {
-            return Err(ValueError::new(format!("there is no {name:?}"))
-                .hint("response times are searched by p50, p90, p99, p99.9"));
+            return Err(ValueError::new(format!("unknown percentile {name:?}")).hint("use p50, p90, p99 or p99.9"));
         };
         match time.parse()? {
-            Micros(0) => Err(ValueError::new("the response time must be longer than 0")),
+            Micros(0) => Err(ValueError::new("the response time must be greater than 0")),
             Micros(time_us) => Ok(Self::ResponseTime { name, quantile, ms: time_us as f64 / 1e3 }),
         }
     }
@@ -120,7 +119,7 @@ impl SearchTarget {
         match self {
             Self::App(_) => format!("{:.0} % of runs", (1.0 - score) * 100.0),
             Self::Throughput { .. } => format!("x{:.2}", score.exp()),
-            Self::ResponseTime { .. } if score == f64::NEG_INFINITY => "no answer".to_owned(),
+            Self::ResponseTime { .. } if score == f64::NEG_INFINITY => "no response".to_owned(),
             Self::ResponseTime { .. } => match (-score).exp() {
                 ms if ms < 10.0 => format!("{ms:.2} ms"),
                 ms if ms < 100.0 => format!("{ms:.1} ms"),
@@ -163,7 +162,7 @@ impl SearchTarget {
             Self::Throughput { share: 0.5 } => "throughput does not halve".to_owned(),
             Self::Throughput { share } => format!("throughput does not fall to x{share}"),
             Self::ResponseTime { ms, .. } => format!("{} does not reach {ms} ms", self.heading()),
-            Self::App(harm) => format!("{harm} in most runs at no value that was tried"),
+            Self::App(harm) => format!("no value was found at which {harm} in most runs"),
         }
     }
 }

@@ -9,54 +9,52 @@ use super::up::UpKind;
 use super::{ClusterParser, EtcdOptions};
 
 pub(super) const TEST_HELP: &str = "\
-A cluster that is up already (recorder up, docker-compose) is tested and left up. Without one, a cluster is brought \
-up, tested and left up; --cleanup removes it. Tests write keys below laggard/test/ and remove them; no other keys \
-are touched. The check member-failure kills the leader and starts it again: it costs an election, and clients of \
-that member are disconnected. So it is skipped on clusters that the recorder did not make, unless --kill-member asks \
-for it.
+Tests the running cluster (from `recorder up` or docker-compose), or starts one if there is none. The cluster keeps \
+running afterwards; use --cleanup to remove it. The checks only write keys under laggard/test/, and delete them \
+afterwards.
 
-A check that cannot be made (a member does not answer) is reported as `not made`, and the test does not pass. With \
---skip it is left out. A check that failed during an election is repeated, and the output says so.
+The member-failure check kills and restarts the leader, which causes an election and disconnects its clients. On \
+clusters that the recorder did not create, it only runs with --kill-member.
+
+A check that cannot run, for example because a member does not respond, is reported as `not made` and fails the \
+test; use --skip to omit it. A check that fails during an election is retried, with a note in the output.
 
 Exit codes:
-  0    every check passed
-  1    some check failed or could not be made
-  2    a wrong argument
-  3    there is no cluster to test: this machine lacks something, or no endpoint answers
-  130  a signal ended the test; a killed member was started again, and its keys were removed
-
-Examples:
-  recorder test
-  recorder test --nodes 5 --once --json
-  NODES=3 ETCD_VERSION=3.5.1 recorder test --etcd ~/etcd-3.5.1/etcd
-  recorder test --endpoints node1:2379,node2:2379,node3:2379
-  recorder test --cleanup";
+  0    all checks passed
+  1    a check failed or could not run
+  2    invalid arguments
+  3    no endpoint responded, or a requirement is missing on this machine
+  130  interrupted by a signal; any killed member is restarted, and the test keys are deleted";
 
 /// `recorder test`.
 #[derive(Debug, Args)]
 pub struct TestCommand {
-    /// Number of members [default: $NODES, else those of the cluster that is up, else 3]
+    /// Number of members: 1, 2, 3, 5 or 7
+    ///
+    /// [default: $NODES, or the size of the running cluster, or 3]
     #[arg(long, value_name = "N", value_parser = node_count())]
     pub nodes: Option<u8>,
-    /// What the cluster runs in [default: the one that is up, else a sandbox]; docker:NAME for one of several clusters of containers
+    /// Kind of cluster [default: the running cluster, or a new sandbox]
+    ///
+    /// If several Docker clusters are running, select one with docker:NAME.
     #[arg(long, value_parser = ClusterParser::<UpKind>::of_kinds())]
     pub cluster: Option<UpKind>,
-    /// One JSON object on standard output; progress goes to standard error
+    /// Print the results as JSON; progress goes to standard error
     #[arg(long)]
     pub json: bool,
-    /// Leave a check out; repeat it for several
+    /// Skip a check, such as lease or member-failure; may be repeated
     #[arg(long, value_enum, value_name = "CHECK")]
     pub skip: Vec<CheckName>,
-    /// Also kill and restart the leader of a cluster that the recorder did not make; its members must be containers on this machine
+    /// Kill and restart the leader even if the recorder did not create the cluster; requires containers on this machine
     #[arg(long)]
     pub kill_member: bool,
-    /// Bring a cluster up, test it, and remove it
+    /// Start a cluster, test it, and remove it
     #[arg(long, conflicts_with = "cleanup")]
     pub once: bool,
-    /// Remove the cluster that was left up, and test nothing
+    /// Remove the cluster left by an earlier test, and exit
     #[arg(long, conflicts_with_all = ["nodes", "json", "skip", "etcd", "etcd_version", "etcd_flag", "is_tls", "has_users", "image", "dir", "endpoints"])]
     pub cleanup: bool,
-    /// Test the external cluster at these addresses: host:port, separated by commas
+    /// Test the external cluster at these addresses
     #[arg(
         long,
         value_name = "HOST:PORT,...",
@@ -66,7 +64,7 @@ pub struct TestCommand {
     /// The etcd of a cluster that is made.
     #[command(flatten)]
     pub etcd: EtcdOptions,
-    /// Folder of recordings, beside which the members' data lie [default: etcd_bench_results]
+    /// Results folder, which also holds the data of a new cluster [default: etcd_bench_results]
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
 }
@@ -74,19 +72,19 @@ pub struct TestCommand {
 /// The checks of a cluster, in the order in which they are made.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum CheckName {
-    /// Every member answers, all agree on one leader, and none raises an alarm
+    /// All members respond, agree on the leader, and have no alarms
     Members,
-    /// What is written through one member is read through every other
+    /// A write through one member can be read through every other member
     Consistency,
     /// Every member holds the same content at the same revision (HashKV)
     Replication,
-    /// A lease's key lives, is kept alive, expires on time, and goes when the lease is revoked
+    /// A leased key can be kept alive, expires on time, and is deleted when the lease is revoked
     Lease,
-    /// Transactions are all or nothing, and concurrent compare-and-swap counters lose nothing
+    /// Transactions are atomic, and concurrent compare-and-swap counters lose no updates
     Transaction,
-    /// Watchers on all members see all events, in order, none twice
+    /// Watchers on all members receive every event exactly once and in order
     Watch,
-    /// Writes go on when the leader is killed, nothing acknowledged is lost, and the member catches up
+    /// After the leader is killed, writes continue, no acknowledged write is lost, and the member catches up
     MemberFailure,
 }
 

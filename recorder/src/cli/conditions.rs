@@ -14,22 +14,26 @@ options! {
     /// Conditions that hold from the start of a sandbox to its end. [`crate::plan::conditions`] checks the names in them.
     #[derive(Debug, Clone, Default, Args)]
     pub struct ConditionOptions {
-        /// Members, and perhaps the clients, that are close to each other, as in east=etcd0,etcd1,clients; several by ';' or
-        /// by repeating the option
+        /// Group members, and optionally the clients, into a zone, as in east=etcd0,etcd1,clients
+        ///
+        /// Repeat the option or separate values with ';'.
         #[arg(long = "zone", value_name = "NAME=HOST,...", value_delimiter = ';', value_parser = Zone::from_text, help_heading = "Standing conditions")]
         pub zones: Vec<Zone>,
-        /// Round-trip time between members that share no zone (2ms), or between two zones, members or the clients
-        /// (east-west=60ms); several by ';' or by repeating the option
+        /// Round-trip time between members, such as 2ms
+        ///
+        /// A plain time applies to members that do not share a zone. east-west=60ms applies between two zones, members
+        /// or the clients. Repeat the option or separate values with ';'.
         #[arg(long, value_name = "[A-B=]TIME", value_delimiter = ';', value_parser = Latency::from_text, help_heading = "Standing conditions")]
         pub rtt: Vec<Latency>,
-        /// Random deviation of the times of --rtt, plus or minus
+        /// Random variation of --rtt, plus or minus
         #[arg(long, value_name = "TIME", help_heading = "Standing conditions")]
         pub rtt_jitter: Option<Micros>,
-        /// Time added to each fsync of all members (5ms), or of a zone or a member (etcd1=20ms); several by ';' or by
-        /// repeating the option
+        /// Time added to each fsync, such as 5ms or etcd1=20ms
+        ///
+        /// Applies to all members unless a member or zone is named. Repeat the option or separate values with ';'.
         #[arg(long, value_name = "[PLACE=]TIME", value_delimiter = ';', value_parser = Latency::from_text, help_heading = "Standing conditions")]
         pub disk_latency: Vec<Latency>,
-        /// Member that leads at the start; for a zone, its first member [default: the one that wins the election]
+        /// Initial leader: a member, or a zone to use its first member [default: the winner of the election]
         #[arg(long, value_name = "MEMBER", help_heading = "Standing conditions")]
         pub leader: Option<String>,
     }
@@ -54,14 +58,14 @@ impl FromText for Latency {
 
 impl FromText for Zone {
     fn from_text(text: &str) -> Result<Self, ValueError> {
-        let hint = "write it as in east=etcd0,etcd1,clients";
+        let hint = "use NAME=HOST,..., for example east=etcd0,etcd1,clients";
         let Some((name, hosts)) = text.split_once('=') else {
-            return Err(ValueError::new(format!("{text:?} names no members")).hint(hint));
+            return Err(ValueError::new(format!("zone {text:?} has no members")).hint(hint));
         };
         let name = name.trim();
         let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
         if !is_plain || !(1..=ZONE_NAME_BYTES_MAX).contains(&name.len()) {
-            let cause = format!("a zone's name has 1 to {ZONE_NAME_BYTES_MAX} letters, digits, - and _");
+            let cause = format!("a zone name must consist of 1 to {ZONE_NAME_BYTES_MAX} letters, digits, '-' or '_'");
             return Err(ValueError::new(cause).hint(hint));
         }
         Ok(Self { name: name.to_owned(), hosts: hosts.split(',').map(|host| host.trim().to_owned()).collect() })

@@ -7,15 +7,18 @@ use clap::Args;
 /// The etcd of a cluster that is made.
 #[derive(Debug, Clone, Default, Args)]
 pub struct EtcdOptions {
-    /// The etcd to run: a program, or a version that is installed here (3.7); etcd1:3.6 for one member [default: $ETCD, else etcd
-    /// on PATH]
+    /// Path of an etcd binary, or an installed version such as 3.7
+    ///
+    /// Use etcd1:3.6 to set it for one member. [default: $ETCD, or etcd on PATH]
     #[arg(id = "etcd", long = "etcd", value_name = "PROGRAM", help_heading = "Cluster")]
     pub program: Option<PathBuf>,
-    /// Exactly this version of etcd, or an error [default: $ETCD_VERSION, else any]
+    /// Fail unless etcd has exactly this version [default: $ETCD_VERSION, or any version]
     #[arg(id = "etcd_version", long = "etcd-version", value_name = "VERSION", help_heading = "Cluster")]
     pub version: Option<String>,
-    /// A flag of etcd, as in election-timeout=5s, --election-timeout=5000 or ETCD_ELECTION_TIMEOUT=5000; etcd1:NAME=VALUE
-    /// for one member; repeat it for several
+    /// etcd flag, such as election-timeout=5s; may be repeated
+    ///
+    /// Also accepts --election-timeout=5000 and ETCD_ELECTION_TIMEOUT=5000. Use etcd1:NAME=VALUE to set it for one
+    /// member.
     #[arg(
         id = "etcd_flag",
         long = "etcd-flag",
@@ -24,14 +27,14 @@ pub struct EtcdOptions {
         help_heading = "Cluster"
     )]
     pub flags: Vec<String>,
-    /// Encrypt all connections, with certificates that are generated for the cluster; short for --etcd-flag auto-tls=true --etcd-flag peer-auto-tls=true
+    /// Encrypt all connections with generated certificates; short for --etcd-flag auto-tls=true --etcd-flag
+    /// peer-auto-tls=true
     #[arg(long = "tls", help_heading = "Cluster")]
     pub is_tls: bool,
-    /// Ask clients for a user, which is root with the password laggard; short for --etcd-flag auth-token=simple
+    /// Enable authentication, with user root and password laggard; short for --etcd-flag auth-token=simple
     #[arg(long = "users", help_heading = "Cluster")]
     pub has_users: bool,
-    /// Image of the members' containers, when some have to be made [default: $ETCD_IMAGE, else the public one, else that of
-    /// `make images`]
+    /// Image for new etcd containers [default: $ETCD_IMAGE, or the public image, or the one built by `make images`]
     #[arg(long, value_name = "IMAGE", help_heading = "Cluster")]
     pub image: Option<String>,
 }

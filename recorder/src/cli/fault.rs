@@ -12,7 +12,7 @@ use run_folder::spec::{
 };
 
 use super::values::parse_option;
-use super::{AUTO, SharedOptions};
+use super::{AUTO, SharedOptions, name_of};
 use crate::faults::kinds;
 use crate::system::error::{OptionError, ValueError};
 use crate::system::units::{Amount, Micros, Millis};
@@ -92,15 +92,15 @@ impl FaultArgs {
         let jitter = self.option("jitter");
         let Micros(jitter_us) = self.jitter;
         if jitter_us > 0 && !matches!(self.kind, FaultKind::Delay | FaultKind::Fsync) {
-            return Err(OptionError::new(&jitter, "needs a fault of type delay or fsync"));
+            return Err(OptionError::new(&jitter, "only applies to delay and fsync faults"));
         }
         if self.distribution != Distribution::Uniform && jitter_us == 0 {
-            return Err(OptionError::new(&self.option("distribution"), format!("needs {jitter}"))
-                .hint(format!("give that too, as in {jitter} 5ms")));
+            return Err(OptionError::new(&self.option("distribution"), format!("requires {jitter}"))
+                .hint(format!("add it, for example {jitter}=5ms")));
         }
         match kinds::parse(self.kind, self.value_name, self.value.as_ref(), jitter_us, self.distribution)? {
             Some(Effect::Delay { delay_us, .. } | Effect::Fsync { delay_us, .. }) if jitter_us > delay_us => {
-                Err(OptionError::new(&jitter, format!("is larger than the delay in {}", self.value_name)))
+                Err(OptionError::new(&jitter, format!("must not exceed the delay in {}", self.value_name)))
             }
             effect => Ok(effect),
         }
@@ -117,24 +117,34 @@ impl FaultArgs {
         let has_several_targets = matches!(self.target, Target::All | Target::AllButLeader);
         let error = if let Some((option, _)) = of_packets.iter().find(|(_, is_set)| *is_set && !effect.is_on_packets())
         {
-            OptionError::new(option, "says which packets are hit").hint(format!("a fault of kind {kind} hits none"))
+            OptionError::new(option, format!("only applies to network faults, not to {kind}"))
         } else if !has_strength && !self.shape.is_step() {
-            OptionError::invalid(&shape, format!("a fault of kind {kind} has no strength that could change"))
+            OptionError::invalid(&shape, format!("{kind} has no strength to vary over time"))
         } else if matches!(effect, Effect::Partition | Effect::Pause) && matches!(self.shape, Shape::Ramp { .. }) {
-            OptionError::invalid(&shape, format!("a fault of kind {kind} is there or not"))
-                .hint("let it come and go by pulse:1s/4s")
+            OptionError::invalid(&shape, format!("a {kind} fault is either on or off, so it cannot ramp up"))
+                .hint("use a shape such as pulse:1s/4s to turn it on and off")
         } else if self.follow_leader && self.target != Target::Leader {
-            OptionError::new(&follow_leader, "is for faults on the leader").hint(format!("add {target} leader"))
+            OptionError::new(&follow_leader, "only applies to faults on the leader")
+                .hint(format!("use {target}=leader"))
         } else if self.follow_leader && (effect == Effect::Kill || effect.is_maintenance()) {
-            OptionError::invalid(&follow_leader, "one leader after the other would be hit at once")
+            OptionError::new(
+                &follow_leader,
+                format!("cannot be used with {kind}, which would immediately hit every new leader"),
+            )
         } else if effect == MOVE_LEADER && (has_several_targets || self.target == Target::Leader) {
-            OptionError::invalid(&target, format!("{kind} makes its target the leader")).hint("name a follower")
+            OptionError::invalid(&target, format!("{kind} needs a single follower to transfer leadership to"))
+                .hint("set the target to follower, or to a follower's name")
         } else if effect.is_burst() && has_several_targets {
-            OptionError::invalid(&target, "a burst goes to one member").hint("give one task for each member")
+            OptionError::invalid(&target, "a burst can only target one member")
+                .hint("use a separate --do for each member")
         } else if self.peer.is_some() && has_several_targets {
-            OptionError::new(&peer, "names one link").hint(format!("it does not go with {target} {}", self.target))
+            OptionError::new(&peer, format!("cannot be used with {target} {}", self.target))
+                .hint("target a single member")
         } else if self.peer.is_some() && self.scope == Scope::Clients {
-            OptionError::new(&peer, "names a link between members").hint(format!("it does not go with {scope} clients"))
+            OptionError::new(
+                &peer,
+                format!("selects a link between members, so it cannot be used with {scope} clients"),
+            )
         } else {
             return Ok(());
         };
@@ -165,7 +175,8 @@ impl FromStr for Task {
     fn from_str(text: &str) -> Result<Self, ValueError> {
         let error = match parse_fault(text, Target::Follower) {
             Ok(fault) if fault.effect.is_maintenance() => return Ok(Self(fault)),
-            Ok(fault) => ValueError::new(format!("a fault of kind {} is for --fault or --also", fault.effect.kind())),
+            Ok(fault) => ValueError::new(format!("{} is a fault, not a maintenance task", fault.effect.kind()))
+                .hint("use --fault or --also to inject it"),
             Err(error) => error,
         };
         Err(with_example(error, "defrag target=leader at=10s"))
@@ -178,16 +189,15 @@ pub fn parse_disturbance(text: &str) -> Result<FaultSpec, ValueError> {
 }
 
 fn with_example(error: ValueError, example: &str) -> ValueError {
-    let hint = error.hint.iter().cloned().chain([format!("write it as in '{example}'")]).join("; ");
-    error.hint(hint)
+    if error.hint.is_some() { error } else { error.hint(format!("a valid example is '{example}'")) }
 }
 
 /// Parses `KIND [VALUE] [OPTION=VALUE ...]`.
 fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueError> {
     let mut words = text.split_whitespace();
-    let kind = words.next().ok_or_else(|| ValueError::new("there is no fault"))?;
+    let kind = words.next().ok_or_else(|| ValueError::new("the value is empty"))?;
     let mut args = FaultArgs {
-        kind: choice("the kind", kind)?,
+        kind: choice("kind", kind)?,
         value: None,
         target: default_target,
         jitter: Micros(0),
@@ -208,7 +218,7 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueErr
             Some(pair) => pair,
             None if word == "follow-leader" => (word, "true"),
             None if args.value.is_none() => ("value", word),
-            None => return Err(ValueError::new(format!("{word:?} is one word too many"))),
+            None => return Err(ValueError::new(format!("unexpected second value {word:?}"))),
         };
         match name {
             "value" => args.value = Some(value.into()),
@@ -223,23 +233,26 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueErr
             "mechanism" if value == AUTO => args.mechanism = None,
             "mechanism" => args.mechanism = Some(choice(name, value)?),
             "shape" => args.shape = parse_option(name, value)?,
-            "follow-leader" => args.follow_leader = value.parse().map_err(|_| cannot_be(name, value))?,
+            "follow-leader" => {
+                args.follow_leader = value.parse().map_err(|_| invalid_choice(name, value, "true, false"))?
+            }
             _ => {
-                return Err(ValueError::new(format!("there is no {name:?}")).hint(
-                    "known are value, target, at, for, jitter, distribution, scope, peer, direction, mechanism, shape, \
+                return Err(ValueError::new(format!("unknown setting {name:?}")).hint(
+                    "use value, target, at, for, jitter, distribution, scope, peer, direction, mechanism, shape or \
                      follow-leader",
                 ));
             }
         }
     }
-    let fault = args.spec()?.ok_or_else(|| ValueError::new("its strength means no fault"))?;
+    let fault = args.spec()?.ok_or_else(|| ValueError::new("a fault with this value would have no effect"))?;
     Ok(FaultSpec { at_ms: at.0, for_ms: lasting.map(|lasting| lasting.0), ..fault })
 }
 
 fn choice<T: ValueEnum>(name: &str, value: &str) -> Result<T, ValueError> {
-    T::from_str(value, false).map_err(|_| cannot_be(name, value))
+    T::from_str(value, false)
+        .map_err(|_| invalid_choice(name, value, &T::value_variants().iter().map(name_of).join(", ")))
 }
 
-fn cannot_be(name: &str, value: &str) -> ValueError {
-    ValueError::new(format!("{name} cannot be {value:?}"))
+fn invalid_choice(name: &str, value: &str, choices: &str) -> ValueError {
+    ValueError::new(format!("invalid {name} {value:?}")).hint(format!("possible values: {choices}"))
 }

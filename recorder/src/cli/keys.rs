@@ -123,7 +123,8 @@ impl<T: FromText> Field for T {
 
 impl Field for bool {
     fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
-        let parse = |text: &str| text.parse().map_err(|_| ValueError::new(format!("{text:?} is not true or false")));
+        let parse =
+            |text: &str| text.parse().map_err(|_| ValueError::new(format!("expected true or false, found {text:?}")));
         Ok(parse_all(id, values, parse)?.pop().unwrap_or(false))
     }
 }

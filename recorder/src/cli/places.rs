@@ -17,30 +17,35 @@ use crate::transport::addresses::{self, Endpoint};
 /// Places that a run needs on this machine, and what its cluster runs in.
 #[derive(Debug, Clone, Args)]
 pub struct Places {
-    /// Folder that the run folder is made in
+    /// Results folder
     #[arg(long, value_name = "DIR", default_value = DEFAULT_RESULTS_DIR, help_heading = "Output")]
     pub dir: PathBuf,
-    /// Keep the members' logs, and their whole metrics pages every 5 s, in the run's folder raw, for analyze diagnose
+    /// Save member logs, and full metrics pages every 5 s, in the run's raw/ folder for `analyze diagnose`
     #[arg(long, help_heading = "Output")]
     pub keep_raw: bool,
     /// The etcd of a cluster that is made.
     #[command(flatten)]
     pub etcd: EtcdOptions,
-    /// Folder for the members' data while the run lasts [default: beside the run folder; with --hosts: ~/.cache/laggard there]
+    /// Folder for member data during the run [default: next to the run folder; with --hosts: ~/.cache/laggard on each
+    /// host]
     #[arg(long, value_name = "DIR", help_heading = "Cluster")]
     pub data_dir: Option<PathBuf>,
-    /// What the cluster runs in; docker:NAME for one of several clusters of containers
+    /// Kind of cluster: auto, sandbox or docker
+    ///
+    /// If several Docker clusters are running, select one with docker:NAME.
     #[arg(long, value_parser = ClusterParser::<ClusterKind>::of_kinds(), default_value = "auto", help_heading = "Cluster")]
     pub cluster: ClusterKind,
-    /// Record against the members at these addresses, as in node1:2379,node2:2379, which others run. A fault needs them on
-    /// this machine
+    /// Use the external cluster at these addresses
+    ///
+    /// Faults can only be injected into members on this machine.
     #[arg(long, value_name = "HOST:PORT,...", help_heading = "Cluster")]
     pub endpoints: Option<String>,
-    /// Start one member on each of these hosts, over SSH, as in node1,ubuntu@node2,node3. Each needs only sshd; HOST=ADDRESS for
-    /// one that the others reach at another address
+    /// Start one member on each of these hosts over SSH, as in node1,ubuntu@node2,node3
+    ///
+    /// The hosts only need sshd. Use HOST=ADDRESS if the other members reach a host at a different address.
     #[arg(long, value_name = "HOST,...", value_delimiter = ',', value_parser = host_name, conflicts_with_all = ["endpoints", "image", "cluster"], help_heading = "Cluster")]
     pub hosts: Vec<String>,
-    /// Allow endpoints on other machines; the load slows their users down
+    /// Allow load on remote endpoints, which may slow down their users
     #[arg(long, requires = "endpoints", help_heading = "Cluster")]
     pub allow_remote: bool,
     /// What the members at `--endpoints` may not tell themselves.
@@ -51,11 +56,11 @@ pub struct Places {
 /// Options for members whose metrics are not at their client port.
 #[derive(Debug, Clone, Default, Args)]
 pub struct ExternalOptions {
-    /// Where the members at --endpoints serve /metrics, in any order [default: at their client port, else where the
-    /// settings of a member on this machine say]
+    /// Addresses at which the members of --endpoints serve /metrics, in any order [default: the client port, or the
+    /// address in a local member's configuration]
     #[arg(long, value_name = "HOST:PORT,...", requires = "endpoints", help_heading = "Cluster")]
     metrics_endpoints: Option<String>,
-    /// Storage quota of the members at --endpoints, as in 8GiB, where they do not report it
+    /// Storage quota of the external cluster, such as 8GiB, if its members do not report it
     #[arg(long, value_name = "SIZE", value_parser = parse_quota, requires = "endpoints", help_heading = "Cluster")]
     pub quota: Option<u64>,
 }
@@ -70,7 +75,7 @@ impl ExternalOptions {
 
 fn parse_quota(text: &str) -> Result<u64, ValueError> {
     match text.parse()? {
-        Size(0) => Err(ValueError::new("give a size above 0").hint("etcd's default is 2GiB")),
+        Size(0) => Err(ValueError::new("the quota must be greater than 0").hint("etcd's default is 2GiB")),
         Size(bytes) => Ok(bytes),
     }
 }
@@ -80,7 +85,9 @@ pub(crate) fn host_name(text: &str) -> Result<String, String> {
     let name = text.trim();
     let has_port = name.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
     match name.is_empty() || name.starts_with('-') || name.contains(char::is_whitespace) || has_port {
-        true => Err("give names as for ssh, without a port, and a comma between them".into()),
+        true => Err("expected an SSH host name without a port\n\
+             hint: separate hosts with commas, as in node1,ubuntu@node2; set ports in ~/.ssh/config"
+            .into()),
         false => Ok(name.to_owned()),
     }
 }
@@ -116,11 +123,12 @@ impl Places {
 /// Backends in `--cluster`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ClusterKind {
-    /// An etcd cluster in containers on this machine, if one runs, else a temporary sandbox; asks first on a terminal, and stops if other clients use the containers
+    /// Running etcd containers if there are any, otherwise a temporary sandbox; on a terminal, asks before using
+    /// containers, and stops if other clients use them
     Auto,
-    /// Containers on this machine, even if other clients use them; new ones if none run
+    /// Containers on this machine, even if other clients use them; starts new ones if none are running
     Docker,
-    /// Processes in namespaces of their own: no Docker, no root
+    /// Processes in dedicated Linux namespaces; needs neither Docker nor root
     Sandbox,
 }
 

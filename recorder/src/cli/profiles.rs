@@ -10,7 +10,7 @@ use crate::system::units::Millis;
 /// A known workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Profile {
-    /// Imitates the load of Kubernetes API servers: updates with a compare, deletions, gets, lists, 10 watches, and the leases of 100 nodes
+    /// Imitates Kubernetes API servers: compare-and-swap updates, deletes, gets, lists, 10 watches, and 100 node leases
     Kubernetes,
     /// Imitates three Patroni nodes that compete for the leader lock, in addition to the mix
     Patroni,

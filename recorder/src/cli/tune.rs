@@ -11,52 +11,49 @@ use super::values::Nodes;
 use crate::system::units::{Micros, Millis};
 
 pub(super) const TUNE_HELP: &str = "\
-Examples:
-  recorder tune --rtt 10ms --survive 'pause for=1s'
-  recorder tune --rtt 30ms --jitter 5ms --fsync 20ms --survive 'pause for=500ms; partition for=300ms' --budget 30m
-  recorder tune --endpoints node1:2379,node2:2379,node3:2379 --survive 'pause for=1s'
-  recorder tune --like incident --survive 'pause for=1s'
-
-Each trial is a new cluster in a sandbox, with that network and disk. In every round the disturbances hit its leader, and then the \
-leader is killed, which shows how long clients wait. A timeout holds when no disturbance caused an election in 30 rounds. The runs \
-are a sweep: analyze plot --kind timeouts --sweep latest draws them.
+Each trial starts a sandbox with the given network and disk latency. Each round injects the faults of --survive, \
+then kills the leader to measure how long clients wait. A timeout passes if these faults cause no election in 30 \
+rounds. To plot the trials, run `analyze plot --kind timeouts --sweep latest`.
 
 Exit codes:
-  0    timeouts were found
-  1    runs failed, so there is no answer
-  2    a wrong argument, or a budget that is too short for any answer; nothing was recorded
-  3    this machine lacks something, or no endpoint answers
-  4    no timeout held within the budget; what was measured is shown
-  130  a signal ended it; what was recorded is kept and shown";
+  0    suitable timeouts were found
+  1    runs failed, so there is no result
+  2    invalid arguments, or --budget is too short; nothing was recorded
+  3    no endpoint responded, or a requirement is missing on this machine
+  4    no timeout passed within the budget; the measurements are shown
+  130  interrupted by a signal; partial results are kept and shown";
 
 /// `recorder tune`.
 #[derive(Debug, Args)]
-#[command(
-    mut_arg("endpoints", |endpoints| endpoints.help(
-        "Take the round-trip time and the disk from these members, as in node1:2379,node2:2379; nothing is written to them",
-    )),
-    mut_arg("allow_remote", |allow| allow.hide(true)),
-    mut_arg("quota", |quota| quota.hide(true)),
-)]
+#[command(mut_arg("endpoints", |endpoints| {
+    endpoints.help("Measure --rtt and --fsync on this external cluster (read-only)").long_help(None)
+}))]
 pub struct TuneCommand {
     /// Round-trip time between members
     #[arg(long, value_name = "TIME", required_unless_present_any = ["endpoints", "like"], conflicts_with = "endpoints")]
     pub rtt: Option<Micros>,
-    /// Random deviation of the round-trip time, plus or minus
+    /// Random variation of the round-trip time, plus or minus
     #[arg(long, value_name = "TIME")]
     pub jitter: Option<Micros>,
-    /// Time that an fsync takes on the members' disks [default: as --endpoints or --like show it, else this machine's]
+    /// fsync latency of the members' disks
+    ///
+    /// [default: from --endpoints or --like, or measured on this machine]
     #[arg(long, value_name = "TIME")]
     pub fsync: Option<Micros>,
-    /// What must not cause an election, as in 'pause for=1s': KIND [VALUE] for=TIME and other words of `recorder run --also`; it hits the
-    /// leader unless a target is named; several by ';' or by repeating the option
+    /// Fault that must not cause an election, such as 'pause for=1s'
+    ///
+    /// The format is KIND [VALUE] for=TIME, with the other settings of `recorder run --also`. The default target is the
+    /// leader. Repeat the option or separate values with ';'.
     #[arg(long, value_name = "FAULT", required = true, value_delimiter = ';', value_parser = parse_disturbance)]
     pub survive: Vec<FaultSpec>,
-    /// Time for all trials; a shorter one gives a less certain answer
+    /// Time limit for all trials
+    ///
+    /// A shorter budget gives a less certain result.
     #[arg(long, value_name = "TIME", default_value = "15m")]
     pub budget: Millis,
-    /// Take etcd's version, the number of members, the round-trip time and the disk from this output of recorder collect;
-    /// may be repeated
+    /// Imitate the cluster in this output of `recorder collect`
+    ///
+    /// Sets the etcd version, number of members, round-trip time and fsync latency. May be repeated.
     #[arg(long, value_name = "PATH", conflicts_with = "endpoints")]
     pub like: Vec<PathBuf>,
     /// Number of members, 3 to 7 [default: 3]

@@ -132,18 +132,21 @@ impl FromText for Shape {
                 let on_ms = positive_ms(on)?;
                 let off_ms = positive_ms(off)?;
                 if on_ms.min(off_ms) < PULSE_MIN_MS {
-                    return Err(ValueError::new(format!("pulses shorter than {PULSE_MIN_MS} ms have no exact edges")));
+                    return Err(ValueError::new(format!(
+                        "the on and off times of a pulse must each be at least {PULSE_MIN_MS} ms"
+                    )));
                 }
                 Ok(Self::Pulse { on_ms, off_ms })
             }
-            _ => Err(ValueError::new(format!("{text:?} is not step, ramp:TIME or pulse:ON/OFF, as in pulse:1s/4s"))),
+            _ => Err(ValueError::new(format!("invalid shape {text:?}"))
+                .hint("use step, ramp:TIME or pulse:ON/OFF, for example pulse:1s/4s")),
         }
     }
 }
 
 fn positive_ms(text: &str) -> Result<u64, ValueError> {
     match text.parse()? {
-        Millis(0) => Err(ValueError::new(format!("a time of 0 in {text:?}"))),
+        Millis(0) => Err(ValueError::new(format!("the time must be greater than 0, found {text:?}"))),
         Millis(time_ms) => Ok(time_ms),
     }
 }
@@ -154,7 +157,9 @@ impl FromText for Mix {
         for part in text.split(',').map(str::trim) {
             let (kind, weight) = part.split_once('=').unwrap_or((part, "1"));
             let Ok(weight @ ..=WEIGHT_MAX) = weight.parse() else {
-                return Err(ValueError::new(format!("{weight:?} is not a weight from 0 to {WEIGHT_MAX}")));
+                return Err(ValueError::new(format!(
+                    "a weight must be an integer from 0 to {WEIGHT_MAX}, found {weight:?}"
+                )));
             };
             let slot = match kind {
                 "put" => &mut mix.put,
@@ -164,16 +169,16 @@ impl FromText for Mix {
                 "delete" => &mut mix.delete,
                 "list" => &mut mix.list,
                 _ => {
-                    return Err(ValueError::new(format!("there is no kind {kind:?}"))
-                        .hint("the kinds are put, get, get_serializable, txn, delete, list"));
+                    return Err(ValueError::new(format!("unknown operation kind {kind:?}"))
+                        .hint("use put, get, get_serializable, txn, delete or list"));
                 }
             };
             if std::mem::replace(slot, weight) != 0 {
-                return Err(ValueError::new(format!("{kind} is there twice")));
+                return Err(ValueError::new(format!("{kind} is listed twice")));
             }
         }
         if mix == Self::default() {
-            return Err(ValueError::new("all weights are 0"));
+            return Err(ValueError::new("at least one weight must be greater than 0"));
         }
         Ok(mix)
     }
@@ -199,7 +204,13 @@ impl FromStr for Nodes {
 
     fn from_str(text: &str) -> Result<Self, ValueError> {
         let nodes = text.parse().ok().filter(|nodes| Self::RANGE.contains(nodes));
-        nodes.map(Self).ok_or_else(|| ValueError::new(format!("{text} is not in {:?}", Self::RANGE)))
+        nodes.map(Self).ok_or_else(|| {
+            ValueError::new(format!(
+                "expected {} to {} members, found {text:?}",
+                Self::RANGE.start(),
+                Self::RANGE.end()
+            ))
+        })
     }
 }
 
@@ -216,9 +227,7 @@ impl FromStr for SampleInterval {
         }
         match text.parse() {
             Ok(Millis(interval_ms @ 100..=60_000)) => Ok(Self(interval_ms)),
-            _ => {
-                Err(ValueError::new(format!("{text:?} is not a time from 100ms to 1m")).hint("use such a time, or off"))
-            }
+            _ => Err(ValueError::new(format!("invalid interval {text:?}")).hint("use a time from 100ms to 1m, or off")),
         }
     }
 }
@@ -238,7 +247,7 @@ pub struct Lock {
 
 impl Lock {
     /// The hint for an invalid lock.
-    pub const HINT: &str = "write it as in 'kubernetes ttl=15s renew=2s give-up=10s'";
+    pub const HINT: &str = "a valid example is 'kubernetes ttl=15s renew=2s give-up=10s'";
 
     /// Returns a lock with the usual times of its kind.
     pub fn new(kind: LockKind) -> Self {
@@ -261,7 +270,9 @@ impl FromStr for Lock {
         let mut words = text.split_whitespace();
         let kind = words.next().unwrap_or_default();
         let Ok(mut lock) = choice(kind).map(Self::new) else {
-            return Err(ValueError::new(format!("{kind:?} is none of etcd, kubernetes and patroni")).hint(Self::HINT));
+            return Err(
+                ValueError::new(format!("expected etcd, kubernetes or patroni, found {kind:?}")).hint(Self::HINT)
+            );
         };
         for word in words {
             match word.split_once('=') {
@@ -269,7 +280,7 @@ impl FromStr for Lock {
                 Some(("renew", value)) => lock.renew = Some(parse_option("renew", value)?),
                 Some(("give-up", value)) => lock.give_up = Some(parse_option("give-up", value)?),
                 _ => {
-                    let cause = format!("{word:?} is none of ttl=TIME, renew=TIME and give-up=TIME");
+                    let cause = format!("expected ttl=TIME, renew=TIME or give-up=TIME, found {word:?}");
                     return Err(ValueError::new(cause).hint(Self::HINT));
                 }
             }

@@ -11,24 +11,26 @@ const TRUE: [&str; 6] = ["1", "t", "T", "true", "True", "TRUE"];
 
 /// How to reach members that the recorder did not start.
 #[derive(Debug, Clone, Default, Args)]
-#[command(next_help_heading = "Members with TLS or users")]
+#[command(next_help_heading = "TLS and authentication")]
 pub struct AccessOptions {
-    /// Authorities that sign the members' certificates [default: $ETCDCTL_CACERT, else those that this machine trusts]
+    /// CA bundle for verifying the members' certificates
+    ///
+    /// [default: $ETCDCTL_CACERT, or the system's trusted CAs]
     #[arg(long, value_name = "FILE", global = true)]
     pub cacert: Option<PathBuf>,
-    /// Certificate that members ask of their clients [default: $ETCDCTL_CERT]
+    /// TLS client certificate [default: $ETCDCTL_CERT]
     #[arg(long, value_name = "FILE", global = true)]
     pub cert: Option<PathBuf>,
-    /// Private key of that certificate [default: $ETCDCTL_KEY]
+    /// TLS client key [default: $ETCDCTL_KEY]
     #[arg(long, value_name = "FILE", global = true)]
     pub key: Option<PathBuf>,
     /// Use TLS without checking the members' certificates
     #[arg(long, global = true)]
     pub insecure_skip_tls_verify: bool,
-    /// User of etcd; asks for the password on a terminal [default: $ETCDCTL_USER]
+    /// etcd user; prompts for the password [default: $ETCDCTL_USER]
     #[arg(long, value_name = "NAME[:PASSWORD]", global = true)]
     pub user: Option<Secret>,
-    /// Password of that user; while the recorder runs, other users of this machine can read it [default: $ETCDCTL_PASSWORD]
+    /// Password for --user; visible to other users in the process list [default: $ETCDCTL_PASSWORD]
     #[arg(long, value_name = "PASSWORD", global = true)]
     pub password: Option<Secret>,
 }

@@ -37,8 +37,8 @@ impl FromStr for AppHarm {
             ("app.overlap", time) if !time.is_empty() => Self::Overlap(time.parse()?),
             ("app.failed", share) if !share.is_empty() => Self::Failed(share.parse()?),
             _ => {
-                return Err(ValueError::new(format!("{text:?} cannot be searched for")).hint(
-                    "write app.exits, app.failovers, app.events, app.inactive=5s, app.overlap=1s or app.failed=10%",
+                return Err(ValueError::new(format!("invalid search target {text:?}")).hint(
+                    "use app.exits, app.failovers, app.events, app.inactive=5s, app.overlap=1s or app.failed=10%",
                 ));
             }
         };

@@ -4,7 +4,6 @@ use proptest::test_runner::RngSeed;
 use run_folder::spec::us_as_typed;
 
 use super::*;
-use crate::cli::name_of;
 
 fn parse(text: &str) -> Result<FaultSpec, ValueError> {
     text.parse().map(|ExtraFault(fault)| fault)
@@ -72,7 +71,7 @@ fn maintenance_has_no_planned_end() {
 fn move_leader_needs_a_follower() {
     for target in ["leader", "all", "all-but-leader"] {
         let error = format!("move-leader target={target}").parse::<Task>().unwrap_err();
-        assert_eq!(error.cause, "target: move-leader makes its target the leader");
+        assert_eq!(error.cause, "target: move-leader needs a single follower to transfer leadership to");
     }
 }
 
