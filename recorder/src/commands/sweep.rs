@@ -97,6 +97,8 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
         repeat: typed.repeat.or_else(|| before.filter(|_| has_same_repeat)?.repeat),
         seed: typed.seed.or_else(|| before?.seed),
     };
+    let is_preset_part = typed.plan.is_none() && typed.part.is_some();
+    let text = if is_preset_part { parts::preset_as_recorded(results, text)? } else { text };
     let common = typed.part.map(|part| parts::Common::of(&text, &asked, part));
     let seed = asked.seed.or(file.seed).or_else(|| Some(earlier.as_ref()?.seed));
     let seed = seed.or_else(|| Some(common.as_ref()?.seed));

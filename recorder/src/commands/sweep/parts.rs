@@ -37,6 +37,19 @@ impl Common {
     }
 }
 
+/// Returns a preset with the comments that it had in an earlier sweep in parts, whose id is a hash of that text.
+pub(super) fn preset_as_recorded(results: &Path, text: String) -> Result<String> {
+    let earlier = SweepManifest::ids(results)?
+        .iter()
+        .filter_map(|id| SweepManifest::read(results, id).ok())
+        .find(|sweep| sweep.parts.is_some() && without_comments(&sweep.plan).eq(without_comments(&text)));
+    Ok(earlier.map_or(text, |sweep| sweep.plan))
+}
+
+fn without_comments(preset: &str) -> impl Iterator<Item = &str> {
+    preset.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty())
+}
+
 /// Refuses more parts than repeats.
 pub(super) fn check(repeat: u32, of: u32) -> Result<()> {
     match repeat < of {
