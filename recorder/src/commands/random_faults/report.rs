@@ -6,8 +6,8 @@ use super::outcome::Outcome;
 use super::random_timeline::Timeline;
 use crate::system::columns::aligned;
 
-const WELL: &str = "well";
-const NOT_WELL: &str = "NOT WELL";
+const PASSED: &str = "passed";
+const FAILED: &str = "FAILED";
 
 /// Lists the timelines, each with the command that repeats it.
 pub(super) fn plan(timelines: &[Timeline], commands: &[String]) -> String {
@@ -22,10 +22,10 @@ pub(super) fn plan(timelines: &[Timeline], commands: &[String]) -> String {
 /// Formats a line for each fault, with the outcome beside a timeline's first one. The problems and the commands to
 /// repeat them follow.
 pub(super) fn table(timelines: &[Timeline], outcomes: &[Outcome], commands: &[String]) -> String {
-    let mut rows = vec![["timeline", "verdict", "back after", "faults"].map(str::to_owned)];
+    let mut rows = vec![["timeline", "verdict", "recovery", "faults"].map(str::to_owned)];
     for (timeline, outcome) in timelines.iter().zip(outcomes) {
         let back = outcome.back_ns.map_or_else(|| "-".to_owned(), |ns| format!("{:.1} s", ns as f64 / 1e9));
-        let verdict = if outcome.is_well() { WELL } else { NOT_WELL };
+        let verdict = if outcome.is_well() { PASSED } else { FAILED };
         let mut first = [timeline.label.clone(), verdict.to_owned(), back];
         for fault in &timeline.faults {
             let [label, verdict, back] = std::mem::take(&mut first);

@@ -132,7 +132,7 @@ impl Report {
     }
 
     pub(super) fn text(&self) -> String {
-        let heading = ["election", "heartbeat", "needless elections (probability)", "writes wait after a death", ""];
+        let heading = ["election", "heartbeat", "needless elections (probability)", "write stall on failover", ""];
         let mut cells = vec![heading.map(str::to_owned)];
         let recommended = self.recommended.as_ref().map(|row| row.timeouts);
         for row in &self.tried {
