@@ -220,13 +220,16 @@ bench-logs: ## Time and memory of analyze diagnose on 1 GB of logs, next to jq (
 	cargo build --profile $(PROFILE) --workspace --bin analyze
 	tests/benches/logs $(TARGET)/$(PROFILE:dev=debug)/analyze
 
-pictures: needs-demo build ## Record the two sweeps of docs/ (15 minutes) and draw its pictures
-	$(RECORDER) sweep --cluster sandbox --force --dir $(RESULTS)
-	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --pattern 'loss*_mid' --output docs/pictures/loss.svg
-	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind cdf --pattern 'delay*_full' --output docs/pictures/cdf.svg
-	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind delta --output docs/pictures/delta.svg
-	$(RECORDER) sweep --preset slow-leader --duration 12 --force --dir $(RESULTS)
-	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --kind latency --pattern 'slowleader_mid*' --output docs/pictures/latency.svg
+pictures: PLOT = $(ANALYZE) plot --dir notebooks/data/recorded.tar.zst
+pictures: needs-demo build ## Redraw the manual's example plots (records for 2 minutes); docs/results/ and docs/tune.md have their own commands
+	$(PLOT) --kind latency --pattern 'slowleader_mid5*' --output docs/pictures/latency.svg
+	$(PLOT) --kind cdf --pattern 'delay*_full' --pattern loss5_full --output docs/pictures/cdf.svg
+	$(PLOT) --kind delta --sweep 20261228_053207_follower --output docs/pictures/delta.svg
+	$(PLOT) --kind latency --by label,member --pattern delay50_follower_clients_round-robin --output docs/pictures/by-member.svg
+	tar -xf tests/fixtures/incidents/recorded.tar.zst -C $(TARGET) --exclude label.json fsync3-leader
+	$(ANALYZE) diagnose $(TARGET)/fsync3-leader --svg docs/pictures/diagnosis.svg
+	$(RECORDER) sweep docs/pictures/loss.toml --cluster sandbox --force --dir $(RESULTS)
+	$(ANALYZE) plot --dir $(RESULTS) --sweep latest --output docs/pictures/loss.svg
 
 notebooks: needs-etcd needs-demo build python-env ## Record the data of the notebooks anew (20 minutes) and run them
 	notebooks/data/record $(RECORDER) $(ANALYZE)

@@ -12,6 +12,7 @@ pub(crate) mod delta;
 pub(crate) mod diagnosis;
 pub(crate) mod fixed_rate;
 pub(crate) mod grouped;
+mod heading;
 pub(crate) mod latency;
 pub(crate) mod members;
 pub(crate) mod overview;
@@ -26,6 +27,8 @@ pub(crate) mod timeline;
 pub(crate) mod timeouts;
 
 pub(crate) use panels::shared_window;
+
+use findings::text::fault::describe_faults;
 
 use crate::effects::delta::NOT_OK_SHARE;
 use crate::load::Factors;
@@ -43,6 +46,8 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) is_baseline: bool,
     /// The fault in words, with its measured window.
     pub(crate) fault: String,
+    /// The fault without member names and times, which repeats have in common.
+    pub(crate) planned_fault: String,
     /// The workload in words.
     pub(crate) workload: String,
     /// The fault's measured window in seconds after time 0.
@@ -72,11 +77,13 @@ impl<T> PlottedRun<T> {
             let [from, to] = [change.from, change.to].map(|index| manifest.leader_name(index as usize));
             LeaderChange { at_s: seconds(change.time_ns), from, to }
         });
+        let planned_fault = describe_faults(manifest, &[]);
         Self {
             run: run.name().to_owned(),
             factors: run.factors.clone(),
             is_baseline: run.is_baseline(),
             fault: runs::fault_in_words(&run.listed),
+            planned_fault: if planned_fault.is_empty() { "no fault".to_owned() } else { planned_fault },
             workload: runs::workload_in_words(&manifest.spec.workload),
             window_s: run.info.phases.window().map(|window| window.seconds()),
             end_s: seconds(run.info.phases.end_ns()),
@@ -117,7 +124,7 @@ impl<T> PlottedRun<T> {
             words += &format!(" {phase}: {ok} of {due} operations acknowledged{per_s}.");
         }
         for change in &self.leader_changes {
-            words += &format!(" Leader {} to {} at {:.1} s.", change.from, change.to, change.at_s);
+            words += &format!(" Leader changed from {} to {} at {:.1} s.", change.from, change.to, change.at_s);
         }
         words
     }
@@ -167,17 +174,9 @@ fn is_pooled<T>(group: &[&PlottedRun<T>]) -> bool {
     steady(group).count() >= MANY_REPEATS
 }
 
-/// Explains the median and the band of repeats; `None` where no group has enough of them.
-fn repeats_note<T>(groups: &[Group<'_, T>], middle: &str, band: &str) -> Option<String> {
-    let pooled = || groups.iter().filter(|(_, group)| is_pooled(group));
-    let is_even = pooled().any(|(_, group)| steady(group).count().is_multiple_of(2));
-    let of_even = if is_even { " (of an even number the lower of two)" } else { "" };
-    pooled().next()?;
-    Some(format!("From {MANY_REPEATS} runs on, line: {middle}{of_even}, band: {band}; of fewer each is a line."))
-}
-
 /// Marks runs in which the leader changed.
 const DAGGER: &str = "†";
+const DAGGER_NOTE: &str = "† Leader changed; run drawn separately.";
 
 /// The number of runs, and in how many of them the leader changed, as in `3 runs (1†)`.
 fn counted_runs<T>(group: &[&PlottedRun<T>]) -> String {
@@ -187,20 +186,6 @@ fn counted_runs<T>(group: &[&PlottedRun<T>]) -> String {
         (1, _) => format!("{runs}{DAGGER}"),
         (_, changed) => format!("{runs} ({changed}{DAGGER})"),
     }
-}
-
-/// Names the runs in which the leader changed, each by its label and the number of the repeat; `None` without any.
-fn changed_runs<T>(runs: &[PlottedRun<T>]) -> Option<String> {
-    const NAMED: usize = 6;
-    let mut names = Vec::new();
-    for (label, group) in by_label(runs) {
-        let name = |at: usize| if group.len() > 1 { format!("{label} #{}", at + 1) } else { label.to_owned() };
-        names.extend((0..group.len()).filter(|&at| group[at].has_changes()).map(name));
-    }
-    let more = names.len().saturating_sub(NAMED);
-    names.truncate(NAMED);
-    let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-    (!names.is_empty()).then(|| format!("{}{more}", names.join(", ")))
 }
 
 /// Returns the group of baselines that the runs of another group can be compared with.
@@ -249,7 +234,7 @@ fn distinct<T: PartialEq>(values: impl Iterator<Item = T>) -> Vec<T> {
 }
 
 /// The value when all are equal.
-fn shared<T: PartialEq>(mut values: impl Iterator<Item = T>) -> Option<T> {
+pub(crate) fn shared<T: PartialEq>(mut values: impl Iterator<Item = T>) -> Option<T> {
     let first = values.next()?;
     values.all(|value| value == first).then_some(first)
 }

@@ -34,36 +34,40 @@ pub use kinds::{PlotKind, draw};
 pub(crate) struct Plot {
     #[command(flatten)]
     runs: Selection,
-    /// What to draw [default: throughput; for runs at a fixed rate, together with their median and p99]
+    /// Kind of plot
+    ///
+    /// The default is throughput, plus median and p99 latency for runs at a fixed rate.
     #[arg(long, value_enum)]
     kind: Option<PlotKind>,
-    /// Scale of the shares of --kind cdf [default: nines]
+    /// Percentile axis of --kind cdf [default: nines]
     #[arg(long, value_enum)]
     scale: Option<Scale>,
     #[command(flatten)]
     grouping: Grouping,
-    /// The picture, or the plotted table
+    /// Write the plot (svg) or only its data
     #[arg(long, value_enum, default_value = "svg")]
     format: PlotFormat,
-    /// Also write the plotted tables beside the picture, as CSV under its name, and print their paths
+    /// Also write the plotted data as CSV next to the plot
     #[arg(long)]
     with_data: bool,
-    /// File to write; default: a file in DIR/plots/ for a picture, standard output for a table
+    /// File to write
+    ///
+    /// By default, a plot goes to DIR/plots/ and data goes to standard output.
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum PlotFormat {
-    /// The picture
+    /// The plot
     Svg,
-    /// The plotted table, as text
+    /// The plotted data as text
     Table,
-    /// The plotted table, as an array of objects
+    /// The plotted data as a JSON array of objects
     Json,
-    /// The plotted table, as CSV with a header
+    /// The plotted data as CSV with a header
     Csv,
-    /// The plotted table, as Apache Parquet
+    /// The plotted data as Apache Parquet
     Parquet,
 }
 
@@ -119,7 +123,7 @@ impl Plot {
         };
         if self.with_data && format.is_some() {
             return Err(Error::usage(
-                "--with-data: puts tables beside a picture; leave it out where --format asks for the table itself",
+                "--with-data only works with --format svg\nhint: remove --format to get the plot and CSV files",
             ));
         }
         let drawn = draw(&self.runs, self.kind, self.scale, &self.grouping, messages)?;
@@ -143,11 +147,10 @@ impl Plot {
 
     /// Writes pictures, and their tables if requested, and prints the path of each file.
     fn write_pictures(&self, drawn: Vec<Drawn>, messages: &mut Messages) -> Result<()> {
-        if let (Some(path), 2..) = (&self.output, drawn.len()) {
+        if self.output.is_some() && drawn.len() > 1 {
             return Err(Error::usage(format!(
-                "--output {}: --kind {} draws one picture a run, and {} runs match; leave --output out, or choose one run, \
-                 as with --dir RUN",
-                path.display(),
+                "--output names one file, but --kind {} writes one per run and {} runs match\n\
+                 hint: remove --output, or pass a single run folder to --dir",
                 self.kind.unwrap_or_default(),
                 drawn.len()
             )));
@@ -206,9 +209,7 @@ fn notes<'a>(runs: impl Iterator<Item = &'a Listed> + Clone) -> Vec<Message> {
     let sweeps: BTreeSet<&str> = runs.filter_map(|run| Some(run.manifest.sweep.as_ref()?.sweep.as_str())).collect();
     let several = (sweeps.len() > 1).then(|| {
         let sweeps = sweeps.into_iter().collect::<Vec<_>>().join(", ");
-        Message::from("the picture shows several sweeps together; choose one with ")
-            + OptionName::Sweep
-            + format!(": {sweeps}")
+        Message::from("the plot mixes several sweeps; select one with ") + OptionName::Sweep + format!(": {sweeps}")
     });
     saturation.into_iter().map(Message::from).chain(several).collect()
 }
@@ -217,8 +218,8 @@ fn notes<'a>(runs: impl Iterator<Item = &'a Listed> + Clone) -> Vec<Message> {
 fn subject(selection: &Selection) -> String {
     let labels = selection.labels().unwrap_or_else(|| "all labels".to_owned());
     match &selection.sweep {
-        Some(SweepChoice::Latest) => format!("{labels} of the latest sweep"),
-        Some(SweepChoice::Id(id)) => format!("{labels} of sweep {id}"),
+        Some(SweepChoice::Latest) => format!("{labels} in the latest sweep"),
+        Some(SweepChoice::Id(id)) => format!("{labels} in sweep {id}"),
         None => labels,
     }
 }

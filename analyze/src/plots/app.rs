@@ -12,7 +12,8 @@ use run_folder::phases::Phase;
 use super::PlottedRun;
 use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GRID, INK, Stroke, VERMILLION, text_width};
-use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, height_with, join_notes};
+use super::heading::{Heading, Swatch};
+use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, NOTE, Panel, WIDTH, height_with, join_notes};
 use crate::Result;
 use crate::numbers::{counted, grouped};
 use crate::tables::seconds;
@@ -27,9 +28,6 @@ const NAME_CHARS_MAX: usize = 32;
 /// Of requests within a square of this many pixels only one is drawn, which bounds the size of the picture.
 const CELL: f64 = 2.0;
 const NAME: Font = Font::new(12.0, INK);
-const REQUEST_NOTE: &str =
-    "Each request is drawn at the time when it was due. ×: it failed or was too slow; dashed line: too slow.";
-const LANE_NOTE: &str = "Blue bar: the copy was active. ▼\u{a0}exit, △\u{a0}restart, ◆\u{a0}event.";
 
 /// The requests of one name.
 struct RequestSeries<'a> {
@@ -54,17 +52,26 @@ pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow], 
     let omitted = series.len().saturating_sub(PANELS_MAX) + lanes.len().saturating_sub(LANES_MAX);
     series.truncate(PANELS_MAX);
     lanes.truncate(LANES_MAX);
-    let omitted = (omitted > 0).then(|| format!("Not drawn: {}; see analyze app.", counted(omitted, "more name")));
-    let notes = join_notes([
-        run.window_s.map(|_| "Shaded: the fault."),
-        (!series.is_empty()).then_some(REQUEST_NOTE),
-        (!lanes.is_empty()).then_some(LANE_NOTE),
-        omitted.as_deref(),
-    ]);
+    let omitted = (omitted > 0).then(|| format!("{} omitted; see `analyze app`.", counted(omitted, "row")));
     let outcome = describe_outcome(summary);
+    let notes = join_notes([Some(outcome.as_str()), omitted.as_deref()]);
     let title = format!("{} in {}", shortened(&summary.spec.name), run.run);
-    let heading = Heading::new(&title, format!("{}: {}; {outcome}.", run.run, run.fault), WIDTH);
-    let heading = heading.line(&run.fault).line(&outcome);
+    let heading = Heading::new(&title, format!("{}: {}. {outcome}", run.run, run.fault), WIDTH);
+    let mut heading = heading
+        .context(&run.fault)
+        .key_if(!series.is_empty(), Swatch::Symbol("•", BLUE), "request")
+        .key_if(series.iter().any(|series| series.failed > 0), Swatch::Symbol("×", VERMILLION), "failed or too slow")
+        .key_if(!series.is_empty(), Swatch::Line((INK, Stroke::Dashed), 0.8), "latency limit")
+        .key_if(!summary.active.is_empty(), Swatch::Area(BLUE, 0.45), "active copy")
+        .key_if(run.window_s.is_some(), Swatch::FAULT, "fault");
+    for (kind, symbol, name) in [
+        (IncidentKind::Exit, "▼", "exit"),
+        (IncidentKind::Restart, "△", "restart"),
+        (IncidentKind::Event, "◆", "event"),
+    ] {
+        let is_drawn = summary.incidents.iter().any(|incident| incident.kind == kind);
+        heading = heading.key_if(is_drawn, Swatch::Symbol(symbol, INK), name);
+    }
 
     let left = MARGIN + 10.0 + lanes.iter().map(|lane| text_width(&lane.name, NAME)).fold(44.0, f64::max);
     let width = WIDTH - left - MARGIN;
@@ -98,7 +105,7 @@ pub(crate) fn draw_svg(run: &PlottedRun, summary: &AppSummary, rows: &[AppRow], 
                 draw_lane(canvas, &lane_panel, lane_panel.top() + (index as f64 + 0.5) * LANE_HEIGHT, lane)?;
             }
         }
-        canvas.text((left + width / 2.0, bottom + 34.0), Anchor::Middle, TICK, "seconds")
+        canvas.text((left + width / 2.0, bottom + 34.0), Anchor::Middle, AXIS_TITLE, "time (s)")
     })
 }
 
@@ -170,10 +177,10 @@ fn describe_outcome(summary: &AppSummary) -> String {
     }
     if let Some(overlap_ns) = totals.overlap_ns.filter(|&ns| ns > 0) {
         let at_least = if totals.ends_overlapping { "at least " } else { "" };
-        parts.insert(0, format!("{at_least}{:.1} s in which several copies claimed to be active", seconds(overlap_ns)));
+        parts.insert(0, format!("{at_least}{:.1} s with several copies claiming to be active", seconds(overlap_ns)));
     }
     parts.extend(totals.events.map(|events| counted(events as usize, "event")));
-    format!("in the whole run: {}", parts.join(", "))
+    format!("Whole run: {}.", parts.join(", "))
 }
 
 fn log_latency(row: &AppRow) -> f64 {
@@ -187,7 +194,12 @@ fn draw_background(canvas: &Canvas<'_>, panel: &Panel, run: &PlottedRun) -> Resu
 
 fn draw_requests(canvas: &Canvas<'_>, panel: &Panel, summary: &AppSummary, series: &RequestSeries<'_>) -> Result<()> {
     let y = panel.top() - 14.0;
-    let x = canvas.text_until((panel.left(), y), LABEL, &format!("{}, ms", shortened(&series.name)))?;
+    let x = canvas.text_until((panel.left(), y), LABEL, &shortened(&series.name))?;
+    canvas.vertical_text(
+        (panel.left() - 60.0, f64::midpoint(panel.top(), panel.bottom())),
+        AXIS_TITLE,
+        "latency (ms)",
+    )?;
     let counts = format!("{} of {} failed", grouped(series.failed as u64), grouped(series.rows.len() as u64));
     canvas.text((x + 12.0, y), Anchor::Left, NOTE, &counts)?;
     let mut cells = BTreeSet::new();

@@ -9,7 +9,7 @@ use plotters::coord::Shift;
 use plotters::drawing::{DrawingArea, DrawingAreaErrorKind, IntoDrawingArea};
 use plotters::element::{Circle, PathElement, Polygon, Rectangle, Text};
 use plotters::style::text_anchor::{HPos, Pos, VPos};
-use plotters::style::{Color, FontStyle, IntoFont, RGBColor, ShapeStyle, TextStyle};
+use plotters::style::{Color, FontStyle, FontTransform, IntoFont, RGBColor, ShapeStyle, TextStyle};
 
 use crate::output::text::break_lines;
 use crate::{Error, Result};
@@ -151,7 +151,7 @@ pub(super) fn draw(
     drop(canvas);
     let svg = dashed(&svg);
     let body = svg.split_once('>').and_then(|(_, body)| body.rsplit_once("</svg>"));
-    let (body, _) = body.ok_or_else(|| Error::Plot("plotters made no svg element".to_owned()))?;
+    let (body, _) = body.ok_or_else(|| Error::Plot("the drawing library produced no SVG".to_owned()))?;
     let (view_width, view_height) = size;
     let (title, description) = (escaped(title), escaped(description));
     Ok(format!(
@@ -287,17 +287,25 @@ impl Canvas<'_> {
 
     /// A line of text.
     pub(super) fn text(&self, at: (f64, f64), anchor: Anchor, font: Font, text: &str) -> Result<()> {
-        let position = match anchor {
-            Anchor::Left => HPos::Left,
-            Anchor::Middle => HPos::Center,
-            Anchor::Right => HPos::Right,
-        };
-        let weight = if font.bold { FontStyle::Bold } else { FontStyle::Normal };
-        let style = TextStyle::from(("sans-serif", font.size * SCALE * FONT_SCALE).into_font().style(weight))
-            .color(&font.colour)
-            .pos(Pos::new(position, VPos::Center));
+        self.area.draw(&Text::new(shown(text), pixel(at), text_style(anchor, font))).map_err(failed)
+    }
+
+    /// A centred line of text that reads upwards.
+    pub(super) fn vertical_text(&self, at: (f64, f64), font: Font, text: &str) -> Result<()> {
+        let style = text_style(Anchor::Middle, font).transform(FontTransform::Rotate270);
         self.area.draw(&Text::new(shown(text), pixel(at), style)).map_err(failed)
     }
+}
+
+fn text_style(anchor: Anchor, font: Font) -> TextStyle<'static> {
+    let position = match anchor {
+        Anchor::Left => HPos::Left,
+        Anchor::Middle => HPos::Center,
+        Anchor::Right => HPos::Right,
+    };
+    let weight = if font.bold { FontStyle::Bold } else { FontStyle::Normal };
+    let face = ("sans-serif", font.size * SCALE * FONT_SCALE).into_font().style(weight);
+    TextStyle { font: face, color: font.colour.to_backend_color(), pos: Pos::new(position, VPos::Center) }
 }
 
 /// Estimates the width of a text in pixels, rounded up, because the reader's font is not known.
@@ -311,6 +319,15 @@ pub(super) fn text_width(text: &str, font: Font) -> f64 {
     };
     let bold = if font.bold { 1.1 } else { 1.0 };
     text.chars().map(em).sum::<f64>() * font.size * bold
+}
+
+/// Shortens a text to at most `width` pixels, with an ellipsis.
+pub(super) fn elided(text: &str, font: Font, width: f64) -> String {
+    if text_width(text, font) <= width {
+        return text.to_owned();
+    }
+    let prefixes = text.char_indices().map(|(end, _)| format!("{}…", &text[..end]));
+    prefixes.take_while(|prefix| text_width(prefix, font) <= width).last().unwrap_or_default()
 }
 
 /// Breaks a text into lines of at most `width` pixels, between words.

@@ -9,12 +9,12 @@ use clap::ValueEnum;
 use polars::prelude::*;
 
 use super::axis::{Tick, extent, log_ms, log_ticks};
-use super::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREEN, GREY, GRID, INK, LineStyle, Stroke, VERMILLION};
-use super::panels::{Heading, TICK};
-use super::sections::{Sections, Shape, left_of};
-use super::{DAGGER, PlottedRun, by_label, changed_runs, compact_count, counted_runs, distinct, grouped};
+use super::canvas::{Anchor, BLUE, FAULT_EDGE, Font, GREEN, GRID, INK, LineStyle, Stroke, VERMILLION};
+use super::heading::{Heading, Swatch};
+use super::panels::TICK;
+use super::sections::{PanelTitle, Sections, Shape, left_of};
+use super::{DAGGER, PlottedRun, by_label, compact_count, counted_runs, distinct, grouped};
 use crate::Result;
-use crate::load::Factors;
 use crate::tables::summary::main_kind_of;
 
 /// Phases and their line styles, the same in every picture; `all` is a run without a fault.
@@ -25,16 +25,18 @@ const PHASES: [(&str, LineStyle); 4] = [
     ("all", (FAULT_EDGE, Stroke::Solid)),
 ];
 const REFERENCE: LineStyle = (FAULT_EDGE, Stroke::DashDotted);
+const CAPTION: &str =
+    "One line per run and phase, up to the highest percentile that has enough samples. n: scheduled operations.";
 /// Shares that have ticks; all but the last are also in the description.
 const NAMED: [(f64, &str); 5] = [(0.5, "p50"), (0.9, "p90"), (0.99, "p99"), (0.999, "p99.9"), (0.9999, "p99.99")];
 
 /// The scale of the shares of operations.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum Scale {
-    /// The same distance for each nine: p90, p99, p99.9
+    /// Stretch the tail: p90, p99 and p99.9 are evenly spaced
     #[default]
     Nines,
-    /// From 0 to 100 %, evenly
+    /// Linear, from 0 to 100 %
     Linear,
 }
 
@@ -44,13 +46,6 @@ impl Scale {
         match self {
             Self::Nines => (fraction < 1.0).then(|| -(1.0 - fraction).log10()),
             Self::Linear => Some(fraction),
-        }
-    }
-
-    fn title(self) -> &'static str {
-        match self {
-            Self::Nines => "percentile: share of operations due that took no longer (scale of nines)",
-            Self::Linear => "share of operations due that took no longer (%)",
         }
     }
 
@@ -80,11 +75,21 @@ pub(crate) fn draw_svg(
         _ => Ok(Points::new()),
     };
     let references = runs.iter().zip(references).map(reference).collect::<Result<Vec<_>>>()?;
-    let mut description = format!("Distributions of response time of {subject}.");
+    let mut description = format!("Response time distributions for {subject}.");
     for (run, curves) in runs.iter().zip(&curves) {
         description += &format!(" {}{}", run.described(), curves.iter().map(Curve::described).collect::<String>());
     }
-    let heading = Heading::of_runs("Distribution of response time", runs, subject, description);
+    let mut heading = Heading::from_runs("Latency distribution", runs, description);
+    for (phase, style) in PHASES {
+        let is_drawn = curves.iter().flatten().any(|curve| curve.phase == phase);
+        heading = heading.key_if(is_drawn, Swatch::Line(style, 2.0), if phase == "all" { "whole run" } else { phase });
+    }
+    let has_reference = references.iter().any(|points| !points.is_empty());
+    let has_unanswered = curves.iter().flatten().any(|curve| curve.unanswered_from.is_some());
+    let heading = heading
+        .key_if(has_reference, Swatch::Line(REFERENCE, 2.0), "baselines (geometric mean)")
+        .key_if(has_unanswered, Swatch::Symbol("×", INK), "the rest failed or timed out")
+        .key_if(runs.iter().any(PlottedRun::has_changes), Swatch::Symbol(DAGGER, INK), "leader changed");
 
     let groups = by_label(runs);
     let all = || curves.iter().flatten().map(|curve| &curve.points).chain(&references).flatten();
@@ -95,21 +100,10 @@ pub(crate) fn draw_svg(
     // Panels are small: a tick without a label would only be in the way.
     let x_ticks: Vec<Tick> = log_ticks(x).into_iter().filter(|tick| tick.label.is_some()).collect();
     let y_ticks = scale.ticks(most);
-    let items: Vec<&Factors> = groups.iter().map(|(_, group)| &group[0].factors).collect();
-    let left_top = (left_of(&y_ticks), heading.bottom() + 74.0);
-    let layout = Sections::new(&items, left_top, Shape::Square, (x, (0.0, most)));
-    let repeats = if groups.iter().any(|(_, group)| group.len() > 1) { " A line for each run." } else { "" };
-    let changed = changed_runs(runs).map_or(String::new(), |names| {
-        format!(" {DAGGER} at the end of a line: the leader changed in that run ({names}).")
-    });
-    let note = format!(
-        "n: operations due, before/during/after or in sum. A line ends at the last percentile that its operations \
-         support; at ×, where those begin that had no answer in time.{repeats}{changed}"
-    );
-    let titles = ("response time (ms, logarithmic)", scale.title());
-    let has_reference = references.iter().any(|points| !points.is_empty());
-    let key = |canvas: &Canvas<'_>, at| key(canvas, at, curves.iter().flatten(), has_reference);
-    layout.draw(&heading, titles, &note, key, |canvas, at, panel, labelled| {
+    let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
+    let left_top = (left_of(&y_ticks), heading.bottom());
+    let layout = Sections::new(&titles, left_top, Shape::Square, (x, (0.0, most)));
+    layout.draw(&heading, ("response time (ms)", Some("percentile")), CAPTION, |canvas, at, panel, labelled| {
         let (label, group) = &groups[at];
         for tick in &x_ticks {
             panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8)?;
@@ -196,9 +190,9 @@ impl Curve {
         if self.operations == 0 {
             return String::new();
         }
-        let end = self.unanswered_from.map(|share| format!("no answer from {:.3} % on", share * 100.0));
+        let end = self.unanswered_from.map(|share| format!("no response above p{:.2}", share * 100.0));
         let words: Vec<String> = self.named.iter().map(|(_, words)| words.clone()).chain(end).collect();
-        format!(" {} of {} due: {}.", self.phase, grouped(self.operations), words.join(", "))
+        format!(" {} ({} operations): {}.", self.phase, grouped(self.operations), words.join(", "))
     }
 }
 
@@ -239,22 +233,4 @@ pub(super) fn rows<'a>(table: &'a DataFrame, time: &str) -> Result<Vec<Row<'a>>>
         })
     };
     Ok((0..table.height()).filter_map(of_row).collect())
-}
-
-/// What the colours mean, in one line.
-fn key<'a>(
-    canvas: &Canvas<'_>,
-    (mut x, y): (f64, f64),
-    curves: impl Iterator<Item = &'a Curve> + Clone,
-    has_reference: bool,
-) -> Result<()> {
-    let is_there = |(phase, _): &(&str, _)| curves.clone().any(|curve| curve.phase == *phase);
-    let phases = PHASES.into_iter().filter(is_there);
-    let phases = phases.map(|(phase, style)| (if phase == "all" { "without a fault" } else { phase }, style, INK));
-    let reference = has_reference.then_some(("baselines, geometric mean of each percentile", REFERENCE, GREY));
-    for (text, style, colour) in phases.chain(reference) {
-        canvas.stroke(&[(x, y), (x + 22.0, y)], style, 1.0, 2.0)?;
-        x = canvas.text_until((x + 28.0, y), Font::new(12.0, colour), text)? + 16.0;
-    }
-    Ok(())
 }

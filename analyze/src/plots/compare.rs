@@ -7,7 +7,8 @@ use polars::prelude::DataFrame;
 use super::axis::{Axis, Tick, extent, factor_ticks, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, Stroke, VERMILLION, text_width};
 use super::cdf::{self, Points, Scale};
-use super::panels::{Heading, Labelled, MARGIN, Panel, SUBTITLE, TICK, WIDTH, place_rows, ratio_axis};
+use super::heading::{Heading, Swatch};
+use super::panels::{AXIS_TITLE, Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
 use super::{distinct, metric_in_words};
 use crate::Result;
 use crate::effects::compare::{CompareRow, Verdict, main_rows, sets};
@@ -48,30 +49,17 @@ pub(crate) fn draw_svg(
     let whole = WIDTH.max(around + count * PANEL_MIN);
     let width = (whole - around) / count;
     let description = format!("A: {a}. B: {b}. {overall}. {}", words.join(" "));
-    // Single effects are in the picture; the sentence above it needs their number only.
+    // Single effects are in the picture; the caption needs their number only.
     let verdict = overall.splitn(3, ": ").take(2).collect::<Vec<_>>().join(": ");
-    let heading = Heading::new("Effects of B against those of A", description, whole);
-    let heading = heading.line(&format!("A: {a}")).line(&format!("B: {b}")).line(&verdict);
-    let top = heading.bottom() + 60.0;
+    let heading =
+        Heading::new("Fault effects in B relative to A", description, whole).context(&format!("A: {a}; B: {b}"));
+    let heading = add_legend(heading, compared, !overlays.is_empty());
+    let top = heading.bottom() + 36.0;
     let (places, bottom) = place_rows(&rows, top, (ROW, GROUP_GAP), |a, b| a.label == b.label);
     let below = if overlays.is_empty() { 0.0 } else { CDF_HEIGHT + 110.0 };
-    let note = format!(
-        "Marks: effect of B divided by that of A, with its 95 % interval (between runs; hollow bar ends: within one run of a side){}. Grey \
-         band: the margin{}. {}* runs in which the leader changed.",
-        if metrics.contains(&NOT_OK_SHARE) {
-            "; of operations not acknowledged, in percentage points, B less A"
-        } else {
-            ""
-        },
-        if compared.iter().any(|row| row.label_a.is_some()) { "" } else { ", widened by the noise floor" },
-        if overlays.is_empty() {
-            ""
-        } else {
-            "Lines below: the distributions of response time of the runs of A and B, a line for each run. "
-        }
-    );
-    heading.draw(bottom + below + 84.0, &note, |canvas| {
-        key(canvas, heading.bottom() + 14.0, !overlays.is_empty())?;
+    let is_within_run = rows.iter().flat_map(|row| &row.effects).any(|effect| effect.is_within_run);
+    let caption = format!("{verdict}.{}", if is_within_run { " Hollow ends: interval from a single run." } else { "" });
+    heading.draw(bottom + below + 84.0, &caption, |canvas| {
         for (row, &y) in rows.iter().zip(&places) {
             canvas.text((left - 12.0, y), Anchor::Right, NAME, &row.name)?;
         }
@@ -79,8 +67,8 @@ pub(crate) fn draw_svg(
             let from = left + at as f64 * (width + FIGURES + PANEL_GAP);
             let axis = Axis { values: range(&rows, metric), pixels: (from, from + width) };
             let ticks = if *metric == NOT_OK_SHARE { ticks_of_shares(&axis) } else { ticks(&axis) };
-            canvas.text((from + width / 2.0, top - 24.0), Anchor::Middle, PANEL_NAME, &metric_in_words(metric))?;
-            canvas.text((from + width + FIGURES / 2.0 + 4.0, top - 9.0), Anchor::Middle, FIGURE, "A → B")?;
+            canvas.text((from + width / 2.0, top - 14.0), Anchor::Middle, PANEL_NAME, &metric_in_words(metric))?;
+            canvas.text((from + width + FIGURES / 2.0 + 4.0, top - 2.0), Anchor::Middle, FIGURE, "A → B")?;
             let effects = || {
                 let effects = rows.iter().zip(&places).flat_map(|(row, &y)| row.effects.iter().map(move |it| (it, y)));
                 effects.filter(|(effect, _)| effect.metric == *metric)
@@ -89,10 +77,12 @@ pub(crate) fn draw_svg(
                 let (from, to) = (axis.at(-effect.margin), axis.at(effect.margin));
                 canvas.rectangle((from, y - ROW / 2.0), (to, y + ROW / 2.0), MARGIN_BAND, 1.0)?;
             }
-            ratio_axis(canvas, &axis, &ticks, (top, bottom), &[top - 9.0])?;
+            ratio_axis(canvas, &axis, &ticks, (top, bottom), &[bottom + 10.0])?;
+            let x_title = if *metric == NOT_OK_SHARE { "B − A (percentage points)" } else { "B / A" };
+            canvas.text((from + width / 2.0, bottom + 28.0), Anchor::Middle, AXIS_TITLE, x_title)?;
             effects().try_for_each(|(effect, y)| effect.draw(canvas, &axis, y))?;
         }
-        draw_overlays(canvas, &overlays, (whole, bottom + 44.0))
+        draw_overlays(canvas, &overlays, (whole, bottom + 60.0))
     })
 }
 
@@ -189,7 +179,7 @@ impl Effect {
             }
         }
         let Some(related) = self.related else {
-            return canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.0, GREY), "not known");
+            return canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.0, GREY), "unknown");
         };
         mark(canvas, (axis.at(related), y), self.verdict)
     }
@@ -216,17 +206,18 @@ fn mark(canvas: &Canvas<'_>, (x, y): (f64, f64), verdict: Verdict) -> Result<()>
     }
 }
 
-fn key(canvas: &Canvas<'_>, y: f64, has_lines: bool) -> Result<()> {
-    let mut x = MARGIN;
-    for verdict in [Verdict::Agree, Verdict::Differ, Verdict::CannotTell] {
-        mark(canvas, (x + 4.0, y), verdict)?;
-        x = canvas.text_until((x + 14.0, y), SUBTITLE, verdict.as_str())? + 18.0;
+fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) -> Heading {
+    for (verdict, symbol) in [(Verdict::Agree, "●"), (Verdict::Differ, "■"), (Verdict::CannotTell, "○")] {
+        heading = heading.key(Swatch::Symbol(symbol, colour(verdict)), verdict.as_str());
     }
-    for (name, colour, width) in LINES.into_iter().filter(|_| has_lines) {
-        canvas.line(&[(x + 4.0, y), (x + 28.0, y)], colour, 1.0, width)?;
-        x = canvas.text_until((x + 36.0, y), SUBTITLE, &format!("distributions of {name}"))? + 18.0;
+    let margin = if compared.iter().any(|row| row.label_a.is_some()) { "margin" } else { "margin plus noise" };
+    heading = heading
+        .key(Swatch::Line((GREY, Stroke::Solid), 1.6), "95 % interval")
+        .key(Swatch::Area(MARGIN_BAND, 1.0), margin);
+    for (name, colour, width) in LINES {
+        heading = heading.key_if(has_lines, Swatch::Line((colour, Stroke::Solid), width), &format!("runs of {name}"));
     }
-    Ok(())
+    heading.key_if(compared.iter().any(|row| row.leader_changes_a > 0), Swatch::Symbol("*", INK), "leader changed")
 }
 
 /// The range of a metric, no difference in its middle: every mark and margin, and of intervals a factor of three (of
@@ -291,7 +282,7 @@ fn overlays((a, b): (&[DataFrame], &[DataFrame])) -> Result<Vec<Overlay>> {
 }
 
 fn draw_overlays(canvas: &Canvas<'_>, overlays: &[Overlay], (width, top): (f64, f64)) -> Result<()> {
-    const Y_LABELS: f64 = 50.0;
+    const Y_LABELS: f64 = 62.0;
     let all = || overlays.iter().flat_map(|overlay| &overlay.lines).flat_map(|(_, points)| points);
     let (from, to) = extent(all().map(|point| point.0)).unwrap_or_default();
     let most = all().map(|point| point.1).fold(1.0, f64::max);
@@ -305,8 +296,10 @@ fn draw_overlays(canvas: &Canvas<'_>, overlays: &[Overlay], (width, top): (f64, 
         canvas.text((left, top + 6.0), Anchor::Left, PANEL_NAME, &name)?;
         let ticks = (log_ticks(panel.x.values), Scale::Nines.ticks(most));
         panel.axes(canvas, &ticks.0, &ticks.1, Labelled { x: true, y: true })?;
-        let middle = (panel.left() + panel.right()) / 2.0;
-        canvas.text((middle, panel.bottom() + 34.0), Anchor::Middle, TICK, "response time (ms)")?;
+        panel.x_title(canvas, "response time (ms)")?;
+        if at == 0 {
+            panel.y_title(canvas, "percentile")?;
+        }
         for (is_b, points) in &overlay.lines {
             let (_, colour, width) = LINES[usize::from(*is_b)];
             panel.line(canvas, points, (colour, Stroke::Solid), 0.85, width)?;

@@ -7,7 +7,8 @@ use run_folder::manifest::Role;
 
 use super::axis::{Axis, Tick, factor_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
-use super::panels::{Heading, MARGIN, SUBTITLE, TICK, WIDTH, join_notes, place_rows, ratio_axis};
+use super::heading::{Heading, Swatch};
+use super::panels::{AXIS_TITLE, MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
 use super::{counted, metric_in_words};
 use crate::Result;
 use crate::effects::delta::{Compared, DeltaRow, IntervalKind};
@@ -22,9 +23,9 @@ const PANEL_NAME: Font = Font::new(13.0, INK).bold();
 const METRICS: [&str; 3] = ["ops_per_s", "response_p50_ms", "response_p99_ms"];
 /// What is compared; its words in the key; its colour; and whether its dots are hollow.
 const COMPARED: [(Compared, &str, RGBColor, bool); 3] = [
-    (Compared::DuringBefore, "during the fault / before", VERMILLION, false),
-    (Compared::AfterBefore, "after the fault / before", GREEN, true),
-    (Compared::DuringBaseline, "fault all the time / baselines", BLUE, false),
+    (Compared::DuringBefore, "during / before fault", VERMILLION, false),
+    (Compared::AfterBefore, "after / before fault", GREEN, true),
+    (Compared::DuringBaseline, "whole-run fault / baseline", BLUE, false),
 ];
 const SIGNIFICANT: Font = Font::new(15.0, INK).bold();
 const FLOOR: RGBColor = RGBColor(0xDE, 0xDE, 0xDE);
@@ -37,17 +38,18 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) ->
     let rows = rows(labels, runs);
     let count = runs.iter().map(|row| &row.run).collect::<BTreeSet<_>>().len();
     let words: Vec<String> = rows.iter().map(Row::described).collect();
-    let description = format!("Ratios by label of {subject}. {}", words.join(" "));
-    let heading = Heading::new("What faults changed", description, WIDTH);
-    let heading = heading.line(&format!("{}: {subject}; ratios, without an effect 1", counted(count, "run")));
+    let description = format!("Ratios by label for {subject}. {}", words.join(" "));
+    let heading = Heading::new("Effect of each fault", description, WIDTH);
+    let heading = add_legend(heading.context(&format!("{}; {subject}", counted(count, "run"))), &rows);
     let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max);
     let left = MARGIN + names + 12.0;
     let width = (WIDTH - left - MARGIN - 2.0 * PANEL_GAP) / 3.0;
-    let top = heading.bottom() + 66.0;
+    let top = heading.bottom() + 50.0;
     let (places, bottom) = place_rows(&rows, top, (ROW, FAMILY_GAP), |a, b| a.first.family == b.first.family);
     // Room for the lower ticks and the notes.
-    heading.draw(bottom + 104.0, &notes(&rows), |canvas| {
-        key(canvas, heading.bottom() + 14.0, &rows)?;
+    heading.draw(bottom + 78.0, &caption(&rows), |canvas| {
+        let middle = f64::midpoint(left, WIDTH - MARGIN);
+        canvas.text((middle, bottom + 32.0), Anchor::Middle, AXIS_TITLE, "ratio (1 = no effect)")?;
         for (row, &y) in rows.iter().zip(&places) {
             canvas.text((left - 12.0, y), Anchor::Right, NAME, &row.name)?;
         }
@@ -124,8 +126,8 @@ impl Effect {
             format!(" [{:.3}, {:.3}]{within_run}", 10_f64.powf(low), 10_f64.powf(high))
         });
         let noise = self.noise.map_or(String::new(), |noise| {
-            let is = if self.is_within { "within" } else { "outside of" };
-            format!(", {is} the noise floor of x{:.2}", 10_f64.powf(noise))
+            let is = if self.is_within { "within" } else { "outside" };
+            format!(", {is} the noise floor of ×{:.2}", 10_f64.powf(noise))
         });
         format!("{interval}{noise}{}", if self.is_significant { ", significant" } else { "" })
     }
@@ -134,7 +136,7 @@ impl Effect {
 impl<'a> Row<'a> {
     fn of(group: &[&'a DeltaRow], runs: &[DeltaRow]) -> Self {
         let first = group[0];
-        let times = if first.runs > 1 { format!(" ×{}", first.runs) } else { String::new() };
+        let times = if first.runs > 1 { format!(" ({} runs)", first.runs) } else { String::new() };
         let group_name = if first.group.name.is_empty() { String::new() } else { format!(": {}", first.group.name) };
         let changed = if first.leader_changes > 0 { " †" } else { "" };
         Self {
@@ -170,7 +172,7 @@ impl<'a> Row<'a> {
             let (_, _, colour, is_hollow) = COMPARED[compared];
             let y = y + middle;
             let Some(ratio) = effect.ratio else {
-                canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.5, GREY), "not known")?;
+                canvas.text((axis.at(0.0) + 6.0, y), Anchor::Left, Font::new(10.5, GREY), "unknown")?;
                 continue;
             };
             let colour = if effect.is_within { WITHIN_NOISE } else { colour };
@@ -218,7 +220,7 @@ impl<'a> Row<'a> {
                 let compared = COMPARED[compared].0.as_str();
                 words += &match effect.ratio {
                     Some(ratio) => format!(" {name} {compared} {:.3}{};", 10_f64.powf(ratio), effect.described()),
-                    None => format!(" {name} {compared} not known;"),
+                    None => format!(" {name} {compared} unknown;"),
                 };
             }
         }
@@ -226,24 +228,16 @@ impl<'a> Row<'a> {
     }
 }
 
-/// What the marks mean, of those that are there.
-fn notes(rows: &[Row<'_>]) -> String {
-    let has = |is: fn(&Effect) -> bool| rows.iter().flat_map(|row| row.effects.iter().flatten().flatten()).any(is);
-    let has_changes = rows.iter().any(|row| row.first.leader_changes > 0);
+fn any_effect(rows: &[Row<'_>], predicate: fn(&Effect) -> bool) -> bool {
+    rows.iter().flat_map(|row| row.effects.iter().flatten().flatten()).any(predicate)
+}
+
+fn caption(rows: &[Row<'_>]) -> String {
     join_notes([
-        Some("Large dots: geometric mean of the repeats of a label; small dots: runs."),
-        has(|effect| effect.interval.is_some() && !effect.is_within_run)
-            .then_some("Line: 95 % t interval over the repeats."),
-        has(|effect| effect.interval.is_some() && effect.is_within_run).then_some(
-            "Dashed line: 95 % interval within one run (block bootstrap in time); the next run may lie outside of it.",
-        ),
-        has(|effect| effect.noise.is_some()).then_some(
-            "Grey band: noise floor, the largest ratio among runs that should show none; grey dots lie within it.",
-        ),
-        has(|effect| effect.is_significant).then_some(
-            "*\u{a0}significant: p < 0.05 after Holm's correction over a sweep's experiments, and outside of the noise floor.",
-        ),
-        has_changes.then_some("†\u{a0}the leader changed during the run."),
+        any_effect(rows, |effect| effect.runs.len() > 1).then_some("Large dots: geometric mean; small dots: runs."),
+        any_effect(rows, |effect| effect.interval.is_some()).then_some("Lines: 95 % confidence interval."),
+        any_effect(rows, |effect| effect.interval.is_some() && effect.is_within_run)
+            .then_some("Dashed: from a single run, so repeats may vary more."),
     ])
 }
 
@@ -266,18 +260,14 @@ fn ticks(axis: &Axis) -> Vec<Tick> {
     factor_ticks(axis, &factors, |a, b| half(a) + half(b) + 10.0)
 }
 
-fn key(canvas: &Canvas<'_>, y: f64, rows: &[Row<'_>]) -> Result<()> {
-    let mut x = MARGIN;
-    for (at, (_, words, colour, is_hollow)) in COMPARED.into_iter().enumerate() {
-        // Baselines alone need no key: their dots are grey.
-        if !rows.iter().any(|row| row.effects[at].is_some() && row.first.role != Role::Baseline) {
-            continue;
-        }
-        canvas.dot((x + 4.0, y), 3.6, colour)?;
-        if is_hollow {
-            canvas.dot((x + 4.0, y), 2.0, plotters::style::WHITE)?;
-        }
-        x = canvas.text_until((x + 14.0, y), SUBTITLE, words)? + 18.0;
+fn add_legend(mut heading: Heading, rows: &[Row<'_>]) -> Heading {
+    for (at, (_, name, colour, is_hollow)) in COMPARED.into_iter().enumerate() {
+        // Baselines alone need no entry: their dots are grey.
+        let is_drawn = rows.iter().any(|row| row.effects[at].is_some() && row.first.role != Role::Baseline);
+        heading = heading.key_if(is_drawn, Swatch::Symbol(if is_hollow { "○" } else { "●" }, colour), name);
     }
-    Ok(())
+    heading
+        .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "within noise")
+        .key_if(any_effect(rows, |effect| effect.is_significant), Swatch::Symbol("*", INK), "significant")
+        .key_if(rows.iter().any(|row| row.first.leader_changes > 0), Swatch::Symbol("†", INK), "leader changed")
 }

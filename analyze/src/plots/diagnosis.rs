@@ -5,8 +5,9 @@ use diagnosis::words::{TimeFormat, duration};
 use diagnosis::{Cause, Diagnosis, Span};
 
 use super::axis::Axis;
-use super::canvas::{Anchor, BLUE, Canvas, FAULT, GREEN, GREY, GRID, INK, VERMILLION};
-use super::panels::{Heading, LABEL, MARGIN, NOTE, TICK, WIDTH, height_with};
+use super::canvas::{Anchor, BLUE, Canvas, FAULT, GREEN, GREY, GRID, INK, Stroke, VERMILLION};
+use super::heading::{Heading, Swatch};
+use super::panels::{LABEL, MARGIN, NOTE, TICK, WIDTH, height_with};
 use crate::Result;
 
 const LEFT: f64 = MARGIN + 104.0;
@@ -18,18 +19,22 @@ const SECOND: i64 = 1_000_000_000;
 /// Distances between ticks, in seconds.
 const TICK_STEPS: [i64; 16] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1_800, 3_600, 10_800, 21_600, 86_400, 604_800];
 const TICKS_MAX: i64 = 9;
-const NOTES: &str = "The height of a bar is the time that an operation took, from 1 ms to 10 s on a logarithmic scale; pale \
-                     bars are counted events without a duration. Shaded: the episodes of the first finding. Grey line: \
-                     the time of which there is a log or metrics; outside it, an empty lane means nothing.";
+const NOTES: &str = "Bar height: duration (log scale, 1 ms to 10 s). Pale bars have no duration. Events outside the \
+                     covered time are unknown.";
 
 pub(crate) fn draw(diagnosis: &Diagnosis) -> Result<String> {
     let first = &diagnosis.findings[0];
     let summaries: Vec<_> = diagnosis.findings.iter().map(|finding| finding.summary.as_str()).collect();
-    let heading = Heading::new("Timeline of the members", summaries.join(". "), WIDTH).line(&first.summary);
+    let heading = Heading::new("Timeline by member", summaries.join(". "), WIDTH).context(&first.summary);
     let Some(timeline) = &diagnosis.timeline else {
-        let heading = heading.line("The input has no times, so there is nothing to draw.");
-        return heading.draw(heading.bottom() + MARGIN, "", |_| Ok(()));
+        let caption = "No timeline: the input has no timestamps.";
+        return heading.draw(heading.bottom() + 2.0 * MARGIN, caption, |_| Ok(()));
     };
+    let heading = heading.key(Swatch::Line((GREY, Stroke::Solid), 1.2), "time covered by logs or metrics").key_if(
+        first.cause != Cause::None && !first.episodes.is_empty(),
+        Swatch::FAULT,
+        "periods of the main finding",
+    );
     let top = heading.bottom() + LANE_GAP;
     let bottom = top + timeline.lanes.iter().map(lane_height).sum::<f64>();
     let painter = Painter { range: timeline.range };
@@ -93,7 +98,12 @@ impl Painter {
     fn lane(&self, canvas: &Canvas<'_>, lane: &Lane, top: f64) -> Result<()> {
         let end = canvas.text_until((MARGIN, top + ROW / 2.0 - 2.0), LABEL, &lane.label)?;
         if lane.covered.is_empty() {
-            canvas.text((end + 12.0, top + ROW / 2.0 - 2.0), Anchor::Left, NOTE, "no log or metrics of this time")?;
+            canvas.text(
+                (end + 12.0, top + ROW / 2.0 - 2.0),
+                Anchor::Left,
+                NOTE,
+                "no logs or metrics for this period",
+            )?;
         }
         for covered in &lane.covered {
             let (start, end) = self.pixels(*covered);

@@ -3,12 +3,12 @@
 //! At a fixed rate, throughput alone stays flat until the cluster falls behind, however slow its responses get.
 
 use super::axis::{Axis, extent, linear_ticks, log_ms, log_ticks};
-use super::canvas::{Anchor, BLUE, Canvas, GREEN, INK, LineStyle, Stroke, VERMILLION};
-use super::panels::{Heading, Labelled, NOTE, Panel, TICK, join_notes};
-use super::sections::{Sections, Shape, left_of};
+use super::canvas::{BLUE, Canvas, GREEN, INK, LineStyle, Stroke, VERMILLION};
+use super::heading::{Heading, Swatch};
+use super::panels::{Labelled, Panel, join_notes};
+use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{PlottedRun, by_label, counted, grouped};
 use crate::Result;
-use crate::load::Factors;
 use crate::numbers::number;
 use crate::tables::latency::{self, LatencyRow, Quantiles};
 use crate::tables::throughput::ThroughputRow;
@@ -23,8 +23,6 @@ const FAILED_ALPHA: f64 = 0.55;
 /// Share of a label's area that latency takes.
 const LATENCY_SHARE: f64 = 0.62;
 const PANEL_GAP: f64 = 18.0;
-const X_TITLE: &str = "time after the start of the measurement (s)";
-const Y_TITLE: &str = "upper panels: response time (ms, logarithmic); lower panels: requests per second";
 
 /// The plotted tables of a run.
 #[derive(Debug)]
@@ -43,30 +41,33 @@ pub(crate) fn bin_ns(longest_run_ns: i64) -> i64 {
 /// Draws the runs as SVG, all with the same scales. `subject` says which runs these are.
 pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
-    let description = format!("Response time and throughput over time of {subject}. {}", descriptions.join(" "));
-    let heading = Heading::of_runs("Latency and throughput", runs, subject, description);
+    let description = format!("Response time and throughput for {subject}. {}", descriptions.join(" "));
+    let has_failures = runs.iter().flat_map(|run| &run.table.latency).any(|bin| bin.not_ok > 0);
+    let heading = Heading::from_runs("Latency and throughput", runs, description)
+        .key(Swatch::Line(P99, THIN), "p99")
+        .key(Swatch::Line(MEDIAN, THICK), "median")
+        .key(Swatch::Line(THROUGHPUT, THIN), "throughput")
+        .key_if(has_failures, Swatch::Area(INK, FAILED_ALPHA), "failed or timed out")
+        .event_keys(runs);
     let mut groups = by_label(runs);
     groups.sort_by(|(_, a), (_, b)| a[0].factors.order_across_sweeps(&b[0].factors));
-    let factors: Vec<&Factors> = groups.iter().map(|(_, group)| &group[0].factors).collect();
+    let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
 
     let time_range = (0.0, runs.iter().map(|run| run.end_s).fold(1.0, f64::max));
-    let time_ticks = linear_ticks(time_range, 4);
+    let time_ticks = linear_ticks(time_range, 6);
     let latency_range = latency_range(runs);
     let mut latency_ticks = log_ticks(latency_range);
     latency_ticks.retain(|tick| tick.is_decade());
     let rate_range = rate_range(runs);
     let rate_ticks = linear_ticks(rate_range, 3);
     let left = left_of(&latency_ticks).max(left_of(&rate_ticks));
-    let layout = Sections::new(&factors, (left, heading.bottom() + 74.0), Shape::Square, (time_range, latency_range));
+    let layout = Sections::new(&titles, (left, heading.bottom()), Shape::Square, (time_range, latency_range));
 
     let notes = join_notes([
-        Some(
-            "Shaded: fault. Latency (of acknowledged requests) and failures are drawn at the time the requests were due.",
-        ),
-        (groups.len() < runs.len()).then_some("Each run has its own lines."),
-        runs.iter().any(PlottedRun::has_changes).then_some("▼ leader changed."),
+        Some("Response times exclude failed requests. Response times and failures are plotted at the scheduled time."),
+        (groups.len() < runs.len()).then_some("One line per run."),
     ]);
-    layout.draw(&heading, (X_TITLE, Y_TITLE), &notes, draw_key, |canvas, index, area, labelled| {
+    layout.draw(&heading, ("time (s)", None), &notes, |canvas, index, area, labelled| {
         let (_, group) = &groups[index];
         let divide = area.top() + LATENCY_SHARE * (area.bottom() - area.top());
         let upper = Panel { y: Axis { values: latency_range, pixels: (divide, area.top()) }, ..*area };
@@ -80,8 +81,8 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
         draw_latency(canvas, &upper, group)?;
         draw_rates(canvas, &lower, group)?;
         if labelled.y {
-            canvas.text((upper.left() + 3.0, upper.top() + 8.0), Anchor::Left, NOTE, "ms")?;
-            canvas.text((lower.left() + 3.0, lower.top() + 8.0), Anchor::Left, NOTE, "requests/s")?;
+            upper.y_title(canvas, "response time (ms)")?;
+            lower.y_title(canvas, "requests/s")?;
         }
         Ok(captions(group))
     })
@@ -171,13 +172,4 @@ fn captions(group: &[&Run]) -> Vec<String> {
     let share = format!("{failed} of {} failed", grouped(due));
     let with_runs = (group.len() > 1).then(|| format!("{}, {share}", counted(group.len(), "run")));
     with_runs.into_iter().chain([share, format!("{failed} failed")]).collect()
-}
-
-fn draw_key(canvas: &Canvas<'_>, (mut x, y): (f64, f64)) -> Result<()> {
-    for (name, style, width) in [("p99", P99, THIN), ("median", MEDIAN, THICK), ("acknowledged", THROUGHPUT, THIN)] {
-        canvas.stroke(&[(x, y), (x + 22.0, y)], style, 1.0, width)?;
-        x = canvas.text_until((x + 28.0, y), TICK, name)? + 16.0;
-    }
-    canvas.rectangle((x, y - 6.0), (x + 22.0, y + 6.0), INK, FAILED_ALPHA)?;
-    canvas.text((x + 28.0, y), Anchor::Left, TICK, "failed or timed out")
 }

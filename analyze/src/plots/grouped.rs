@@ -4,8 +4,9 @@ mod chart;
 
 use polars::prelude::*;
 
-use super::canvas::{Anchor, Canvas, LineStyle, SERIES, Stroke, text_width};
-use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, height_with};
+use super::canvas::{Anchor, Canvas, INK, LineStyle, SERIES, Stroke, elided};
+use super::heading::{Heading, Swatch};
+use super::panels::{AXIS_TITLE, LABEL, Labelled, MARGIN, Panel, TICK, WIDTH, height_with};
 use crate::grouped::cell_text;
 use crate::tables::group_by;
 use crate::{Error, Message, OptionName, Result};
@@ -20,8 +21,7 @@ const PANEL_HEIGHT: f64 = 210.0;
 /// Room above a panel for its titles, and below it and to its left for the labels of ticks.
 const ABOVE: f64 = 44.0;
 const BELOW: f64 = 30.0;
-const LEFT: f64 = 56.0;
-const KEY_LINE: f64 = 20.0;
+const LEFT: f64 = 62.0;
 
 /// How the rows of a table are arranged.
 pub(crate) struct Layout<'a> {
@@ -31,6 +31,8 @@ pub(crate) struct Layout<'a> {
     pub(crate) line_keys: &'a [&'a str],
     /// Returns the time in which the fault was in force, in seconds, for the rows of the table in a row of panels.
     pub(crate) window_s: &'a dyn Fn(&DataFrame) -> Option<(f64, f64)>,
+    /// Returns the fault that the runs in a row of panels have in common.
+    pub(crate) fault: &'a dyn Fn(&DataFrame) -> Option<String>,
 }
 
 type Point = (f64, f64);
@@ -50,6 +52,7 @@ struct Facet {
 }
 
 struct Row {
+    fault: Option<String>,
     title: String,
     window_s: Option<(f64, f64)>,
     facets: Vec<Facet>,
@@ -67,10 +70,10 @@ pub(crate) fn draw_svg(table: &DataFrame, chart: Chart, layout: &Layout<'_>, sub
     let names = group_names(table, layout.line_keys)?;
     let parts = split(table, layout.row_keys)?;
     if parts.len() > ROWS_MAX {
-        let problem = format!("the plot would have {} rows of panels (at most {ROWS_MAX}); ", parts.len());
-        let advice = Message::from("choose runs with ")
+        let problem = format!("the plot would have {} rows of panels (at most {ROWS_MAX})", parts.len());
+        let advice = Message::from("\nhint: select fewer runs with ")
             + OptionName::Pattern
-            + ", or pool them by adding label to "
+            + ", or pool repeats by adding `label` to "
             + OptionName::By;
         return Err(Error::usage(Message::from(problem) + advice));
     }
@@ -78,7 +81,12 @@ pub(crate) fn draw_svg(table: &DataFrame, chart: Chart, layout: &Layout<'_>, sub
     for (title, part) in parts {
         let window_s = (layout.window_s)(&part).filter(|_| !matches!(chart, Chart::Cdf(_)));
         let title = if layout.row_keys.is_empty() { String::new() } else { title };
-        rows.push(Row { title, window_s, facets: chart.facets(&part, layout.line_keys, &names)? });
+        rows.push(Row {
+            fault: (layout.fault)(&part),
+            title,
+            window_s,
+            facets: chart.facets(&part, layout.line_keys, &names)?,
+        });
     }
     let lines: Vec<&Line> = rows.iter().flat_map(|row| &row.facets).flat_map(|facet| &facet.lines).collect();
     let (x, y) = chart.ranges(&lines);
@@ -89,20 +97,21 @@ pub(crate) fn draw_svg(table: &DataFrame, chart: Chart, layout: &Layout<'_>, sub
         keys => format!("{} by {}", chart.title(), keys.join(" and ")),
     };
     let description = format!("{title}, {subtitle}. Lines: {}.", names.join("; "));
-    let heading = Heading::new(&title, description, WIDTH).line(subtitle);
-    let key = key_positions(&names, heading.bottom() + 14.0);
-    let top = key.last().map_or(heading.bottom(), |&(_, y)| y) + KEY_LINE;
+    let mut heading = Heading::new(&title, description, WIDTH).context(subtitle);
+    for (group, name) in names.iter().enumerate() {
+        heading = heading.key(Swatch::Line(style(group), 2.0), name);
+    }
+    let heading = heading
+        .key_if(lines.iter().any(|line| !line.marks.is_empty()), Swatch::Symbol("×", INK), "failed or timed out")
+        .key_if(rows.iter().any(|row| row.window_s.is_some()), Swatch::FAULT, "fault");
+    let top = heading.bottom() + 10.0;
     let bottom = top + rows.len() as f64 * (ABOVE + PANEL_HEIGHT + BELOW);
     let notes = chart.note();
     heading.draw(height_with(bottom, notes), notes, |canvas| {
-        for (group, (name, &(x, y))) in names.iter().zip(&key).enumerate() {
-            canvas.stroke(&[(x, y), (x + 30.0, y)], style(group), 1.0, 2.0)?;
-            canvas.text((x + 36.0, y), Anchor::Left, TICK, name)?;
-        }
         for (index, row) in rows.iter().enumerate() {
             draw_row(canvas, chart, row, &grid, top + index as f64 * (ABOVE + PANEL_HEIGHT + BELOW))?;
         }
-        canvas.text((WIDTH / 2.0, bottom + 8.0), Anchor::Middle, SUBTITLE, chart.x_title())
+        canvas.text((f64::midpoint(LEFT, WIDTH), bottom + 8.0), Anchor::Middle, AXIS_TITLE, chart.x_title())
     })
 }
 
@@ -123,9 +132,12 @@ pub(crate) fn check_line_count(lines: usize, keys: &[&str]) -> Result<()> {
     if lines <= LINES_MAX {
         return Ok(());
     }
-    let problem = format!(" {}: the plot would have {lines} lines (at most {LINES_MAX}); ", keys.join(","));
-    let advice =
-        Message::from("choose some with ") + OptionName::Where + " or " + OptionName::Pattern + ", or use fewer keys";
+    let problem = format!(" {}: the plot would have {lines} lines (at most {LINES_MAX})", keys.join(","));
+    let advice = Message::from("\nhint: narrow the selection with ")
+        + OptionName::Where
+        + " or "
+        + OptionName::Pattern
+        + ", or group by fewer keys";
     Err(Error::usage(OptionName::By + problem + advice))
 }
 
@@ -145,29 +157,22 @@ fn style(group: usize) -> LineStyle {
     (SERIES[group % SERIES.len()], Stroke::ALL[group % Stroke::ALL.len()])
 }
 
-fn key_positions(names: &[String], top: f64) -> Vec<Point> {
-    let mut next = (MARGIN, top);
-    let positions = names.iter().map(|name| {
-        let width = 36.0 + text_width(name, TICK);
-        if next.0 > MARGIN && next.0 + width > WIDTH - MARGIN {
-            next = (MARGIN, next.1 + KEY_LINE);
-        }
-        let position = next;
-        next.0 += width + 20.0;
-        position
-    });
-    positions.collect()
-}
-
 fn draw_row(canvas: &Canvas<'_>, chart: Chart, row: &Row, grid: &Grid, top: f64) -> Result<()> {
+    let mut title_x = MARGIN + LEFT;
+    if let Some(fault) = &row.fault {
+        title_x = canvas.text_until((title_x, top + 14.0), LABEL, &elided(fault, LABEL, WIDTH / 2.0))? + 10.0;
+    }
     if !row.title.is_empty() {
-        canvas.text((MARGIN, top + 10.0), Anchor::Left, LABEL, &row.title)?;
+        canvas.text((title_x, top + 14.0), Anchor::Left, TICK, &row.title)?;
     }
     let Grid { width, x, y } = *grid;
     for (column, facet) in row.facets.iter().enumerate() {
         let left_top = (MARGIN + column as f64 * width + LEFT, top + ABOVE);
         let panel = Panel::new(left_top, (width - LEFT, PANEL_HEIGHT), x, y);
-        canvas.text((panel.left(), panel.top() - 10.0), Anchor::Left, NOTE, &facet.title)?;
+        canvas.text((panel.left(), panel.top() - 10.0), Anchor::Left, AXIS_TITLE, &facet.title)?;
+        if column == 0 {
+            panel.y_title(canvas, chart.y_title())?;
+        }
         if let Some(window_s) = row.window_s {
             panel.shade(canvas, window_s, 1.0)?;
         }

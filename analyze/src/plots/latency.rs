@@ -4,23 +4,21 @@ mod repeated;
 #[cfg(test)]
 mod tests;
 
-use plotters::style::RGBColor;
-
-use super::axis::{extent, linear_ticks, log_ms, log_ticks, milliseconds, spread};
-use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, LineStyle, Stroke, VERMILLION, text_width};
-use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH};
-use super::sections::{Sections, Shape, left_of};
+use super::axis::{extent, linear_ticks, log_ms, log_ticks, milliseconds};
+use super::canvas::{Anchor, BLUE, Canvas, INK, LineStyle, Stroke, VERMILLION, text_width};
+use super::heading::{Heading, Swatch};
+use super::panels::{Labelled, MARGIN, NOTE, Panel, WIDTH};
+use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{MANY_REPEATS, PlottedRun, by_label, compact_count, counted, grouped};
 use crate::Result;
-use crate::load::Factors;
 use crate::tables::latency::{LatencyRow, Quantiles, RepeatsRow};
 use crate::tables::summary::SummaryRow;
 
 const PLOT_HEIGHT: f64 = 400.0;
-const Y_TITLE: &str = "latency (ms, logarithmic)";
-const X_TITLE: &str = "time at which operations were due, after the start of the measurement (s)";
-/// Service time is drawn apart where its p50 or p99 lies this much below that of response time, in log10: 10 %.
-const APART: f64 = 0.0414;
+const Y_TITLE: &str = "response time (ms)";
+const X_TITLE: &str = "scheduled time (s)";
+/// Service time is drawn where response time exceeds it by this much, in log10: a factor of 1.5.
+const APART: f64 = 0.176;
 
 /// With more runs than this, repeats share a panel.
 const PANELS_OF_REPEATS: usize = 12;
@@ -45,22 +43,23 @@ pub(crate) fn draw_svg(
     subject: &str,
 ) -> Result<String> {
     let bands: Vec<Bands> = runs.iter().map(|run| Bands::new(&run.table, run.deadline_ms)).collect();
-    let mut description = format!("Response time over time of {subject}.");
+    let mut description = format!("Response times for {subject}.");
     for (run, summary) in runs.iter().zip(summaries) {
         description += &format!(" {}{}", run.described(), described(summary));
     }
-    let heading = Heading::of_runs("Latency", runs, subject, description);
+    let heading = Heading::from_runs("Latency", runs, description);
     let most = by_label(runs).iter().map(|(_, group)| group.len()).max().unwrap_or(0);
     if runs.len() > PANELS_OF_REPEATS && most >= MANY_REPEATS {
-        let heading = heading.line("shown: response time, from when an operation was due");
-        return repeated::draw_svg(runs, across, &heading);
+        return repeated::draw_svg(runs, across, heading);
     }
-    let heading = heading.line(match bands.iter().any(|bands| bands.service_is_apart) {
-        true => "bands: response time, from when an operation was due; lines: service time, from when it was sent",
-        false => {
-            "shown: response time, from when an operation was due; service time, from when it was sent, is less than 10 % away"
-        }
-    });
+    let heading = heading
+        .key(Swatch::Line((BLUE, Stroke::Solid), 1.8), "p50")
+        .key(Swatch::Area(BLUE, 0.55), "p50–p90")
+        .key(Swatch::Area(BLUE, 0.35), "p90–p99")
+        .key(Swatch::Area(BLUE, 0.16), "min–max")
+        .key_if(bands.iter().any(|bands| bands.service_is_apart), Swatch::Line(SERVICE, 1.8), "service time (p50, p99)")
+        .key_if(bands.iter().any(|bands| bands.not_ok > 0), Swatch::Symbol("×", INK), "failed")
+        .event_keys(runs);
     if runs.len() == 1 { one_panel(&runs[0], &bands[0], &heading) } else { small_multiples(runs, &bands, &heading) }
 }
 
@@ -129,7 +128,6 @@ impl Bands {
             }
             match times.map(logs) {
                 [Some(response), Some(service)] => {
-                    bands.service_is_apart |= [P50, P99].into_iter().any(|at| response[at] - service[at] > APART);
                     let bin = Bin { from_s, to_s: from_s + length_s, response, service };
                     bands.pieces.last_mut().expect("there is always a piece").push(bin);
                 }
@@ -137,6 +135,10 @@ impl Bands {
             }
         }
         bands.pieces.retain(|piece| !piece.is_empty());
+        bands.service_is_apart = bands
+            .pieces
+            .iter()
+            .any(|piece| [P50, P99].into_iter().any(|at| service_stretches(piece, at).next().is_some()));
         bands
     }
 
@@ -165,7 +167,9 @@ impl Bands {
                 panel.line(canvas, values, (BLUE, Stroke::Solid), alpha, width * weight)?;
             }
             for (at, width) in [(P99, 0.8), (P50, 1.8)].into_iter().filter(|_| self.service_is_apart) {
-                panel.line(canvas, &curve(piece, |bin| bin.service[at]), SERVICE, 1.0, width * weight)?;
+                for bins in service_stretches(piece, at) {
+                    panel.line(canvas, &curve(bins, |bin| bin.service[at]), SERVICE, 1.0, width * weight)?;
+                }
             }
         }
         if let Some(bin) = self.slowest() {
@@ -174,16 +178,12 @@ impl Bands {
         panel.hints(canvas, self.bins().map(|bin| ((bin.from_s, bin.to_s), bin.in_words())));
         self.not_ok_s.iter().try_for_each(|&at_s| canvas.cross(panel.at((at_s, self.deadline)), 3.4 * weight, INK))
     }
+}
 
-    /// The names of the lines, with their colours and ends.
-    fn captions(&self) -> Vec<(&'static str, RGBColor, (f64, f64))> {
-        let Some(last) = self.bins().last() else { return Vec::new() };
-        let response = [("slowest", MAX), ("p99", P99), ("p90", P90), ("p50", P50), ("fastest", MIN)];
-        let response = response.map(|(text, at)| (text, BLUE, (last.to_s, last.response[at])));
-        let service = [("service p99", P99), ("service p50", P50)];
-        let service = service.map(|(text, at)| (text, VERMILLION, (last.to_s, last.service[at])));
-        response.into_iter().chain(service.into_iter().filter(|_| self.service_is_apart)).collect()
-    }
+/// Returns the stretches in which a quantile of service time differs visibly from response time. A single bin is too
+/// narrow for a line.
+fn service_stretches(bins: &[Bin], quantile: usize) -> impl Iterator<Item = &[Bin]> {
+    bins.split(move |bin| bin.response[quantile] - bin.service[quantile] < APART).filter(|bins| bins.len() > 1)
 }
 
 /// A curve through the middles of the bins, out to the ends of the first and the last.
@@ -202,46 +202,34 @@ fn ranges(end_s: impl Iterator<Item = f64>, bands: &[Bands]) -> ((f64, f64), (f6
 fn not_acknowledged(bands: &[Bands]) -> String {
     match bands.iter().map(|bands| bands.not_ok).sum::<u64>() {
         0 => String::new(),
-        count => format!(" ×, at the deadline: {} not acknowledged.", counted(count as usize, "operation")),
+        count => format!(
+            " Percentiles exclude {} that failed or timed out (×, drawn at the timeout).",
+            counted(count as usize, "operation")
+        ),
     }
 }
 
 fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
-    const CAPTION_HEIGHT: f64 = 18.0;
-    const NAME_GAP: f64 = 26.0;
     let bands_of_all = std::slice::from_ref(bands);
     let (x, y) = ranges(std::iter::once(run.end_s), bands_of_all);
     let y_ticks = log_ticks(y);
-    let captions = bands.captions();
-    let caption_width = captions.iter().map(|(text, ..)| text_width(text, LABEL)).fold(60.0, f64::max);
     let left = left_of(&y_ticks);
-    let top = heading.bottom() + if run.has_changes() { 50.0 } else { 34.0 };
-    let panel = Panel::new((left, top), (WIDTH - left - caption_width - NAME_GAP - MARGIN, PLOT_HEIGHT), x, y);
+    let top = heading.bottom() + if run.has_changes() { 28.0 } else { 16.0 };
+    let panel = Panel::new((left, top), (WIDTH - left - MARGIN, PLOT_HEIGHT), x, y);
     let note = format!(
-        "n = {} acknowledged of {} due. Each bin of {} s shows its fastest and slowest operation.{}",
+        "{} of {} operations acknowledged; {} s bins.{}",
         grouped(run.acknowledged()),
         grouped(run.due()),
         bands.bins().next().map_or(0.0, |bin| ((bin.to_s - bin.from_s) * 1e3).round() / 1e3),
         not_acknowledged(bands_of_all),
     );
-    let height = panel.bottom() + 84.0;
-    heading.draw(height, "", |canvas| {
-        canvas.text((MARGIN, heading.bottom() + 14.0), Anchor::Left, TICK, Y_TITLE)?;
+    heading.draw(panel.bottom() + 84.0, &note, |canvas| {
         if let Some(window) = run.window_s {
             panel.shade(canvas, window, 1.0)?;
-            let middle = f64::midpoint(panel.x.at(window.0), panel.x.at(window.1));
-            canvas.text((middle, panel.bottom() - 10.0), Anchor::Middle, NOTE, "fault on")?;
         }
         panel.axes(canvas, &linear_ticks(x, 10), &y_ticks, Labelled { x: true, y: true })?;
         bands.draw(canvas, &panel, 1.0)?;
         panel.leader_changes(canvas, &run.leader_changes)?;
-        let wanted: Vec<f64> = captions.iter().map(|(.., end)| panel.at(*end).1).collect();
-        let placed = spread(&wanted, CAPTION_HEIGHT, (panel.top() + 9.0, panel.bottom() - 9.0));
-        for (&(text, colour, end), y) in captions.iter().zip(placed) {
-            let (from, x) = (panel.at(end), panel.right() + NAME_GAP);
-            canvas.line(&[from, (panel.right() + 6.0, from.1), (x - 5.0, y)], colour, 0.6, 0.8)?;
-            canvas.text((x, y), Anchor::Left, Font { colour, ..LABEL }, text)?;
-        }
         if let Some(slowest) = bands.slowest() {
             let (x, y) = panel.at((slowest.middle_s(), slowest.response[MAX]));
             let text = format!("slowest: {} ms", milliseconds(slowest.response[MAX]));
@@ -249,32 +237,25 @@ fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
             let (x, anchor) = if is_left { (x - 7.0, Anchor::Right) } else { (x + 7.0, Anchor::Left) };
             canvas.text((x, y - 11.0), anchor, NOTE, &text)?;
         }
-        let middle = f64::midpoint(panel.left(), panel.right());
-        canvas.text((middle, panel.bottom() + 38.0), Anchor::Middle, SUBTITLE, X_TITLE)?;
-        canvas.text((MARGIN, height - 16.0), Anchor::Left, NOTE, &note)
+        panel.x_title(canvas, X_TITLE)?;
+        panel.y_title(canvas, Y_TITLE)
     })
 }
 
 fn small_multiples(runs: &[Run], bands: &[Bands], heading: &Heading) -> Result<String> {
     let (x, y) = ranges(runs.iter().map(|run| run.end_s), bands);
     let y_ticks = log_ticks(y);
-    let items: Vec<&Factors> = runs.iter().map(|run| &run.factors).collect();
-    let left_top = (left_of(&y_ticks), heading.bottom() + 74.0);
-    let layout = Sections::new(&items, left_top, Shape::Flat, (x, y)).with_numbers(&items);
+    let titles: Vec<_> = (0..runs.len()).map(|index| numbered_title(runs, index)).collect();
+    let left_top = (left_of(&y_ticks), heading.bottom());
+    let layout = Sections::new(&titles, left_top, Shape::Flat, (x, y));
     let y_ticks = layout.readable(y_ticks);
-    let note = format!(
-        "n: acknowledged operations. Dot: the slowest. Shaded: fault in force, measured edges. #: repeats in order of time.{}{}",
-        not_acknowledged(bands),
-        if runs.iter().any(PlottedRun::has_changes) { " ▼ leader changed." } else { "" }
-    );
-    let has_service = bands.iter().any(|bands| bands.service_is_apart);
-    let key = |canvas: &Canvas<'_>, at| key(canvas, at, has_service);
-    layout.draw(heading, (X_TITLE, Y_TITLE), &note, key, |canvas, at, panel, labelled| {
+    let note = format!("n: acknowledged operations. Dot: slowest operation.{}", not_acknowledged(bands));
+    layout.draw(heading, (X_TITLE, Some(Y_TITLE)), &note, |canvas, at, panel, labelled| {
         let run = &runs[at];
         if let Some(window) = run.window_s {
             panel.shade(canvas, window, 1.0)?;
         }
-        panel.axes(canvas, &linear_ticks(x, 4), &y_ticks, labelled)?;
+        panel.axes(canvas, &linear_ticks(x, 6), &y_ticks, labelled)?;
         bands[at].draw(canvas, panel, 0.7)?;
         run.leader_changes.iter().try_for_each(|change| panel.marker(canvas, change.at_s, INK))?;
         let count = run.acknowledged();
@@ -282,17 +263,12 @@ fn small_multiples(runs: &[Run], bands: &[Bands], heading: &Heading) -> Result<S
     })
 }
 
-/// What the bands and lines mean, in one line.
-fn key(canvas: &Canvas<'_>, (mut x, y): (f64, f64), has_service: bool) -> Result<()> {
-    let font = Font::new(12.0, GREY);
-    for (text, alpha) in [("fastest to slowest", 0.16), ("p50 to p99", 0.35), ("p50 to p90", 0.55)] {
-        canvas.rectangle((x, y - 6.0), (x + 22.0, y + 6.0), BLUE, alpha)?;
-        x = canvas.text_until((x + 28.0, y), font, text)? + 16.0;
+/// Names a run's panel, with the number of the repeat if its label has several.
+fn numbered_title(runs: &[Run], index: usize) -> PanelTitle<'_> {
+    let mut title = PanelTitle::new(&[&runs[index]]);
+    if runs.iter().filter(|run| run.label() == title.label).count() > 1 {
+        let number = runs[..=index].iter().filter(|run| run.label() == title.label).count();
+        title.label += &format!(" #{number}");
     }
-    let lines = [("p50", (BLUE, Stroke::Solid), 1.8), ("service p50", SERVICE, 1.8), ("service p99", SERVICE, 0.8)];
-    for (text, style, width) in lines.into_iter().take(if has_service { 3 } else { 1 }) {
-        canvas.stroke(&[(x, y), (x + 22.0, y)], style, 1.0, width)?;
-        x = canvas.text_until((x + 28.0, y), font, text)? + 16.0;
-    }
-    Ok(())
+    title
 }

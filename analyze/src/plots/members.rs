@@ -5,8 +5,9 @@ use super::axis::{Tick, extent, linear_ticks, log_ms, log_ticks, spread};
 use super::canvas::{
     Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREY, INK, LineStyle, PAPER, SERIES, Stroke, VERMILLION, text_width,
 };
+use super::heading::{Heading, Swatch};
 use super::latency::Bands;
-use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, height_with, join_notes};
+use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, Panel, TICK, WIDTH, height_with, join_notes};
 use super::{PlottedRun, grouped};
 use crate::Result;
 use crate::model::MemberSeries;
@@ -14,7 +15,7 @@ use crate::numbers::number;
 use crate::tables::samples::{METRICS, MemberPhaseRow, Metric, position};
 use crate::tables::throughput::ThroughputRow;
 
-const X_TITLE: &str = "time after the start of the measurement (s)";
+const X_TITLE: &str = "time (s)";
 /// Height above a panel for its name.
 const NAME: f64 = 22.0;
 const LANE: f64 = 20.0;
@@ -39,11 +40,8 @@ const SHOWN: [(&str, Option<&str>); 8] = [
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
-/// Draws a run as SVG. Metrics that were never sampled have no panel; the footnote names them.
+/// Draws a run as SVG. Metrics that were never sampled have no panel; the description names them.
 pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
-    let description = format!("{} {}", run.described(), described(&sampled.phases));
-    let heading = Heading::new(&format!("Members of {}", run.run), description, WIDTH);
-    let heading = heading.line(&run.fault).line(&run.workload);
     // Whole seconds, as in the plot of throughput.
     let whole = run.table.iter().filter(|row| row.length_s >= 1.0);
     let throughput: Vec<(f64, f64)> = whole.map(|row| (row.second as f64, row.ops_per_s)).collect();
@@ -53,13 +51,25 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
 
     let x = (0.0, run.end_s.max(1e-3));
     let names: Vec<String> = sampled.members.iter().map(|name| shown_name(name, &sampled.targets)).collect();
+    let missing: Vec<&str> = missing.iter().map(|lines| lines.metric.meaning).collect();
+    let not_sampled = (!missing.is_empty()).then(|| format!("Not sampled: {}.", missing.join("; ")));
+    let description =
+        join_notes([Some(run.described().as_str()), Some(described(&sampled.phases).as_str()), not_sampled.as_deref()]);
+    let mut heading = Heading::new(&format!("Members of {}", run.run), description, WIDTH)
+        .context(&format!("{}; {}", run.fault, run.workload));
+    for (member, name) in names.iter().enumerate() {
+        heading = heading.key(Swatch::Line(style(member), 2.0), name);
+    }
+    let has_failures = panels.iter().flat_map(|lines| &lines.failed).any(|failed| !failed.is_empty());
+    let heading =
+        heading.key_if(has_failures, Swatch::Symbol("×", INK), "no response").event_keys(std::slice::from_ref(run));
     let captions = names.iter().map(|name| text_width(name, CAPTION)).fold(110.0, f64::max).min(220.0);
     let lane_names = sampled.members.iter().map(|name| text_width(name, TICK)).fold(0.0, f64::max);
-    let left = (MARGIN + 46.0).max(MARGIN + lane_names.min(150.0) + 10.0);
+    let left = (MARGIN + 62.0).max(MARGIN + lane_names.min(150.0) + 10.0);
     let width = WIDTH - left - captions - NAME_GAP - MARGIN;
     let ribbon_height = LANE * sampled.members.len().max(1) as f64;
     // Panels below each other: their tops, and where the last one ends.
-    let mut bottom = heading.bottom() + if run.has_changes() { 44.0 } else { 30.0 };
+    let mut bottom = heading.bottom() + 8.0;
     let heights = [78.0, 104.0, ribbon_height].into_iter().chain(panels.iter().map(|_| 70.0));
     let places: Vec<(f64, f64)> = heights
         .map(|height| {
@@ -69,42 +79,37 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
         })
         .collect();
     let panel_at = |at: usize, y| Panel::new((left, places[at].0), (width, places[at].1), x, y);
-    let missing: Vec<&str> = missing.iter().map(|lines| lines.metric.meaning).collect();
-    let missing = (!missing.is_empty()).then(|| format!("Not sampled in this run: {}.", missing.join("; ")));
-    let notes = join_notes([
-        Some("Shaded: fault in force, measured edges. Lines of members break where nothing was sampled."),
-        panels
-            .iter()
-            .any(|lines| lines.failed.iter().any(|failed| !failed.is_empty()))
-            .then_some("×: seconds with requests that were not answered."),
-        missing.as_deref(),
-    ]);
+    let omitted = if missing.len() > 3 {
+        Some(format!("{} of {} metrics were not sampled.", missing.len(), SHOWN.len()))
+    } else {
+        not_sampled
+    };
+    let notes = join_notes([Some("Gaps in a line: no samples."), omitted.as_deref()]);
 
     heading.draw(height_with(bottom + 22.0, &notes), &notes, |canvas| {
-        key(canvas, heading.bottom() + 14.0, &names)?;
         let highest = throughput.iter().map(|point| point.1).fold(1.0, f64::max) * 1.08;
         let panel = panel_at(0, (0.0, highest));
-        base(canvas, run, &panel, "clients: acknowledged operations (ops/s)", &linear_ticks((0.0, highest), 3))?;
+        base(canvas, run, &panel, ("client throughput", "ops/s"), &linear_ticks((0.0, highest), 3))?;
         steps(canvas, &panel, &throughput, (BLUE, Stroke::Solid), 1.4)?;
         panel.hints(canvas, throughput.iter().map(|&(s, rate)| ((s, s + 1.0), format!("{} ops/s", number(rate)))));
         panel.leader_changes(canvas, &run.leader_changes)?;
         let not_ok = match run.due() - run.acknowledged() {
             0 => "all acknowledged".to_owned(),
-            count => format!("{} were not", grouped(count)),
+            count => format!("{} failed", grouped(count)),
         };
         side(canvas, &panel, &[&format!("n = {}", grouped(run.acknowledged())), &not_ok])?;
 
         let y = range(extent(bands.logs()), true);
         let panel = panel_at(1, y);
-        base(canvas, run, &panel, "clients: response time (ms, logarithmic)", &sparse(log_ticks(y), &panel))?;
+        base(canvas, run, &panel, ("client response time", "ms"), &sparse(log_ticks(y), &panel))?;
         bands.draw(canvas, &panel, 0.7)?;
-        let mut words = vec!["line: p50", "bands: to p90, p99,", "slowest and fastest"];
-        words.extend(bands.service_is_apart.then_some("broken: service time"));
-        words.extend((run.due() > run.acknowledged()).then_some("× not acknowledged"));
+        let mut words = vec!["line: p50", "bands: p90, p99,", "min and max"];
+        words.extend(bands.service_is_apart.then_some("dashed: service time"));
+        words.extend((run.due() > run.acknowledged()).then_some("× failed or timed out"));
         side(canvas, &panel, &words)?;
 
         let panel = panel_at(2, (0.0, 1.0));
-        base(canvas, run, &panel, "the leader, as each member reports it", &[])?;
+        base(canvas, run, &panel, ("role reported by each member", ""), &[])?;
         ribbon(canvas, &panel, sampled)?;
 
         for (at, lines) in panels.iter().enumerate() {
@@ -112,15 +117,14 @@ pub(crate) fn draw_svg(run: &Run, sampled: &MemberSeries) -> Result<String> {
             let y = range(extent(lines.pieces.iter().flatten().flatten().map(|point| point.1)), is_log);
             let panel = panel_at(3 + at, y);
             let ticks = if is_log { sparse(log_ticks(y), &panel) } else { linear_ticks(y, 3) };
-            let scale = if is_log { ", logarithmic" } else { "" };
-            base(canvas, run, &panel, &format!("{} ({}{scale})", lines.metric.meaning, lines.metric.unit), &ticks)?;
+            base(canvas, run, &panel, (lines.metric.meaning, lines.metric.unit), &ticks)?;
             lines.draw(canvas, &panel, &names)?;
         }
         for tick in linear_ticks(x, 10) {
             let label = tick.label.unwrap_or_default();
             canvas.text((panel.x.at(tick.value), bottom + 6.0), Anchor::Middle, TICK, &label)?;
         }
-        canvas.text((left + width / 2.0, bottom + 28.0), Anchor::Middle, SUBTITLE, X_TITLE)
+        canvas.text((left + width / 2.0, bottom + 28.0), Anchor::Middle, AXIS_TITLE, X_TITLE)
     })
 }
 
@@ -137,7 +141,7 @@ fn described(phases: &[MemberPhaseRow]) -> String {
         let in_words =
             |row: &MemberPhaseRow| Some(format!("{} {} {:.3} {}", row.member, row.phase, row.median?, row.unit));
         let found: Vec<String> = rows.filter_map(in_words).collect();
-        (!found.is_empty()).then(|| format!("Median second of {}: {}.", metric.meaning, found.join(", ")))
+        (!found.is_empty()).then(|| format!("{} (median per phase): {}.", metric.meaning, found.join(", ")))
     };
     SHOWN.into_iter().filter_map(of_metric).collect::<Vec<_>>().join(" ")
 }
@@ -189,9 +193,12 @@ fn sparse(ticks: Vec<Tick>, panel: &Panel) -> Vec<Tick> {
 }
 
 /// What every panel has: its name, the shaded window, leader changes, axes without labels of the seconds.
-fn base(canvas: &Canvas<'_>, run: &Run, panel: &Panel, name: &str, ticks: &[Tick]) -> Result<()> {
+fn base(canvas: &Canvas<'_>, run: &Run, panel: &Panel, (name, unit): (&str, &str), ticks: &[Tick]) -> Result<()> {
     // The name lies above, so that no line can lie over it.
-    canvas.text((panel.left(), panel.top() - 9.0), Anchor::Left, NOTE, name)?;
+    canvas.text((panel.left(), panel.top() - 9.0), Anchor::Left, AXIS_TITLE, name)?;
+    if !unit.is_empty() {
+        panel.y_title(canvas, unit)?;
+    }
     if let Some(window) = run.window_s {
         panel.shade(canvas, window, 1.0)?;
     }
@@ -285,20 +292,6 @@ impl Lines {
     }
 }
 
-/// What the lines of the members look like, in one line.
-fn key(canvas: &Canvas<'_>, y: f64, names: &[String]) -> Result<()> {
-    let mut x = MARGIN;
-    for (member, name) in names.iter().enumerate() {
-        let width = 32.0 + text_width(name, LABEL) + 18.0;
-        if x + width > WIDTH - MARGIN {
-            return canvas.text((x, y), Anchor::Left, NOTE, "…");
-        }
-        canvas.stroke(&[(x, y), (x + 26.0, y)], style(member), 1.0, 2.0)?;
-        x = canvas.text_until((x + 32.0, y), Font { colour: style(member).0, ..LABEL }, name)? + 18.0;
-    }
-    Ok(())
-}
-
 /// The role of each member over time.
 fn ribbon(canvas: &Canvas<'_>, panel: &Panel, sampled: &MemberSeries) -> Result<()> {
     let top_of = |member: usize| panel.top() + member as f64 * LANE + 2.0;
@@ -310,10 +303,10 @@ fn ribbon(canvas: &Canvas<'_>, panel: &Panel, sampled: &MemberSeries) -> Result<
         let Some(member) = sampled.members.iter().position(|name| *name == row.member) else { continue };
         // By lightness too, for those who print in grey.
         let (colour, alpha, text) = match row.standing {
-            "leads" => (BLUE, 0.45, row.term.map_or("leads".to_owned(), |term| format!("leads, term {term}"))),
+            "leads" => (BLUE, 0.45, row.term.map_or("leader".to_owned(), |term| format!("leader, term {term}"))),
             "follows" => (BLUE, 0.10, format!("follows {}", row.leader.as_deref().unwrap_or("?"))),
             "leaderless" => (VERMILLION, 1.0, "no leader".to_owned()),
-            _ => (GREY, 0.0, "silent".to_owned()),
+            _ => (GREY, 0.0, "no response".to_owned()),
         };
         let (from, to) = (panel.x.at(row.from_s), panel.x.at(row.to_s));
         // One that is too short to be seen is drawn two pixels wide.

@@ -30,7 +30,7 @@ pub(crate) fn draw_timeline(run: &PlottedRun<Vec<LatencyRow>>, width: f64) -> Re
     let panel = Panel::new((LEFT, TOP), (width - LEFT - 16.0, HEIGHT - TOP - BOTTOM), x, y);
     let mut x_ticks = linear_ticks(x, (width / 70.0) as usize);
     x_ticks.iter_mut().for_each(|tick| tick.label.iter_mut().for_each(|label| label.push_str(" s")));
-    canvas::draw((width, HEIGHT), "Response time over time", &run.described(), |canvas| {
+    canvas::draw((width, HEIGHT), "Response time during the run", &run.described(), |canvas| {
         if let Some(window_s) = run.window_s {
             panel.shade(canvas, window_s, 1.0)?;
         }

@@ -1,15 +1,15 @@
-//! Common parts of plots over time: headings, panels with axes, shaded fault windows, and marks of leader changes.
+//! Common parts of plots over time: panels with axes, shaded fault windows, and marks of leader changes.
 
 use std::collections::BTreeMap;
 
 use plotters::style::RGBColor;
 
 use super::axis::{Axis, Tick};
-use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, draw, text_width, wrapped};
-use super::{LeaderChange, PlottedRun, counted, shared};
+use super::canvas::{Anchor, Canvas, FAULT, FAULT_EDGE, Font, GREY, GRID, INK, LineStyle, text_width, wrapped};
+use super::{LeaderChange, PlottedRun};
 use crate::Result;
 
-pub(super) const TITLE: Font = Font::new(19.0, INK).bold();
+pub(super) const AXIS_TITLE: Font = Font::new(12.0, INK);
 pub(super) const SUBTITLE: Font = Font::new(13.0, GREY);
 pub(super) const LABEL: Font = Font::new(13.0, INK).bold();
 pub(super) const TICK: Font = Font::new(12.0, GREY);
@@ -20,79 +20,11 @@ pub(super) const NOTE_LINE: f64 = 15.0;
 
 pub(super) const MARGIN: f64 = 24.0;
 pub(super) const WIDTH: f64 = 1000.0;
-const TITLE_HEIGHT: f64 = 34.0;
-const SUBTITLE_HEIGHT: f64 = 18.0;
-
-/// The words above a picture, and its description for screen readers and programs.
-pub(super) struct Heading {
-    title: String,
-    description: String,
-    lines: Vec<String>,
-    /// Width of the picture.
-    width: f64,
-}
-
-impl Heading {
-    pub(super) fn new(title: &str, description: String, width: f64) -> Self {
-        Self { title: title.to_owned(), description, lines: Vec::new(), width }
-    }
-
-    /// Names what the runs have in common: label, fault and workload.
-    pub(super) fn of_runs<T>(what: &str, runs: &[PlottedRun<T>], subject: &str, description: String) -> Self {
-        let label = shared(runs.iter().map(PlottedRun::label));
-        let title = label.map_or(what.to_owned(), |label| format!("{what} of {label}"));
-        let fault = shared(runs.iter().map(|run| run.fault.clone()));
-        let fault = fault.unwrap_or_else(|| format!("{}: {subject}", counted(runs.len(), "run")));
-        let heading = Self::new(&title, description, WIDTH).line(&fault);
-        match shared(runs.iter().map(|run| run.workload.as_str())) {
-            Some(workload) => heading.line(workload),
-            None => heading,
-        }
-    }
-
-    /// Adds a line, broken where it is wider than the picture.
-    pub(super) fn line(mut self, line: &str) -> Self {
-        self.lines.extend(wrapped(&capitalised(line), SUBTITLE, self.width - 2.0 * MARGIN));
-        self
-    }
-
-    /// Where what follows may begin.
-    pub(super) fn bottom(&self) -> f64 {
-        12.0 + TITLE_HEIGHT + self.lines.len() as f64 * SUBTITLE_HEIGHT
-    }
-
-    /// Draws a picture with this heading, and with notes at its lower end if there are any.
-    pub(super) fn draw(
-        &self,
-        height: f64,
-        notes: &str,
-        paint: impl FnOnce(&Canvas<'_>) -> Result<()>,
-    ) -> Result<String> {
-        draw((self.width, height), &self.title, &self.description, |canvas| {
-            canvas.text((MARGIN, 12.0 + TITLE_HEIGHT / 2.0), Anchor::Left, TITLE, &self.title)?;
-            for (at, line) in self.lines.iter().enumerate() {
-                let y = 12.0 + TITLE_HEIGHT + (at as f64 + 0.5) * SUBTITLE_HEIGHT;
-                canvas.text((MARGIN, y), Anchor::Left, SUBTITLE, line)?;
-            }
-            paint(canvas)?;
-            let notes = wrapped(notes, NOTE, self.width - 2.0 * MARGIN);
-            for (line, below) in notes.iter().zip((0..notes.len()).rev()) {
-                canvas.text((MARGIN, height - 16.0 - below as f64 * NOTE_LINE), Anchor::Left, NOTE, line)?;
-            }
-            Ok(())
-        })
-    }
-}
 
 /// Height of a picture whose panels end at `bottom`, with room for the title of its axis and for notes.
 pub(super) fn height_with(bottom: f64, notes: &str) -> f64 {
     let lines = wrapped(notes, NOTE, WIDTH - 2.0 * MARGIN).len();
     bottom + 32.0 + lines.max(2) as f64 * NOTE_LINE
-}
-
-fn capitalised(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map_or(String::new(), |first| first.to_uppercase().chain(letters).collect())
 }
 
 /// A plotting area with its two axes; y pixels run upwards.
@@ -199,6 +131,16 @@ impl Panel {
             }
         }
         Ok(())
+    }
+
+    /// Titles the x axis, below the labels of its ticks.
+    pub(super) fn x_title(&self, canvas: &Canvas<'_>, title: &str) -> Result<()> {
+        canvas.text((f64::midpoint(self.left(), self.right()), self.bottom() + 36.0), Anchor::Middle, AXIS_TITLE, title)
+    }
+
+    /// Titles the y axis of a panel in the first column.
+    pub(super) fn y_title(&self, canvas: &Canvas<'_>, title: &str) -> Result<()> {
+        canvas.vertical_text((MARGIN, f64::midpoint(self.top(), self.bottom())), AXIS_TITLE, title)
     }
 
     /// Marks leader changes by lines over the whole height. Changes too close for labels of their own share one.

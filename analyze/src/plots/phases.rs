@@ -5,16 +5,16 @@ use plotters::style::RGBColor;
 
 use super::axis::{Tick, extent, log_ms, log_ticks, milliseconds};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION};
-use super::panels::{Heading, NOTE, Panel, WIDTH, join_notes};
-use super::sections::{Sections, Shape, left_of};
+use super::heading::{Heading, Swatch};
+use super::panels::{NOTE, Panel, WIDTH, join_notes};
+use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{counted, counts};
 use crate::Result;
 use crate::effects::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
 use crate::load::Factors;
 use crate::tables::summary::main_kind_of;
 
-const TITLES: (&str, &str) =
-    ("quantile of response time", "response time of acknowledged operations (ms, logarithmic)");
+const TITLES: (&str, Option<&str>) = ("percentile", Some("response time (ms)"));
 /// The time that is drawn.
 const TIME: &str = "response";
 /// From this width of a panel on there is room for the values in numbers.
@@ -26,6 +26,9 @@ const CUT: f64 = 0.3;
 /// Phases with their colours, the same as in the distributions.
 const PHASES: [(&str, RGBColor); 4] = [("baseline", GREY), ("before", BLUE), ("during", VERMILLION), ("after", GREEN)];
 
+/// The shapes of [`draw_mark`], for the legend.
+const SYMBOLS: [&str; 4] = ["◆", "●", "■", "▲"];
+
 /// Draws labels as marks with intervals, and runs as dots beside them, as SVG. Runs in which the leader changed are
 /// dots only.
 pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject: &str) -> Result<String> {
@@ -36,18 +39,21 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
     let steady = |at: usize| -> Vec<&Level> { of_label[at].iter().filter(|level| !level.leader_changed).collect() };
     let mut dots: Vec<Dot> = runs.iter().filter_map(|row| Dot::new(row, kind)).collect();
     dots.retain(|dot| shown.iter().enumerate().any(|(at, label)| dot.is_of(label.factors, &steady(at))));
-    let (title, what) = match shown {
-        [only] => (format!("Before, during and after {}", only.factors.label), "one label"),
-        _ => ("Before, during and after".to_owned(), subject),
-    };
     let count: usize = shown.iter().map(|label| label.runs).sum();
-    let description = format!("Quantiles of response time by phase of {subject}.{}", described(&of_label, shown));
-    let mut heading = Heading::new(&title, description, WIDTH)
-        .line(&format!("{}: {what}; operations: {kind}", counted(count, "run")));
-    if count > 1 {
-        heading =
-            heading.line("marks: geometric mean over the runs, with the 95 % t interval between them; dots: runs");
+    let description = format!("Response time percentiles by phase for {subject}.{}", described(&of_label, shown));
+    let means = if dots.iter().any(|dot| !dot.leader_changed) {
+        "; geometric means with 95 % confidence intervals; small dots are single runs"
+    } else {
+        ""
+    };
+    let mut heading = Heading::new("Latency before, during and after the fault", description, WIDTH)
+        .context(&format!("{}; {kind} operations{means}", counted(count, "run")));
+    for (phase, (name, colour)) in PHASES.into_iter().enumerate() {
+        let is_drawn = levels().any(|level| level.phase == phase) || dots.iter().any(|dot| dot.phase == phase);
+        heading = heading.key_if(is_drawn, Swatch::Symbol(SYMBOLS[phase], colour), name);
     }
+    let has_changes = dots.iter().any(|dot| dot.leader_changed);
+    let heading = heading.key_if(has_changes, Swatch::Symbol("×", INK), "leader changed (excluded from means and n)");
     let logs = levels().map(|level| level.value).chain(dots.iter().map(|dot| dot.value));
     let (lowest, highest) = extent(logs).unwrap_or((0.0, 1.0));
     // Intervals of few runs can span decades in which nothing was measured: they are cut, and say so.
@@ -58,22 +64,16 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
     let (lowest, highest) = within.into_iter().fold((lowest, highest), |(a, b), end| (a.min(end), b.max(end)));
     let (x, y) = ((0.0, QUANTILES.len() as f64), (lowest - room, highest + room));
     let y_ticks = log_ticks(y);
-    let items: Vec<&Factors> = shown.iter().map(|label| label.factors).collect();
-    let layout = Sections::new(&items, (left_of(&y_ticks), heading.bottom() + 74.0), Shape::Square, (x, y));
+    let titles: Vec<_> = shown.iter().map(panel_title).collect();
+    let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Square, (x, y));
     let y_ticks = layout.readable(y_ticks);
     let notes = join_notes([
-        Some("n: acknowledged operations of the phases shown, without those of baselines beside others."),
-        Some("A quantile that too few operations support is left out."),
-        dots.iter()
-            .any(|dot| dot.leader_changed)
-            .then_some("×: runs in which the leader changed; they are in no mean, and not in n."),
-        has_cut.then_some("Arrowheads: the interval goes on."),
+        Some("Only acknowledged operations (n) are included. Percentiles with too few samples are omitted."),
+        has_cut.then_some("Arrows: interval extends beyond the axis."),
     ]);
     // A phase has one place in every panel, so that panels can be compared.
     let places: Vec<usize> = (0..PHASES.len()).filter(|&phase| levels().any(|level| level.phase == phase)).collect();
-    let is_drawn = |phase: &usize| places.contains(phase) || dots.iter().any(|dot| dot.phase == *phase);
-    let key = |canvas: &Canvas<'_>, at| key(canvas, at, (0..PHASES.len()).filter(is_drawn));
-    layout.draw(&heading, TITLES, &notes, key, |canvas, at, panel, labelled| {
+    layout.draw(&heading, TITLES, &notes, |canvas, at, panel, labelled| {
         for edge in 1..QUANTILES.len() {
             panel.vertical(canvas, panel.x.at(edge as f64), GRID, 1.0, 0.8)?;
         }
@@ -227,10 +227,8 @@ fn described(of_label: &[Vec<Level>], shown: &[LabelLevels<'_>]) -> String {
     words
 }
 
-fn key(canvas: &Canvas<'_>, (mut x, y): (f64, f64), phases: impl Iterator<Item = usize>) -> Result<()> {
-    for phase in phases {
-        draw_mark(canvas, phase, (x + 5.0, y))?;
-        x = canvas.text_until((x + 16.0, y), Font::new(12.0, INK), PHASES[phase].0)? + 18.0;
-    }
-    Ok(())
+fn panel_title<'a>(levels: &LabelLevels<'a>) -> PanelTitle<'a> {
+    let factors = levels.factors;
+    let fault = factors.fault.as_deref().unwrap_or("no fault").to_owned();
+    PanelTitle { factors, fault, label: factors.label.clone() }
 }

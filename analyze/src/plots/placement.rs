@@ -9,7 +9,8 @@ use self::colour::{Ramp, on};
 use super::axis::{Axis, log_ticks};
 use super::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, PAPER, text_width, wrapped};
 use super::counted;
-use super::panels::{Heading, MARGIN, NOTE, NOTE_LINE, SUBTITLE, TICK, WIDTH, join_notes};
+use super::heading::Heading;
+use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE, TICK, WIDTH, join_notes};
 use crate::Result;
 use crate::effects::delta::IntervalKind;
 use crate::effects::placement::{Placed, PlacementRow};
@@ -36,11 +37,10 @@ const INTERVAL: f64 = 11.0;
 /// Draws [`crate::effects::placement::rows`] as SVG, of experiments and all operations.
 pub(crate) fn draw_svg(placements: &[PlacementRow], subject: &str) -> Result<String> {
     let grids = grids(placements);
-    let title = "How many times as long requests take when one member is slow";
+    let title = "Slowdown by slow member and client placement";
     let runs = counted(grids.iter().map(Grid::runs).sum(), "run");
-    let heading = Heading::new(title, described(&grids, &sentences(placements), subject), WIDTH).line(&format!(
-        "{runs}: {subject}; response time under the fault divided by that without it; without an effect 1"
-    ));
+    let heading = Heading::new(title, described(&grids, &sentences(placements), subject), WIDTH)
+        .context(&format!("{runs}; response time with the fault divided by response time without it"));
     let rows = || grids.iter().flat_map(|grid| &grid.rows);
     let names = rows().map(|row| text_width(&row.target, NAME).max(text_width(&row.traffic, TRAFFIC)));
     let left = MARGIN + names.fold(80.0, f64::max) + 12.0;
@@ -74,7 +74,7 @@ fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f6
     let width = panel / grid.columns.len().max(1) as f64;
     for (panel_at, (metric, name)) in METRICS.into_iter().enumerate() {
         let from = left + panel_at as f64 * (panel + PANEL_GAP);
-        canvas.text((from, top + 34.0), Anchor::Left, PANEL, &format!("response time, {name}; clients at"))?;
+        canvas.text((from, top + 34.0), Anchor::Left, PANEL, &format!("{name}, with clients connected to"))?;
         for (at, column) in grid.columns.iter().enumerate() {
             let x = from + (at as f64 + 0.5) * width;
             let lines = wrapped(column, COLUMN, width - 6.0);
@@ -120,7 +120,7 @@ fn draw_spot(
         Spot::SameAsSlow => return empty("= slow member"),
         Spot::Measured(cell) => cell,
     };
-    let Some(log) = log10(cell, metric) else { return empty("no answers") };
+    let Some(log) = log10(cell, metric) else { return empty("no responses") };
     let colour = ramp.at(log);
     canvas.rectangle(from, to, colour, 1.0)?;
     let ink = on(colour);
@@ -151,7 +151,7 @@ fn hatched(canvas: &Canvas<'_>, from: (f64, f64), to: (f64, f64)) -> Result<()> 
 fn draw_key(canvas: &Canvas<'_>, ramp: &Ramp, top: f64) -> Result<()> {
     const STEPS: usize = 64;
     const HEIGHT: f64 = 12.0;
-    let title = "factor on response time, under the fault by without it (logarithmic scale)";
+    let title = "slowdown (×1 = no effect)";
     canvas.text((MARGIN, top + 6.0), Anchor::Left, SUBTITLE, title)?;
     let axis = Axis { values: ramp.range(), pixels: (MARGIN, MARGIN + KEY_WIDTH) };
     let (from, to) = (top + 18.0, top + 18.0 + HEIGHT);
@@ -175,7 +175,7 @@ fn draw_key(canvas: &Canvas<'_>, ramp: &Ramp, top: f64) -> Result<()> {
     }
     let x = MARGIN + KEY_WIDTH + 34.0;
     hatched(canvas, (x, from - 4.0), (x + 34.0, to + 4.0))?;
-    canvas.text((x + 42.0, (from + to) / 2.0), Anchor::Left, SUBTITLE, "no number, for the reason in it")
+    canvas.text((x + 42.0, (from + to) / 2.0), Anchor::Left, SUBTITLE, "no data")
 }
 
 /// What the marks mean, of those that are there.
@@ -184,24 +184,20 @@ fn notes(grids: &[Grid<'_>]) -> String {
     fn is_within_run(cell: &Placed) -> bool {
         cell.interval == Some(IntervalKind::WithinRun)
     }
-    let intervals = match (has(|cell| !is_within_run(cell)), has(is_within_run)) {
-        (true, true) => ": t over repeats; in parentheses within one run, and the next run may lie outside of it.",
-        (false, true) => {
-            ", in parentheses within one run (block bootstrap in time); the next run may lie outside of it."
-        }
-        (_, false) => ", t over repeats on the logarithm.",
+    let intervals = if has(is_within_run) {
+        "Ranges: 95 % intervals, in parentheses if from one run."
+    } else {
+        "Ranges: 95 % confidence intervals."
     };
     let any = |is: fn(&Placed, &str) -> bool| {
         grids.iter().flat_map(Grid::cells).any(|cell| METRICS.iter().any(|(metric, _)| is(cell, metric)))
     };
     join_notes([
-        Some(&format!("Below each factor its 95 % interval{intervals}")),
-        any(|cell, metric| cell.effect(metric).within_noise == Some(true))
-            .then_some("~\u{a0}within the noise floor, the largest ratio of runs that should show none."),
-        any(Placed::is_at_least)
-            .then_some("≥\u{a0}of acknowledged operations, and more were not than the percentile leaves out."),
-        any(|cell, metric| !cell.is_supported(metric)).then_some("?\u{a0}of too few operations for that percentile."),
-        has(|cell| cell.leader_changes > 0).then_some("†\u{a0}the leader changed during these runs."),
+        Some(intervals),
+        any(|cell, metric| cell.effect(metric).within_noise == Some(true)).then_some("~\u{a0}Within noise."),
+        any(Placed::is_at_least).then_some("≥\u{a0}Lower bound (requests failed)."),
+        any(|cell, metric| !cell.is_supported(metric)).then_some("?\u{a0}Too few samples."),
+        has(|cell| cell.leader_changes > 0).then_some("†\u{a0}Leader changed."),
     ])
 }
 
@@ -213,12 +209,12 @@ fn described(grids: &[Grid<'_>], sentences: &[String], subject: &str) -> String 
                 Some(ratio) => {
                     format!("{name} {} {}", ratio_in_words(ratio), interval(cell, metric)).trim_end().to_owned()
                 }
-                None => format!("{name} no answers"),
+                None => format!("{name} no responses"),
             })
             .collect();
         format!(" {}, {}, clients at {}: {}.", row.target, row.traffic, grid.columns[at], numbers.join(", "))
     };
-    let mut words = format!("Factors on response time of {subject}.");
+    let mut words = format!("Response time ratios for {subject}.");
     for grid in grids {
         words += &format!(" {}:", grid.heading);
         for row in &grid.rows {

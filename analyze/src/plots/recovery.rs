@@ -4,11 +4,11 @@ use plotters::style::RGBColor;
 
 use super::axis::{Tick, linear_ticks, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, GREEN, INK, Stroke, VERMILLION};
-use super::panels::{Heading, Labelled, Panel, TICK, join_notes};
-use super::sections::{Sections, Shape, left_of};
-use super::{DAGGER, PlottedRun, by_label, changed_runs, counted, grouped};
+use super::heading::{Heading, Swatch};
+use super::panels::{Labelled, Panel, TICK, join_notes};
+use super::sections::{PanelTitle, Sections, Shape, left_of};
+use super::{DAGGER, PlottedRun, by_label, counted, grouped};
 use crate::Result;
-use crate::load::Factors;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::recovery::{RecoveryRow, RecoveryTime, Rule};
 use crate::tables::summary::main_kind_of;
@@ -20,10 +20,7 @@ const UPPER: f64 = 0.62;
 const GAP: f64 = 0.10;
 /// The picture shows at least so much of the time after the fault.
 const VIEW_S_MIN: f64 = 5.0;
-const TITLES: (&str, &str) = (
-    "time after the fault's end (s)",
-    "above: acknowledged operations, relative to before the fault; below: operations due and not ended",
-);
+const X_TITLE: &str = "time since the fault ended (s)";
 
 /// A run with the curve around the fault's end, and its recovery by kind of operation.
 pub(crate) type RecoveredRun = PlottedRun<(Vec<CurveRow>, Vec<RecoveryRow>)>;
@@ -34,8 +31,15 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Res
     let recoveries: Vec<RunRecovery<'_>> = runs.iter().filter_map(RunRecovery::new).collect();
     let groups = by_label(runs);
     let words: Vec<String> = recoveries.iter().map(RunRecovery::described).collect();
-    let description = format!("Throughput around the end of the fault, of {subject}. {}", words.join(" "));
-    let heading = Heading::of_runs("Recovery", runs, subject, description);
+    let description = format!("Throughput around the end of the fault for {subject}. {}", words.join(" "));
+    let held = format!("recovered ({} % held for {} s)", rule.share_percent, rule.hold_s);
+    let has_recovered = recoveries.iter().any(|run| run.dipped() && run.recovery_s().is_some());
+    let heading = Heading::from_runs("Recovery", runs, description)
+        .key(Swatch::Line((BLUE, Stroke::Solid), 1.3), "throughput (1 = before the fault)")
+        .key(Swatch::Area(VERMILLION, 0.22), "lost throughput")
+        .key_if(has_recovered, Swatch::Line((GREEN, Stroke::Solid), 2.2), &held)
+        .key(Swatch::FAULT, "fault")
+        .key_if(runs.iter().any(PlottedRun::has_changes), Swatch::Symbol(DAGGER, INK), "leader changed");
 
     let x = visible_range(&recoveries);
     let is_visible = |at: &&CurveRow| at.until_s > x.0 && at.since_s < x.1;
@@ -47,45 +51,36 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Res
     let left = left_of(&upper_ticks).max(left_of(&lower_ticks));
     // The lower part is too flat for labels between powers of ten.
     lower_ticks.retain(Tick::is_decade);
-    let items: Vec<&Factors> = groups.iter().map(|(_, group)| &group[0].factors).collect();
-    let mut layout = Sections::new(&items, (left, heading.bottom() + 52.0), Shape::Flat, (x, upper_y));
-    layout.room_below = 84.0;
-    let notes = notes(runs, rule, share >= SHARE_MAX);
-    layout.draw(
-        &heading,
-        TITLES,
-        &notes,
-        |_, _| Ok(()),
-        |canvas, at, whole, labelled| {
-            let own: Vec<&RunRecovery<'_>> = recoveries.iter().filter(|run| run.run.label() == groups[at].0).collect();
-            let (upper, lower) = split_panel(whole, upper_y, lower_y);
-            // Repeats have the same window but for the milliseconds of its edges.
-            if let Some(length_s) = own.iter().find_map(|run| run.window_s()) {
-                for panel in [&upper, &lower] {
-                    panel.shade(canvas, ((-length_s).max(x.0), 0.0), 1.0)?;
-                }
+    let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
+    let layout = Sections::new(&titles, (left, heading.bottom()), Shape::Square, (x, upper_y));
+    layout.draw(&heading, (X_TITLE, None), &caption(runs, share >= SHARE_MAX), |canvas, at, whole, labelled| {
+        let own: Vec<&RunRecovery<'_>> = recoveries.iter().filter(|run| run.run.label() == groups[at].0).collect();
+        let (upper, lower) = split_panel(whole, upper_y, lower_y);
+        if labelled.y {
+            upper.y_title(canvas, "relative throughput")?;
+            lower.y_title(canvas, "backlog")?;
+        }
+        // Repeats have the same window but for the milliseconds of its edges.
+        if let Some(length_s) = own.iter().find_map(|run| run.window_s()) {
+            for panel in [&upper, &lower] {
+                panel.shade(canvas, ((-length_s).max(x.0), 0.0), 1.0)?;
             }
-            own.iter().try_for_each(|run| run.draw_lost(canvas, &upper))?;
-            upper.axes(canvas, &[], &upper_ticks, Labelled { x: false, ..labelled })?;
-            lower.axes(
-                canvas,
-                &linear_ticks(x, 5).into_iter().map(signed).collect::<Vec<_>>(),
-                &lower_ticks,
-                labelled,
-            )?;
-            canvas.line(&[upper.at((x.0, 1.0)), upper.at((x.1, 1.0))], FAULT_EDGE, 1.0, 0.9)?;
-            for run in &own {
-                let width = if own.len() > 3 { 0.9 } else { 1.3 };
-                run.line(canvas, &upper, BLUE, width, |point| point.share)?;
-                run.line(canvas, &lower, INK, width * 0.8, |point| (point.under_way as f64).max(1.0).log10())?;
-            }
-            whole.hints(canvas, hints(&own));
-            for (place, run) in own.iter().enumerate() {
-                run.draw_hold(canvas, &upper, rule, place)?;
-            }
-            Ok(captions(&own))
-        },
-    )
+        }
+        own.iter().try_for_each(|run| run.draw_lost(canvas, &upper))?;
+        upper.axes(canvas, &[], &upper_ticks, Labelled { x: false, ..labelled })?;
+        lower.axes(canvas, &linear_ticks(x, 5).into_iter().map(signed).collect::<Vec<_>>(), &lower_ticks, labelled)?;
+        canvas.line(&[upper.at((x.0, 1.0)), upper.at((x.1, 1.0))], FAULT_EDGE, 1.0, 0.9)?;
+        for run in &own {
+            let width = if own.len() > 3 { 0.9 } else { 1.3 };
+            run.line(canvas, &upper, BLUE, width, |point| point.share)?;
+            run.line(canvas, &lower, INK, width * 0.8, |point| (point.under_way as f64).max(1.0).log10())?;
+        }
+        whole.hints(canvas, hints(&own));
+        for (place, run) in own.iter().enumerate() {
+            run.draw_hold(canvas, &upper, rule, place)?;
+        }
+        Ok(captions(&own))
+    })
 }
 
 /// A run with its recovery, over all operations.
@@ -127,13 +122,13 @@ impl<'a> RunRecovery<'a> {
     fn described(&self) -> String {
         let took = match (self.recovery_s(), self.lower_bound_s()) {
             (Some(_), _) if !self.dipped() => "throughput never dipped".to_owned(),
-            (Some(s), _) => format!("throughput back after {s:.2} s"),
-            (None, Some(bound_s)) => format!("throughput not back, for more than {bound_s:.1} s"),
+            (Some(s), _) => format!("throughput recovered in {s:.2} s"),
+            (None, Some(bound_s)) => format!("throughput had not recovered after {bound_s:.1} s"),
             (None, None) => "no recovery".to_owned(),
         };
         let count = |ops: Option<f64>| grouped(ops.unwrap_or(0.0).max(0.0).round() as u64);
         format!(
-            "{}: {}; {took}; {} operations lost, {} made up.",
+            "{}: {}; {took}; {} operations lost, {} caught up later.",
             self.run.run,
             self.run.fault,
             count(self.recovery.levels.ops_lost),
@@ -187,7 +182,7 @@ fn hints(own: &[&RunRecovery<'_>]) -> Vec<((f64, f64), String)> {
         let middle_s = f64::midpoint(point.since_s, point.until_s);
         let is_there = |other: &&CurveRow| other.since_s <= middle_s && middle_s < other.until_s;
         let found = own.iter().filter_map(|run| run.points.iter().find(is_there));
-        let words = found.map(|at| format!("{:.0} % acknowledged, {} under way", at.share * 100.0, at.under_way));
+        let words = found.map(|at| format!("{:.0} % of normal throughput, backlog {}", at.share * 100.0, at.under_way));
         ((point.since_s, point.until_s), words.collect::<Vec<_>>().join("\n"))
     };
     own.first().map_or(Vec::new(), |run| run.points.iter().map(at).collect())
@@ -232,13 +227,13 @@ fn captions(own: &[&RunRecovery<'_>]) -> Vec<String> {
     let (changed, steady): (Vec<&RunRecovery<'_>>, Vec<&RunRecovery<'_>>) =
         own.iter().partition(|run| run.run.has_changes());
     let runs = counted(own.len(), "run");
-    let [long, short] = [("back after ", "back at once"), ("", "at once")].map(|wording| {
+    let [long, short] = [("recovered in ", "recovered immediately"), ("took ", "took 0 s")].map(|wording| {
         let mut parts = Vec::new();
         parts.extend((!steady.is_empty()).then(|| return_in_words(&steady, wording)));
         parts.extend((!changed.is_empty()).then(|| format!("{DAGGER} {}", return_in_words(&changed, wording))));
         parts.join(", ")
     });
-    vec![format!("{long}, {runs}"), format!("{short}, {runs}"), short, runs]
+    vec![format!("{long}, {runs}"), long, short, runs]
 }
 
 /// When throughput was back, of the runs in which it dipped. `after` precedes a time, and `immediately` replaces one
@@ -254,10 +249,10 @@ fn return_in_words(own: &[&RunRecovery<'_>], (after, immediately): (&str, &str))
             format!("{after}{most:.1} s")
         }
         (Some(least), Some(most)) if seen.len() == dipped.len() => format!("{after}{least:.1} to {most:.1} s"),
-        (Some(_), Some(_)) => format!("{} of {} came back", seen.len(), dipped.len()),
+        (Some(_), Some(_)) => format!("{} of {} recovered", seen.len(), dipped.len()),
         _ => match dipped.iter().filter_map(|run| run.lower_bound_s()).reduce(f64::min) {
-            Some(bound_s) => format!("{after}> {bound_s:.1} s"),
-            None => "did not come back".to_owned(),
+            Some(bound_s) => format!("low for > {bound_s:.1} s"),
+            None => "not recovered".to_owned(),
         },
     };
     match own.len() - dipped.len() {
@@ -266,20 +261,13 @@ fn return_in_words(own: &[&RunRecovery<'_>], (after, immediately): (&str, &str))
     }
 }
 
-fn notes(runs: &[RecoveredRun], rule: &Rule, is_cut: bool) -> String {
-    let held = format!(
-        "Beside a label: when throughput was back. From each dot on, {} % of the throughput before, less noise, was held for {} s, as long as its line.",
-        rule.share_percent, rule.hold_s
-    );
-    let changed = changed_runs(runs).map(|names| format!("{DAGGER} the leader changed in that run ({names})."));
-    let cut = is_cut.then(|| format!("Shares above {SHARE_MAX} are drawn at {SHARE_MAX}."));
+fn caption(runs: &[RecoveredRun], is_cut: bool) -> String {
+    let cut = is_cut.then(|| format!("Throughput is clipped at {SHARE_MAX}."));
     join_notes([
-        Some("Shaded: fault in force. Filled below 1: operations lost. Under way, 0 is drawn as 1."),
-        Some(&held),
-        changed.as_deref(),
+        Some("Backlog: pending operations (0 is drawn as 1)."),
         cut.as_deref(),
-        runs.iter().any(|run| run.factors.fault.is_none()).then_some(
-            "Runs without a fault are drawn as if there had been one in their middle third: they show the noise.",
-        ),
+        runs.iter()
+            .any(|run| run.factors.fault.is_none())
+            .then_some("Baselines have no fault; their middle third is shaded for comparison."),
     ])
 }

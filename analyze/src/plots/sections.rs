@@ -1,21 +1,20 @@
 //! Arranges small multiples: panels of one size and scale, grouped by families of labels.
 
 use super::axis::Tick;
-use super::canvas::{Anchor, Canvas, Font, INK, text_width};
-use super::panels::{Heading, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, height_with};
-use super::{distinct, group_by_key};
+use super::canvas::{Anchor, Canvas, Font, INK, elided, text_width, wrapped};
+use super::heading::Heading;
+use super::panels::{AXIS_TITLE, Labelled, MARGIN, NOTE, NOTE_LINE, Panel, TICK, WIDTH, height_with};
+use super::{PlottedRun, distinct, group_by_key, shared};
 use crate::Result;
 use crate::load::Factors;
 
-const COLUMN_GAP: f64 = 20.0;
-const ROW_GAP: f64 = 34.0;
-/// Room below a section for the labels of its x axis.
+const COLUMN_GAP: f64 = 24.0;
+const ROW_GAP: f64 = 16.0;
+/// Room below a panel for the labels of its x axis.
 const X_LABELS: f64 = 24.0;
-const HEADING: f64 = 30.0;
-const SECTION_GAP: f64 = 14.0;
-const HEADING_FONT: Font = Font::new(13.0, INK).bold();
-/// Panels beside each other at most: with more they are too narrow for the labels of their ticks.
-const COLUMNS_MAX: usize = 6;
+const TITLE_LINES_MAX: usize = 3;
+/// Least room for the counts next to a label.
+const COUNTS_WIDTH: f64 = 100.0;
 
 /// Height of panels.
 #[derive(Clone, Copy)]
@@ -26,105 +25,111 @@ pub(super) enum Shape {
     Square,
 }
 
-/// Sorts items into sections, each with its heading: a family of several labels makes one, all the others share the
-/// last. With only one there is no heading.
-fn sections(items: &[&Factors]) -> Vec<(Option<String>, Vec<usize>)> {
-    let is_family = |at: &usize| {
-        let of_family = items.iter().filter(|item| item.family == items[*at].family);
-        distinct(of_family.map(|item| &item.label)).len() > 1
-    };
-    let (of_families, others): (Vec<usize>, Vec<usize>) = (0..items.len()).partition(is_family);
-    let mut found = group_by_key(of_families.into_iter().map(|at| (Some(items[at].family.clone()), at)));
-    if !others.is_empty() {
-        found.push((Some("other labels".to_owned()), others));
-    }
-    if let [(heading, _)] = &mut found[..] {
-        *heading = None;
-    }
-    found
+/// The name of a panel.
+pub(super) struct PanelTitle<'a> {
+    pub(super) factors: &'a Factors,
+    pub(super) fault: String,
+    pub(super) label: String,
 }
 
-/// Where every panel lies.
+impl<'a> PanelTitle<'a> {
+    /// Names the runs of one label.
+    pub(super) fn new<T>(runs: &[&'a PlottedRun<T>]) -> Self {
+        let fault = shared(runs.iter().map(|run| run.planned_fault.as_str())).unwrap_or("different faults");
+        Self { factors: &runs[0].factors, fault: fault.to_owned(), label: runs[0].label().to_owned() }
+    }
+}
+
+/// Groups the indices of panels: each family of several labels is a section, and all others share the last one.
+fn sections(titles: &[PanelTitle<'_>]) -> Vec<Vec<usize>> {
+    let mut sections = group_by_key(titles.iter().enumerate().map(|(index, title)| {
+        let family = &title.factors.family;
+        let relatives = titles.iter().filter(|other| other.factors.family == *family);
+        let has_several = distinct(relatives.map(|other| &other.factors.label)).len() > 1;
+        (has_several.then_some(family), index)
+    }));
+    sections.sort_by_key(|(family, _)| family.is_none());
+    sections.into_iter().map(|(_, indices)| indices).collect()
+}
+
+/// A placed panel.
+struct Cell {
+    index: usize,
+    panel: Panel,
+    is_first_column: bool,
+    fault_lines: Vec<String>,
+    label: String,
+}
+
+/// The layout of all panels. Each section starts a new row.
 pub(super) struct Sections {
-    places: Vec<((f64, f64), Labelled)>,
-    titles: Vec<String>,
-    headings: Vec<(f64, String)>,
-    left_top: (f64, f64),
+    cells: Vec<Cell>,
+    left: f64,
+    bottom: f64,
     size: (f64, f64),
     /// The ranges that every panel shows.
     ranges: ((f64, f64), (f64, f64)),
-    /// Where what follows may begin.
-    pub(super) bottom: f64,
-    /// Least room below that, for notes.
-    pub(super) room_below: f64,
+    title_font: Font,
+    /// Height of the line for counts, if they do not fit next to the labels.
+    counts_height: f64,
 }
 
 impl Sections {
-    /// Places a panel for each item, from `left_top` on.
+    /// Places a panel for each title.
     pub(super) fn new(
-        items: &[&Factors],
-        left_top: (f64, f64),
+        titles: &[PanelTitle<'_>],
+        (left, top): (f64, f64),
         shape: Shape,
         ranges: ((f64, f64), (f64, f64)),
     ) -> Self {
-        let sections = sections(items);
-        let most = sections.iter().map(|(_, items)| items.len()).max().unwrap_or(1);
-        let columns = match (most, sections.len()) {
-            (0..=4, 1) => most.clamp(1, 2),
-            (5..=9, 1) => 3,
-            (10..=24, 1) => 4,
-            (_, 1) => 5,
-            _ => most.clamp(3, COLUMNS_MAX),
+        let sections = sections(titles);
+        let columns = match (sections.iter().map(Vec::len).max().unwrap_or(1), sections.len()) {
+            (most @ 0..=3, _) => most.max(1),
+            (4, 1) => 2,
+            (5 | 6 | 9, _) => 3,
+            _ => 4,
         };
-        let width = (WIDTH - left_top.0 - MARGIN - COLUMN_GAP * (columns - 1) as f64) / columns as f64;
+        let width = (WIDTH - left - MARGIN - COLUMN_GAP * (columns - 1) as f64) / columns as f64;
         let height = match shape {
-            Shape::Flat => (width * 0.6).clamp(84.0, 190.0),
-            Shape::Square => (width * 0.95).min(330.0),
+            Shape::Flat => (width * 0.6).min(190.0),
+            Shape::Square => (width * 0.95).min(300.0),
         };
-        let mut layout = Self {
-            places: vec![((0.0, 0.0), Labelled { x: false, y: false }); items.len()],
-            titles: vec![String::new(); items.len()],
-            headings: Vec::new(),
-            left_top,
-            size: (width, height),
-            ranges,
-            bottom: left_top.1,
-            room_below: 0.0,
-        };
-        for (heading, section) in &sections {
-            layout.add(heading.as_ref(), section, items, columns);
+        let title_font = Font::new(if columns < 4 { 12.0 } else { 11.0 }, INK).bold();
+        let is_crowded = titles.iter().any(|title| text_width(&title.label, NOTE) + COUNTS_WIDTH > width);
+        let counts_height = if is_crowded { NOTE_LINE } else { 0.0 };
+        let mut layout =
+            Self { cells: Vec::new(), left, bottom: top, size: (width, height), ranges, title_font, counts_height };
+        for row in sections.iter().flat_map(|section| section.chunks(columns)) {
+            layout.add_row(row, titles);
         }
         layout
     }
 
-    fn add(&mut self, heading: Option<&String>, section: &[usize], items: &[&Factors], columns: usize) {
-        if let Some(heading) = heading {
-            let gap = if self.headings.is_empty() { 0.0 } else { SECTION_GAP };
-            self.headings.push((self.bottom + gap, heading.clone()));
-            self.bottom += HEADING + gap;
+    fn add_row(&mut self, row: &[usize], titles: &[PanelTitle<'_>]) {
+        let faults: Vec<Vec<String>> = row.iter().map(|&index| self.wrap_fault(&titles[index].fault)).collect();
+        let lines = faults.iter().map(Vec::len).max().unwrap_or(0) + 1;
+        let top = self.bottom + ROW_GAP + lines as f64 * NOTE_LINE + self.counts_height;
+        for (column, (&index, fault_lines)) in row.iter().zip(faults).enumerate() {
+            let left = self.left + column as f64 * (self.size.0 + COLUMN_GAP);
+            let panel = Panel::new((left, top), self.size, self.ranges.0, self.ranges.1);
+            let label = titles[index].label.clone();
+            self.cells.push(Cell { index, panel, is_first_column: column == 0, fault_lines, label });
         }
-        for (at, &item) in section.iter().enumerate() {
-            let (column, row) = (at % columns, at / columns);
-            let x = self.left_top.0 + column as f64 * (self.size.0 + COLUMN_GAP);
-            let y = self.bottom + row as f64 * (self.size.1 + ROW_GAP);
-            self.places[item] = ((x, y), Labelled { x: at + columns >= section.len(), y: column == 0 });
-            // Under its family's name a panel needs only the value.
-            let value = items[item].fault.as_ref().filter(|_| heading == Some(&items[item].family));
-            self.titles[item] = value.unwrap_or(&items[item].label).clone();
-        }
-        let rows = section.len().div_ceil(columns) as f64;
-        self.bottom += rows * (self.size.1 + ROW_GAP) - ROW_GAP + X_LABELS;
+        self.bottom = top + self.size.1 + X_LABELS;
     }
 
-    /// Adds numbers to the names of items with the same label.
-    pub(super) fn with_numbers(mut self, items: &[&Factors]) -> Self {
-        for (at, item) in items.iter().enumerate() {
-            let is_same = |other: &&&Factors| other.label == item.label;
-            if items.iter().filter(is_same).count() > 1 {
-                self.titles[at] += &format!(" #{}", items[..=at].iter().filter(is_same).count());
-            }
+    /// Titles may reach into the gap between columns.
+    fn title_width(&self) -> f64 {
+        self.size.0 + COLUMN_GAP / 2.0
+    }
+
+    fn wrap_fault(&self, fault: &str) -> Vec<String> {
+        let mut lines = wrapped(fault, self.title_font, self.title_width());
+        if lines.len() > TITLE_LINES_MAX {
+            let rest = lines.split_off(TITLE_LINES_MAX - 1).join(" ");
+            lines.push(elided(&rest, self.title_font, self.title_width()));
         }
-        self
+        lines
     }
 
     /// Ticks of a logarithmic axis without the labels between decades where these would touch each other.
@@ -140,50 +145,50 @@ impl Sections {
         ticks.into_iter().map(bare).collect()
     }
 
-    /// Draws the picture: `key` below the heading, where `left_top` leaves room for it, and `panel` for each item,
-    /// which returns what stands beside the item's name, from long to short.
+    /// Draws the picture. `paint` draws one panel and returns its counts, in wordings from long to short.
     pub(super) fn draw(
         &self,
         heading: &Heading,
-        (x_title, y_title): (&str, &str),
-        notes: &str,
-        key: impl FnOnce(&Canvas<'_>, (f64, f64)) -> Result<()>,
-        panel: impl Fn(&Canvas<'_>, usize, &Panel, Labelled) -> Result<Vec<String>>,
+        (x_title, y_title): (&str, Option<&str>),
+        caption: &str,
+        paint: impl Fn(&Canvas<'_>, usize, &Panel, Labelled) -> Result<Vec<String>>,
     ) -> Result<String> {
-        let height = height_with(self.bottom, notes).max(self.bottom + self.room_below);
-        heading.draw(height, notes, |canvas| {
-            key(canvas, (MARGIN, heading.bottom() + 14.0))?;
-            canvas.text((MARGIN, self.left_top.1 - 38.0), Anchor::Left, TICK, y_title)?;
-            for (y, heading) in &self.headings {
-                canvas.text((MARGIN, *y), Anchor::Left, HEADING_FONT, heading)?;
+        heading.draw(height_with(self.bottom, caption), caption, |canvas| {
+            for cell in &self.cells {
+                let counts = paint(canvas, cell.index, &cell.panel, Labelled { x: true, y: cell.is_first_column })?;
+                self.draw_title(canvas, cell, &counts)?;
+                if let Some(y_title) = y_title.filter(|_| cell.is_first_column) {
+                    cell.panel.y_title(canvas, y_title)?;
+                }
             }
-            for (item, &(left_top, labelled)) in self.places.iter().enumerate() {
-                let place = Panel::new(left_top, self.size, self.ranges.0, self.ranges.1);
-                let beside = panel(canvas, item, &place, labelled)?;
-                self.title(canvas, item, &place, &beside)?;
-            }
-            canvas.text((WIDTH / 2.0, self.bottom + 12.0), Anchor::Middle, SUBTITLE, x_title)
+            let middle = f64::midpoint(self.left, WIDTH - MARGIN);
+            canvas.text((middle, self.bottom + 12.0), Anchor::Middle, AXIS_TITLE, x_title)
         })
     }
 
-    /// The name of an item above its panel, and the first wording that fits beside it.
-    fn title(&self, canvas: &Canvas<'_>, item: usize, panel: &Panel, beside: &[String]) -> Result<()> {
-        let title = &self.titles[item];
-        let width = panel.right() - panel.left();
-        let font = |size| Font::new(size, INK).bold();
-        let sizes = [12.0, 11.0, 10.0, 9.0, 8.0];
-        let size = sizes.into_iter().find(|&size| text_width(title, font(size)) <= width).unwrap_or(8.0);
-        canvas.text((panel.left(), panel.top() - 9.0), Anchor::Left, font(size), title)?;
-        let room = width - text_width(title, font(size)) - 8.0;
-        match beside.iter().find(|words| text_width(words, NOTE) <= room) {
-            Some(words) => canvas.text((panel.right(), panel.top() - 9.0), Anchor::Right, NOTE, words),
+    fn draw_title(&self, canvas: &Canvas<'_>, cell: &Cell, counts: &[String]) -> Result<()> {
+        let left = cell.panel.left();
+        let counts_y = cell.panel.top() - 10.0;
+        let label_y = counts_y - self.counts_height;
+        for (index, line) in cell.fault_lines.iter().enumerate() {
+            let y = label_y - (cell.fault_lines.len() - index) as f64 * NOTE_LINE;
+            canvas.text((left, y), Anchor::Left, self.title_font, line)?;
+        }
+        // Long labels often differ only at their end, so they shrink instead of being cut.
+        let scale = (self.title_width() / text_width(&cell.label, NOTE)).min(1.0);
+        let label_end = canvas.text_until((left, label_y), Font { size: NOTE.size * scale, ..NOTE }, &cell.label)?;
+        let has_own_line = self.counts_height > 0.0;
+        let room = cell.panel.right() - if has_own_line { left } else { label_end + 6.0 };
+        match counts.iter().find(|text| text_width(text, NOTE) <= room) {
+            Some(text) if has_own_line => canvas.text((left, counts_y), Anchor::Left, NOTE, text),
+            Some(text) => canvas.text((cell.panel.right(), counts_y), Anchor::Right, NOTE, text),
             None => Ok(()),
         }
     }
 }
 
-/// Where panels begin, so that the labels of these ticks fit beside them.
+/// Where panels begin, so that the axis title and the labels of these ticks fit.
 pub(super) fn left_of(y_ticks: &[Tick]) -> f64 {
     let widest = y_ticks.iter().filter_map(|tick| tick.label.as_ref()).map(|label| text_width(label, TICK));
-    MARGIN + widest.fold(0.0, f64::max) + 10.0
+    MARGIN + widest.fold(0.0, f64::max) + 22.0
 }

@@ -6,8 +6,9 @@ mod curves;
 mod panel;
 
 use super::axis::ratio_range;
-use super::canvas::text_width;
-use super::panels::{Heading, MARGIN};
+use super::canvas::{BLUE, GREY, INK, Stroke, text_width};
+use super::heading::{Heading, Swatch};
+use super::panels::{AXIS_TITLE, MARGIN};
 use super::{counted, distinct};
 use crate::Result;
 use crate::effects::delta::DeltaRow;
@@ -15,18 +16,13 @@ use crate::effects::severity::SeverityRow;
 use crate::effects::severity::crossings::CrossingRow;
 
 use curves::{Line, Plotted, panels};
-use panel::{NAME, NAME_AT, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
+use panel::{FLOOR, NAME, NAME_AT, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
 
 /// Long names of curves make the picture wider.
 const WIDTH_MIN: f64 = 1080.0;
 
-const NOTES: &str = "Dashed across: the shares at which the danger zone begins and is certain; dashed curves: from no fault to the \
-                     mildest value, between which nothing was measured. Large marks: geometric mean of the runs at a value (×: how \
-                     many), bars: 95 % interval (t over runs; of one run within it), arrows where it goes on; faint dots: runs. Grey \
-                     band: noise floor. Marks with * are of runs in which the leader changed: no line goes through them. †: a run \
-                     acknowledged nothing at that value, so there is no ratio. ≥: more may be lost, since times are of acknowledged \
-                     operations. Danger zone: from where the smaller share is lost (thin edge) to where the larger one is (thick \
-                     edge), with the 95 % intervals of both edges; an open end lies outside of the measured values.";
+const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zone: where a curve is between the two \
+                       thresholds. Arrows: beyond the plotted or tested range.";
 
 /// Draws [`crate::effects::severity::rows`] and [`crate::effects::severity::crossings::rows`] as SVG; the ratios of
 /// single runs, from [`crate::effects::delta::by_run`], stand behind as faint dots. Of several kinds of operation only
@@ -49,19 +45,37 @@ pub fn draw_svg(
     let wider = (NAME_AT + names + 8.0 - NAMES).max(0.0).ceil();
     let pitch = (WIDTH_MIN - 2.0 * MARGIN) / columns + wider;
     let words: Vec<String> = curves().map(Line::described).collect();
-    let description = format!("Ratios against the value of the fault, of {subject}. {}", words.join(" "));
-    let title = "How much is lost at each severity of a fault";
+    let description = format!("Ratios by fault severity for {subject}. {}", words.join(" "));
+    let title = "Performance by fault severity";
     let heading = Heading::new(title, description, WIDTH_MIN + columns * wider);
     let of_first = panels.iter().filter(|panel| panel.of.metric == metrics[0]).flat_map(|panel| &panel.curves);
     let count = counted(of_first.map(Line::runs).sum(), "run");
-    let heading = heading.line(&format!("{count}: {subject}; ratios, without a fault 1"));
+    let points: Vec<_> = curves().flat_map(|curve| &curve.points).collect();
+    let has_single = points.iter().any(|point| point.row.runs == 1 && point.interval.is_some());
+    let single = if has_single { "; intervals from a single run do not cover variation between runs" } else { "" };
+    let heading = heading
+        .context(&format!("{count}{single}; {subject}"))
+        .key_if(points.iter().any(|point| point.runs.len() > 1), Swatch::Symbol("•", GREY), "single run")
+        .key(Swatch::Line((BLUE, Stroke::Dashed), 1.6), "below the tested range")
+        .key_if(panels.iter().any(|panel| !panel.noise.is_empty()), Swatch::Area(FLOOR, 1.0), "within noise")
+        .key_if(points.iter().any(|point| point.row.is_at_least), Swatch::Symbol("≥", INK), "lower bound")
+        .key_if(
+            points.iter().any(|point| point.row.leader_changes > 0),
+            Swatch::Symbol("*", INK),
+            "leader changed (not on the line)",
+        )
+        .key_if(
+            curves().any(|curve| curve.silent().next().is_some()),
+            Swatch::Symbol("†", INK),
+            "all requests of a run failed",
+        );
     let row_height = |kind: &&str| {
         let of_kind = panels.iter().filter(|panel| panel.of.fault_kind == *kind);
         let strips = of_kind.map(|panel| panel.curves.len()).max().unwrap_or(0);
         26.0 + PLOT_HEIGHT + 46.0 + strips as f64 * STRIP + 34.0
     };
     let top = heading.bottom() + 14.0;
-    heading.draw(top + kinds.iter().map(row_height).sum::<f64>() + 62.0, NOTES, |canvas| {
+    heading.draw(top + kinds.iter().map(row_height).sum::<f64>() + 8.0, CAPTION, |canvas| {
         let mut y = top;
         for kind in &kinds {
             for panel in panels.iter().filter(|panel| panel.of.fault_kind == *kind) {
@@ -69,6 +83,7 @@ pub fn draw_svg(
                 let left_top = (MARGIN + at as f64 * pitch, y);
                 panel.draw(canvas, left_top, pitch - wider - Y_LABELS - NAMES, range(&panels, panel.of.metric))?;
             }
+            canvas.vertical_text((MARGIN, y + 26.0 + PLOT_HEIGHT / 2.0), AXIS_TITLE, "ratio (1 = no effect)")?;
             y += row_height(kind);
         }
         Ok(())

@@ -5,9 +5,10 @@ mod by_label;
 use plotters::style::RGBColor;
 
 use super::axis::{Tick, linear_ticks, spread};
-use super::canvas::{Anchor, Canvas, FAINT, Font, GREY, LineStyle, ORDERED, SERIES, Stroke, text_width};
-use super::panels::{Heading, LABEL, Labelled, MARGIN, NOTE, Panel, SUBTITLE, TICK, WIDTH, common_window};
-use super::sections::left_of;
+use super::canvas::{Anchor, Canvas, FAINT, Font, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, elided, text_width};
+use super::heading::{Heading, Swatch};
+use super::panels::{Labelled, MARGIN, NOTE, Panel, WIDTH, common_window, join_notes};
+use super::sections::{PanelTitle, left_of};
 use super::{DAGGER, Group, MANY_REPEATS, PlottedRun, by_label, compact_count, counted, grouped, is_pooled, shared};
 use crate::Result;
 use crate::numbers::number;
@@ -19,13 +20,15 @@ const PLOT_HEIGHT: f64 = 380.0;
 const SHARES_HEIGHT: f64 = 44.0;
 /// Height of the strip that shows when the fault of a label was in force.
 const STRIP_HEIGHT: f64 = 8.0;
-const CAPTION_HEIGHT: f64 = 36.0;
+const CAPTION_HEIGHT: f64 = 50.0;
+const CAPTION_WIDTH_MAX: f64 = 300.0;
+const FAULT_NAME: Font = Font::new(12.0, INK).bold();
 const NAME_GAP: f64 = 26.0;
 const COUNT: Font = Font::new(11.5, GREY);
 /// Lines this many or more are drawn thin.
 const MANY_RUNS: usize = 9;
-const Y_TITLE: &str = "acknowledged operations per second (ops/s)";
-const X_TITLE: &str = "time after the start of the measurement (s)";
+const Y_TITLE: &str = "throughput (ops/s)";
+const X_TITLE: &str = "time (s)";
 
 type Run = PlottedRun<Vec<ThroughputRow>>;
 
@@ -40,12 +43,12 @@ pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], subject: &str) 
     let across: Vec<Repeated> = across.iter().map(|rows| Repeated::new(rows)).collect();
     let labels = by_label(runs);
     let words: Vec<String> = runs.iter().map(PlottedRun::described).collect();
-    let description = format!("Acknowledged operations in each second of {subject}. {}", words.join(" "));
-    let heading = Heading::of_runs("Throughput", runs, subject, description);
+    let description = format!("Acknowledged operations per second for {subject}. {}", words.join(" "));
+    let heading = Heading::from_runs("Throughput", runs, description);
     let most = labels.iter().map(|(_, group)| group.len()).max().unwrap_or(0);
     let is_one = labels.len() == 1 || labels.len() <= SERIES.len() && most < MANY_REPEATS;
     let picture = if is_one { one_panel } else { by_label::draw_svg };
-    picture(runs, &lines, &across, &heading)
+    picture(runs, &lines, &across, heading)
 }
 
 /// A run as steps: the start and the end of each whole second, at its rate. A slope between seconds would seem to
@@ -143,18 +146,32 @@ fn counts(group: &[&Run], runs: &str) -> [String; 2] {
     [format!("{runs}n = {}{of_due}", grouped(acknowledged)), format!("{runs}n = {}", compact_count(acknowledged))]
 }
 
-fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: &Heading) -> Result<String> {
+fn repeat_keys(heading: Heading, has_band: bool) -> Heading {
+    heading.key_if(has_band, Swatch::Line((SERIES[0], Stroke::Solid), 2.0), "median of runs").key_if(
+        has_band,
+        Swatch::Area(SERIES[0], 0.25),
+        "range of runs",
+    )
+}
+
+/// Returns the fault, the label and the counts that name a line.
+fn line_caption(group: &[&Run]) -> [String; 3] {
+    let title = PanelTitle::new(group);
+    let [count, _] = counts(group, &counted(group.len(), "run"));
+    [elided(&title.fault, FAULT_NAME, CAPTION_WIDTH_MAX), title.label, count]
+}
+
+fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading) -> Result<String> {
     let groups = by_label(runs);
     let styles = styles(&groups);
     let style_of = |run: &Run| styles[groups.iter().position(|(label, _)| *label == run.label()).unwrap_or(0)];
     // The repeats of a single label.
     let banded = across.first().filter(|_| groups.len() == 1 && is_pooled(&groups[0].1));
-    let caption = |(label, group): &Group<'_, _>| {
-        let [count, _] = counts(group, &counted(group.len(), "run"));
-        ((*label).to_owned(), count)
-    };
-    let captions: Vec<(String, String)> = groups.iter().map(caption).collect();
-    let widths = captions.iter().map(|(label, count)| text_width(label, LABEL).max(text_width(count, COUNT)));
+    let captions: Vec<[String; 3]> = groups.iter().map(|(_, group)| line_caption(group)).collect();
+    let widths = captions.iter().flat_map(|[fault, label, count]| {
+        [text_width(fault, FAULT_NAME), text_width(label, COUNT), text_width(count, COUNT)]
+    });
+    let heading = repeat_keys(heading, banded.is_some()).event_keys(runs);
     let window = common_window(runs.iter());
     // Windows that differ: each label gets a strip of its colour above the plot, and all are shaded lightly.
     let own_window = |(at, (_, group)): (usize, &Group<'_, _>)| Some((at, group.iter().find_map(|run| run.window_s)?));
@@ -167,30 +184,22 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: &Headin
     let (x, y) = ranges(lines);
     let y_ticks = linear_ticks(y, 6);
     let left = left_of(&y_ticks);
-    let strips_top = heading.bottom() + 34.0;
+    let strips_top = heading.bottom() + 16.0;
     let strips_height = strips.len() as f64 * STRIP_HEIGHT;
     let top = strips_top + strips_height + if has_changes { 16.0 } else { 0.0 };
     let width = WIDTH - left - widths.fold(60.0, f64::max) - NAME_GAP - MARGIN;
     let panel = Panel::new((left, top), (width, PLOT_HEIGHT), x, y);
     let has_not_ok = lines.iter().any(|line| !line.not_ok.is_empty());
-    let shares = Panel::new((left, panel.bottom() + 44.0), (width, SHARES_HEIGHT), x, (0.0, 1.0));
+    let shares = Panel::new((left, panel.bottom() + 28.0), (width, SHARES_HEIGHT), x, (0.0, 1.0));
     let lowest = if has_not_ok { shares } else { panel };
-    let note = match (banded, has_changes) {
-        (None, _) => "A last second that the workload did not fill is not drawn.",
-        (Some(_), false) => "Line: the middle run of each second; band: from the least to the most of them.",
-        (Some(_), true) => {
-            "Line: the middle of the runs in which the leader did not change; band: from the least to the most of them."
-        }
-    };
-    let note = format!("n: acknowledged operations after the warm-up. Shaded: fault in force, measured edges. {note}");
+    let note = join_notes([
+        Some("n: acknowledged operations. An incomplete last second is omitted."),
+        (banded.is_some() && has_changes).then_some("Median and range exclude runs with a leader change."),
+    ]);
 
-    let height = lowest.bottom() + 84.0;
-    heading.draw(height, "", |canvas| {
-        canvas.text((MARGIN, heading.bottom() + 14.0), Anchor::Left, TICK, Y_TITLE)?;
+    heading.draw(lowest.bottom() + 84.0, &note, |canvas| {
         if let Some(window) = window {
             panel.shade(canvas, window, 1.0)?;
-            let middle = (panel.x.at(window.0) + panel.x.at(window.1)) / 2.0;
-            canvas.text((middle, panel.top() + 10.0), Anchor::Middle, NOTE, "fault on")?;
         }
         for (strip, &(at, window)) in strips.iter().enumerate() {
             panel.shade(canvas, window, 0.5)?;
@@ -200,7 +209,7 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: &Headin
         }
         if !strips.is_empty() {
             let middle = strips_top + strips_height / 2.0 - 1.5;
-            canvas.text((panel.right() + NAME_GAP, middle), Anchor::Left, NOTE, "fault on")?;
+            canvas.text((panel.right() + NAME_GAP, middle), Anchor::Left, NOTE, "fault periods")?;
         }
         panel.axes(canvas, &linear_ticks(x, 10), &y_ticks, Labelled { x: !has_not_ok, y: true })?;
         let (alpha, width) = match runs.len() {
@@ -223,27 +232,24 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: &Headin
         }
         if let [run] = runs {
             panel.leader_changes(canvas, &run.leader_changes)?;
-        } else if has_changes {
+        } else {
             for run in runs {
                 let mut changes = run.leader_changes.iter();
                 changes.try_for_each(|change| panel.marker(canvas, change.at_s, style_of(run).0))?;
             }
-            let at = (panel.right() + NAME_GAP, panel.top() - 6.0);
-            canvas.text(at, Anchor::Left, NOTE, "▼ leader changed")?;
         }
         panel.hints(
             canvas,
             match banded {
-                Some(across) => rates("middle run", &across.middle),
+                Some(across) => rates("median of runs", &across.middle),
                 None => runs.iter().zip(lines).flat_map(|(run, line)| rates(run.label(), &line.points)).collect(),
             },
         );
         let ends: Vec<(f64, f64)> = groups.iter().map(|(label, _)| panel.at(end_of(label, runs, lines))).collect();
         let colours: Vec<RGBColor> = styles.iter().map(|style| style.0).collect();
         draw_captions(canvas, &panel, &captions, &ends, &colours)?;
-        let middle = (lowest.left() + lowest.right()) / 2.0;
-        canvas.text((middle, lowest.bottom() + 38.0), Anchor::Middle, SUBTITLE, X_TITLE)?;
-        canvas.text((MARGIN, height - 16.0), Anchor::Left, NOTE, &note)
+        lowest.x_title(canvas, X_TITLE)?;
+        panel.y_title(canvas, Y_TITLE)
     })
 }
 
@@ -254,8 +260,7 @@ fn draw_shares(
     window: Option<(f64, f64)>,
     runs: &[(RGBColor, &Vec<(f64, f64)>)],
 ) -> Result<()> {
-    let name = "of what ended in each second, not acknowledged (%)";
-    canvas.text((MARGIN, panel.top() - 20.0), Anchor::Left, TICK, name)?;
+    panel.y_title(canvas, "failed (%)")?;
     if let Some(window) = window {
         panel.shade(canvas, window, 1.0)?;
     }
@@ -275,14 +280,16 @@ fn draw_shares(
 fn draw_captions(
     canvas: &Canvas<'_>,
     panel: &Panel,
-    captions: &[(String, String)],
+    captions: &[[String; 3]],
     ends: &[(f64, f64)],
     colours: &[RGBColor],
 ) -> Result<()> {
     let wanted: Vec<f64> = ends.iter().map(|end| end.1).collect();
     let room = (panel.top() + CAPTION_HEIGHT / 2.0, panel.bottom() - CAPTION_HEIGHT / 2.0);
     for (at, y) in spread(&wanted, CAPTION_HEIGHT, room).into_iter().enumerate() {
-        let (from, colour, (label, count)) = (ends[at], colours[at], &captions[at]);
+        let from = ends[at];
+        let colour = colours[at];
+        let [fault, label, count] = &captions[at];
         let x = panel.right() + NAME_GAP;
         // A run that ended early gets a dot, and a connection that does not look like data.
         let ended_early = panel.right() - from.0 > 0.03 * (panel.right() - panel.left());
@@ -291,8 +298,9 @@ fn draw_captions(
         if ended_early {
             canvas.dot(from, 2.5, colour)?;
         }
-        canvas.text((x, y - 7.0), Anchor::Left, Font { colour, ..LABEL }, label)?;
-        canvas.text((x, y + 9.0), Anchor::Left, COUNT, count)?;
+        canvas.text((x, y - 14.0), Anchor::Left, Font { colour, ..FAULT_NAME }, fault)?;
+        canvas.text((x, y), Anchor::Left, COUNT, label)?;
+        canvas.text((x, y + 14.0), Anchor::Left, COUNT, count)?;
     }
     Ok(())
 }

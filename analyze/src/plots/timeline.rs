@@ -4,7 +4,8 @@ use plotters::style::RGBColor;
 
 use super::axis::Axis;
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, GRID, INK, PAPER, VERMILLION, text_width, wrapped};
-use super::panels::{Heading, LABEL, MARGIN, NOTE, Panel, SUBTITLE, TICK};
+use super::heading::Heading;
+use super::panels::{AXIS_TITLE, LABEL, MARGIN, NOTE, Panel, TICK};
 use crate::Result;
 use crate::diagrams::{Kind, Span, Timeline, ticks};
 
@@ -63,7 +64,7 @@ fn seconds(canvas: &Canvas<'_>, axis: &Axis, (top, bottom): (f64, f64)) -> Resul
     }
     canvas.line(&[(axis.pixels.0, bottom), (axis.pixels.1, bottom)], INK, 1.0, 1.0)?;
     let middle = f64::midpoint(axis.pixels.0, axis.pixels.1);
-    canvas.text((middle, bottom + 34.0), Anchor::Middle, SUBTITLE, "seconds")
+    canvas.text((middle, bottom + 34.0), Anchor::Middle, AXIS_TITLE, "time (s)")
 }
 
 /// Colour and opacity; by lightness too, for those who print in grey.

@@ -4,7 +4,8 @@ use plotters::style::RGBColor;
 
 use super::axis::{extent, linear_ticks};
 use super::canvas::{Anchor, Canvas, Font, INK, SERIES, text_width};
-use super::panels::{Heading, LABEL, Labelled, MARGIN, Panel, TICK, WIDTH, height_with};
+use super::heading::Heading;
+use super::panels::{LABEL, Labelled, MARGIN, Panel, WIDTH, height_with};
 use super::{counted, group_by_key, shared};
 use crate::Result;
 use crate::tables::timeouts::TimeoutsRow;
@@ -14,9 +15,8 @@ const LEFT: f64 = 74.0;
 /// Between the panels, for a title.
 const GAP: f64 = 46.0;
 const NAME: Font = Font::new(12.0, INK);
-const NOTES: &str = "An election is needless when no leader had died. Bars above: each end holds with 95 % probability; bars below: 95 % \
-                     interval of the median. Waiting: from the leader's death to the acknowledgement of a write that was sent after \
-                     it.";
+const NOTES: &str = "An election is needless if the leader had not died. Error bars: 90 % confidence interval (top), \
+                     95 % (bottom).";
 
 /// A value with the ends of its bar.
 type Mark = (f64, f64, Option<(f64, f64)>);
@@ -33,11 +33,12 @@ struct Line<'a> {
 pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
     let lines = lines(rows);
     let words: Vec<String> = rows.iter().map(described).collect();
-    let description = format!("Needless elections and failover by election timeout, of {subject}. {}", words.join(" "));
-    let heading = Heading::new("What an election timeout survives, and what it costs", description, WIDTH);
+    let description = format!("Needless elections and failover by election timeout for {subject}. {}", words.join(" "));
+    let heading = Heading::new("Elections and failover time by election timeout", description, WIDTH);
     let runs = rows.iter().map(|row| row.runs as usize).sum();
-    let fault = shared(rows.iter().map(|row| row.fault.as_str())).map_or(String::new(), |fault| format!("; {fault}"));
-    let heading = heading.line(&format!("{}: {subject}{fault}", counted(runs, "run")));
+    let fault =
+        shared(rows.iter().map(|row| row.fault.as_str())).map_or(String::new(), |fault| format!("; faults: {fault}"));
+    let heading = heading.context(&format!("{}{fault}", counted(runs, "run")));
     let names = lines.iter().map(|line| text_width(&line.name, NAME)).fold(0.0, f64::max) + 26.0;
     let width = WIDTH - LEFT - MARGIN - names;
     let top = heading.bottom() + 30.0;
@@ -48,11 +49,12 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
     let above = Panel::new((LEFT, top), (width, PANEL_HEIGHT), x, (0.0, 100.0));
     let below = Panel::new((LEFT, top + PANEL_HEIGHT + GAP), (width, PANEL_HEIGHT), x, (0.0, 1.05 * most_s));
     heading.draw(height_with(below.bottom() + 16.0, NOTES), NOTES, |canvas| {
-        for (panel, title, is_last) in [
-            (&above, "disturbances that cause a needless election (%)", false),
-            (&below, "writes wait after the leader's death (s)", true),
+        for (panel, title, y_title, is_last) in [
+            (&above, "Needless elections", "% of injected faults", false),
+            (&below, "Time until writes resume after the leader dies", "median (s)", true),
         ] {
             canvas.text((panel.left(), panel.top() - 14.0), Anchor::Left, LABEL, title)?;
+            panel.y_title(canvas, y_title)?;
             panel.axes(
                 canvas,
                 &linear_ticks(x, 8),
@@ -60,8 +62,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
                 Labelled { x: is_last, y: true },
             )?;
         }
-        let middle = (below.left() + below.right()) / 2.0;
-        canvas.text((middle, below.bottom() + 34.0), Anchor::Middle, TICK, "election timeout (ms)")?;
+        below.x_title(canvas, "election timeout (ms)")?;
         for (at, line) in lines.iter().enumerate() {
             line.draw(canvas, &above, needless)?;
             line.draw(canvas, &below, failover)?;
@@ -136,9 +137,9 @@ impl Line<'_> {
 
 /// Describes a row, for screen readers and under the pointer.
 fn described(row: &TimeoutsRow) -> String {
-    let wait = row.failover_s.map_or(String::new(), |wait_s| format!("; writes wait {wait_s:.2} s after a death"));
+    let wait = row.failover_s.map_or(String::new(), |wait_s| format!("; failover takes {wait_s:.2} s"));
     format!(
-        "{} ms, heartbeat {} ms: {} of {} needless{wait}.",
+        "{} ms, heartbeat {} ms: {} of {} faults caused a needless election{wait}.",
         row.election_timeout_ms, row.heartbeat_interval_ms, row.needless, row.disturbed
     )
 }

@@ -27,8 +27,8 @@ fn plot(results: &Path, args: &[&str]) -> (Picture, usize) {
     assert_eq!(Path::new(out.trim()), path);
     let svg = std::fs::read_to_string(&path).unwrap();
     let dark_rectangles = svg.lines().filter(|line| line.starts_with("<rect") && line.contains("#222222"));
-    // The first one is in the key.
-    (Picture::read(&path), dark_rectangles.skip(1).count())
+
+    (Picture::read(&path), dark_rectangles.count())
 }
 
 #[test]

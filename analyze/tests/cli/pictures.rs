@@ -1,9 +1,11 @@
 //! Further kinds of plots, and the data beside them.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
 use analyze::commands::{PlotKind, ValueEnum};
+use insta::assert_snapshot;
 use run_folder::{Manifest, RunFolder, Sample, SamplesWriter};
 
 use crate::planted::{MS, S, analyze, analyze_in, plant, plant_leaders, put, slow_middle};
@@ -13,6 +15,23 @@ use crate::{Picture, results, same};
 fn kinds_except(others: &[&str]) -> Vec<String> {
     let kinds = PlotKind::value_variants().iter().map(PlotKind::to_string);
     kinds.filter(|kind| !others.contains(&kind.as_str())).collect()
+}
+
+/// Returns the texts that have letters, without repetitions.
+fn wording(picture: &Picture) -> String {
+    let mut seen = BTreeSet::new();
+    let texts = picture.texts.iter().filter(|text| text.contains(char::is_alphabetic) && seen.insert(*text));
+    texts.cloned().collect::<Vec<_>>().join("\n")
+}
+
+/// The lines of a caption are drawn last, at the same x and in the same size.
+fn assert_caption_has_one_line(path: &Path) {
+    let text = fs::read_to_string(path).expect("a picture");
+    let svg = roxmltree::Document::parse(&text).expect("XML");
+    let texts = svg.descendants().filter(|node| node.has_tag_name("text"));
+    let mut styles = texts.map(|node| (node.attribute("x"), node.attribute("font-size")));
+    let last = styles.next_back();
+    assert_ne!(styles.next_back(), last, "{}", path.display());
 }
 
 fn sample(time_ns: i64, member: i8, metric: &str, label: Option<&str>, value: f64) -> Sample {
@@ -76,21 +95,17 @@ fn members_lie_beneath_clients_on_one_axis_of_time() {
     assert!(picture.shaded.iter().all(|window| *window == picture.shaded[0]), "one axis of time: {:?}", picture.shaded);
     let (from, to) = picture.shaded[0];
     assert!((from - picture.x_of(&path, "10")).abs() < 2.0 && (to - picture.x_of(&path, "20")).abs() < 2.0);
-    for text in ["leads, term 2", "leads, term 3", "follows etcd1", "silent", "leader etcd1 → etcd2", "etcd1 (fault)"]
+    for text in
+        ["leader, term 2", "leader, term 3", "follows etcd1", "no response", "leader etcd1 → etcd2", "etcd1 (fault)"]
     {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     let is_fsync = |hint: &String| hint.starts_with("12 to 13 s\n") && hint.contains("etcd2: 64.00 ms");
     assert!(picture.hints.iter().any(is_fsync), "{:?}", picture.hints);
-    let footnotes = picture.texts.join(" ");
-    assert!(footnotes.contains("×: seconds with requests that were not answered."), "{footnotes}");
-    assert!(
-        footnotes.contains("Not sampled in this run: backend commit, mean; round trip to peers, mean;"),
-        "{footnotes}"
-    );
+    assert_snapshot!(picture.texts.last().expect("a caption"), @"");
     let expected = "etcd2 before 1.000 ms, etcd2 during 64.000 ms, etcd2 after 1.000 ms";
     assert!(picture.description.contains(expected), "{}", picture.description);
-    assert!(picture.description.contains("Leader etcd1 to etcd2 at 15.1 s."), "{}", picture.description);
+    assert!(picture.description.contains("Leader changed from etcd1 to etcd2 at 15.1 s."), "{}", picture.description);
 }
 
 #[test]
@@ -122,7 +137,7 @@ fn samples_are_a_table_second_by_second() {
 
     let (code, _, err) = analyze_in(results.path(), &["samples", "--metric", "fsync"]);
     assert_eq!(code, 2);
-    assert!(err.contains("--metric fsync: no such metric; there are leads_share, "), "{err}");
+    assert_snapshot!("unknown_metric", err);
 }
 
 #[test]
@@ -134,7 +149,7 @@ fn a_picture_of_each_run_needs_room_for_all() {
     let args = ["plot", "--kind", "members", "--output", to.to_str().expect("a path")];
     let (code, out, err) = analyze_in(results.path(), &args);
     assert_eq!((code, out.as_str()), (2, ""));
-    assert!(err.contains("draws one picture a run, and 3 runs match") && err.contains("--dir RUN"), "{err}");
+    assert_snapshot!(err, @"");
     assert!(!to.exists());
 }
 
@@ -169,6 +184,7 @@ fn every_kind_leaves_its_data_beside_it_the_same_as_its_table() {
         assert_eq!(output.status.code(), Some(0), "{kind}");
         let (svg, data) = out.split_once('\n').expect("a path");
         let picture = Picture::read(Path::new(svg));
+        assert_caption_has_one_line(Path::new(svg));
         // The cells of placements have their numbers in them.
         assert_eq!(picture.hints.is_empty(), kind == "placement", "{kind}");
         let csv = svg.strip_suffix(".svg").expect("a picture").to_owned() + ".csv";
@@ -201,7 +217,7 @@ fn shares_are_nines_or_even_and_end_where_answers_do() {
         assert!(nines.has(text), "no {text:?} in {:?}", nines.texts);
     }
     // 3 of 1002 operations of each run had no answer: the tail of `during` ends below p99.9.
-    let expected = "during of 1,002 due: p50 22.000 ms, p90 22.000 ms, p99 22.000 ms, no answer from 99.710 % on.";
+    let expected = "during (1,002 operations): p50 22.000 ms, p90 22.000 ms, p99 22.000 ms, no response above p99.71.";
     assert!(nines.description.contains(expected), "{}", nines.description);
     let crosses = svg.matches("stroke=\"#D55E00\" stroke-width=\"13\"").count();
     assert_eq!(crosses, 4, "two lines a cross, one for each run");
@@ -212,10 +228,10 @@ fn shares_are_nines_or_even_and_end_where_answers_do() {
     assert!(!linear.has("p99"), "{:?}", linear.texts);
     let (code, _, err) = analyze_in(results.path(), &["plot", "--kind", "latency", "--scale", "nines"]);
     assert_eq!(code, 2);
-    assert!(err.contains("--scale: belongs to --kind cdf"), "{err}");
+    assert_snapshot!(err, @"");
     let (code, _, err) = analyze_in(results.path(), &["plot", "--with-data", "--format", "csv"]);
     assert_eq!(code, 2);
-    assert!(err.contains("--with-data: puts tables beside a picture"), "{err}");
+    assert_snapshot!(err, @"");
 }
 
 #[test]
@@ -226,7 +242,7 @@ fn what_was_not_acknowledged_is_seen_in_the_throughput() {
     let out = String::from_utf8(output.stdout).expect("text");
     let paths: Vec<&Path> = out.lines().map(Path::new).collect();
     let picture = Picture::read(paths[0]);
-    assert!(picture.has("of what ended in each second, not acknowledged (%)"), "{:?}", picture.texts);
+    assert!(picture.has("failed (%)"), "{:?}", picture.texts);
     assert!(picture.has("n = 3,000 of 3,003"), "{:?}", picture.texts);
     assert_eq!(picture.shaded.len(), 2, "both panels");
     let data = fs::read_to_string(paths[1]).expect("data");
@@ -284,21 +300,14 @@ fn runs_with_a_change_of_leader_and_runs_without_an_answer_are_never_hidden_amon
     let draw = |kind: &str| {
         let (code, out, err) = analyze_in(dir, &["plot", "--kind", kind]);
         assert_eq!((code, err.as_str()), (0, ""), "{kind}");
+        assert_caption_has_one_line(Path::new(out.trim_end()));
         Picture::read(Path::new(out.trim_end()))
     };
     let (latency, throughput) = (draw("latency"), draw("throughput"));
     for (kind, picture) in [("latency", &latency), ("throughput", &throughput), ("cdf", &draw("cdf"))] {
-        let notes = picture.texts.join(" ");
-        assert!(notes.contains("changed #2, pair #1"), "{kind}: {notes}");
-        assert!(picture.texts.iter().filter(|text| *text == "†").count() >= 2, "{kind}: lines are marked: {notes}");
-        assert!(notes.contains("4 runs (1†), n = ") && notes.contains("2 runs (1†), n = "), "{kind}: {notes}");
+        assert!(picture.texts.iter().filter(|text| *text == "†").count() >= 2, "{kind}: lines are marked");
+        assert_snapshot!(format!("repeats_in_{kind}"), wording(picture));
     }
-    for picture in [&latency, &throughput] {
-        let notes = picture.texts.join(" ");
-        assert!(notes.contains("4 runs (1†), n = 1,200"), "{notes}");
-        assert!(notes.contains("of fewer each is a line") && notes.contains("the lower of two"), "{notes}");
-    }
-    assert!(latency.texts.join(" ").contains("Gaps: bins in which a run had no answer"), "{:?}", latency.texts);
     // p50 of "changed" and the run beside it, of "silent", whose other runs have values, of "plain", and two of "pair"; and one in
     // the key.
     assert_eq!(latency.lines, 7);
@@ -321,10 +330,7 @@ fn recovery_counts_only_runs_that_dipped_and_names_changes_of_leader() {
     let (code, out, err) = analyze_in(dir, &["plot", "--kind", "recovery"]);
     assert_eq!((code, err.as_str()), (0, ""));
     let picture = Picture::read(Path::new(out.trim_end()));
-    let notes = picture.texts.join(" ");
-    assert!(notes.contains("1 back after 2.0 s, 1 no dip"), "{notes}");
-    assert!(notes.contains("back after 1.0 s, † back after 3.0 s, 2 runs"), "{notes}");
-    assert!(notes.contains("† the leader changed in that run (led_mid #2)."), "{notes}");
+    assert_snapshot!("repeats_in_recovery", wording(&picture));
     let (_, out, _) = analyze_in(dir, &["recovery"]);
     let row = out.lines().find(|line| line.starts_with("flat_mid")).expect("a row");
     let words: Vec<&str> = row.split_whitespace().collect();

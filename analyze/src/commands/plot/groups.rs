@@ -1,12 +1,15 @@
 //! Plots with `--by` or `--where`: a line for each group.
 
+use findings::text::fault::describe_faults;
 use polars::prelude::*;
 
-use super::{Data, Drawn, notes, subject};
+use super::{Data, Drawn, notes};
 use crate::commands::grouped;
 use crate::grouped::{Grouping, cdf, latency, throughput};
 use crate::load::{CapacityRuns, Run, Selection};
+use crate::numbers::counted;
 use crate::plots::grouped::{Chart, Layout, draw_svg};
+use crate::plots::shared;
 use crate::tables::{ALL_KINDS, latency::bin_ns, runs};
 use crate::{Error, Message, Messages, Result};
 
@@ -37,7 +40,7 @@ pub(super) fn draw(
     let drawn = if let Chart::Cdf(_) = chart { drawn_distributions(&table, grouping)? } else { table.clone() };
     let explanations = grouped::notes(requested, &runs, drawn.height() == 0, grouping.pools_runs());
     if drawn.height() == 0 {
-        return Err(Error::nothing(format!("nothing to draw: {}", explanations.join("; "))));
+        return Err(Error::nothing(format!("nothing to plot: {}", explanations.join("; "))));
     }
     let pool_keys: Vec<&str> = grouping.pool_factors().iter().map(|factor| factor.name).collect();
     let pool_keys = if grouping.pools_runs() { pool_keys } else { vec!["run"] };
@@ -53,17 +56,21 @@ pub(super) fn draw(
         let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
         common_window(shown.flat_map(|pool| pool.runs.iter().copied()))
     };
-    let layout = Layout { row_keys: &row_keys, line_keys: &line_keys, window_s: &window_s };
-    let subtitle = match &runs[..] {
-        [run] => format!(
-            "{}; {}",
-            runs::fault_in_words(&run.listed),
-            runs::workload_in_words(&run.listed.manifest.spec.workload)
-        ),
-        _ if grouping.pools_runs() => format!("the pooled operations of {} runs: {}", runs.len(), subject(selection)),
-        _ => format!("{} runs: {}", runs.len(), subject(selection)),
+    let layout = Layout {
+        row_keys: &row_keys,
+        line_keys: &line_keys,
+        window_s: &window_s,
+        fault: &|rows: &DataFrame| {
+            let shown = pools.iter().filter(|pool| row_keys.is_empty() || pool.names(rows));
+            let faults = shown.flat_map(|pool| &pool.runs).map(|run| describe_faults(&run.listed.manifest, &[]));
+            shared(faults).filter(|fault| !fault.is_empty())
+        },
     };
-    let svg = draw_svg(&drawn, chart, &layout, &(subtitle + &condition_clause(requested)))?;
+    let count = counted(runs.len(), if grouping.pools_runs() && runs.len() > 1 { "pooled run" } else { "run" });
+    let workload = shared(runs.iter().map(|run| runs::workload_in_words(&run.listed.manifest.spec.workload)));
+    let context =
+        format!("{count}; {}{}", condition_clause(requested), workload.as_deref().unwrap_or("workloads differ"));
+    let svg = draw_svg(&drawn, chart, &layout, &context)?;
     let notes = notes(runs.iter().map(|run| &run.listed))
         .into_iter()
         .chain(explanations.into_iter().map(Message::from))
@@ -73,7 +80,7 @@ pub(super) fn draw(
 
 /// Returns what a subtitle must say about the condition.
 pub(super) fn condition_clause(grouping: &Grouping) -> String {
-    grouping.condition.iter().map(|condition| format!("; only operations where {}", condition.as_str())).collect()
+    grouping.condition.iter().map(|condition| format!("only operations where {}; ", condition.as_str())).collect()
 }
 
 /// Returns the distributions that are drawn: over all operations due, by phase, and of all kinds together unless the kind

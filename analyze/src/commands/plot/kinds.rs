@@ -17,6 +17,7 @@ use crate::grouped::Grouping;
 use crate::load::{CapacityRuns, Run, Selection};
 use crate::model::select::{all, map, select};
 use crate::model::{Analysis, Need, Needs};
+use crate::numbers::counted;
 use crate::plots::cdf::Scale;
 use crate::plots::grouped::Chart;
 use crate::plots::{self, PlottedRun};
@@ -33,30 +34,30 @@ use crate::{Error, Message, Messages, OptionName, Result, text};
 /// The kinds of plots.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub enum PlotKind {
-    /// Acknowledged operations per second, and the share of the others
+    /// Acknowledged operations per second, and the failure rate
     #[default]
     Throughput,
-    /// Response and service time over time, one panel per run or, with many repeats, per label
+    /// Response time percentiles over time
     Latency,
-    /// Distributions of response time before, during and after the fault, one panel per label
+    /// Latency distribution before, during and after the fault
     Cdf,
-    /// Effects of faults: ratios by label, with intervals and the noise floor
+    /// Effect of each fault, with confidence intervals
     Delta,
-    /// Quantiles of response time before, during and after, one panel per label
+    /// Latency percentiles before, during and after the fault
     Phases,
-    /// Leader, disks, peers and replication of the members, below throughput and latency: one picture per run
+    /// Role, disk, network and CPU of each member; one file per run
     Members,
-    /// Throughput and backlog around the end of the fault, with the operations lost
+    /// Throughput and backlog around the end of the fault
     Recovery,
-    /// Performance lost at each value of a fault, one line per family, with the danger zone
+    /// Performance by fault value, with the danger zone
     Severity,
-    /// Effect of a slow member on clients, by the location of the fault (rows) and of the clients (columns)
+    /// Slowdown by slow member and client placement
     Placement,
-    /// Needless elections, and how long writes wait after a leader's death, over etcd's election timeout
+    /// Needless elections and failover time by election timeout
     Timeouts,
-    /// An application's requests, active copies, exits and events over time: one picture per run
+    /// Application requests, failovers and exits; one file per run
     App,
-    /// An application's failed requests, exits, failovers and inactive time at each value of a fault
+    /// Application failures and downtime by fault value
     AppSeverity,
 }
 
@@ -84,11 +85,10 @@ pub fn draw(
     if scale.is_some() && kind != PlotKind::Cdf {
         return Err(Error::usage(
             OptionName::Scale
-                + ": belongs to "
+                + " only applies to "
                 + OptionName::Kind
-                + " cdf; leave it out of "
-                + OptionName::Kind
-                + format!(" {kind}"),
+                + format!(" cdf, not {kind}\nhint: remove ")
+                + OptionName::Scale,
         ));
     }
     if *grouping != Grouping::default() && kind != PlotKind::Delta {
@@ -97,14 +97,17 @@ pub fn draw(
             PlotKind::Latency => Chart::Latency,
             PlotKind::Cdf => Chart::Cdf(scale.unwrap_or_default()),
             _ => {
-                let problem =
-                    OptionName::Kind + format!(" {kind} takes neither ") + OptionName::By + " nor " + OptionName::Where;
-                return Err(Error::usage(problem + "; leave them out, or draw throughput, latency, cdf or delta"));
+                let problem = OptionName::Kind
+                    + format!(" {kind} does not support ")
+                    + OptionName::By
+                    + " or "
+                    + OptionName::Where;
+                return Err(Error::usage(problem + "\nhint: use a kind that does: throughput, latency, cdf or delta"));
             }
         };
         if is_default {
             let note =
-                Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; see ");
+                Message::from("this plot shows only throughput, which hides slow responses at a fixed rate; use ");
             messages.note(note + OptionName::Kind + " latency");
         }
         return Ok(vec![groups::draw(selection, chart, grouping, messages)?]);
@@ -140,13 +143,9 @@ pub(super) fn check_picture_count(kind: PlotKind, runs: usize) -> Result<()> {
     /// More pictures are probably a mistake.
     const PICTURES_MAX: usize = 200;
     if runs > PICTURES_MAX {
-        let problem = format!(" {kind} draws one picture a run, and {runs} runs match (at most {PICTURES_MAX}); ");
-        let advice = Message::from("choose with ")
-            + OptionName::Pattern
-            + " or "
-            + OptionName::Sweep
-            + ", or name one run folder with "
-            + OptionName::Dir;
+        let problem = format!(" {kind} writes one file per run, and {runs} runs match (at most {PICTURES_MAX})");
+        let advice =
+            Message::from("\nhint: select fewer runs with ") + OptionName::Pattern + " or " + OptionName::Sweep;
         return Err(Error::usage(OptionName::Kind + problem + advice));
     }
     Ok(())
@@ -163,8 +162,8 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     if rows.is_empty() {
         return Err(Error::nothing(
             OptionName::Kind
-                + " timeouts: no sampled run has a fault that disturbs the cluster, as a pause of the leader; \
-                   `recorder tune` makes such runs",
+                + " timeouts needs runs with member samples and a fault such as a leader pause, and found none\n\
+                   hint: record them with `recorder tune`",
         ));
     }
     let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
@@ -231,11 +230,11 @@ fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Message
     let runs = delta::by_run(&analysis)?;
     let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
     if labels.is_empty() && grouping.condition.is_some() {
-        return Err(Error::nothing(format!("nothing to draw: {}", grouping_notes.join("; "))));
+        return Err(Error::nothing(format!("nothing to plot: {}", grouping_notes.join("; "))));
     }
     plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
     let notes = effect_notes(&analysis).into_iter().chain(grouping_notes.into_iter().map(Message::from)).collect();
-    let svg = plots::delta::draw_svg(&labels, &runs, &(subject(selection) + &groups::condition_clause(grouping)))?;
+    let svg = plots::delta::draw_svg(&labels, &runs, &(groups::condition_clause(grouping) + &subject(selection)))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
@@ -300,15 +299,13 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
         left_out if left_out == count => {
             return Err(Error::nothing(
                 OptionName::Kind
-                    + format!(
-                        " recovery: none of the {count} runs has a fault that ends, with something recorded before \
-                 and after it; `analyze list` shows windows"
-                    ),
+                    + " recovery needs a run with data before and after its fault, and found none\n\
+                       hint: `analyze list` shows when each fault started and ended",
             ));
         }
-        1 => notes.push("1 run whose fault lasts to the end is not drawn: there is no recovery".into()),
-        more => {
-            notes.push(format!("{more} runs whose fault lasts to the end are not drawn: there is no recovery").into())
+        left_out => {
+            let runs = counted(left_out, "run");
+            notes.push(format!("skipped {runs}: the recovery plot needs data before and after the fault").into());
         }
     }
     let svg = plots::recovery::draw_svg(&runs, &rule, &subject(selection))?;

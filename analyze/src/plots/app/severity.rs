@@ -9,7 +9,8 @@ use crate::effects::app::severity::AppSeverityRow;
 use crate::numbers::counted;
 use crate::plots::axis::{Tick, linear_ticks};
 use crate::plots::canvas::{Anchor, BLUE, Canvas, Font, INK, PAPER, Stroke, VERMILLION, text_width, wrapped};
-use crate::plots::panels::{Heading, LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, height_with, join_notes};
+use crate::plots::heading::Heading;
+use crate::plots::panels::{LABEL, Labelled, MARGIN, NOTE_LINE, Panel, TICK, WIDTH, height_with, join_notes};
 use crate::plots::{distinct, shared};
 
 const COLUMNS_MAX: usize = 3;
@@ -22,9 +23,8 @@ const AXIS_WIDTH: f64 = 44.0;
 const TITLE_HEIGHT: f64 = 2.0 * NOTE_LINE;
 const FOOT_HEIGHT: f64 = 44.0;
 const NAME: Font = Font::new(12.0, INK);
-const NOTES: &str = "Marks: mean over the runs; bars: lowest to highest run. Requests count during the fault, the rest from its \
-                     start to the end of the run. The values of a fault are spaced evenly.";
-const CENSORED_NOTE: &str = "≥: a recording ended while no copy was active.";
+const NOTES: &str = "Mean and range of runs. Requests are counted during the fault, other outcomes until the run ends.";
+const CENSORED_NOTE: &str = "≥ Lower bound: a run ended with no active copy.";
 
 /// The rows of one fault and target.
 type Curve<'a> = &'a [AppSeverityRow];
@@ -49,14 +49,14 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], subject: &str) -> Result<String>
     let mut outcomes = vec![Outcome::Failed, Outcome::Incidents, Outcome::Inactive];
     outcomes.retain(|outcome| rows.iter().any(|row| outcome.point(row).is_some()));
     let app = shared(rows.iter().map(|row| row.app.as_str()));
-    let title = format!("What slow etcd does to {}", app.map_or("applications".to_owned(), shortened));
+    let title = format!("Effect of slow etcd on {}", app.map_or("applications".to_owned(), shortened));
     let description: Vec<String> = rows.iter().map(describe).collect();
     let mut repeats = distinct(rows.iter().filter(|row| row.fault_value.is_some()).map(|row| row.runs as usize));
     repeats.sort_unstable();
     let least = if repeats.len() > 1 { format!("{} to ", repeats[0]) } else { String::new() };
     let most = counted(repeats.last().copied().unwrap_or(0), "run");
-    let heading = Heading::new(&title, description.join(" "), WIDTH);
-    let heading = heading.line(&format!("{least}{most} at each value: {subject}"));
+    let heading = Heading::new(&title, format!("Outcomes for {subject}. {}", description.join(" ")), WIDTH);
+    let heading = heading.context(&format!("{least}{most} per fault value"));
     let is_censored = rows.iter().any(|row| row.inactive_censored == Some(true));
     let notes = join_notes([Some(NOTES), is_censored.then_some(CENSORED_NOTE)]);
 
@@ -78,6 +78,9 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], subject: &str) -> Result<String>
                 let x = (-0.4, curve.len() as f64 - 0.6);
                 let panel = Panel::new((left, top), (width, PANEL_HEIGHT), x, (0.0, outcome.axis_end(rows)));
                 draw_panel(canvas, &panel, curve, outcome, row + 1 == outcomes.len())?;
+                if index.is_multiple_of(columns) {
+                    panel.y_title(canvas, outcome.unit())?;
+                }
             }
         }
         Ok(())
@@ -85,6 +88,14 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], subject: &str) -> Result<String>
 }
 
 impl Outcome {
+    fn unit(self) -> &'static str {
+        match self {
+            Self::Failed => "% of requests",
+            Self::Incidents => "count",
+            Self::Inactive => "seconds",
+        }
+    }
+
     fn point(self, row: &AppSeverityRow) -> Option<Point> {
         Some(match self {
             Self::Failed => Point {
@@ -110,13 +121,16 @@ impl Outcome {
 fn draw_panel(canvas: &Canvas<'_>, panel: &Panel, curve: Curve<'_>, outcome: Outcome, is_last: bool) -> Result<()> {
     let y_ticks = linear_ticks(panel.y.values, 4);
     panel.axes(canvas, &value_ticks(panel, curve), &y_ticks, Labelled { x: is_last, y: true })?;
+    if is_last {
+        panel.x_title(canvas, "fault value (not to scale)")?;
+    }
     let corner = (panel.left(), panel.top() - 15.0);
     let title = match (outcome, &curve[0].role) {
-        (Outcome::Failed, _) => "requests that failed or were too slow, %".to_owned(),
+        (Outcome::Failed, _) => "requests that failed or were too slow".to_owned(),
         (Outcome::Incidents, None) => "exits per run".to_owned(),
         (Outcome::Incidents, Some(_)) => "exits (●) and failovers (□) per run".to_owned(),
         (Outcome::Inactive, role) => {
-            format!("time without an active {}, s", shortened(role.as_deref().unwrap_or("copy")))
+            format!("time without an active {}", shortened(role.as_deref().unwrap_or("copy")))
         }
     };
     canvas.text(corner, Anchor::Left, NAME, &title)?;

@@ -39,47 +39,48 @@ impl Chart {
         match self {
             Self::Latency => "Latency",
             Self::Throughput => "Throughput",
-            Self::Cdf(_) => "Distribution of response time",
+            Self::Cdf(_) => "Latency distribution",
         }
     }
 
     pub(super) fn x_title(self) -> &'static str {
         match self {
-            Self::Latency => "time at which operations were due (s)",
-            Self::Throughput => "time at which operations ended (s)",
-            Self::Cdf(_) => "response time (ms, logarithmic)",
+            Self::Latency => "scheduled time (s)",
+            Self::Throughput => "completion time (s)",
+            Self::Cdf(_) => "response time (ms)",
+        }
+    }
+
+    pub(super) fn y_title(self) -> &'static str {
+        match self {
+            Self::Latency => "response time (ms)",
+            Self::Throughput => "operations per second",
+            Self::Cdf(_) => "percentile",
         }
     }
 
     pub(super) fn note(self) -> &'static str {
         match self {
-            Self::Latency => {
-                "Of acknowledged operations in each bin; of fewer than 100, p99 is the slowest. ×: some were not acknowledged. \
-                 Shaded: fault in force."
-            }
-            Self::Throughput => "Shaded: fault in force.",
-            Self::Cdf(_) => "Over all operations due: a line ends where the rest got no answer, or were too few.",
+            Self::Latency => "Acknowledged operations only. In bins with fewer than 100, p99 is the maximum.",
+            Self::Throughput => "An incomplete last second is omitted.",
+            Self::Cdf(_) => "A line ends where the remaining operations failed, timed out or are too few.",
         }
     }
 
     pub(super) fn facets(self, rows: &DataFrame, line_keys: &[&str], names: &[String]) -> PolarsResult<Vec<Facet>> {
         let panels: Vec<(String, DataFrame, &str)> = match self {
             Self::Latency => vec![
-                ("median response time (ms, logarithmic)".to_owned(), rows.clone(), "response_p50_ms"),
-                ("p99 of response time (ms, logarithmic)".to_owned(), rows.clone(), "response_p99_ms"),
+                ("median".to_owned(), rows.clone(), "response_p50_ms"),
+                ("p99".to_owned(), rows.clone(), "response_p99_ms"),
             ],
             Self::Throughput => vec![
-                ("acknowledged operations per second".to_owned(), rows.clone(), "ops_per_s"),
-                (
-                    "failed, unknown and unsent operations per second".to_owned(),
-                    with_not_ok_rate(rows)?,
-                    "not_ok_per_s",
-                ),
+                ("acknowledged".to_owned(), rows.clone(), "ops_per_s"),
+                ("failed, timed out or not sent".to_owned(), with_not_ok_rate(rows)?, "not_ok_per_s"),
             ],
-            Self::Cdf(_) if line_keys.contains(&"phase") => vec![("percentile".to_owned(), rows.clone(), "fraction")],
+            Self::Cdf(_) if line_keys.contains(&"phase") => vec![("all phases".to_owned(), rows.clone(), "fraction")],
             Self::Cdf(_) => {
                 let phases = split(rows, &["phase"])?.into_iter();
-                phases.map(|(phase, rows)| (format!("{phase}: percentile"), rows, "fraction")).collect()
+                phases.map(|(phase, rows)| (phase, rows, "fraction")).collect()
             }
         };
         let mut facets = Vec::new();

@@ -3,21 +3,19 @@
 
 use super::{Run, X_TITLE, Y_TITLE};
 use crate::Result;
-use crate::load::Factors;
 use crate::plots::axis::{extent, linear_ticks, log_ms, log_ticks, milliseconds};
-use crate::plots::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, GREY, INK, LineStyle, Stroke, VERMILLION};
-use crate::plots::panels::{Heading, Panel, TICK, join_notes};
-use crate::plots::sections::{Sections, Shape, left_of};
-use crate::plots::{
-    DAGGER, Group, baseline_of, by_label, changed_runs, counted_runs, counts, is_pooled, repeats_note, steady,
-};
+use crate::plots::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, INK, LineStyle, Stroke, VERMILLION};
+use crate::plots::heading::{Heading, Swatch};
+use crate::plots::panels::{Panel, TICK, join_notes};
+use crate::plots::sections::{PanelTitle, Sections, Shape, left_of};
+use crate::plots::{DAGGER, DAGGER_NOTE, Group, baseline_of, by_label, counted_runs, counts, is_pooled, steady};
 use crate::tables::latency::{self, LatencyRow, RepeatsRow};
 use crate::tables::repeats::Repeats;
 
 /// Name in the key, and style.
 const QUANTILES: [(&str, LineStyle); 2] = [("p99", (VERMILLION, Stroke::Dashed)), ("p50", (BLUE, Stroke::Solid))];
 
-pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], heading: &Heading) -> Result<String> {
+pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: Heading) -> Result<String> {
     let groups = by_label(runs);
     let curves: Vec<Vec<Curves>> = groups.iter().zip(across).map(of_label).collect();
     let end_s = runs.iter().map(|run| run.end_s).fold(1e-3, f64::max);
@@ -25,17 +23,25 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], heading: &Headi
     let room = 0.04 * (highest - lowest).max(0.5);
     let (x, y) = ((0.0, end_s), (lowest - room, highest + room));
     let y_ticks = log_ticks(y);
-    let items: Vec<&Factors> = groups.iter().map(|(_, group)| &group[0].factors).collect();
-    let layout = Sections::new(&items, (left_of(&y_ticks), heading.bottom() + 74.0), Shape::Flat, (x, y));
-    let y_ticks = layout.readable(y_ticks);
     let baselines: Vec<Option<usize>> = (0..groups.len()).map(|at| baseline_of(&groups, at)).collect();
-    let key = |canvas: &Canvas<'_>, at| key(canvas, at, baselines.iter().any(Option::is_some));
-    layout.draw(heading, (X_TITLE, Y_TITLE), &notes(runs, &groups, &curves), key, |canvas, at, panel, labelled| {
+    for (name, style) in QUANTILES.into_iter().rev() {
+        heading = heading.key(Swatch::Line(style, 1.8), name);
+    }
+    let has_failures = curves.iter().flatten().any(|curves| !curves.not_ok_s.is_empty());
+    let heading = heading
+        .key(Swatch::Line((INK, Stroke::Dotted), 1.2), "max")
+        .key_if(baselines.iter().any(Option::is_some), Swatch::Line((FAULT_EDGE, Stroke::Solid), 1.2), "baseline")
+        .key_if(has_failures, Swatch::Symbol("×", INK), "failed or timed out (not in percentiles)")
+        .event_keys(runs);
+    let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
+    let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Flat, (x, y));
+    let y_ticks = layout.readable(y_ticks);
+    layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption(runs, &groups, &curves), |canvas, at, panel, labelled| {
         let (_, group) = &groups[at];
         if let Some(window) = group.iter().find_map(|run| run.window_s) {
             panel.shade(canvas, window, 1.0)?;
         }
-        panel.axes(canvas, &linear_ticks(x, 4), &y_ticks, labelled)?;
+        panel.axes(canvas, &linear_ticks(x, 6), &y_ticks, labelled)?;
         if let Some(baseline) = baselines[at] {
             let steady = curves[baseline].iter().filter(|curves| !curves.is_changed);
             for (curve, (_, (_, stroke))) in steady.flat_map(|curves| curves.quantiles.iter().zip(QUANTILES)) {
@@ -61,19 +67,12 @@ fn of_label(((_, group), across): (&Group<'_, Vec<LatencyRow>>, &Vec<RepeatsRow>
     own.into_iter().chain(group.iter().filter(|run| run.has_changes()).map(|run| of_run(run))).collect()
 }
 
-fn notes(runs: &[Run], groups: &[Group<'_, Vec<LatencyRow>>], curves: &[Vec<Curves>]) -> String {
-    let any = |is: fn(&Curves) -> bool| curves.iter().flatten().any(is);
-    let changed =
-        changed_runs(runs).map(|names| format!("▼ leader changed; {DAGGER} such runs, each by itself: {names}."));
+fn caption(runs: &[Run], groups: &[Group<'_, Vec<LatencyRow>>], curves: &[Vec<Curves>]) -> String {
     join_notes([
-        Some("Each run's p50 and p99 in each bin."),
-        repeats_note(groups, "the middle run", "from the lowest to the highest").as_deref(),
-        Some("Dotted: the slowest operation. n: acknowledged operations. Shaded: fault in force, measured edges."),
-        any(|curves| curves.has_gaps)
-            .then_some("Gaps: bins in which a run had no answer; of several runs it counts as the slowest."),
-        any(|curves| !curves.not_ok_s.is_empty())
-            .then_some("×, at the deadline: bins with operations that were not acknowledged."),
-        changed.as_deref(),
+        groups.iter().any(|(_, group)| is_pooled(group)).then_some("Lines with bands: median and range of runs."),
+        Some("n: acknowledged operations."),
+        curves.iter().flatten().any(|curves| curves.has_gaps).then_some("Gaps: a run had no responses."),
+        runs.iter().any(Run::has_changes).then_some(DAGGER_NOTE),
     ])
 }
 
@@ -184,15 +183,4 @@ impl Curves {
         let points = quantiles.chain([&self.slowest]).flatten().flatten().map(|point| point.1);
         points.chain((!self.not_ok_s.is_empty()).then_some(self.deadline))
     }
-}
-
-fn key(canvas: &Canvas<'_>, (mut x, y): (f64, f64), has_baseline: bool) -> Result<()> {
-    let lines = QUANTILES.into_iter().rev();
-    let slowest = ("slowest operation", (INK, Stroke::Dotted));
-    let baselines = has_baseline.then_some(("baselines, p50 and p99", (FAULT_EDGE, Stroke::Solid)));
-    for (text, style) in lines.chain([slowest]).chain(baselines) {
-        canvas.stroke(&[(x, y), (x + 26.0, y)], style, 1.0, 1.8)?;
-        x = canvas.text_until((x + 32.0, y), Font::new(12.0, GREY), text)? + 16.0;
-    }
-    Ok(())
 }

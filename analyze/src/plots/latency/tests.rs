@@ -45,6 +45,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         run: facts.run.clone(),
         factors,
         fault: "no fault".to_owned(),
+        planned_fault: "no fault".to_owned(),
         workload: "puts".to_owned(),
         window_s: None,
         end_s: 60.0,
@@ -83,6 +84,21 @@ fn one_slow_operation_of_600_000_and_one_without_an_answer_are_seen() {
         .filter_map(|node| node.attribute("points"))
         .any(|points| points.split_whitespace().any(|point| point == format!("{dot_x},{dot_y}")));
     assert!(envelope, "the outline of the slowest runs through it");
-    assert!(svg.contains("slowest: 900 ms") && svg.contains("×, at the deadline: 1 operation not acknowledged."));
+    text("slowest: 900 ms");
+    let caption = document.descendants().rfind(|node| node.has_tag_name("text")).and_then(|node| node.text());
+    insta::assert_snapshot!(caption.expect("a caption").trim(), @"");
     assert!(svg.contains("put all: response p50 1.000 ms, p99 1.000 ms, max 900.000 ms."));
+}
+
+#[test]
+fn service_time_is_drawn_only_where_it_differs_visibly() {
+    let factors = [1.0, 1.2, 1.2, 3.0, 1.0, 2.0, 9.0, 1.0];
+    let bins = Vec::from_iter(factors.into_iter().zip(0..).map(|(factor, second)| Bin {
+        from_s: f64::from(second),
+        to_s: f64::from(second) + 1.0,
+        response: [log_ms(factor); 5],
+        service: [log_ms(1.0); 5],
+    }));
+    let drawn: Vec<f64> = service_stretches(&bins, P50).flatten().map(|bin| bin.from_s).collect();
+    assert_eq!(drawn, [5.0, 6.0]);
 }

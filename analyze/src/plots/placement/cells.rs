@@ -109,12 +109,12 @@ pub(super) fn grids(placements: &[PlacementRow]) -> Vec<Grid<'_>> {
 
 fn heading(row: &Placed, has_sweeps: bool, has_places: bool) -> String {
     let against = match row.compared {
-        Compared::DuringBaseline => "all the time, against baselines",
-        Compared::DuringBefore | Compared::AfterBefore => "during it, against before",
+        Compared::DuringBaseline => "whole run vs. baselines",
+        Compared::DuringBefore | Compared::AfterBefore => "during vs. before the fault",
     };
     let mut heading = format!("{}: {against}", row.fault);
     if has_places {
-        heading += &format!("; clients' connections start at {}", row.client_at);
+        heading += &format!("; clients connect from {}", row.client_at);
     }
     if let Some(sweep) = row.sweep.as_ref().filter(|_| has_sweeps) {
         heading += &format!("; sweep {sweep}");
@@ -162,9 +162,9 @@ fn clients_at(attachment: &Attachment) -> String {
 
 fn slow(target: &Target) -> String {
     match target {
-        Target::All => "all slow".to_owned(),
-        Target::AllButLeader => "all slow but the leader".to_owned(),
-        Target::Used => "the application's member slow".to_owned(),
+        Target::All => "all members slow".to_owned(),
+        Target::AllButLeader => "all followers slow".to_owned(),
+        Target::Used => "slow member used by the app".to_owned(),
         target => format!("slow {target}"),
     }
 }
@@ -172,15 +172,15 @@ fn slow(target: &Target) -> String {
 fn traffic(row: &Placed) -> String {
     let words = match (&row.peer, row.scope) {
         (Some(peer), _) => format!("link to {peer}"),
-        (None, Some(Scope::Peers)) => "traffic with members".to_owned(),
-        (None, Some(Scope::Clients)) => "traffic with clients".to_owned(),
-        (None, Some(Scope::All)) => "all its traffic".to_owned(),
+        (None, Some(Scope::Peers)) => "peer traffic".to_owned(),
+        (None, Some(Scope::Clients)) => "client traffic".to_owned(),
+        (None, Some(Scope::All)) => "all traffic".to_owned(),
         // Not on packets.
-        (None, None) => "the member itself".to_owned(),
+        (None, None) => "process or disk".to_owned(),
     };
     let direction = match row.direction {
-        Some(Direction::Ingress) => ", received",
-        Some(Direction::Both) => ", both ways",
+        Some(Direction::Ingress) => ", incoming",
+        Some(Direction::Both) => ", both directions",
         Some(Direction::Egress) | None => "",
     };
     words + direction

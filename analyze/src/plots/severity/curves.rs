@@ -7,7 +7,7 @@ use crate::effects::delta::{Compared, DeltaRow};
 use crate::effects::severity::crossings::CrossingRow;
 use crate::effects::severity::{CurveName, SeverityRow};
 use crate::plots::canvas::SERIES;
-use crate::plots::metric_in_words;
+use crate::plots::{counted, metric_in_words};
 use crate::tables::summary::main_kind_of;
 
 /// All curves of one sort of fault and one metric.
@@ -23,7 +23,7 @@ pub(super) struct Plotted<'a> {
 /// One curve.
 pub(super) struct Line<'a> {
     pub(super) name: String,
-    /// How many runs there are at a value, as in ` ×3–5`.
+    /// How many runs there are at a value, as in ` (3–5 runs)`.
     pub(super) times: String,
     pub(super) colour: RGBColor,
     pub(super) shape: usize,
@@ -104,8 +104,8 @@ fn times(group: &[&SeverityRow]) -> String {
     let steady = || group.iter().filter(|row| row.leader_changes == 0).map(|row| row.runs);
     match steady().min().zip(steady().max()) {
         None => String::new(),
-        Some((least, most)) if least == most => format!(" ×{most}"),
-        Some((least, most)) => format!(" ×{least}–{most}"),
+        Some((least, most)) if least == most => format!(" ({})", counted(most as usize, "run")),
+        Some((least, most)) => format!(" ({least}–{most} runs)"),
     }
 }
 
@@ -141,7 +141,7 @@ impl SeverityRow {
         let changed = if self.reversal_because.is_some() { " (leader changed)" } else { "" };
         let ratio = match self.ratio {
             Some(ratio) => format!("{ratio:.3}{interval}"),
-            None => "acknowledged nothing in a run".to_owned(),
+            None => "(all requests of a run failed)".to_owned(),
         };
         format!("{} {} {ratio}{changed}", self.fault_value, unit_in_words(self.curve.fault_unit))
     }

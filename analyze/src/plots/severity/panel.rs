@@ -9,7 +9,7 @@ use crate::effects::severity::{USUAL, is_falling};
 use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks, spread};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
 use crate::plots::metric_in_words;
-use crate::plots::panels::{Panel, TICK};
+use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
 
 pub(super) const PLOT_HEIGHT: f64 = 210.0;
 pub(super) const Y_LABELS: f64 = 56.0;
@@ -21,7 +21,7 @@ pub(super) const NAME_AT: f64 = 21.0;
 pub(super) const STRIP: f64 = 15.0;
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
 pub(super) const NAME: Font = Font::new(10.5, INK);
-const FLOOR: RGBColor = RGBColor(0xE4, 0xE4, 0xE4);
+pub(super) const FLOOR: RGBColor = RGBColor(0xE4, 0xE4, 0xE4);
 /// Pixels between the points of neighbouring curves at one value.
 const DODGE: f64 = 4.0;
 
@@ -95,11 +95,11 @@ impl Plotted<'_> {
         }
         canvas.text((panel.right() + 6.0, strips - 7.0), Anchor::Left, Font::new(10.5, GREY), "danger zone")?;
         let title = match self.of.fault_kind {
-            "loss" => "packets lost (%)".to_owned(),
+            "loss" => "packet loss (%)".to_owned(),
             kind => format!("{kind} ({})", unit_in_words(self.of.fault_unit)),
         };
         let middle = (panel.left() + panel.right()) / 2.0;
-        canvas.text((middle, panel.bottom() + 31.0), Anchor::Middle, TICK, &title)
+        canvas.text((middle, panel.bottom() + 31.0), Anchor::Middle, AXIS_TITLE, &title)
     }
 
     /// Grid, ticks, the line of no effect, and the thresholds of the danger zone.

@@ -1,104 +1,77 @@
 //! Draws throughput over time with a panel for each label, the baselines in grey behind it.
 
-use super::{Line, Repeated, Run, X_TITLE, Y_TITLE, counts, ranges, rates};
+use super::{Line, Repeated, Run, X_TITLE, Y_TITLE, counts, ranges, rates, repeat_keys};
 use crate::Result;
-use crate::load::Factors;
 use crate::plots::axis::linear_ticks;
 use crate::plots::canvas::{Anchor, Canvas, FAULT_EDGE, INK, SERIES, Stroke, VERMILLION};
-use crate::plots::panels::{Heading, Panel, TICK, join_notes};
-use crate::plots::sections::{Sections, Shape, left_of};
-use crate::plots::{
-    DAGGER, Group, baseline_of, by_label, changed_runs, counted_runs, distinct, is_pooled, repeats_note,
-};
-use crate::tables::throughput::ThroughputRow;
+use crate::plots::heading::{Heading, Swatch};
+use crate::plots::panels::{Panel, TICK, join_notes};
+use crate::plots::sections::{PanelTitle, Sections, Shape, left_of};
+use crate::plots::{DAGGER, DAGGER_NOTE, baseline_of, by_label, counted_runs, is_pooled};
 
-pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], heading: &Heading) -> Result<String> {
+pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading) -> Result<String> {
     let groups = by_label(runs);
     let (x, y) = ranges(lines);
     let y_ticks = linear_ticks(y, 4);
-    let items: Vec<&Factors> = groups.iter().map(|(_, group)| &group[0].factors).collect();
-    let layout = Sections::new(&items, (left_of(&y_ticks), heading.bottom() + 52.0), Shape::Flat, (x, y));
+    let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
     // What the baselines show stands behind every label.
     let baselines: Vec<Option<usize>> = (0..groups.len()).map(|at| baseline_of(&groups, at)).collect();
-    let notes = notes(runs, lines, &groups, &baselines);
-    layout.draw(
-        heading,
-        (X_TITLE, Y_TITLE),
-        &notes,
-        |_, _| Ok(()),
-        |canvas, at, panel, labelled| {
-            let (label, group) = &groups[at];
-            if let Some(window) = group.iter().find_map(|run| run.window_s) {
-                panel.shade(canvas, window, 1.0)?;
-            }
-            panel.axes(canvas, &linear_ticks(x, 4), &y_ticks, labelled)?;
-            let of = |label: &str| -> Vec<(&Run, &Line)> {
-                runs.iter().zip(lines).filter(|(run, _)| run.label() == label).collect()
-            };
-            let pooled = |at: usize| across.get(at).filter(|_| is_pooled(&groups[at].1));
-            if let Some(baseline) = baselines[at] {
-                match pooled(baseline) {
-                    Some(across) => across.line(canvas, panel, FAULT_EDGE, 0.9)?,
-                    None => {
-                        for (_, line) in of(groups[baseline].0).into_iter().filter(|(run, _)| !run.has_changes()) {
-                            panel.line(canvas, &line.points, (FAULT_EDGE, Stroke::Solid), 1.0, 0.9)?;
-                        }
+    let has_failures = lines.iter().any(|line| !line.not_ok.is_empty());
+    let heading = repeat_keys(heading, groups.iter().any(|(_, group)| is_pooled(group)))
+        .key_if(baselines.iter().any(Option::is_some), Swatch::Line((FAULT_EDGE, Stroke::Solid), 1.2), "baseline")
+        .key_if(has_failures, Swatch::Area(VERMILLION, 0.8), "failure rate in the worst run")
+        .event_keys(runs);
+    let caption = join_notes([
+        Some("n: acknowledged operations."),
+        has_failures.then_some("Failure bars: a quarter of the panel height is 100 %."),
+        runs.iter().any(Run::has_changes).then_some(DAGGER_NOTE),
+    ]);
+    let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Flat, (x, y));
+    layout.draw(&heading, (X_TITLE, Some(Y_TITLE)), &caption, |canvas, at, panel, labelled| {
+        let (label, group) = &groups[at];
+        if let Some(window) = group.iter().find_map(|run| run.window_s) {
+            panel.shade(canvas, window, 1.0)?;
+        }
+        panel.axes(canvas, &linear_ticks(x, 6), &y_ticks, labelled)?;
+        let of = |label: &str| -> Vec<(&Run, &Line)> {
+            runs.iter().zip(lines).filter(|(run, _)| run.label() == label).collect()
+        };
+        let pooled = |at: usize| across.get(at).filter(|_| is_pooled(&groups[at].1));
+        if let Some(baseline) = baselines[at] {
+            match pooled(baseline) {
+                Some(across) => across.line(canvas, panel, FAULT_EDGE, 0.9)?,
+                None => {
+                    for (_, line) in of(groups[baseline].0).into_iter().filter(|(run, _)| !run.has_changes()) {
+                        panel.line(canvas, &line.points, (FAULT_EDGE, Stroke::Solid), 1.0, 0.9)?;
                     }
                 }
             }
-            let pooled = pooled(at);
-            if let Some(across) = pooled {
-                across.band(canvas, panel, SERIES[0])?;
-                across.line(canvas, panel, SERIES[0], 1.2)?;
+        }
+        let pooled = pooled(at);
+        if let Some(across) = pooled {
+            across.band(canvas, panel, SERIES[0])?;
+            across.line(canvas, panel, SERIES[0], 1.2)?;
+        }
+        let own = of(label);
+        for (run, line) in own.iter().filter(|(run, _)| pooled.is_none() || run.has_changes()) {
+            let width = if run.has_changes() { 0.8 } else { 1.2 };
+            panel.line(canvas, &line.points, (SERIES[0], Stroke::Solid), 1.0, width)?;
+            if let Some(&end) = line.points.last().filter(|_| run.has_changes()) {
+                let (x, y) = panel.at(end);
+                canvas.text((x + 2.0, y), Anchor::Left, TICK, DAGGER)?;
             }
-            let own = of(label);
-            for (run, line) in own.iter().filter(|(run, _)| pooled.is_none() || run.has_changes()) {
-                let width = if run.has_changes() { 0.8 } else { 1.2 };
-                panel.line(canvas, &line.points, (SERIES[0], Stroke::Solid), 1.0, width)?;
-                if let Some(&end) = line.points.last().filter(|_| run.has_changes()) {
-                    let (x, y) = panel.at(end);
-                    canvas.text((x + 2.0, y), Anchor::Left, TICK, DAGGER)?;
-                }
-            }
-            let hints = match pooled {
-                Some(across) => rates("middle run", &across.middle),
-                None => own.iter().flat_map(|(run, line)| rates(run.label(), &line.points)).collect(),
-            };
-            panel.hints(canvas, hints);
-            not_acknowledged(canvas, panel, own.iter().map(|(_, line)| *line))?;
-            let mut changes = group.iter().flat_map(|run| &run.leader_changes);
-            changes.try_for_each(|change| panel.marker(canvas, change.at_s, INK))?;
-            let runs = counted_runs(group);
-            Ok(counts(group, &runs).into_iter().chain([runs]).collect())
-        },
-    )
-}
-
-fn notes(
-    runs: &[Run],
-    lines: &[Line],
-    groups: &[Group<'_, Vec<ThroughputRow>>],
-    baselines: &[Option<usize>],
-) -> String {
-    let is_pooled_at = |at: &usize| is_pooled(&groups[*at].1);
-    let baselines = match distinct(baselines.iter().flatten().map(is_pooled_at))[..] {
-        [] => None,
-        [true] => Some("Grey: baselines, the middle run of each second."),
-        [false] => Some("Grey: baselines, each run."),
-        _ => Some("Grey: baselines."),
-    };
-    let changed =
-        changed_runs(runs).map(|names| format!("▼ leader changed; {DAGGER} such runs, each by itself: {names}."));
-    join_notes([
-        Some("n: acknowledged operations after the warm-up. Shaded: fault in force, measured edges."),
-        baselines,
-        repeats_note(groups, "the middle run of each second", "from the least to the most of them").as_deref(),
-        lines.iter().any(|line| !line.not_ok.is_empty()).then_some(
-            "Bars from the upper edge: share of what ended in that second that was not acknowledged, in the run with most of it; \
-             a quarter of the panel is 100 %.",
-        ),
-        changed.as_deref(),
-    ])
+        }
+        let hints = match pooled {
+            Some(across) => rates("median of runs", &across.middle),
+            None => own.iter().flat_map(|(run, line)| rates(run.label(), &line.points)).collect(),
+        };
+        panel.hints(canvas, hints);
+        not_acknowledged(canvas, panel, own.iter().map(|(_, line)| *line))?;
+        let mut changes = group.iter().flat_map(|run| &run.leader_changes);
+        changes.try_for_each(|change| panel.marker(canvas, change.at_s, INK))?;
+        let runs = counted_runs(group);
+        Ok(counts(group, &runs).into_iter().chain([runs]).collect())
+    })
 }
 
 /// Draws the share that was not acknowledged in whole seconds as bars that hang from the upper edge.
