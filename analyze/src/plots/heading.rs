@@ -57,6 +57,15 @@ impl LegendEntry {
     }
 }
 
+/// Drops trailing clauses that do not fit. The first two say which data is shown, so they always stay.
+fn fit_context(context: &str, font: Font, width: f64) -> String {
+    let mut clauses: Vec<&str> = context.split("; ").collect();
+    while clauses.len() > 2 && text_width(&clauses.join("; "), font) > width {
+        clauses.pop();
+    }
+    elided(&clauses.join("; "), font, width)
+}
+
 /// The text above a plot, and its description for screen readers and programs.
 pub(super) struct Heading {
     title: String,
@@ -138,7 +147,7 @@ impl Heading {
             canvas.text((MARGIN, TITLE_Y), Anchor::Left, TITLE, &elided(&self.title, TITLE, room))?;
             if let Some(context) = &self.context {
                 let font = if text_width(context, SUBTITLE) <= room { SUBTITLE } else { NOTE };
-                let line = elided(context, font, room);
+                let line = fit_context(context, font, room);
                 canvas.text((MARGIN, CONTEXT_TOP + CONTEXT_HEIGHT / 2.0), Anchor::Left, font, &line)?;
                 if line != *context {
                     canvas.hint((MARGIN, CONTEXT_TOP), (MARGIN + room, self.legend_top()), context);

@@ -62,7 +62,10 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
     let has_cut = !cut.is_empty();
     let room = if has_cut { CUT } else { 0.05 * (highest - lowest).max(0.5) };
     let (lowest, highest) = within.into_iter().fold((lowest, highest), |(a, b), end| (a.min(end), b.max(end)));
-    let (x, y) = ((0.0, QUANTILES.len() as f64), (lowest - room, highest + room));
+    let last_quantile = levels().map(|level| level.quantile).max().unwrap_or(0);
+    let quantiles = &QUANTILES[..=last_quantile];
+    let x = (0.0, quantiles.len() as f64);
+    let y = (lowest - room, highest + room);
     let y_ticks = log_ticks(y);
     let titles: Vec<_> = shown.iter().map(panel_title).collect();
     let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Square, (x, y));
@@ -74,11 +77,11 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
     // A phase has one place in every panel, so that panels can be compared.
     let places: Vec<usize> = (0..PHASES.len()).filter(|&phase| levels().any(|level| level.phase == phase)).collect();
     layout.draw(&heading, TITLES, &notes, |canvas, at, panel, labelled| {
-        for edge in 1..QUANTILES.len() {
+        for edge in 1..quantiles.len() {
             panel.vertical(canvas, panel.x.at(edge as f64), GRID, 1.0, 0.8)?;
         }
         let tick = |(at, name): (usize, &&str)| Tick::new(at as f64 + 0.5, name.replace('_', "."));
-        panel.axes(canvas, &QUANTILES.iter().enumerate().map(tick).collect::<Vec<_>>(), &y_ticks, labelled)?;
+        panel.axes(canvas, &quantiles.iter().enumerate().map(tick).collect::<Vec<_>>(), &y_ticks, labelled)?;
         let (label, of_label) = (&shown[at], steady(at));
         for dot in dots.iter().filter(|dot| dot.is_of(label.factors, &of_label)) {
             let (phase, colour) = PHASES[dot.phase];

@@ -6,7 +6,7 @@ mod curves;
 mod panel;
 
 use super::axis::ratio_range;
-use super::canvas::{BLUE, GREY, INK, Stroke, text_width};
+use super::canvas::{BLUE, GREY, INK, Stroke};
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, MARGIN};
 use super::{counted, distinct};
@@ -16,10 +16,9 @@ use crate::effects::severity::SeverityRow;
 use crate::effects::severity::crossings::CrossingRow;
 
 use curves::{Line, Plotted, panels};
-use panel::{FLOOR, NAME, NAME_AT, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
+use panel::{FLOOR, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
 
-/// Long names of curves make the picture wider.
-const WIDTH_MIN: f64 = 1080.0;
+const WIDTH: f64 = 1080.0;
 
 const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zone: where a curve is between the two \
                        thresholds. Arrows: beyond the plotted or tested range.";
@@ -41,13 +40,14 @@ pub fn draw_svg(
     let metrics = distinct(panels.iter().map(|panel| panel.of.metric));
     let kinds = distinct(panels.iter().map(|panel| panel.of.fault_kind));
     let columns = metrics.len().max(1) as f64;
-    let names = curves().map(|curve| text_width(&curve.label(), NAME)).fold(0.0, f64::max);
-    let wider = (NAME_AT + names + 8.0 - NAMES).max(0.0).ceil();
-    let pitch = (WIDTH_MIN - 2.0 * MARGIN) / columns + wider;
+    let pitch = (WIDTH - 2.0 * MARGIN) / columns;
     let words: Vec<String> = curves().map(Line::described).collect();
     let description = format!("Ratios by fault severity for {subject}. {}", words.join(" "));
     let title = "Performance by fault severity";
-    let heading = Heading::new(title, description, WIDTH_MIN + columns * wider);
+    let mut heading = Heading::new(title, description, WIDTH);
+    for (symbol, colour, label) in distinct(curves().map(|curve| (curve.symbol(), curve.colour, curve.label()))) {
+        heading = heading.key(Swatch::Symbol(symbol, colour), &label);
+    }
     let of_first = panels.iter().filter(|panel| panel.of.metric == metrics[0]).flat_map(|panel| &panel.curves);
     let count = counted(of_first.map(Line::runs).sum(), "run");
     let points: Vec<_> = curves().flat_map(|curve| &curve.points).collect();
@@ -81,7 +81,7 @@ pub fn draw_svg(
             for panel in panels.iter().filter(|panel| panel.of.fault_kind == *kind) {
                 let at = metrics.iter().position(|metric| *metric == panel.of.metric).unwrap_or(0);
                 let left_top = (MARGIN + at as f64 * pitch, y);
-                panel.draw(canvas, left_top, pitch - wider - Y_LABELS - NAMES, range(&panels, panel.of.metric))?;
+                panel.draw(canvas, left_top, pitch - Y_LABELS - NAMES, range(&panels, panel.of.metric))?;
             }
             canvas.vertical_text((MARGIN, y + 26.0 + PLOT_HEIGHT / 2.0), AXIS_TITLE, "ratio (1 = no effect)")?;
             y += row_height(kind);

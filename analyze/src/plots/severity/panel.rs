@@ -6,21 +6,18 @@ use super::curves::{Line, Mark, Plotted};
 use crate::Result;
 use crate::effects::severity::crossings::{CrossingRow, Side};
 use crate::effects::severity::{USUAL, is_falling};
-use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks, spread};
+use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
 use crate::plots::metric_in_words;
 use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
 
 pub(super) const PLOT_HEIGHT: f64 = 210.0;
 pub(super) const Y_LABELS: f64 = 56.0;
-/// Room for the names of lines, at the right of each panel; longer ones make the picture wider.
+/// Room at the right of each panel, for the values of its danger zones.
 pub(super) const NAMES: f64 = 104.0;
-/// Where a name begins, behind the end of its panel.
-pub(super) const NAME_AT: f64 = 21.0;
 /// Height of a danger zone, one below the other.
 pub(super) const STRIP: f64 = 15.0;
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
-pub(super) const NAME: Font = Font::new(10.5, INK);
 pub(super) const FLOOR: RGBColor = RGBColor(0xE4, 0xE4, 0xE4);
 /// Pixels between the points of neighbouring curves at one value.
 const DODGE: f64 = 4.0;
@@ -88,7 +85,7 @@ impl Plotted<'_> {
             covered.extend(curve.covered(&panel, &places));
         }
         self.threshold_names(canvas, &panel, &covered)?;
-        self.names(canvas, &panel, place)?;
+
         let strips = panel.bottom() + 46.0;
         for (at, curve) in self.curves.iter().enumerate() {
             curve.zone(canvas, &panel, place, strips + (at as f64 + 0.5) * STRIP)?;
@@ -155,25 +152,6 @@ impl Plotted<'_> {
         }
         Ok(())
     }
-
-    /// The names of the lines, at their ends.
-    fn names(&self, canvas: &Canvas<'_>, panel: &Panel, place: impl Fn(f64) -> f64) -> Result<()> {
-        let wanted: Vec<f64> =
-            self.curves.iter().map(|curve| curve.end().map_or(panel.top(), |point| panel.y.at(point.ratio))).collect();
-        let found = spread(&wanted, 13.0, (panel.top() + 4.0, panel.bottom() - 4.0));
-        for ((curve, &y), &at) in self.curves.iter().zip(&found).zip(&wanted) {
-            let from = curve.end().map_or(panel.right(), |point| panel.x.at(place(point.row.fault_value)));
-            canvas.line(
-                &[(from + 6.0, at), (panel.right() + 2.0, at), (panel.right() + 8.0, y)],
-                curve.colour,
-                0.5,
-                0.6,
-            )?;
-            curve.mark(canvas, (panel.right() + 14.0, y), 3.2)?;
-            canvas.text((panel.right() + NAME_AT, y), Anchor::Left, NAME, &curve.label())?;
-        }
-        Ok(())
-    }
 }
 
 /// Ticks as factors, the rounder ones first, as many as have room.
@@ -187,9 +165,10 @@ fn ratio_ticks(axis: &Axis) -> Vec<Tick> {
 }
 
 impl Line<'_> {
-    /// The point at which the line ends.
-    fn end(&self) -> Option<&Mark<'_>> {
-        self.points.iter().rev().find(|point| point.row.leader_changes == 0).or(self.points.last())
+    /// The shape of [`Self::mark`], for the legend.
+    pub(super) fn symbol(&self) -> &'static str {
+        let symbols = if self.is_hollow { ["○", "□", "△", "◇"] } else { ["●", "■", "▲", "◆"] };
+        symbols[self.shape % symbols.len()]
     }
 
     /// Where the points lie, and the line with its beginning.
