@@ -18,7 +18,7 @@ fn assert_long_delay_is_confirmed(delay_s: u32, direction: &str, seconds: u32) {
     .expect_code(0);
     let recorded = Recorded::only_one_in(&home.place.results());
     assert!(recorded.median_ms(1.2, 2.5) >= f64::from(delay_s) * 1000.0);
-    assert!(recorded.faults[0].evidence.contains("through it"), "{}", recorded.faults[0].evidence);
+    assert!(recorded.faults[0].evidence.contains("over the affected link"), "{}", recorded.faults[0].evidence);
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn delay_that_only_probes_felt_is_not_confirmed() {
             members.typed()
         ));
         assert_ne!(finished.code, Some(0));
-        assert!(finished.stderr.contains("only probes felt it"), "{}", finished.stderr);
+        assert!(finished.stderr.contains("missed etcd's traffic"), "{}", finished.stderr);
     });
 }
 
@@ -65,5 +65,5 @@ fn pause_of_a_wrapper_is_not_confirmed_while_etcd_answers() {
                      --fault pause --mechanism signals --target leader --at 1 --for 3";
     let finished = run(home.command(arguments).env("ETCD", &wrapper));
     assert_ne!(finished.code, Some(0));
-    assert!(finished.stderr.contains("the member went on answering"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("still responded"), "{}", finished.stderr);
 }

@@ -367,30 +367,27 @@ fn faults_on_two_members_at_once() {
 #[test]
 fn what_cannot_be_done_is_refused_by_name() {
     let place = Workplace::new();
-    let refused = |arguments: &str, also: &[&str], parts: &[&str]| {
-        let mut command = place.recorder(&format!("run refused --duration 5 {arguments}"));
-        for fault in also {
-            command.args(["--also", fault]);
-        }
-        let finished = run(&mut command).expect_code(2);
-        parts.iter().for_each(|part| assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr));
-    };
-    for (kind, mechanism, able) in [
-        ("duplicate --value 5%", "queue", "what can: netem"),
-        ("corrupt --value 1%", "queue", "what can: netem"),
-        ("pause", "netem", "what can: signals, engine"),
-        ("kill", "netem", "what can: signals"),
-        ("kill", "cgroup", "what can: signals"),
-        ("cpu --value 10%", "queue", "what can: cgroup, signals, engine"),
-        ("fsync --value 5ms", "signals", "what can: seccomp"),
-        ("delay --value 5ms", "seccomp", "what can: netem, queue"),
+    let mut messages = Vec::new();
+    for fault in [
+        "duplicate --value 5% --mechanism queue",
+        "corrupt --value 1% --mechanism queue",
+        "pause --mechanism netem",
+        "kill --mechanism netem",
+        "kill --mechanism cgroup",
+        "cpu --value 10% --mechanism queue",
+        "fsync --value 5ms --mechanism signals",
+        "delay --value 5ms --mechanism seccomp",
+        "pause --shape ramp:2s",
+        "kill --target leader --follow-leader",
+        "pause --scope peers",
     ] {
-        let arguments = format!("--fault {kind} --mechanism {mechanism}");
-        refused(&arguments, &[], &[&format!("--mechanism {mechanism} cannot do a fault of kind"), able]);
+        let arguments = format!("run refused --duration 5 --fault {fault}");
+        let refused = run(&mut place.recorder(&arguments)).expect_code(2);
+        messages.push(format!("$ recorder {arguments}\n{}", refused.error()));
     }
-    let delay = "--fault delay --value 30ms --target etcd1 --at 1 --for 3";
-    refused(delay, &["loss 10% target=etcd1 at=2s for=1s"], &["fault 1 (delay 30ms)", "fault 2 (loss 10%)"]);
-    refused("--fault pause --shape ramp:2s", &[], &["--shape", "pulse:1s/4s"]);
-    refused("--fault kill --target leader --follow-leader", &[], &["--follow-leader"]);
-    refused("--fault pause --scope peers", &[], &["--scope", "pause"]);
+    let arguments = "run refused --duration 5 --fault delay --value 30ms --target etcd1 --at 1 --for 3 --also";
+    let overlapping = "loss 10% target=etcd1 at=2s for=1s";
+    let refused = run(place.recorder(arguments).arg(overlapping)).expect_code(2);
+    messages.push(format!("$ recorder {arguments} '{overlapping}'\n{}", refused.error()));
+    insta::assert_snapshot!(messages.join("\n"));
 }

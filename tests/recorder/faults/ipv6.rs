@@ -28,7 +28,7 @@ fn assert_delayed(home: &Home) {
         .map(|operation| operation.end_ns - operation.intended_ns)
         .min();
     assert!(fastest_ns >= Some(200_000_000), "{fastest_ns:?} {fault:?} {:?}", recorded.manifest.warnings);
-    assert!(fault.evidence.contains("through it"), "{}", fault.evidence);
+    assert!(fault.evidence.contains("over the affected link"), "{}", fault.evidence);
     assert!(fault.clear_confirmed_ns.is_some());
     let rules = shell("for save in iptables iptables-legacy ip6tables ip6tables-legacy; do $save-save -t mangle; done");
     assert!(!rules.contains("LAGGARD"), "{rules}");
@@ -86,6 +86,6 @@ fn without_rules_for_ipv6_only_ipv6_members_are_refused() {
         let commands = &Recorded::only_one_in(&home.place.results()).faults[0].commands;
         assert!(commands.contains("# no rules for IPv6"), "{commands}");
         let refused = delay(Foreign::start_at([IPV6, IPV4], "http", 1, "", "")).expect_code(3);
-        assert!(refused.stderr.contains("cannot hold IPv6 packets"), "{}", refused.stderr);
+        assert!(refused.stderr.contains("cannot intercept IPv6"), "{}", refused.stderr);
     });
 }

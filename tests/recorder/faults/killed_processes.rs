@@ -118,11 +118,7 @@ fn each(mut attempt: impl FnMut(&str, &str, &str)) {
 
 /// The one line that says what went wrong.
 fn error_of(finished: &Finished) -> &str {
-    let mut errors = finished.stderr.lines().filter(|line| line.starts_with("recorder: error:"));
-    match (errors.next(), errors.next()) {
-        (Some(error), None) => error,
-        _ => panic!("not one error:\n{}", finished.stderr),
-    }
+    finished.error().lines().next().unwrap()
 }
 
 #[test]
@@ -147,7 +143,7 @@ fn a_killed_sandbox_is_cleared_up_by_its_parent() {
         signal(*inner, Signal::SIGKILL);
         let (place, finished, groups) = running.end();
         assert_eq!(finished.code, Some(1), "{}", finished.stderr);
-        assert!(error_of(&finished).contains("recorder recover"), "{}", finished.stderr);
+        assert!(finished.error().contains("recorder recover"), "{}", finished.stderr);
         assert_clean(&place, &groups, mechanism);
         recover(&place, mechanism);
     });
@@ -167,12 +163,12 @@ fn a_killed_fault_process_fails_the_run_and_leaves_no_fault() {
         // Who notices first that a supervisor is gone, its line or the look at the processes, is a matter of milliseconds.
         let said = match mechanism {
             "seccomp" => "etcd1",
-            "queue" => "fault process in the router: it ended unexpectedly",
-            _ => "fault process beside the recorder: it ended unexpectedly",
+            "queue" => "on the sandbox router failed: it exited unexpectedly",
+            _ => "on this host failed: it exited unexpectedly",
         };
         assert!(error.contains(said), "{mechanism}: {error}");
         if fault == "pause" {
-            assert!(finished.stderr.contains("etcd1 goes on"), "{}", finished.stderr);
+            assert!(finished.stderr.contains("etcd1 was resumed"), "{}", finished.stderr);
         }
         assert_clean(&place, &groups, mechanism);
         assert_failed(place.path(), mechanism);

@@ -96,16 +96,17 @@ fn a_member_is_restarted_in_the_sandbox_alone() {
         assert!(pair[0].cleared_ns <= pair[1].applied_ns, "one member after the other: {:?}", recorded.faults);
     }
     assert!(recorded.faults.iter().all(|fault| fault.confirmed == Some(true)), "{:?}", recorded.faults);
-    for (task, problem) in [
-        ("restart for=2s", "as long as it takes"),
-        ("delay 5ms", "for --fault or --also"),
-        ("defrag scope=peers", "hits none"),
-        ("tidy", "the kind cannot be"),
-        ("upgrade", "the value is missing"),
-    ] {
+}
+
+#[test]
+fn invalid_tasks_are_refused() {
+    let home = Home::new();
+    let messages = ["restart for=2s", "delay 5ms", "defrag scope=peers", "tidy", "upgrade"].map(|task| {
         let refused = run(home.command("run no --duration 5").args(["--do", task])).expect_code(2);
-        assert!(refused.stderr.contains("--do") && refused.stderr.contains(problem), "{task}: {}", refused.stderr);
-    }
+        format!("$ recorder run no --duration 5 --do '{task}'\n{}", refused.error())
+    });
+    insta::assert_snapshot!(messages.join("\n"));
+
     let refused = run(home.command("run no --cluster sandbox").args(["--do", "upgrade 3.99"])).expect_code(3);
     assert!(refused.stderr.contains("etcd 3.99 is not installed"), "{}", refused.stderr);
 }
@@ -119,7 +120,7 @@ fn a_sweep_fills_its_database_once() {
     let swept = run(&mut home.command("sweep care.toml --repeat 2 --cluster sandbox")).expect_code(0);
     assert_eq!(swept.stderr.matches("filling the database").count(), 1, "{}", swept.stderr);
     // The second run takes 4.5 s and an assumed 2.5 s to start, however long the first one spent filling.
-    assert!(swept.stderr.contains("(7 s plus filling time left)"), "{}", swept.stderr);
+    assert!(swept.stderr.contains("(7 s plus database fill time left)"), "{}", swept.stderr);
     for folder in RunFolder::list(&home.place.results()).unwrap() {
         let sizes = Recorded::of(folder).samples(metric::DB_SIZE_BYTES, 0);
         assert!(sizes[0].value > 15e6, "{:?}", sizes[0]);

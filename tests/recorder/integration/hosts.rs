@@ -100,7 +100,7 @@ fn a_host_that_is_lost_keeps_nothing() {
     let Some(finished) = beside_hosts(&place, script) else { return };
     finished.expect_code(0);
     let said = std::fs::read_to_string(place.path().join("cut")).expect("it said something");
-    assert!(said.contains("the connection to its host is lost"), "{said}");
+    assert!(said.contains("lost the connection to the host"), "{said}");
 }
 
 #[test]
@@ -114,17 +114,20 @@ fn what_hosts_lack_is_named_with_the_next_step() {
         recorder hosts clean node1,node2";
     let Some(finished) = beside_hosts(&place, script) else { return };
     let shown = finished.expect_code(0).stdout;
-    for (file, expected) in [("key", "run `ssh node"), ("disk", "No space left on device; programs are copied to")] {
+    for (file, expected) in
+        [("key", "run `ssh node"), ("disk", "cannot copy a program to"), ("disk", "No space left on device")]
+    {
         let said = std::fs::read_to_string(place.path().join(file)).expect("it said something");
         assert!(said.contains(expected), "{said}");
     }
     let clocks: Vec<_> = shown.lines().filter_map(|line| line.trim().strip_prefix("clock")).collect();
     assert_eq!(clocks.len(), 2, "{shown}");
     for (clock, weeks) in clocks.into_iter().zip([1.0, 2.0]) {
-        let (ahead_s, error_ms) = clock.trim().trim_end_matches(" ms").split_once(" s ahead, known to ").unwrap();
-        let off_ms = (ahead_s.parse::<f64>().unwrap() - weeks * 604_800.0).abs() * 1e3;
+        let numbers: Vec<f64> = clock.split([' ', '±']).filter_map(|word| word.parse().ok()).collect();
+        let [ahead_s, error_ms] = numbers[..] else { panic!("expected an offset and its error: {clock}") };
+        let off_ms = (ahead_s - weeks * 604_800.0).abs() * 1e3;
         // The offset is rounded to milliseconds.
-        assert!(off_ms <= error_ms.parse::<f64>().unwrap() + 0.501, "{shown}");
+        assert!(off_ms <= error_ms + 0.501, "{shown}");
     }
     assert!(shown.contains("node2: removed"), "{shown}");
     assert!(RunFolder::list(&place.results()).unwrap_or_default().is_empty(), "nothing was recorded");
@@ -140,6 +143,6 @@ fn restart_waits_for_a_long_shutdown() {
     let Some(finished) = beside_hosts(&place, script) else { return };
     finished.expect_code(0);
     let (_, faults) = recorded(&place, "patient");
-    assert!(faults[0].evidence.starts_with("a new process answered"), "{}", faults[0].evidence);
+    assert!(faults[0].evidence.starts_with("the restarted member responded"), "{}", faults[0].evidence);
     assert!(faults[0].cleared_ns > Some(30_000_000_000), "{faults:?}");
 }

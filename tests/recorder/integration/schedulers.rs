@@ -138,7 +138,7 @@ mod busy {
             let words = command.iter().skip(1).map(|word| word.as_str().expect("a word"));
             let words = words.map(|word| word.replace("$(JOB_COMPLETION_INDEX)", &index.to_string()));
             let shown = run(place.recorder("").args(words).arg("--dry-run")).expect_code(0);
-            assert!(shown.stdout.contains("2 runs to make"), "{}", shown.stdout);
+            assert!(shown.stdout.contains("2 runs to record"), "{}", shown.stdout);
             parts.insert(shown.stdout);
         }
         assert_eq!(parts.len(), 3, "{parts:?}");

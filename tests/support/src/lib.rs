@@ -250,6 +250,19 @@ impl From<Output> for Finished {
 }
 
 impl Finished {
+    /// Returns standard error from the `error: ` line on. Panics unless there is exactly one such line.
+    pub fn error(&self) -> &str {
+        let mut starts = self
+            .stderr
+            .match_indices("error: ")
+            .map(|(start, _)| start)
+            .filter(|&start| start == 0 || self.stderr[..start].ends_with('\n'));
+        match (starts.next(), starts.next()) {
+            (Some(start), None) => &self.stderr[start..],
+            _ => panic!("expected exactly one error:\n{}", self.stderr),
+        }
+    }
+
     /// Checks the exit code.
     ///
     /// # Panics

@@ -91,7 +91,7 @@ impl Home {
     /// When it does not come up.
     pub fn up(&self, options: &str) -> Vec<String> {
         let finished = run(&mut self.up_command(options)).expect_code(0);
-        assert!(finished.stderr.contains("it stays up until `recorder down`"), "{}", finished.stderr);
+        assert!(finished.stderr.contains("`recorder down`"), "{}", finished.stderr);
         let listener = |(index, line): (usize, &str)| {
             let address = line.strip_prefix(&format!("etcd{index}  http://")).unwrap_or_else(|| panic!("{line:?}"));
             address.to_owned()

@@ -137,27 +137,22 @@ fn of_several_clusters_one_is_chosen_and_what_cannot_be_used_is_refused_at_once(
         &place,
         typed,
         3,
-        &["several clusters", "three-lone-members: etcd0, etcd1, etcd2", "--cluster docker:NAME"],
+        &["several etcd clusters", "three-lone-members: etcd0, etcd1, etcd2", "--cluster docker:NAME"],
     );
     refuses(&place, &format!("{typed} --cluster docker:other"), 2, &["there is no such cluster", "tls: "]);
     let lone = format!("{typed} --cluster docker:three-lone-members");
     refuses(&place, &lone, 3, &["etcd0, etcd1, etcd2 are not one cluster", "--initial-cluster"]);
     let shown = recorder(&place, "status --cluster docker:etcd1").expect_code(1);
-    assert!(shown.stderr.contains("a cluster of its own"), "{}", shown.stderr);
+    assert!(shown.stderr.contains("a separate cluster"), "{}", shown.stderr);
     recorder(&place, "test --cluster docker:etcd1 --skip lease --skip watch --skip transaction").expect_code(1);
-    refuses(
-        &place,
-        &format!("{typed} --cluster docker:tls"),
-        3,
-        &["signed its certificate itself", "--insecure-skip-tls-verify"],
-    );
-    refuses(&place, "status --cluster docker:tls", 1, &["signed its certificate itself", "--insecure-skip-tls-verify"]);
-    refuses(&place, "status --endpoints 127.0.0.1:24379", 3, &["expects TLS", "--cacert"]);
-    refuses(&place, &format!("{typed} --cluster docker:users"), 3, &["asks for a user", "--user"]);
-    refuses(&place, "bench --operations 200 --cluster docker:users", 3, &["asks for a user", "--user"]);
+    refuses(&place, &format!("{typed} --cluster docker:tls"), 3, &["self-signed", "--insecure-skip-tls-verify"]);
+    refuses(&place, "status --cluster docker:tls", 1, &["self-signed", "--insecure-skip-tls-verify"]);
+    refuses(&place, "status --endpoints 127.0.0.1:24379", 3, &["requires TLS", "--cacert"]);
+    refuses(&place, &format!("{typed} --cluster docker:users"), 3, &["requires authentication", "--user"]);
+    refuses(&place, "bench --operations 200 --cluster docker:users", 3, &["requires authentication", "--user"]);
 
     let one = format!("{typed} --cluster docker:one-member --rate 100 --warm-up 0.5 --mechanism queue");
-    refuses(&place, &format!("{one} --target follower"), 2, &["the one member that there is", "--target leader"]);
+    refuses(&place, &format!("{one} --target follower"), 2, &["at least 2 members", "--target leader"]);
     recorder(&place, &format!("{one} --target leader")).expect_code(0);
 
     for options in ["--cluster docker:tls --insecure-skip-tls-verify", "--cluster docker:users --user root:thicket-41"]

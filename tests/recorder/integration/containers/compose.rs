@@ -155,7 +155,7 @@ fn sweep_on(members: usize) {
     let shown = run(&mut place.recorder_beside_engine("faults show")).expect_code(0);
     assert_eq!(shown.stdout.lines().filter(|line| line.ends_with(": no fault")).count(), members, "{}", shown.stdout);
     let kept = run(&mut place.recorder_beside_engine("down --cluster docker")).expect_code(3);
-    assert!(kept.stderr.contains("did not make"), "{}", kept.stderr);
+    assert!(kept.stderr.contains("did not create"), "{}", kept.stderr);
 }
 
 /// Tests the containers that are up, one of which is killed and started again, and leaves them up.
@@ -167,7 +167,7 @@ fn test_on(members: usize) {
     assert_eq!((&tested["passed"], &tested["cluster"]["backend"]), (&true.into(), &"docker".into()));
     assert_eq!(tested["cluster"]["nodes"].as_array().map(Vec::len), Some(members));
     let kept = run(&mut place.recorder_beside_engine("test --cleanup")).expect_code(3);
-    assert!(kept.stderr.contains("did not make") && kept.stderr.contains("docker-compose"), "{}", kept.stderr);
+    assert!(kept.stderr.contains("did not create") && kept.stderr.contains("docker-compose"), "{}", kept.stderr);
 }
 
 #[test]

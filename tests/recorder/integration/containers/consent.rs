@@ -135,7 +135,7 @@ fn declined_containers_are_left_alone() {
         "restart etcd0",
     ] {
         let screen = Terminal::recorder(&home, command).answer(QUESTION, CTRL_C).expect_code(130);
-        assert!(screen.contains("etcd0 (laggard/etcd:latest)") && screen.contains("nothing was begun"), "{screen}");
+        assert!(screen.contains("etcd0 (laggard/etcd:latest)") && screen.contains("nothing was started"), "{screen}");
     }
     assert!(RunFolder::list(&home.place.results()).unwrap_or_default().is_empty());
 

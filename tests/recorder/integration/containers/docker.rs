@@ -72,14 +72,14 @@ fn a_kept_cluster_is_shown_used_and_ended() {
     assert_eq!(get.stdout.trim(), "fault");
 
     let again = recorder(&place, "up --cluster docker").expect_code(2);
-    assert!(again.stderr.contains("are up already"), "{}", again.stderr);
+    assert!(again.stderr.contains("are already running"), "{}", again.stderr);
 
     // Found without being asked for, from within a member, and left up.
     let options = "run loss20_mid --fault loss --value 20% --scope peers --at 1 --for 3 --duration 5 --warm-up 1 \
                    --rate 200 --mechanism queue --client-at etcd1 --target etcd1";
     let made = recorder(&place, options).expect_code(0);
     assert!(made.stderr.contains("using the containers etcd0, etcd1, etcd2"), "{}", made.stderr);
-    assert!(made.stderr.contains("the clients are inside etcd1's network, which the fault hits"), "{}", made.stderr);
+    assert!(made.stderr.contains("inside the network of the fault target etcd1"), "{}", made.stderr);
     let recorded = Recorded::only_one_in(&place.results());
     assert!(recorded.manifest.cluster.adopted);
     assert_eq!(recorded.manifest.spec.workload.client_at, ClientPlace::Member("etcd1".into()));
@@ -94,7 +94,7 @@ fn a_kept_cluster_is_shown_used_and_ended() {
     // Its data outlive it, and an attempt to go on with them that failed.
     recorder(&place, "down").expect_code(0);
     let failed = run(place.recorder_beside_engine("up --cluster docker").env("ETCD_VERSION", "9.9.9")).expect_code(3);
-    assert!(failed.stderr.contains("asks for 9.9.9"), "{}", failed.stderr);
+    assert!(failed.stderr.contains("requires 9.9.9"), "{}", failed.stderr);
     recorder(&place, "up --cluster docker").expect_code(0);
     let get = recorder(&place, "exec -- etcdctl get slow --print-value-only").expect_code(0);
     assert_eq!(get.stdout.trim(), "fault");
@@ -138,7 +138,7 @@ fn a_sidecar_that_is_paused_fails_the_run_and_its_fault_is_cleared() {
     let sidecar = sidecars.iter().find(in_etcd1).expect("there is one in etcd1's network");
     run(&mut docker(&format!("pause {sidecar}"))).expect_code(0);
     let ended = Finished::from(under_way.wait_with_output().expect("it ends")).expect_code(1);
-    assert!(ended.stderr.contains("was its container paused?"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("its container may be paused"), "{}", ended.stderr);
     assert_eq!((faults(&place), helpers_left()), (vec![], vec![]));
 }
 
@@ -212,7 +212,7 @@ fn faults_that_people_left_are_shown_refused_and_cleared() {
     assert!(faults(&place)[0].starts_with("etcd1: qdisc tbf"), "{:?}", faults(&place));
 
     let refused = recorder(&place, "run refused --duration 2").expect_code(3);
-    assert!(refused.stderr.contains("`recorder faults clear --all` removes it"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("`recorder faults clear --all`"), "{}", refused.stderr);
     let cleared = recorder(&place, "faults clear").expect_code(0);
     assert!(cleared.stdout.contains("etcd1: nothing to clear"), "it is not ours: {}", cleared.stdout);
     let cleared = recorder(&place, "faults clear --all").expect_code(0);
@@ -241,7 +241,7 @@ fn what_cannot_be_is_said_and_nothing_is_recorded() {
     let nodes = recorder(&place, "run x --nodes 5 --duration 2").expect_code(2);
     assert!(nodes.stderr.contains("has 3 members, not 5"), "{}", nodes.stderr);
     let version = run(place.recorder_beside_engine("run x --duration 2").env("ETCD_VERSION", "9.9.9")).expect_code(3);
-    assert!(version.stderr.contains("asks for 9.9.9"), "{}", version.stderr);
+    assert!(version.stderr.contains("requires 9.9.9"), "{}", version.stderr);
 
     let mut first = started(&place, "run first --duration 60 --warm-up 0 --rate 50");
     let folder = || run_folder::RunFolder::list(&place.results()).is_ok_and(|runs| !runs.is_empty());
@@ -274,10 +274,10 @@ mod last {
         run(&mut docker("restart --time 1 etcd1")).expect_code(0);
         let ended = Finished::from(under_way.wait_with_output().expect("it ends")).expect_code(1);
         // Seen before it was up again, or after.
-        let what = ["container etcd1 was restarted", "container etcd1 has ended"];
+        let what = ["container etcd1 was restarted", "container etcd1 has exited"];
         assert!(what.iter().any(|what| ended.stderr.contains(what)), "{}", ended.stderr);
         let recorded = Recorded::only_one_in(&place.results());
-        assert!(recorded.manifest.status.to_string().contains("whatever fault was in its network went with it"));
+        assert!(recorded.manifest.status.to_string().contains("may no longer be in effect"));
         assert_eq!((faults(&place), helpers_left()), (vec![], vec![]));
     }
 }

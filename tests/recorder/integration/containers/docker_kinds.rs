@@ -130,7 +130,7 @@ fn pulses_of_a_pause_and_little_cpu_time_come_from_the_engine_and_go() {
     let fault = &pulses.faults[0];
     let (from_s, to_s) = window_s(fault);
     assert!(longest_ms(&pulses.times_at(1, from_s, to_s)) > 300.0, "it answered while it stood still");
-    assert!(fault.evidence.contains(" 4 times"), "{}", fault.evidence);
+    assert!(fault.evidence.contains("(pauses: 4)"), "{}", fault.evidence);
     assert!(!is_paused("etcd1"));
 
     let options = "run cpu --fault cpu --value 5% --target leader --at 2 --for 4 --duration 7 --warm-up 1 --rate 300";
@@ -206,24 +206,24 @@ fn two_faults_at_once_hit_each_its_own_member() {
 #[test]
 fn what_containers_cannot_have_is_refused_by_name() {
     let Some(place) = ready() else { return };
-    for (fault, code, parts) in [
-        ("kill", 3, ["fault of kind kill", "another network", "--cluster sandbox"]),
-        ("kill --mechanism engine", 2, ["--mechanism engine", "kind kill", "signals"]),
-        ("fsync --value 10ms", 3, ["fault of kind fsync", "has to start it", "--cluster sandbox"]),
-        ("duplicate --value 5% --mechanism queue", 2, ["--mechanism queue", "kind duplicate", "netem"]),
-        ("corrupt --value 5% --mechanism queue", 2, ["--mechanism queue", "kind corrupt", "netem"]),
-        ("rate --value 1mbit --mechanism queue", 2, ["each receiver", "--peer", "--direction ingress"]),
-        ("pause --mechanism signals", 3, ["--mechanism signals", "--cluster sandbox", "--mechanism engine"]),
-        ("cpu --value 10% --mechanism cgroup", 3, ["--mechanism cgroup", "--cluster sandbox", "--mechanism engine"]),
-        ("pause --scope peers", 2, ["--scope", "kind pause", "hits none"]),
+    let mut messages = Vec::new();
+    for (fault, code) in [
+        ("kill", 3),
+        ("kill --mechanism engine", 2),
+        ("fsync --value 10ms", 3),
+        ("duplicate --value 5% --mechanism queue", 2),
+        ("corrupt --value 5% --mechanism queue", 2),
+        ("rate --value 1mbit --mechanism queue", 2),
+        ("pause --mechanism signals", 3),
+        ("cpu --value 10% --mechanism cgroup", 3),
+        ("pause --scope peers", 2),
     ] {
-        let typed = format!("run refused --cluster docker --fault {fault} --at 1 --for 2 --duration 4");
-        let refused = recorder(&place, &typed).expect_code(code);
-        for part in parts {
-            assert!(refused.stderr.contains(part), "{part} in: {}", refused.stderr);
-        }
+        let arguments = format!("run refused --cluster docker --fault {fault} --at 1 --for 2 --duration 4");
+        let refused = recorder(&place, &arguments).expect_code(code);
+        messages.push(format!("$ recorder {arguments}\n{}", refused.error()));
         assert_eq!(all_left(), Vec::<String>::new());
     }
+    insta::assert_snapshot!(messages.join("\n"));
     assert!(!place.results().exists() || RunFolder::list(&place.results()).is_ok_and(|runs| runs.is_empty()));
 }
 
@@ -281,7 +281,7 @@ fn kill_9_of_recorder_and_fault_process_is_undone_by_the_next_recorder() {
     kill_both(in_force(&place, "pause", || is_paused("etcd1")));
     assert!(is_paused("etcd1"));
     let shown = recorder(&place, "faults show").expect_code(0).stdout;
-    assert!(shown.contains("etcd1: its container is paused by a recorder that was killed"), "{shown}");
+    assert!(shown.contains("etcd1: its container was left paused"), "{shown}");
     assert!(shown.contains("etcd0: no fault") && !shown.contains("etcd1: no fault"), "{shown}");
     assert!(is_paused("etcd1"), "showing changes nothing");
     let cleared = recorder(&place, "faults clear").expect_code(0).stdout;
@@ -291,9 +291,9 @@ fn kill_9_of_recorder_and_fault_process_is_undone_by_the_next_recorder() {
 
     kill_both(in_force(&place, "cpu --value 20%", limited));
     let shown = recorder(&place, "faults show").expect_code(0).stdout;
-    assert!(shown.contains("etcd1: its container's CPU time is limited") && limited(), "{shown}");
+    assert!(shown.contains("etcd1: its container was left with a CPU limit") && limited(), "{shown}");
     let next = recorder(&place, "run next --duration 1 --warm-up 0 --rate 50").expect_code(0);
-    assert!(next.stderr.contains("etcd1: its container has its CPU limit of before again"), "{}", next.stderr);
+    assert!(next.stderr.contains("etcd1: its container had its original CPU limit restored"), "{}", next.stderr);
     assert!(!limited());
 
     kill_both(in_force(&place, "pause", || is_paused("etcd1")));
@@ -317,7 +317,7 @@ fn kill_9_of_the_fault_process_alone_fails_the_run_which_lets_the_container_go()
     let (under_way, fault_process) = in_force(&place, "pause", || is_paused("etcd1"));
     signal(fault_process, Signal::SIGKILL);
     let ended = Finished::from(under_way.wait_with_output().expect("it ends")).expect_code(1);
-    assert!(ended.stderr.contains("fault process"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("fault injector"), "{}", ended.stderr);
     assert!(!is_paused("etcd1"));
     assert_eq!(helpers_left(), Vec::<String>::new());
 }

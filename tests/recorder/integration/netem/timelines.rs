@@ -328,7 +328,7 @@ fn a_run_whose_fault_process_is_killed_fails_and_leaves_nothing() {
     let in_force = outcome.seen(name, "in_force");
     assert!(in_force.contains("netem") && in_force.contains("delay 50"), "{in_force:?}\n{}", outcome.log(name));
     assert_eq!(outcome.seen(name, "code"), "1", "{}", outcome.log(name));
-    assert!(outcome.log(name).contains("it ended unexpectedly"), "{}", outcome.log(name));
+    assert!(outcome.log(name).contains("it exited unexpectedly"), "{}", outcome.log(name));
     for what in ["qdiscs_left", "processes_left", "namespaces_left"] {
         assert_eq!(outcome.seen(name, what), "", "{what} of {name}");
     }
