@@ -74,7 +74,7 @@ fn program_that_ignores_sigterm_is_killed_with_a_warning() {
     let place = Workplace::new();
     let body = format!("trap '' TERM\n{DETACH}\nsleep 600");
     let stderr = run(&mut recorder(&place, &body, "--duration 1")).expect_code(0).stderr;
-    assert!(stderr.contains("warning: server did not exit within 5s after SIGTERM, and was killed"), "{stderr}");
+    assert!(stderr.contains("warning: server did not exit within 5s of SIGTERM and was killed"), "{stderr}");
     assert_all_ended(&place);
 }
 
@@ -110,7 +110,7 @@ mod busy {
                     | head -c 40M\necho\necho last\ntouch done\nexec sleep 600";
         let mut command = recorder(&place, body, "--duration 1 --ready-timeout 5m");
         let stderr = run(command.args(["--ready", "test -e done"])).expect_code(0).stderr;
-        assert!(stderr.contains("warning: server printed too much"), "{stderr}");
+        assert!(stderr.contains("warning: server produced too much output"), "{stderr}");
         let log = log(&Recorded::only_one_in(&place.results()), "server-0.log");
         assert!(log.starts_with("first\n") && log.ends_with("\nlast\n"));
         assert!((16 << 20..17 << 20).contains(&log.len()), "{} bytes", log.len());

@@ -60,12 +60,12 @@ fn every_refusal_names_the_member_and_what_to_do() {
         }
     };
     let plain = Foreign::start(1, "");
-    refused(&plain, &ca, &["speaks no TLS", "http://"]);
+    refused(&plain, &ca, &["does not use TLS", "http://"]);
     drop(plain);
     let mut secured = Foreign::with_tls(1, &made, "member", "");
     refused(&secured, "", &["--cacert"]);
     refused(&secured, &other, &["unknown authority", "--cacert"]);
-    refused(&secured, &pair("member.pem", "elsewhere.key"), &["--key", "does not belong"]);
+    refused(&secured, &pair("member.pem", "elsewhere.key"), &["--key", "does not match"]);
     secured.ask_for_users(PASSWORD);
     refused(&secured, &ca, &["--user"]);
     refused(&secured, &format!("{ca} --user nobody"), &["--user", "password"]);
@@ -112,7 +112,7 @@ fn members_behind_a_forwarder_are_recorded_and_not_slowed() {
     run("").expect_code(0);
     Recorded::only_one_in(&home.place.results()).assert_consistent();
     let finished = run("--fault delay --value 10ms --target leader").expect_code(3);
-    assert!(finished.stderr.contains("which is not etcd"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("is not etcd"), "{}", finished.stderr);
 }
 
 mod waiting {

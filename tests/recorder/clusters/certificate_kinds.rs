@@ -34,7 +34,8 @@ impl Setup {
     }
 
     /// Checks that both clients connect with these options, or that both fail and the recorder's message has `refusal`.
-    fn assert_like_etcdctl(&self, options: &str, refusal: Option<&str>) {
+    /// Returns the recorder's messages.
+    fn assert_like_etcdctl(&self, options: &str, refusal: Option<&str>) -> String {
         let endpoint = format!("--endpoints https://{} {options}", self.member.endpoints[0]);
         // After a refused handshake, etcdctl tries again until its time is over.
         let verdict = ["300ms", "10s"].into_iter().find_map(|limit| {
@@ -49,6 +50,7 @@ impl Setup {
         let recorder = run(self.home.command(&format!("status {endpoint}")).current_dir(self.files.file("")));
         assert_eq!(recorder.code == Some(0), refusal.is_none(), "{options}: {recorder:?}");
         assert!(recorder.stderr.contains(refusal.unwrap_or_default()), "{options}: {refusal:?}: {recorder:?}");
+        recorder.stderr
     }
 }
 
@@ -105,6 +107,7 @@ fn client_certificates_and_keys_are_accepted_like_etcdctl() {
 
     let flags = format!("--client-cert-auth --trusted-ca-file={}", files.file("ca.pem").display());
     let setup = Setup::start(files, &flags);
+    let mut refusals = String::new();
     for (cert, key, refusal) in [
         ("version1.pem", "version1.key", None),
         ("pkcs1.pem", "pkcs1.key", None),
@@ -115,16 +118,21 @@ fn client_certificates_and_keys_are_accepted_like_etcdctl() {
         ("ed25519.pem", "ed25519.key", None),
         ("both.pem", "both.pem", None),
         ("chain.pem", "chained.key", None),
-        ("version1.pem", "member.key", Some("--key member.key: does not belong")),
-        ("member.pem", "pkcs1.key", Some("--key pkcs1.key: does not belong")),
-        ("reversed.pem", "chained.key", Some("the first certificate in --cert reversed.pem")),
-        ("version1.pem", "encrypted.key", Some("--key encrypted.key: the key is encrypted")),
-        ("version1.pem", "version1.pem", Some("--key version1.pem: cannot be used: it has no private key")),
-        ("version1.key", "version1.key", Some("--cert version1.key: cannot be used: it has no certificate")),
-        ("damaged.pem", "version1.key", Some("--cert damaged.pem: cannot be used")),
+        ("version1.pem", "member.key", Some("--key member.key")),
+        ("member.pem", "pkcs1.key", Some("--key pkcs1.key")),
+        ("reversed.pem", "chained.key", Some("--cert reversed.pem")),
+        ("version1.pem", "encrypted.key", Some("--key encrypted.key")),
+        ("version1.pem", "version1.pem", Some("--key version1.pem")),
+        ("version1.key", "version1.key", Some("--cert version1.key")),
+        ("damaged.pem", "version1.key", Some("--cert damaged.pem")),
     ] {
-        setup.assert_like_etcdctl(&format!("--cacert ca.pem --cert {cert} --key {key}"), refusal);
+        let options = format!("--cacert ca.pem --cert {cert} --key {key}");
+        let message = setup.assert_like_etcdctl(&options, refusal);
+        if refusal.is_some() {
+            refusals += &format!("$ recorder status {options}\n{message}\n");
+        }
     }
+    insta::assert_snapshot!(refusals);
 }
 
 #[test]
@@ -171,14 +179,14 @@ fn server_certificates_are_accepted_like_etcdctl() {
     let cases: &[(&[&str], &str, Option<&str>)] = &[
         (&["self"], "self", None),
         (&["self-ca"], "self-ca", None),
-        (&["self-ca"], "ca", Some("signed its certificate itself")),
+        (&["self-ca"], "ca", Some("is self-signed")),
         (&["self-expired"], "self-expired", Some("has expired")),
         (&["self-elsewhere"], "self-elsewhere", Some("node1.example")),
-        (&["self-client"], "self-client", Some("not for servers")),
+        (&["self-client"], "self-client", Some("not valid for server authentication")),
         (&["member"], "member", None),
         (&["member"], "bundle", None),
         (&["member"], "namesake", unknown),
-        (&["version1"], "ca", Some("names no host")),
+        (&["version1"], "ca", Some("no host name")),
         (&["says-ca"], "ca", None),
         (&["says-ca"], "namesake", unknown),
         (&["any-purpose"], "ca", None),
@@ -187,8 +195,8 @@ fn server_certificates_are_accepted_like_etcdctl() {
         (&["chained"], "intermediate", None),
         (&["chained"], "ca", unknown),
         (&["by-version1"], "ca-version1", None),
-        (&["by-expired"], "ca-expired", Some("its authority has expired")),
-        (&["by-self"], "self", Some("may not sign")),
+        (&["by-expired"], "ca-expired", Some("CA certificate has expired")),
+        (&["by-self"], "self", Some("not allowed to sign")),
         (&["by-member", "member"], "ca", unknown),
         (&["by-too-deep", "too-deep"], "ca-short", unknown),
         (&["by-no-signer", "no-signer"], "ca", unknown),

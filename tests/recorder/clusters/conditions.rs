@@ -110,7 +110,7 @@ fn like_leaves_out_a_learner() {
     let collect = format!("collect --endpoints {},{learner} --duration 2 --interval 1 --output saved", cluster.typed());
     run(&mut place.recorder(&collect)).expect_code(0);
     let stderr = run(&mut place.recorder("run copy --like saved --warm-up 0 --duration 1")).expect_code(0).stderr;
-    assert!(stderr.contains("--nodes 1") && stderr.contains("the learner learner is left out"), "{stderr}");
+    assert!(stderr.contains("--nodes 1") && stderr.contains("learner learner is omitted"), "{stderr}");
 }
 
 mod alone {

@@ -9,6 +9,7 @@ use end_to_end::user_home::Home;
 use end_to_end::{Finished, Workplace, run};
 
 const SHORT_RUN: &str = "run typed --cluster sandbox --rate 20 --duration 1 --warm-up 0";
+const UNCHECKED: &str = "cannot check the etcd flags";
 
 fn assert_mentions(finished: &Finished, parts: &[&str]) {
     for part in parts {
@@ -65,7 +66,7 @@ fn refused_flags_are_explained_before_anything_starts() {
         ("max-wals=many", ["invalid value \"many\" for flag -max-wals", "--help"]),
         ("pre-vote=yes", ["invalid boolean value \"yes\"", "pre-vote"]),
         ("heartbeat-interval=1000", ["5 times", "--election-timeout"]),
-        ("heartbeat-interval=200,election-timeout=2000", ["-heartbeat-interval", "its own --etcd-flag"]),
+        ("heartbeat-interval=200,election-timeout=2000", ["-heartbeat-interval", "separate --etcd-flag"]),
         ("grpc-keepalive-interval=30", ["invalid value \"30\"", "grpc-keepalive-interval=30s"]),
         ("grpc-keepalive-interval=2min", ["invalid value \"2min\"", "grpc-keepalive-interval=120s"]),
         ("election-timeout=2G", ["election-timeout=2G", "milliseconds"]),
@@ -85,7 +86,7 @@ fn dry_runs_check_flags() {
     assert_mentions(&dry_run(&place, "election-timeout = [\"5s\", \"200ms\"]").expect_code(2), &["5 times"]);
     assert_mentions(&dry_run(&place, "max-wals = \"many\"").expect_code(2), &["invalid value \"many\""]);
     let elsewhere = dry_run(&place, "etcd = \"9.9\"\nmax-wals = 3").expect_code(0);
-    assert_mentions(&elsewhere, &["not checked", "9.9 is not installed"]);
+    assert_mentions(&elsewhere, &[UNCHECKED, "9.9 is not installed"]);
 }
 
 #[test]
@@ -97,9 +98,9 @@ fn renamed_flags_and_feature_gates_are_found() {
         flags += "experimental-stop-grpc-service-on-defrag = true\nexperimental-compact-hash-check-enabled = true\n";
     }
     let finished = dry_run(&place, &flags).expect_code(0);
-    assert!(!finished.stderr.contains("not checked"), "{}", finished.stderr);
+    assert!(!finished.stderr.contains(UNCHECKED), "{}", finished.stderr);
     let twice = dry_run(&place, &format!("{flags}experimental-corrupt-check-time = \"1m\"")).expect_code(2);
-    assert_mentions(&twice, &["corrupt-check-time", "two names"]);
+    assert_mentions(&twice, &["corrupt-check-time", "set twice"]);
 }
 
 #[test]
@@ -110,7 +111,7 @@ fn an_installed_etcd_that_does_not_work_is_named() {
     std::os::unix::fs::symlink("/bin/true", release.join("etcd")).unwrap();
     assert_mentions(
         &run(&mut place.recorder(&format!("{SHORT_RUN} --etcd 9.9"))).expect_code(3),
-        &["skipped", "is not etcd"],
+        &["skipping", "is not etcd"],
     );
 }
 

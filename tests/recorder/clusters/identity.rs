@@ -47,7 +47,7 @@ fn attributes_by_id_behind(kind: &str) {
     let manifest = &recorded.manifest;
     assert_eq!(manifest.cluster.shared_endpoints, [0]);
     assert_eq!(manifest.format_version, 6);
-    assert!(manifest.warnings.iter().any(|warning| warning.contains("leads to several members")), "{manifest:?}");
+    assert!(manifest.warnings.iter().any(|warning| warning.contains("forwards to several members")), "{manifest:?}");
     assert!(recorded.samples(metric::RAFT_INDEX, 0).is_empty(), "the proxy has no index");
     let rows = recorded.rows();
     let unacknowledged = rows.iter().filter(|row| row.outcome != Outcome::Ok).count();
@@ -76,7 +76,7 @@ fn attributes_by_id_behind(kind: &str) {
     run(&mut home.place.analyze("check")).expect_code(5);
 
     let refused = home.recorder(&format!("run paused {at_proxy} {SHORT} --fault pause --target leader")).expect_code(3);
-    assert!(refused.stderr.contains("a fault has no target"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("routes to several members"), "{}", refused.stderr);
     let skipped = "--skip consistency --skip lease --skip transaction --skip watch";
     let tested: Value =
         serde_json::from_str(&home.recorder(&format!("test --json {at_proxy} {skipped}")).expect_code(1).stdout)
@@ -123,7 +123,7 @@ fn an_endpoint_that_fails_over_is_not_taken_for_its_first_member() {
     for name in [metric::RAFT_INDEX, etcd::PEER_SENT] {
         assert!(recorded.samples(name, 0).last().unwrap().time_ns < first_of_backup, "{name} of a dead member");
     }
-    assert!(manifest.warnings.iter().any(|warning| warning.contains("the endpoint of m0 led to")), "{manifest:?}");
+    assert!(manifest.warnings.iter().any(|warning| warning.contains("responded on m0's endpoint")), "{manifest:?}");
 }
 
 mod host_lock {
@@ -157,13 +157,13 @@ mod host_lock {
 
         let fault = "--rate 20 --duration 3 --warm-up 0 --target leader --at 1 --for 1 --fault";
         let paused = home.recorder(&format!("run paused {both} {fault} pause")).expect_code(0);
-        assert!(paused.stderr.contains("lead to the same member"), "{}", paused.stderr);
+        assert!(paused.stderr.contains("are the same member"), "{}", paused.stderr);
         let recorded = Recorded::labelled(&home.place.results(), "paused");
         assert_eq!(recorded.manifest.cluster.members[0].client_url, "unix://clients.sock");
         assert!(recorded.median_ms(1.0, 1.5) > 300.0);
         assert!(!recorded.samples(etcd::PROPOSALS_PENDING, 0).is_empty());
         let delayed =
             home.recorder(&format!("run delayed {both} {fault} delay --value 5ms --scope clients")).expect_code(2);
-        assert!(delayed.stderr.contains("Unix socket has no packets"), "{}", delayed.stderr);
+        assert!(delayed.stderr.contains("do not work on Unix sockets"), "{}", delayed.stderr);
     }
 }

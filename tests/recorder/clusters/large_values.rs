@@ -41,7 +41,7 @@ fn the_suggested_limit_works_in_a_sandbox() {
         let refused = home.recorder(&command).expect_code(2).stderr;
         let (_, advice) = refused.split_once("lower it, or use ").unwrap_or_else(|| panic!("{refused}"));
         let finished = home.recorder(&format!("{command} {advice}")).expect_code(0);
-        assert!(!finished.stderr.contains("refused"), "{}", finished.stderr);
+        assert!(!finished.stderr.contains("rejected"), "{}", finished.stderr);
     }
 }
 

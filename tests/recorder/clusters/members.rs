@@ -67,7 +67,7 @@ fn members_are_killed_and_come_back_with_what_they_missed() {
         wait_until("the new term is told", ELECTION, newer);
         let gone = row(&after, &leader);
         assert_eq!((&gone["role"], &gone["raft_index"]), (&Value::from("unreachable"), &Value::Null));
-        assert_eq!(gone["problem"], "its process has ended (killed by SIGKILL)");
+        assert_eq!(gone["problem"], "its process was killed by SIGKILL");
 
         let new_leader =
             row(&after, after["leader"].as_str().expect("a leader"))["listener"].as_str().expect("it has one");
@@ -75,10 +75,10 @@ fn members_are_killed_and_come_back_with_what_they_missed() {
             etcdctl(new_leader, &format!("put missed{key} value")).expect_code(0);
         }
         let again = home.recorder(&format!("kill {leader}")).expect_code(2);
-        assert!(again.stderr.contains("does not run"), "{}", again.stderr);
+        assert!(again.stderr.contains("is not running"), "{}", again.stderr);
 
         let restarted = home.recorder(&format!("restart {leader}")).expect_code(0);
-        assert!(restarted.stderr.contains(&format!("{leader} is back after")), "{}", restarted.stderr);
+        assert!(restarted.stderr.contains(&format!("{leader} rejoined after")), "{}", restarted.stderr);
         let at = before["members"].as_array().expect("members").iter().position(|row| row["member"] == *leader);
         let listener = &listeners[at.expect("it is one of them")];
         let all = || etcdctl(listener, "get --consistency=s --prefix missed --keys-only").stdout;
@@ -105,7 +105,7 @@ fn a_paused_member_is_shown_as_such_and_goes_on() {
     assert_ne!(after["leader"], *leader);
     assert_eq!(row(&after, &leader)["problem"], "its process is paused");
     assert!(asked.elapsed() < ELECTION);
-    for (command, problem) in [("pause", "is paused already"), ("resume etcd9", "etcd0, etcd1, etcd2")] {
+    for (command, problem) in [("pause", "is already paused"), ("resume etcd9", "etcd0, etcd1, etcd2")] {
         let command = if command.contains(' ') { command.to_owned() } else { format!("{command} {leader}") };
         let refused = home.recorder(&command).expect_code(2);
         assert!(refused.stderr.contains(problem), "{problem} in: {}", refused.stderr);
@@ -132,12 +132,12 @@ fn a_member_whose_data_were_wiped_does_not_come_back_and_its_log_says_why() {
     let data = home.state()["data"].as_str().expect("the data's folder").to_owned();
     std::fs::remove_dir_all(format!("{data}/etcd2")).expect("its data can be removed");
     let restarted = home.recorder("restart etcd2").expect_code(1);
-    for part in ["etcd2 was started and does not run", "its log ends with", "already been bootstrapped"] {
+    for part in ["etcd2 exited after being restarted", "its log ends with", "already been bootstrapped"] {
         assert!(restarted.stderr.contains(part), "{part} in: {}", restarted.stderr);
     }
     let status = settled(&home, 1);
     let problem = row(&status, "etcd2")["problem"].as_str().unwrap_or_default().to_owned();
-    assert!(problem.starts_with("its process has ended (exit status"), "{problem}");
+    assert!(problem.starts_with("its process has exited (exit status"), "{problem}");
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
 }
@@ -169,7 +169,7 @@ fn every_format_shows_every_member_and_real_parsers_take_the_graphs() {
         assert!(parsed.stderr.is_empty() && parsed.stdout.contains("etcd3"), "{parsed:?}");
     }
     let nowhere = home.recorder("status --output nowhere/file").expect_code(1);
-    assert!(nowhere.stderr.contains("--output nowhere/file"), "{}", nowhere.stderr);
+    assert!(nowhere.stderr.contains("--output: cannot write nowhere/file"), "{}", nowhere.stderr);
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
 }
@@ -194,8 +194,8 @@ fn endpoints_are_asked_and_those_that_refuse_are_named() {
     watching.expect(&["member", "role"]);
     let leader = home.status(0)["leader"].as_str().expect("a leader").to_owned();
     home.recorder("kill leader").expect_code(0);
-    watching.expect(&[&leader, "is lost: "]);
-    watching.expect(&["leads in term", &format!("in place of {leader}")]);
+    watching.expect(&[&leader, "is unreachable: "]);
+    watching.expect(&[&format!("replaced {leader} as leader")]);
     home.recorder(&format!("restart {leader}")).expect_code(0);
     watching.expect(&[&leader, "is back as follower"]);
     watching.end().expect_code(0);
@@ -205,26 +205,33 @@ fn endpoints_are_asked_and_those_that_refuse_are_named() {
     // A paused member takes connections and says nothing.
     home.recorder("pause etcd0").expect_code(0);
     let partial = home.recorder(&format!("status --endpoints {all}")).expect_code(1);
-    assert!(partial.stdout.contains("unreachable") && partial.stderr.contains("no answer within 2 s"), "{partial:?}");
+    assert!(partial.stdout.contains("unreachable") && partial.stderr.contains("no response within 2 s"), "{partial:?}");
     assert!(asked.elapsed() < Duration::from_secs(30), "it hung");
 
     let none = home.recorder("status --endpoints 127.0.0.1:9,127.0.0.1:11").expect_code(3);
     for endpoint in ["127.0.0.1:9: connection refused", "127.0.0.1:11: connection refused"] {
         assert!(none.stderr.contains(endpoint), "{}", none.stderr);
     }
-    for (options, problem) in [
-        ("--endpoints 127.0.0.1:9,localhost:9", "same address"),
-        ("--endpoints tcp://localhost", "has a scheme other than"),
-        ("--endpoints localhost --cluster docker", "cannot be used with"),
-        ("--watch 1ms", "--watch: 1ms"),
-        ("--watch 1", "has no unit"),
-        ("--watch --format mermaid", "--output"),
-    ] {
-        let refused = home.recorder(&format!("status {options}")).expect_code(2);
-        assert!(refused.stderr.contains(problem), "{problem} in: {}", refused.stderr);
-    }
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
+}
+
+#[test]
+fn status_refuses_invalid_options() {
+    let home = Home::new();
+    let cases = [
+        "--endpoints 127.0.0.1:9,localhost:9",
+        "--endpoints tcp://localhost",
+        "--endpoints localhost --cluster docker",
+        "--watch 1ms",
+        "--watch 1",
+        "--watch --format mermaid",
+    ];
+    let messages = cases.map(|options| {
+        let message = home.recorder(&format!("status {options}")).expect_code(2).stderr;
+        format!("$ recorder status {options}\n{message}\n")
+    });
+    insta::assert_snapshot!(messages.concat());
 }
 
 /// Raises an alarm as a member does that has no room left, by etcd's own interface.
@@ -266,7 +273,7 @@ fn an_alarm_is_shown_at_the_member_that_raises_it() {
     assert!(others.stderr.contains("alarm NOSPACE at etcd1"), "{}", others.stderr);
     let restarted = home.recorder("restart etcd1").expect_code(0);
     assert!(
-        restarted.stderr.contains("is back after") && restarted.stderr.contains("alarm NOSPACE"),
+        restarted.stderr.contains("rejoined after") && restarted.stderr.contains("alarm NOSPACE"),
         "{}",
         restarted.stderr
     );
@@ -329,14 +336,15 @@ fn watching_tells_an_election_and_a_recovery_as_they_happen() {
     let terminal = Watching::start(on_terminal);
     plain.expect(&["member", "role", "lag"]);
     json.expect(&["\"changes\":[]"]);
-    terminal.expect(&["Ctrl-C ends this"]);
+    terminal.expect(&["Ctrl-C"]);
 
     home.recorder("kill leader").expect_code(0);
     for watching in [&plain, &terminal] {
-        watching.expect(&[&leader, "is lost: its process has ended"]);
-        watching.expect(&["leads in term", &format!("in place of {leader}")]);
+        watching.expect(&[&leader, "is unreachable: its process was killed"]);
+        watching.expect(&[&format!("replaced {leader} as leader")]);
     }
-    let told: Value = serde_json::from_str(&json.expect(&["in place of"])).expect("an object a line");
+    let told: Value =
+        serde_json::from_str(&json.expect(&[&format!("replaced {leader} as leader")])).expect("an object a line");
     assert_eq!(told["healthy"], false);
     assert!(told["changes"][0]["member"].is_string() && told["changes"][0]["time"].is_string(), "{told}");
     home.recorder(&format!("restart {leader}")).expect_code(0);
@@ -363,7 +371,7 @@ fn watching_tells_an_election_and_a_recovery_as_they_happen() {
     plain.expect(&["member"]);
     home.recorder("down").expect_code(0);
     let ended = Finished::from(plain.child.wait_with_output().expect("it ends")).expect_code(3);
-    assert!(ended.stderr.contains("the cluster is gone"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("no longer running"), "{}", ended.stderr);
     home.assert_nothing_left();
 }
 
@@ -382,7 +390,7 @@ mod last {
         recorder("up --cluster docker").expect_code(0);
         let outcome = std::panic::catch_unwind(|| {
             let leader = status()["leader"].as_str().expect("a leader").to_owned();
-            for (action, problem) in [("kill", "its container has ended"), ("pause", "its container is paused")] {
+            for (action, problem) in [("kill", "its container has exited"), ("pause", "its container is paused")] {
                 recorder(&format!("{action} {leader} --cluster docker")).expect_code(0);
                 wait_until("it is shown", ELECTION, || {
                     row(&status(), &leader)["problem"].as_str().is_some_and(|shown| shown.starts_with(problem))
@@ -390,7 +398,7 @@ mod last {
                 let refused = recorder(&format!("{action} {leader} --cluster docker")).expect_code(2);
                 assert!(refused.stderr.contains(&leader), "{}", refused.stderr);
                 let back = recorder(&format!("restart {leader} --cluster docker")).expect_code(0);
-                assert!(back.stderr.contains("is back after"), "{}", back.stderr);
+                assert!(back.stderr.contains("rejoined after"), "{}", back.stderr);
                 healthy();
             }
             recorder("pause follower --cluster docker").expect_code(0);

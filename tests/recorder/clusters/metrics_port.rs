@@ -48,17 +48,17 @@ fn metrics_at_another_port_are_found_or_reported_missing() {
     let named =
         record("named", &format!("{far} --metrics-endpoints 127.0.0.12:{port},http://127.0.0.10:{port}/metrics"));
     assert_own_metrics(&named, &[0, 2]);
-    assert!(has_warning(&named, "no metrics of m1,"), "{:?}", named.manifest.warnings);
+    assert!(has_warning(&named, "cannot read metrics from m1,"), "{:?}", named.manifest.warnings);
 
     let missed = record("missed", &far);
     assert_own_metrics(&missed, &[]);
-    assert!(has_warning(&missed, "no metrics of m0, m1, m2"), "{:?}", missed.manifest.warnings);
+    assert!(has_warning(&missed, "cannot read metrics from m0, m1, m2"), "{:?}", missed.manifest.warnings);
 
     let wrong = format!("run wrong {SHORT} --endpoints {} --metrics-endpoints", forwarders[0]);
     let refused = home.recorder(&format!("{wrong} 127.0.0.11:{port}")).expect_code(2);
-    assert!(refused.stderr.contains("which --endpoints does not lead to"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("is not in --endpoints"), "{}", refused.stderr);
     let refused = home.recorder(&format!("{wrong} {}", cluster.endpoints[0])).expect_code(3);
-    assert!(refused.stderr.contains("none serves metrics"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("none of the endpoints returned etcd metrics"), "{}", refused.stderr);
 }
 
 fn protects_a_small_quota(program: &str, is_in_status: bool) {
@@ -70,7 +70,7 @@ fn protects_a_small_quota(program: &str, is_in_status: bool) {
     let load = "--rate 100 --duration 4 --value-size 100000";
 
     let refused = home.recorder(&format!("bench {endpoints} {load}")).expect_code(2);
-    let reason = if is_in_status { "its quota of 16.8 MB" } else { "while its quota is unknown" };
+    let reason = if is_in_status { "its quota of 16.8 MB" } else { "its quota is unknown" };
     assert!(refused.stderr.contains(reason), "{}", refused.stderr);
     for next_step in [&format!("--metrics-endpoints {metrics}"), "--quota 16MiB"] {
         let refused = home.recorder(&format!("bench {endpoints} {load} {next_step}")).expect_code(2);

@@ -68,7 +68,7 @@ fn goes_through_its_life(home: &Home) {
     assert!(nowhere.stderr.contains("client, etcd0, etcd1, etcd2"), "{}", nowhere.stderr);
 
     let second = run(&mut home.up_command("")).expect_code(2);
-    for part in ["3 members of etcd", "`recorder status` shows it, `recorder down` ends it"] {
+    for part in ["3-member", "`recorder status`", "`recorder down`"] {
         assert!(second.stderr.contains(part), "{part} in: {}", second.stderr);
     }
     assert_eq!(home.status(0)["members"], status_now(home, &status), "the second `up` changed nothing");
@@ -89,7 +89,7 @@ fn goes_through_its_life(home: &Home) {
     }
 
     let again = home.recorder("down").expect_code(0);
-    assert!(again.stderr.contains("no cluster is up"), "{}", again.stderr);
+    assert!(again.stderr.contains("no cluster is running"), "{}", again.stderr);
     for command in ["status", "exec -- true"] {
         let finished = home.recorder(command).expect_code(3);
         assert!(finished.stderr.contains("start one with `recorder up`"), "{}", finished.stderr);
@@ -179,7 +179,7 @@ fn is_cleared_by_the_next_command(home: &Home) {
         assert!(home.state_folder().exists(), "it could not be cleaned up yet");
         let finished = if command == "up" { run(&mut home.up_command("")) } else { home.recorder(command) };
         let finished = finished.expect_code(if command == "status" { 3 } else { 0 });
-        for part in [&format!("the sandbox of process {daemon}"), "gone without", "removed data of a killed run"] {
+        for part in [&format!("process {daemon}"), "exited unexpectedly", "removed data left behind"] {
             assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
         }
         if command != "up" {
@@ -271,7 +271,7 @@ fn a_daemon_that_hangs_is_ended_all_the_same() {
     let inner = *mentioning(home.place.path(), "recorder").iter().find(|pid| **pid != daemon).expect("pid 1 inside");
     signal(inner, Signal::SIGSTOP);
     let status = home.recorder("status").expect_code(1);
-    assert!(status.stderr.contains("does not answer"), "{}", status.stderr);
+    assert!(status.stderr.contains("daemon is not responding"), "{}", status.stderr);
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
 }
@@ -315,7 +315,7 @@ fn a_start_that_fails_is_the_commands_own_failure() {
     std::fs::write(&etcd, script).unwrap();
     std::fs::set_permissions(&etcd, PermissionsExt::from_mode(0o755)).unwrap();
     let finished = run(&mut home.up_command(&format!("--etcd {}", etcd.display()))).expect_code(1);
-    for part in ["recorder: error: etcd0 ended", "this member is broken"] {
+    for part in ["error: etcd0 exited", "this member is broken"] {
         assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
     }
     home.assert_nothing_left();
@@ -341,7 +341,7 @@ fn a_state_folder_that_others_could_have_made_is_refused() {
     std::fs::remove_file(home.state_folder()).unwrap();
     std::fs::create_dir(home.state_folder()).unwrap();
     std::fs::set_permissions(home.state_folder(), PermissionsExt::from_mode(0o755)).unwrap();
-    refused("is open to others");
+    refused("is accessible to other users");
     if nix::unistd::geteuid().is_root() {
         std::fs::set_permissions(home.state_folder(), PermissionsExt::from_mode(0o700)).unwrap();
         std::os::unix::fs::chown(home.state_folder(), Some(NOBODY), None).unwrap();

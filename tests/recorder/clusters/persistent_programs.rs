@@ -46,7 +46,7 @@ fn listeners_take_as_many_connections_as_the_hard_limit_of_open_files_allows() {
     home.recorder("down").expect_code(0);
 
     let (listener, stderr) = up_with_ulimit(&home, "-n 256");
-    assert!(stderr.contains("only 64 connections") && stderr.contains("ulimit -Hn"), "{stderr}");
+    assert!(stderr.contains("only 64 concurrent") && stderr.contains("ulimit -Hn"), "{stderr}");
     let open: Vec<_> = (0..64).map(|_| expect_response(send_request(&listener))).collect();
     let waiting: Vec<_> = (0..60).map(|_| send_request(&listener)).collect();
     home.status(0);

@@ -50,6 +50,6 @@ fn assert_outcome(command: &mut Command, denied: Option<&str>) {
     assert_eq!(finished.code == Some(0), denied.is_none(), "{command:?}: {finished:?}");
     if let Some(request) = denied {
         let output = finished.stdout + &finished.stderr;
-        assert!(output.contains(request) && output.contains("needs the role root"), "{command:?}: {output}");
+        assert!(output.contains(request) && output.contains("needs the root role"), "{command:?}: {output}");
     }
 }

@@ -104,5 +104,5 @@ fn a_cluster_is_upgraded_member_by_member() {
     let recorded = Recorded::only_one_in(&home.place.results());
     assert_eq!(recorded.manifest.cluster.etcd_version, "3.6.17");
     let evidence: Vec<_> = recorded.faults.iter().map(|fault| fault.evidence.as_str()).collect();
-    assert!(evidence.len() == 3 && evidence.iter().all(|it| it.contains("in place of 3.6.17")), "{evidence:?}");
+    assert!(evidence.len() == 3 && evidence.iter().all(|it| it.contains("from 3.6.17 to")), "{evidence:?}");
 }

@@ -103,7 +103,7 @@ fn etcd_that_is_not_there() {
     std::fs::create_dir(&empty).unwrap();
     // Programs of /usr/sbin are found without PATH; etcd is none of them.
     let finished = run(place.recorder("run x --duration 1").env("PATH", &empty)).expect_code(ENVIRONMENT);
-    assert!(finished.stderr.contains("no etcd on PATH") && finished.stderr.contains("--etcd"), "{}", finished.stderr);
+    assert_snapshot!(finished.stderr.replace(place.path().to_str().unwrap(), "DIR"));
     check("run x --duration 1 --etcd /nowhere/etcd", ENVIRONMENT, &["--etcd", "/nowhere/etcd"]);
     check("run x --duration 1 --etcd /bin/true", ENVIRONMENT, &["is not etcd"]);
     check("run x --duration 1 --etcd-version 9.9.9", ENVIRONMENT, &["ETCD_VERSION", "9.9.9", "--etcd"]);

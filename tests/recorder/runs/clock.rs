@@ -32,11 +32,11 @@ fn a_recorder_that_is_suspended_fails_its_run_and_says_when() {
     signal(inner, Signal::SIGCONT);
     let ended: Finished = recorder.wait_with_output().expect("the recorder ends").into();
     let finished = ended.expect_code(1);
-    assert!(finished.stderr.contains("the recorder did not run for 3."), "{}", finished.stderr);
+    assert!(finished.stderr.contains("the recorder stalled for 3."), "{}", finished.stderr);
     assert_nothing_left(place.path());
     let recorded = Recorded::only_one_in(&place.results());
     let status = recorded.manifest.status.to_string();
-    assert!(status.starts_with("failed: the recorder did not run for 3."), "{status}");
+    assert!(status.starts_with("failed: the recorder stalled for 3."), "{status}");
     recorded.assert_consistent();
     let fault = &recorded.faults[0];
     assert!(fault.cleared_ns.is_some(), "the fault was healed: {fault:?}");

@@ -64,7 +64,7 @@ fn kill_9_during_the_fault_leaves_the_host_clean_and_loses_at_most_a_second() {
     // Its data are found and removed by the next recorder in the same place.
     assert!(place.results().join(".laggard-data").exists());
     let next = run(&mut place.recorder("run next --operations 50 --warm-up 0")).expect_code(0);
-    assert!(next.stderr.contains("removed data of a killed run"), "{}", next.stderr);
+    assert!(next.stderr.contains("removed data left behind"), "{}", next.stderr);
     assert!(!place.results().join(".laggard-data").exists());
 }
 
@@ -173,10 +173,10 @@ fn a_member_that_dies_fails_the_run_and_is_named() {
     let member = mentioning(place.path(), "--name=etcd2");
     signal(member[0], Signal::SIGKILL);
     let finished = wait(recorder).expect_code(1);
-    assert!(finished.stderr.contains("etcd2 ended"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("etcd2 exited"), "{}", finished.stderr);
     assert_nothing_left(place.path());
     let recorded = Recorded::only_one_in(&place.results());
-    assert!(recorded.manifest.status.to_string().starts_with("failed: etcd2 ended"), "{}", recorded.manifest.status);
+    assert!(recorded.manifest.status.to_string().starts_with("failed: etcd2 exited"), "{}", recorded.manifest.status);
     recorded.assert_consistent();
 }
 
@@ -234,7 +234,7 @@ fn refused_namespaces_are_an_error_that_says_what_to_allow() {
         return skip("the limit of user namespaces cannot be set in one; allow user namespaces, or run as root");
     }
     let finished = finished.expect_code(3);
-    for part in ["refuses user namespaces", "run as root", "max_user_namespaces"] {
+    for part in ["needs user namespaces", "run as root", "max_user_namespaces"] {
         assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
     }
     assert!(RunFolder::list(&place.results()).unwrap_or_default().is_empty(), "nothing half-written");
@@ -280,7 +280,7 @@ fn a_recorder_that_falls_silent_loses_its_fault() {
     std::thread::sleep(Duration::from_secs(8));
     signal(inner, Signal::SIGCONT);
     let finished = wait(recorder).expect_code(1);
-    assert!(finished.stderr.contains("the recorder did not run for 8."), "{}", finished.stderr);
+    assert!(finished.stderr.contains("the recorder stalled for 8."), "{}", finished.stderr);
     let recorded = Recorded::only_one_in(&place.results());
     let stopped_ns = stopped_at.duration_since(std::time::UNIX_EPOCH).unwrap().as_nanos() as i64;
     let cleared_ns =
@@ -297,7 +297,7 @@ fn a_fault_process_that_dies_fails_the_run_and_its_fault_has_an_end() {
     std::thread::sleep(Duration::from_secs(2));
     signal(mentioning(place.path(), "hold")[0], Signal::SIGKILL);
     let finished = wait(recorder).expect_code(1);
-    assert!(finished.stderr.contains("fault process in the router: it ended unexpectedly"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("router failed: it exited unexpectedly"), "{}", finished.stderr);
     let recorded = Recorded::only_one_in(&place.results());
     let fault = &recorded.faults[0];
     assert!(fault.cleared_ns.is_some() && fault.confirmed == Some(false), "{fault:?}");
@@ -315,6 +315,6 @@ fn the_doctor_says_what_works_and_what_is_missing() {
         }
     }
     let finished = run(place.recorder("doctor").env("ETCD", "/nowhere/etcd")).expect_code(3);
-    assert!(finished.stdout.contains("etcd        NO   --etcd or $ETCD: there is no program"), "{}", finished.stdout);
+    assert!(finished.stdout.contains("etcd        NO   cannot find the program /nowhere/etcd"), "{}", finished.stdout);
     assert!(finished.stdout.contains("cannot be recorded here yet"), "{}", finished.stdout);
 }
