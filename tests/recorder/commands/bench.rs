@@ -170,14 +170,14 @@ fn people_read_a_table_with_typical_ranges() {
     let finished = home.recorder("bench --operations 100 --concurrency 16 --rate 50").expect_code(0);
     let table = &finished.stdout;
     for part in [
-        "3 members of etcd",
-        "in a sandbox of the benchmark's own",
-        "open loop of 50 operations a second",
+        "3 members (etcd ",
+        "temporary sandbox",
+        "open loop at 50 ",
         "service time in ms",
         "standard deviation",
         "p99.9",
-        "comparisons held",
-        "typical of 3 members in one datacenter",
+        "compares succeeded",
+        "typical ranges for 3 members",
         "500-1000",
         "2000-5000",
         "300-600",
@@ -224,19 +224,14 @@ fn the_cluster_that_is_up_is_measured_from_inside_and_keeps_its_keys() {
     assert_flawless(&report, 50);
     assert_eq!(report["cluster"]["backend"], "endpoints");
     let warnings = report["warnings"].to_string();
-    assert!(warnings.contains("pass each byte through the recorder") && warnings.contains(&listeners[4]), "{warnings}");
+    assert!(warnings.contains("through a proxy") && warnings.contains(&listeners[4]), "{warnings}");
     assert_only_users_keys(&listeners[1]);
 
-    for (arguments, part) in [
-        ("bench --nodes 3", "the cluster that is up has 5 members"),
-        ("bench --etcd /bin/true", "--etcd is for a cluster that is made"),
-        ("bench --cluster sandbox --data-dir elsewhere", "--data-dir is for a cluster that is made"),
-    ] {
-        let refused = home.recorder(arguments).expect_code(2);
-        assert!(refused.stderr.contains(part), "{arguments}: {}", refused.stderr);
-    }
+    let messages = ["bench --nodes 3", "bench --etcd /bin/true", "bench --cluster sandbox --data-dir elsewhere"]
+        .map(|arguments| format!("$ recorder {arguments}\n{}\n", home.recorder(arguments).expect_code(2).stderr));
+    insta::assert_snapshot!(messages.concat());
     let version = run(home.command("bench").env("ETCD_VERSION", "9.9.9")).expect_code(3);
-    assert!(version.stderr.contains("asks for 9.9.9"), "{}", version.stderr);
+    assert!(version.stderr.contains("requires 9.9.9"), "{}", version.stderr);
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
 }
@@ -315,7 +310,7 @@ fn endpoints_are_measured_with_a_dead_one_among_them_and_recorded() {
     let run_of_gets = home.place.results().join(report["results"]["get"]["run"].as_str().unwrap());
     let again = format!("reproduce {}", run_of_gets.display());
     let refused = home.recorder(&again).expect_code(2);
-    for part in ["that the recorder did not start", "recorder bench --endpoints", &dead, "--cluster sandbox"] {
+    for part in ["external cluster", "--endpoints", &dead, "--cluster sandbox"] {
         assert!(refused.stderr.contains(part), "{part} in: {}", refused.stderr);
     }
     home.recorder(&format!("{again} --cluster sandbox --dir again")).expect_code(0);
@@ -365,7 +360,7 @@ fn endpoints_that_do_not_answer_are_named() {
     let begun = Instant::now();
     let finished = home.recorder(&format!("bench --endpoints {closed},http://{}", silent.1)).expect_code(3);
     assert!(begun.elapsed() < Duration::from_secs(30), "every call has a deadline");
-    for part in [format!("{closed}: connection refused"), format!("{}: no answer within 2 s", silent.1)] {
+    for part in [format!("{closed}: connection refused"), format!("{}: no response within 2 s", silent.1)] {
         assert!(finished.stderr.contains(&part), "{part} in: {}", finished.stderr);
     }
     assert!(finished.stdout.is_empty(), "{}", finished.stdout);
@@ -380,10 +375,14 @@ fn a_learner_is_named_and_left_out() {
     let measured = home.recorder(&format!("bench --endpoints {all} --operations 400 --json")).expect_code(0);
     let measured: serde_json::Value = serde_json::from_str(&measured.stdout).expect("one JSON object");
     assert_eq!(measured["results"]["put"]["successes"], 400, "{measured}");
-    assert!(measured["warnings"].to_string().contains(&format!("{learner} is a learner")), "{}", measured["warnings"]);
+    assert!(
+        measured["warnings"].to_string().contains(&format!("{learner}: it is a learner")),
+        "{}",
+        measured["warnings"]
+    );
     let tested = home.recorder(&format!("test --endpoints {all}")).expect_code(0);
-    assert!(tested.stderr.contains(&format!("{learner} is a learner")), "{}", tested.stderr);
-    assert!(tested.stderr.contains("member-failure is skipped"), "{}", tested.stderr);
+    assert!(tested.stderr.contains(&format!("{learner}: it is a learner")), "{}", tested.stderr);
+    assert!(tested.stderr.contains("skipping member-failure"), "{}", tested.stderr);
 }
 
 #[test]
@@ -394,7 +393,7 @@ fn members_that_know_nothing_of_each_other_are_refused() {
     let refused = home.recorder(&format!("bench --endpoints {}", lone.join(","))).expect_code(2);
     assert!(refused.stderr.contains("are not one cluster"), "{}", refused.stderr);
     let shown = home.recorder(&format!("status --endpoints {}", lone.join(","))).expect_code(1);
-    assert!(shown.stderr.contains("a cluster of its own"), "{}", shown.stderr);
+    assert!(shown.stderr.contains("a separate cluster"), "{}", shown.stderr);
 }
 
 #[test]
@@ -406,7 +405,7 @@ fn a_cluster_without_a_leader_and_two_clusters_are_refused() {
     one.kill(0);
     one.kill(1);
     let finished = home.recorder(&format!("bench --endpoints {}", one.typed())).expect_code(3);
-    for part in ["knows a leader", &format!("{}: connection refused", one.endpoints[0])] {
+    for part in ["none of the responding members has a leader", &format!("{}: connection refused", one.endpoints[0])] {
         assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
     }
     assert_tidy(&home);
@@ -417,7 +416,7 @@ fn requests_beyond_the_members_own_limit_are_a_clear_error() {
     let (home, foreign) = (Home::new(), Foreign::start(1, "--max-request-bytes=10000"));
     let options = format!("bench --endpoints {} --operations 40 --value-size 20000 --json", foreign.typed());
     let finished = home.recorder(&options).expect_code(1);
-    for part in ["no put was acknowledged (refused 40)", "no transaction", "--max-request-bytes", "--value-size"] {
+    for part in ["no put request succeeded", "refused 40", "no transaction", "--max-request-bytes", "--value-size"] {
         assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
     }
     let report = json(&finished);
@@ -512,6 +511,13 @@ fn the_next_benchmark_removes_what_a_killed_one_left() {
     assert!(!home.place.results().join(".laggard-data").exists(), "its rows are left");
 }
 
+/// Checks that removing the keys failed neither before nor after a benchmark.
+fn assert_no_cleanup_warning(finished: &Finished) {
+    for part in ["cannot remove keys", "etcdctl del"] {
+        assert!(!finished.stderr.contains(part), "{}", finished.stderr);
+    }
+}
+
 #[test]
 fn the_longest_keys_are_removed_too_and_no_others() {
     let home = Home::new();
@@ -523,11 +529,11 @@ fn the_longest_keys_are_removed_too_and_no_others() {
     signal(killed.id() as i32, Signal::SIGKILL);
     ended(killed);
     let short = home.recorder("bench --operations 50 --warm-up 0 --json").expect_code(0);
-    assert!(!short.stderr.contains("warning: keys that"), "{}", short.stderr);
+    assert_no_cleanup_warning(&short);
     assert_flawless(&json(&short), 50);
     assert_only_users_keys(&listeners[0]);
     let finished = home.recorder(longest).expect_code(0);
-    assert!(!finished.stderr.contains("warning: keys that"), "{}", finished.stderr);
+    assert_no_cleanup_warning(&finished);
     assert_flawless(&json(&finished), 3000);
     assert_only_users_keys(&listeners[1]);
     home.recorder("down").expect_code(0);
@@ -542,7 +548,7 @@ fn a_cluster_of_other_users_is_not_filled_up() {
     let bench = |options: &str| home.recorder(&format!("bench --endpoints {listener} {options}"));
     // It would just fit where there is nothing.
     let refused = bench("--operations 1468 --value-size 9968").expect_code(2);
-    for part in ["would write 29.4 MB", &format!("{listener} holds"), "quota of 33.6 MB", "--operations"] {
+    for part in ["would write 29.4 MB", &format!("database of {listener}"), "quota of 33.6 MB", "--operations"] {
         assert!(refused.stderr.contains(part), "{part} in: {}", refused.stderr);
     }
     // A closed loop writes what it can: it is ended before the cluster refuses anything.
@@ -563,7 +569,7 @@ fn a_cluster_that_is_full_is_told_how_to_go_on() {
     let listener = &foreign.endpoints[0];
     put_users_keys(listener);
     let bench = |options: &str| home.recorder(&format!("bench --endpoints {listener} --value-size 1000000 {options}"));
-    let next_step = ["refuses every write", "etcdctl compact", "etcdctl defrag", "alarm disarm"];
+    let next_step = ["rejects all writes", "etcdctl compact", "etcdctl defrag", "alarm disarm"];
     // The second finds it full.
     for (options, code) in [("--duration 60", 1), ("--duration 60", 3), ("--operations 1", 3)] {
         let ended = bench(options).expect_code(code);
@@ -581,31 +587,39 @@ fn a_cluster_that_is_full_is_told_how_to_go_on() {
     assert_tidy(&home);
 }
 
+/// Checks that the options are refused without output or files, and returns the message.
+fn usage_error(options: &str) -> String {
+    let home = Home::new();
+    let finished = home.recorder(&format!("bench {options}")).expect_code(2);
+    assert!(finished.stdout.is_empty(), "{options}: {}", finished.stdout);
+    assert_tidy(&home);
+    finished.stderr
+}
+
 #[test]
 fn wrong_arguments_are_named_before_anything_is_done() {
-    for (arguments, parts) in [
-        ("--concurrency 0", ["--concurrency is 0", "between 1 and"]),
-        ("--operations 0", ["--operations", "between 1 and"]),
-        ("--key-size 0", ["--key-size is 0", "at least 17 bytes"]),
-        ("--value-size 0", ["--value-size is 0", "64MiB"]),
-        ("--value-size 1600000 --operations 5", ["--value-size is 1600000", "max-request-bytes=2MiB"]),
-        ("--operations -1", ["--operations", "-1"]),
-        ("--rate -1", ["--rate must be between", "a second"]),
-        ("--rate 5 --operations 5 --duration 5", ["--rate", "do not go together"]),
+    let cases = [
+        "--concurrency 0",
+        "--operations 0",
+        "--key-size 0",
+        "--value-size 0",
+        "--value-size 1600000 --operations 5",
+        "--operations -1",
+        "--rate -1",
+        "--rate 5 --operations 5 --duration 5",
+        "--endpoints tcp://etcd",
+        "--hdr missing/latency.hlog",
+        "--hdr .",
+    ];
+    let messages = cases.map(|options| format!("$ recorder bench {options}\n{}\n", usage_error(options)));
+    insta::assert_snapshot!(messages.concat());
+    for (options, parts) in [
         ("--endpoints localhost:2379,127.0.0.1:2379", ["--endpoints", "the same address"]),
-        ("--endpoints tcp://etcd", ["--endpoints", "has a scheme other than"]),
         ("--endpoints localhost:2379 --nodes 5", ["--endpoints", "--nodes"]),
         ("--endpoints 192.0.2.1:2379", ["192.0.2.1", "--allow-remote"]),
-        ("--hdr missing/latency.hlog", ["--hdr", "missing/latency.hlog"]),
-        ("--hdr .", ["--hdr", "is a directory"]),
     ] {
-        let home = Home::new();
-        let finished = home.recorder(&format!("bench {arguments}")).expect_code(2);
-        for part in parts {
-            assert!(finished.stderr.contains(part), "{arguments}: no {part:?} in: {}", finished.stderr);
-        }
-        assert!(finished.stdout.is_empty(), "{arguments}: {}", finished.stdout);
-        assert_tidy(&home);
+        let message = usage_error(options);
+        assert!(parts.iter().all(|part| message.contains(part)), "{options}: {message}");
     }
 }
 

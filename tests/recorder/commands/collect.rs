@@ -28,7 +28,7 @@ fn collects_from_members_without_writing() {
     let collected =
         run(&mut place.recorder(&format!("collect --endpoints {two} --duration 2 --interval 1"))).expect_code(0);
     assert_eq!(collected.stdout, "incident\n");
-    assert!(collected.stderr.contains("warning: no metrics of m2;"), "{}", collected.stderr);
+    assert!(collected.stderr.contains("warning: no metrics collected from m2;"), "{}", collected.stderr);
     assert_eq!(raft_index(&cluster), index);
 
     let folder = place.path().join("incident");
@@ -161,7 +161,7 @@ fn collects_all_samples_from_a_prometheus_with_a_low_limit() {
     let files = fs::read_dir(place.path().join("incident")).unwrap().count();
     assert!(files > 3, "the server's limit did not split the range: {files} files");
     let empty = collect(" --from 3h --to 2h -o other").expect_code(3).stderr;
-    assert!(empty.contains("has no samples of etcd in this range"), "{empty}");
+    assert!(empty.contains("no etcd samples"), "{empty}");
     let invalid = collect(" --from 2m --selector job=etcd -o other").expect_code(3).stderr;
     assert!(invalid.contains("parse error") && invalid.contains("check --selector"), "{invalid}");
     let elsewhere = collect("/grafana --from 2m -o other").expect_code(3).stderr;
@@ -215,7 +215,7 @@ fn prometheus_gets_its_password_and_not_etcds() {
     let server = Prometheus::start(&place, &[]);
     let command = format!("collect --prometheus {} --from 1m", server.url);
     wait_until("an accepted query", Duration::from_secs(90), || {
-        run(place.recorder(&command).env("PROMETHEUS_USER", "reader:example")).stderr.contains("has no samples of etcd")
+        run(place.recorder(&command).env("PROMETHEUS_USER", "reader:example")).stderr.contains("no etcd samples")
     });
     let refusal = run(place.recorder(&command).env("ETCDCTL_USER", "reader:example")).expect_code(3).stderr;
     assert!(refusal.contains("HTTP status 401"), "{refusal}");

@@ -24,7 +24,7 @@ fn only_sweep(place: &Workplace) -> SweepManifest {
     sweeps.remove(0)
 }
 
-/// The answer and the line below it, which says why.
+/// The answer and the line below it.
 fn answer(stdout: &str) -> (&str, &str) {
     let lines: Vec<&str> = stdout.lines().collect();
     let at = lines.iter().position(|line| line.starts_with("throughput ")).unwrap_or_else(|| panic!("{stdout}"));
@@ -76,7 +76,8 @@ fn a_search_ends_with_a_bracket_and_its_runs_are_a_sweep() {
 fn what_is_not_within_the_bounds_is_said_and_both_are_kept() {
     let place = Workplace::new();
     let found = run(&mut place.recorder(&format!("run slow {RUNS} --value 0..20ms --find 1%"))).expect_code(4);
-    let (answer_is, why) = answer(&found.stdout);
+    let (line, _) = answer(&found.stdout);
+    let (answer_is, why) = line.split_once(": ").expect(line);
     assert_eq!(answer_is, "throughput does not fall to x0.01 between 0ms and 20ms");
     assert_eq!(ratios(why).len(), 2, "{why}");
     let roles: Vec<_> = only_sweep(&place).runs.iter().map(|run| run.role).collect();
@@ -95,6 +96,6 @@ fn an_interrupted_search_shows_what_it_has() {
     assert_nothing_left(place.path());
     assert_eq!(finished(&place).len(), 1);
     assert!(ended.stdout.contains("p99") && ended.stdout.contains("20ms"), "{}", ended.stdout);
-    assert!(ended.stderr.contains("still to be searched: 20ms to 200ms"), "{}", ended.stderr);
+    assert!(ended.stderr.contains("search range: 20ms to 200ms"), "{}", ended.stderr);
     assert!(only_sweep(&place).ended_unix_ns.is_some(), "nothing goes on with it");
 }

@@ -69,7 +69,7 @@ fn parts_made_anywhere_are_one_sweep() {
     let mut first = one.recorder("sweep plan.toml --part 1/3");
     let mut first = first.stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("the recorder starts");
     let second = run(&mut one.recorder("sweep plan.toml --part 2/3")).expect_code(0);
-    assert!(second.stderr.contains("2 of 2 runs are finished"), "{}", second.stderr);
+    assert!(second.stderr.contains("2 of 2 runs finished"), "{}", second.stderr);
     wait_until("the first run", Duration::from_secs(60), || finished(&one) > 2);
     signal(first.id() as i32, Signal::SIGKILL);
     first.wait().expect("it has ended");
@@ -101,7 +101,7 @@ fn parts_made_anywhere_are_one_sweep() {
     run(&mut again.recorder("sweep plan.toml --part 3/3")).expect_code(0);
     copy(&again.results(), &one.results());
     let delta = run(&mut one.analyze("delta --sweep latest")).expect_code(0);
-    assert!(delta.stderr.contains("part 3/3 of") && delta.stderr.contains("was made twice"), "{}", delta.stderr);
+    assert!(delta.stderr.contains("part 3/3 of") && delta.stderr.contains("recorded twice"), "{}", delta.stderr);
 }
 
 #[test]
@@ -110,6 +110,6 @@ fn a_part_needs_a_repeat_of_its_own_and_a_dry_run_leaves_nothing() {
     let refused = run(&mut place.recorder("sweep plan.toml --part 1/4")).expect_code(2);
     assert!(refused.stderr.contains("--repeat 4"), "{}", refused.stderr);
     let shown = run(&mut place.recorder("sweep plan.toml --part 2/3 --dry-run")).expect_code(0);
-    assert!(shown.stdout.contains("2 runs to make"), "{}", shown.stdout);
+    assert!(shown.stdout.contains("\n2 runs "), "{}", shown.stdout);
     assert!(!place.results().exists());
 }

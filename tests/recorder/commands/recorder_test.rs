@@ -84,14 +84,14 @@ fn goes_through_its_life(home: &Home) {
         assert_eq!((words[0], words[1], words[3]), ("ok", *name, "s"), "{line}");
         words[2].parse::<f64>().unwrap_or_else(|error| panic!("{error}: {line}"));
     }
-    for part in ["7 of 7 checks passed", "the cluster stays up; `recorder test --cleanup` removes it"] {
+    for part in ["7 of 7 checks passed", "`recorder test --cleanup`"] {
         assert!(first.stderr.contains(part), "{part} in: {}", first.stderr);
     }
 
     // People reach it as they were told, and what they keep there is left alone.
     etcdctl(&listeners[1], "put mine kept").expect_code(0);
     let again = test(home, "--json", 0);
-    assert!(again.stderr.contains("testing the cluster that is up, which stays up"), "{}", again.stderr);
+    assert!(again.stderr.contains("testing the running cluster"), "{}", again.stderr);
     let again = parsed(&again);
     all_passed(&again);
     assert_eq!(again["cluster"]["backend"], "sandbox");
@@ -121,7 +121,7 @@ fn goes_through_its_life(home: &Home) {
     assert!(cleanup.stderr.contains("etcd0, etcd1, etcd2"), "{}", cleanup.stderr);
     home.assert_nothing_left();
     let cleanup = home.recorder("test --cleanup").expect_code(0);
-    assert!(cleanup.stderr.contains("no cluster is up"), "{}", cleanup.stderr);
+    assert!(cleanup.stderr.contains("no cluster is running"), "{}", cleanup.stderr);
 }
 
 #[test]
@@ -144,7 +144,7 @@ fn five_members_are_tested_once_and_removed() {
     let tested = parsed(&finished);
     all_passed(&tested);
     assert_eq!(tested["cluster"]["nodes"].as_array().map(Vec::len), Some(5));
-    assert!(!finished.stderr.contains("stays up"), "{}", finished.stderr);
+    assert!(!finished.stderr.contains("--cleanup"), "{}", finished.stderr);
     home.assert_nothing_left();
 
     // The option comes before the variable.
@@ -172,19 +172,21 @@ fn what_cannot_be_tested_is_said_and_nothing_is_brought_up() {
     refused(with("", "NODES", "4"), 2, &["$NODES", "\"4\"", "3, 5 or 7"]);
     refused(with("", "NODES", "many"), 2, &["$NODES", "\"many\""]);
     refused(test_command(&home, "--nodes 4"), 2, &["--nodes", "3, 5, 7"]);
-    refused(with("", "ETCD_VERSION", "9.9.9"), 3, &["$ETCD_VERSION asks for 9.9.9", "put that version's binary"]);
+    refused(with("", "ETCD_VERSION", "9.9.9"), 3, &["$ETCD_VERSION requires 9.9.9", "--etcd or $ETCD"]);
     refused(test_command(&home, "--etcd-version 9.9.9"), 3, &["--etcd-version", "9.9.9"]);
     refused(test_command(&home, "--etcd /nonexistent/etcd"), 3, &["--etcd"]);
     refused(test_command(&home, "--skip nonsense"), 2, &["--skip", "members, consistency, replication"]);
     let all = CHECKS.map(|check| format!("--skip {check}")).join(" ");
-    refused(test_command(&home, &all), 2, &["no check is left"]);
+    let no_checks = test(&home, &all, 2);
+    assert_eq!(no_checks.stdout, "");
+    insta::assert_snapshot!(no_checks.stderr);
     refused(
         home.command("test --endpoints 127.0.0.1:1,127.0.0.1:2"),
         3,
         &["127.0.0.1:1: ", "127.0.0.1:2: ", "refused"],
     );
     refused(home.command("test --endpoints 127.0.0.1:1,localhost:1"), 2, &["127.0.0.1:1 and localhost:1 are the same"]);
-    refused(home.command("test --endpoints 127.0.0.1:1,127.0.0.1:2 --nodes 3"), 2, &["--nodes", "--endpoints names 2"]);
+    refused(home.command("test --endpoints 127.0.0.1:1,127.0.0.1:2 --nodes 3"), 2, &["--nodes", "--endpoints lists 2"]);
     refused(home.command("test --endpoints 127.0.0.1:1 --once"), 2, &["--once"]);
     refused(home.command("test --cleanup --json"), 2, &["--cleanup"]);
     home.assert_nothing_left();
@@ -194,16 +196,14 @@ fn what_cannot_be_tested_is_said_and_nothing_is_brought_up() {
 fn a_cluster_that_is_not_what_was_asked_for_is_left_alone() {
     let home = Home::new();
     home.up("");
-    for (options, parts) in
-        [("--once", ["--once", "leave --once out"]), ("--nodes 5", ["--nodes asks for 5", "recorder down"])]
-    {
-        let refused = test(&home, options, 2);
-        assert!(parts.iter().all(|part| refused.stderr.contains(part)), "{}", refused.stderr);
-    }
-    let refused = run(test_command(&home, "").env("NODES", "7")).expect_code(2);
-    assert!(refused.stderr.contains("$NODES asks for 7"), "{}", refused.stderr);
+    let once = test(&home, "--once", 2).stderr;
+    assert!(once.contains("omit --once"), "{once}");
+    let by_option = test(&home, "--nodes 5", 2).stderr;
+    let by_variable = run(test_command(&home, "").env("NODES", "7")).expect_code(2).stderr;
+    let messages = format!("$ recorder test --nodes 5\n{by_option}\n$ NODES=7 recorder test\n{by_variable}");
+    insta::assert_snapshot!(messages);
     let refused = run(test_command(&home, "").env("ETCD_VERSION", "9.9.9")).expect_code(3);
-    assert!(refused.stderr.contains("asks for 9.9.9"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("requires 9.9.9"), "{}", refused.stderr);
     home.status(0);
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
@@ -228,19 +228,19 @@ fn a_paused_member_is_named_and_nothing_hangs() {
     let tested = test_json(&home, "", 1);
     assert!(began.elapsed() < BROKEN_TIMEOUT, "{:?}", began.elapsed());
     let seen = only_failure(&tested, "members", &["etcd1"]);
-    assert!(seen.contains("etcd1: no answer") && seen.contains("its process is paused"), "{seen}");
+    assert!(seen.contains("etcd1: no response") && seen.contains("its process is paused"), "{seen}");
     // The others were made where they could be, which is not everywhere.
     assert_eq!(by_result(&tested)["not_made"], CHECKS[1..]);
     for name in &CHECKS[1..6] {
         let detail = check(&tested, name)["detail"].as_str().unwrap();
         assert!(
-            detail.starts_with("without etcd1, which could not be asked (its process is paused)")
-                && detail.contains("it held"),
+            detail.starts_with("cannot reach etcd1 (its process is paused)")
+                && detail.contains("passed on etcd0, etcd2"),
             "{detail}"
         );
     }
     let detail = check(&tested, "member-failure")["detail"].as_str().unwrap();
-    assert!(detail.contains("another one must not be killed"), "{detail}");
+    assert!(detail.contains("unsafe to kill another member"), "{detail}");
 
     // The same in words, with two of them: nothing can be written.
     home.recorder("pause etcd2").expect_code(0);
@@ -251,16 +251,11 @@ fn a_paused_member_is_named_and_nothing_hangs() {
         "FAILED    members ",
         "\n          expected  3 members",
         "\n          seen      etcd1: ",
-        "etcd0 knows no leader",
+        "etcd0 has no leader",
     ] {
         assert!(finished.stdout.contains(part), "{part} in: {}", finished.stdout);
     }
-    assert_eq!(
-        finished.stdout.matches("none of those that answer (etcd0) knows a leader").count(),
-        6,
-        "{}",
-        finished.stdout
-    );
+    assert_eq!(finished.stdout.matches("no responding member (etcd0) has a leader").count(), 6, "{}", finished.stdout);
 
     for member in ["etcd1", "etcd2"] {
         home.recorder(&format!("resume {member}")).expect_code(0);
@@ -287,7 +282,7 @@ fn a_member_whose_data_were_wiped_is_named_with_what_it_said() {
     home.recorder("restart etcd1").expect_code(1);
     let tested = test_json(&home, "", 1);
     let seen = only_failure(&tested, "members", &["etcd1"]);
-    assert!(seen.contains("its process has ended") && seen.contains("its log ends with"), "{seen}");
+    assert!(seen.contains("its process has exited") && seen.contains("its log ends with"), "{seen}");
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
 }
@@ -403,7 +398,7 @@ fn the_second_signal_ends_it_at_once() {
     std::thread::sleep(Duration::from_millis(400));
     signal(under_way.id() as i32, Signal::SIGINT);
     let finished = Finished::from(under_way.wait_with_output().unwrap()).expect_code(130);
-    assert!(finished.stderr.contains("ended at once"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("without cleaning up"), "{}", finished.stderr);
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();
 }
@@ -417,10 +412,10 @@ fn endpoints_are_tested_as_far_as_they_answer() {
     let tested = parsed(&finished);
     assert_eq!(tested["cluster"]["backend"], "endpoints");
     assert_eq!(by_result(&tested)["passed"], CHECKS[..6]);
-    assert!(finished.stderr.contains("member-failure is skipped"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("skipping member-failure"), "{}", finished.stderr);
     let tested = parsed(&home.recorder(&format!("test --json --kill-member --endpoints {all}")).expect_code(1));
     let failure = check(&tested, "member-failure");
-    assert!(failure["detail"].as_str().is_some_and(|detail| detail.starts_with("killing a member needs")), "{failure}");
+    assert!(failure["detail"].as_str().is_some_and(|detail| detail.contains("omit --kill-member")), "{failure}");
     assert!(!finished.stderr.contains("--cleanup"), "{}", finished.stderr);
     home.recorder(&format!("test --endpoints http://{} --skip member-failure", listeners.join(",http://")))
         .expect_code(0);
@@ -440,7 +435,7 @@ fn endpoints_are_tested_as_far_as_they_answer() {
     assert!(seen.contains("127.0.0.1:1: connection refused"), "{seen}");
     assert_eq!(by_result(&half)["skipped"], ["lease", "member-failure"]);
     let refused = run(home.command(&format!("test --endpoints {all}")).env("ETCD_VERSION", "9.9.9")).expect_code(3);
-    assert!(refused.stderr.contains("asks for 9.9.9"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("requires 9.9.9"), "{}", refused.stderr);
     assert_no_key_left(&listeners[2]);
     home.recorder("down").expect_code(0);
     home.assert_nothing_left();

@@ -182,7 +182,7 @@ fn kill_9_between_and_within_runs_then_resume_gives_the_same_plan() {
     assert!(!place.results().join(".laggard-data").exists(), "members' data were left behind");
 
     let again = sweep(&place, "--resume").expect_code(0);
-    assert!(again.stderr.contains("0 of 4 runs to make"), "{}", again.stderr);
+    assert!(again.stderr.contains("0 of 4 runs to record"), "{}", again.stderr);
 }
 
 #[test]
@@ -197,25 +197,30 @@ fn a_failed_run_does_not_end_the_sweep_and_a_changed_plan_is_listed() {
     let place = place_with(&experiment("0.001%"));
     let finished = sweep(&place, "").expect_code(1);
     assert_eq!(finished_labels(&place), ["baseline", "delay50_full"]);
-    for part in ["2 of 3 runs are finished", "rare: failed: fault not confirmed", "--resume"] {
+    for part in ["2 of 3 runs finished", "rare: failed: fault not confirmed", "--resume"] {
         assert!(finished.stderr.contains(part), "no {part:?} in {}", finished.stderr);
     }
 
     std::fs::write(place.path().join("plan.toml"), experiment("20%")).unwrap();
     let refused = sweep(&place, "--resume").expect_code(2);
-    let listed = "rare: fault.effect.loss_percent was 0.001, is 20.0";
+    let listed = "rare: fault.effect.loss_percent changed from 0.001 to 20.0";
     assert!(refused.stderr.contains(listed) && refused.stderr.contains("--force"), "{}", refused.stderr);
     let seeded = format!("seed = 7\n{}", experiment("0.001%"));
     std::fs::write(place.path().join("plan.toml"), seeded).unwrap();
     let refused = sweep(&place, "--resume --reuse-cluster").expect_code(2);
     assert!(
-        refused.stderr.contains(", is 7") && refused.stderr.contains("reuse-cluster was false"),
+        refused.stderr.contains(&format!("seed changed from {} to 7", only_sweep(&place).seed))
+            && refused.stderr.contains("reuse-cluster changed from false"),
         "{}",
         refused.stderr
     );
     std::fs::write(place.path().join("plan.toml"), experiment("20%")).unwrap();
     let longer = sweep(&place, "--resume --duration 2").expect_code(2);
-    assert!(longer.stderr.contains("baseline (baseline): workload.duration_ms was 1000, is 2000"), "{}", longer.stderr);
+    assert!(
+        longer.stderr.contains("baseline (baseline): workload.duration_ms changed from 1000 to 2000"),
+        "{}",
+        longer.stderr
+    );
     sweep(&place, "--resume --force").expect_code(0);
     assert_eq!(finished_labels(&place), ["baseline", "delay50_full", "rare"], "only what changed was made again");
 }
@@ -240,7 +245,7 @@ fn a_run_whose_process_is_killed_does_not_end_the_sweep_nor_does_one_that_cannot
     let finished = wait(recorder).expect_code(1);
     assert_nothing_left(place.path());
     assert!(
-        finished.stderr.contains("SIGKILL") && finished.stderr.contains("2 of 3 runs are finished"),
+        finished.stderr.contains("SIGKILL") && finished.stderr.contains("2 of 3 runs finished"),
         "{}",
         finished.stderr
     );
@@ -253,7 +258,7 @@ fn a_run_whose_process_is_killed_does_not_end_the_sweep_nor_does_one_that_cannot
     manifest.write(&broken.manifest_json()).unwrap();
     std::fs::write(broken.operations_journal(), "no journal").unwrap();
     let resumed = sweep(&place, "--resume").expect_code(0);
-    let said = resumed.stderr.matches(&format!("{}: not recovered", broken.name())).count();
+    let said = resumed.stderr.matches(&format!("cannot recover {}", broken.name())).count();
     assert_eq!(said, 1, "once, however many runs follow: {}", resumed.stderr);
     assert_eq!(finished_labels(&place).len(), 3);
 }
@@ -278,21 +283,21 @@ fn two_sweeps_into_one_folder_are_refused_and_an_interrupt_can_be_resumed() {
     });
     std::fs::copy(place.path().join("plan.toml"), place.path().join("other.toml")).unwrap();
     let refused = run(&mut place.recorder("sweep other.toml")).expect_code(2);
-    assert!(
-        refused.stderr.contains("another sweep is under way") && refused.stderr.contains("--dir"),
-        "{}",
-        refused.stderr
-    );
+    assert!(refused.stderr.contains("another sweep") && refused.stderr.contains("--dir"), "{}", refused.stderr);
     let refused = sweep(&place, "").expect_code(2);
-    assert!(refused.stderr.contains("another sweep is under way"), "the same plan too: {}", refused.stderr);
+    assert!(refused.stderr.contains("another sweep"), "the same plan too: {}", refused.stderr);
     signal(recorder.id() as i32, Signal::SIGINT);
     let finished = wait(recorder).expect_code(130);
-    assert!(finished.stderr.contains("interrupted with 3 of 3 runs to make; --resume goes on"), "{}", finished.stderr);
+    assert!(
+        finished.stderr.contains("interrupted with 3 of 3 runs") && finished.stderr.contains("--resume"),
+        "{}",
+        finished.stderr
+    );
     assert_nothing_left(place.path());
     let reason = Status::Failed { reason: "interrupted by SIGINT".into(), recovered: false };
     assert_eq!(manifests(&place).iter().map(|manifest| manifest.status.clone()).collect::<Vec<_>>(), [reason]);
     let shown = sweep(&place, "--resume --dry-run").expect_code(0);
-    assert!(shown.stdout.contains("3 runs to make"), "{}", shown.stdout);
+    assert!(shown.stdout.contains("\n3 runs "), "{}", shown.stdout);
 }
 
 #[test]
@@ -303,7 +308,7 @@ fn a_failed_run_on_a_shared_cluster_costs_the_others_nothing_but_a_fresh_one() {
          [[experiment]]\nlabel = \"fsync9_full\"\nfault = \"fsync\"\nvalue = \"9ms\"\nwindow = \"full\"\n",
     ));
     let finished = sweep(&place, "--reuse-cluster").expect_code(1);
-    assert!(finished.stderr.contains("3 of 4 runs are finished"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("3 of 4 runs finished"), "{}", finished.stderr);
     // The cluster's first run slows no disk, its last one does.
     assert_eq!(finished_labels(&place), ["baseline", "delay50_full", "fsync9_full"]);
     let earlier: Vec<_> = manifests(&place).iter().map(|manifest| manifest.cluster.earlier_runs).collect();
@@ -313,17 +318,23 @@ fn a_failed_run_on_a_shared_cluster_costs_the_others_nothing_but_a_fresh_one() {
 
 #[test]
 fn plans_that_cannot_be_made_are_refused_before_anything_is_recorded() {
-    let refused = |plan: &str, options: &str, parts: &[&str]| {
+    let valid = delays("\"50ms\"");
+    let invalid = delays("\"50ms\", \"fast\"");
+    let cases = [
+        ("repat = 3\n", ""),
+        (invalid.as_str(), ""),
+        (valid.as_str(), "--resume"),
+        (valid.as_str(), "--repeat 0"),
+        (valid.as_str(), "--duration soon"),
+    ];
+    let messages = cases.map(|(plan, options)| {
         let place = place_with(plan);
-        let finished = sweep(&place, options).expect_code(2);
-        assert!(parts.iter().all(|part| finished.stderr.contains(part)), "{plan}: {}", finished.stderr);
+        let stderr = sweep(&place, options).expect_code(2).stderr;
         assert!(!place.results().exists(), "{plan} left something");
-    };
-    refused("repat = 3\n", "", &["plan.toml:1", "repeat"]);
-    refused(&delays("\"50ms\", \"fast\""), "", &["plan.toml:11", "\"fast\""]);
-    refused(&delays("\"50ms\""), "--resume", &["--resume", "no sweep plan"]);
-    refused(&delays("\"50ms\""), "--repeat 0", &["--repeat"]);
-    refused(&delays("\"50ms\""), "--duration soon", &["--duration", "\"soon\""]);
+        let command = format!("recorder sweep plan.toml {options}");
+        format!("$ {}\n{stderr}\n", command.trim_end())
+    });
+    insta::assert_snapshot!(messages.concat());
     let place = Workplace::new();
     let finished = run(&mut place.recorder("sweep nowhere.toml")).expect_code(2);
     assert!(finished.stderr.contains("nowhere.toml"), "{}", finished.stderr);
@@ -334,7 +345,7 @@ fn plans_that_cannot_be_made_are_refused_before_anything_is_recorded() {
     let finished = sweep(&place, "--duration 1h --repeat 84").expect_code(2);
     assert!(finished.stderr.contains("7 d") && finished.stderr.contains("--yes"), "{}", finished.stderr);
     let shown = sweep(&place, "--duration 1h --repeat 84 --dry-run").expect_code(0);
-    assert!(shown.stdout.contains("168 runs to make, about 7 d"), "{}", shown.stdout);
+    assert!(shown.stdout.contains("168 runs to record, about 7 d"), "{}", shown.stdout);
     assert!(!place.results().exists(), "a sweep that was not begun left something");
     let recorder = start(&place, "--duration 1h --repeat 84 --yes");
     wait_until("the first run", Duration::from_secs(40), || !manifests(&place).is_empty());

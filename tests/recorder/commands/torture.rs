@@ -57,7 +57,7 @@ mod long {
 
         let ended = run(&mut place.recorder(drawn)).expect_code(0);
         assert_nothing_left(place.path());
-        assert!(ended.stdout.contains("2 of 2 timelines are well"), "{}", ended.stdout);
+        assert!(ended.stdout.contains("2 of 2 timelines passed"), "{}", ended.stdout);
         let sweep = newest_sweep(&place);
         assert_eq!((sweep.seed, sweep.runs.len()), (1, 2));
         assert!(sweep.ended_unix_ns.is_some());

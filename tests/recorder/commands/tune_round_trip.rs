@@ -115,7 +115,7 @@ fn check_round_trip(scheme: &str, rounds: u32) {
     tune.wait().unwrap();
 
     let announced = announced.expect("tune describes the network");
-    let (before, _) = announced.split_once(" ms round trip (the slowest link").expect(&announced);
+    let (before, _) = announced.split_once(" ms round trip (slowest link").expect(&announced);
     let round_trip_ms: f64 = before.rsplit(' ').next().unwrap().parse().unwrap();
     // A busy machine only adds time. The histogram's mean is at least 1.5 times too long, or too short before etcd 3.7.
     let ratio = round_trip_ms / ROUND_TRIP.as_millis() as f64;

@@ -31,14 +31,12 @@ fn a_sweep_goes_on_until_its_intervals_are_those_asked_for() {
     // No number of repeats gives this.
     let wide = sweep("--until p50±0.01% --repeat 6 --reuse-cluster --seed 3").expect_code(4);
     assert_nothing_left(place.path());
-    for part in
-        ["5 repeats first, then more", "at most 6", "after 5 repeats, p50 of null_", "18 of 18 runs are finished"]
-    {
+    for part in ["starting with 5 repeats", "at most 6", "after 5 repeats", "p50 is null_", "18 of 18 runs finished"] {
         assert!(wide.stderr.contains(part), "no {part:?} in {}", wide.stderr);
     }
     let found = widths(&place, "response_p50_ms");
     assert_eq!(found.iter().map(|(label, _)| label.as_str()).collect::<Vec<_>>(), ["null_full", "null_mid"]);
-    let after = wide.stderr.split("after 6 repeats, the most that were allowed").nth(1).expect("why it ended");
+    let after = wide.stderr.split("limit of 6 repeats").nth(1).expect("why it ended");
     for (label, width) in found {
         let shown = if width < 1000.0 { format!("{label} ±{width:.1}%") } else { label };
         assert!(after.contains(&shown), "the interval is not that of `analyze delta`, {shown}: {}", wide.stderr);
@@ -53,9 +51,10 @@ fn a_sweep_goes_on_until_its_intervals_are_those_asked_for() {
 
     // An open loop keeps its rate, so that this is known already.
     let reached = sweep("--resume --until throughput±100%").expect_code(0);
-    let known = "after 6 repeats, the effect of each measured experiment on throughput is known to ±100%";
-    assert!(reached.stderr.contains("0 of 18 runs to make") && reached.stderr.contains(known), "{}", reached.stderr);
+    for part in [": 0 of 18 runs", "after 6 repeats", "throughput has reached", "±100%"] {
+        assert!(reached.stderr.contains(part), "no {part:?} in {}", reached.stderr);
+    }
     let next = sweep("--dry-run --until throughput+-100%").expect_code(0);
-    let foretold = "probably 5 repeats in all";
-    assert!(next.stdout.contains("15 runs to make") && next.stdout.contains(foretold), "{}", next.stdout);
+    let foretold = "needs 5 repeats in total";
+    assert!(next.stdout.contains("\n15 runs ") && next.stdout.contains(foretold), "{}", next.stdout);
 }

@@ -138,13 +138,13 @@ fn each_client_has_a_connection_if_the_hard_limit_of_open_files_allows() {
     let recorder = spawn(with_ulimit(&home, "-S -n 100", &format!("{arguments} --duration 8")));
     wait_until("120 clients are connected", Duration::from_secs(20), || connections_to(&members.endpoints[0]) > 120);
     let stderr = finish(recorder).expect_code(0).stderr;
-    assert!(!stderr.contains("open files"), "{stderr}");
+    assert!(!stderr.contains("open file"), "{stderr}");
 
     let home = Home::new();
     run(&mut with_ulimit(&home, "-n 100", &format!("{arguments} --duration 2 --keepalive 1s"))).expect_code(0);
     let recorded = Recorded::only_one_in(&home.place.results());
     let warnings = recorded.manifest.warnings.join("\n");
-    for expected in ["hard limit of open files is 100", "ulimit -n", "--keepalive 1s", "grpc-keepalive-min-time"] {
+    for expected in ["open files is 100", "ulimit -n", "--keepalive 1s", "grpc-keepalive-min-time"] {
         assert!(warnings.contains(expected), "no {expected:?} in {warnings}");
     }
     assert!(recorded.rows().iter().all(|row| row.outcome == Outcome::Ok));

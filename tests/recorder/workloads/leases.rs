@@ -74,18 +74,21 @@ fn leases_are_lost_through_a_member_that_stands_still() {
     run(&mut home.place.analyze("check")).expect_code(0);
     let verdict = run(&mut home.place.analyze("verdict")).expect_code(0).stdout;
     assert!(verdict.split_whitespace().collect::<Vec<_>>().join(" ").contains("2 of 6 leases were lost"), "{verdict}");
-    for (options, problem) in [
-        ("--leases 5 --ttl 1500ms", "whole seconds"),
-        ("--leases 5 --renew 20s", "shorter than --ttl"),
-        ("--leases 0", "between 1"),
-        ("--leases 5 --operations 100", "--duration"),
-        ("--ttl 5s", "--leases"),
-    ] {
-        let refused = run(&mut home.command(&format!("run no {options}"))).expect_code(2);
-        assert!(refused.stderr.contains(problem), "{options}: {}", refused.stderr);
-    }
+
     let short = run(&mut home.command("run short --leases 2 --ttl 1s --duration 2 --cluster sandbox")).expect_code(1);
-    assert!(short.stderr.contains("--ttl 1s") && short.stderr.contains("is 2s"), "{}", short.stderr);
+    assert!(short.stderr.contains("--ttl 1s") && short.stderr.contains("at least 2s"), "{}", short.stderr);
+}
+
+#[test]
+fn invalid_lease_options_are_refused() {
+    let home = Home::new();
+    let cases =
+        ["--leases 5 --ttl 1500ms", "--leases 5 --renew 20s", "--leases 0", "--leases 5 --operations 100", "--ttl 5s"];
+    let messages = cases.map(|options| {
+        let stderr = home.recorder(&format!("run no {options}")).expect_code(2).stderr;
+        format!("$ recorder run no {options}\n{stderr}\n")
+    });
+    insta::assert_snapshot!(messages.concat());
 }
 
 #[test]

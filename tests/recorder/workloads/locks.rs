@@ -108,16 +108,12 @@ fn patroni_creates_its_key_again_when_only_the_lease_was_lost() {
 #[test]
 fn locks_that_make_no_sense_are_refused() {
     let home = Home::new();
-    for (lock, problem) in [
-        ("zookeeper", "none of etcd, kubernetes and patroni"),
-        ("etcd ttl=1500ms", "whole seconds"),
-        ("etcd ttl=3s renew=3s", "shorter than its ttl"),
-        ("kubernetes give-up=15s", "shorter than ttl"),
-        ("etcd colour=red", "none of ttl=TIME"),
-    ] {
-        let refused = run(home.command("run no --candidates 2").args(["--lock", lock])).expect_code(2);
-        assert!(refused.stderr.contains("--lock") && refused.stderr.contains(problem), "{lock}: {}", refused.stderr);
-    }
+    let locks = ["zookeeper", "etcd ttl=1500ms", "etcd ttl=3s renew=3s", "kubernetes give-up=15s", "etcd colour=red"];
+    let messages = locks.map(|lock| {
+        let stderr = run(home.command("run no --candidates 2").args(["--lock", lock])).expect_code(2).stderr;
+        format!("$ recorder run no --candidates 2 --lock '{lock}'\n{stderr}\n")
+    });
+    insta::assert_snapshot!(messages.concat());
     let refused = run(&mut home.command("run no --candidates 2 --operations 100")).expect_code(2);
     assert!(refused.stderr.contains("--duration"), "{}", refused.stderr);
 }
