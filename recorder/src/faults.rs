@@ -125,7 +125,7 @@ pub fn prepare(injection: &Injection) -> Result<Box<dyn Fault>> {
             return Err(Error::run("internal error: an fsync fault was sent to the wrong helper process"));
         }
         Mechanism::Request => {
-            return Err(Error::run("internal error: a maintenance task was sent to the fault injection process"));
+            return Err(Error::run("internal error: a maintenance task was sent to the fault injector"));
         }
     })
 }

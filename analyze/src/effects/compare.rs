@@ -173,17 +173,17 @@ table_row! {
             "effect in A, as the geometric mean over its runs: a ratio, or a value in the metric's unit; latencies \
              exclude runs with no successful operations; throughput is 0 if no run had any, and null if only some did";
         effect_a_low: Option<f64>, "number", "lower end of the 95 % interval; null if there is none";
-        effect_a_high: Option<f64>, "number", "upper end of the 99.9 % Wilson interval of the drop probability";
+        effect_a_high: Option<f64>, "number", "upper end of the 95 % interval";
         effect_b: Option<f64>, "number", "effect in B";
         effect_b_low: Option<f64>, "number", "lower end of the 95 % interval";
-        effect_b_high: Option<f64>, "number", "upper end of the 99.9 % Wilson interval of the drop probability";
+        effect_b_high: Option<f64>, "number", "upper end of the 95 % interval";
         difference: Option<f64>, "number", "effect_b - effect_a";
         difference_low: Option<f64>, "number", "lower end of the 95 % interval";
-        difference_high: Option<f64>, "number", "upper end of the 99.9 % Wilson interval of the drop probability";
+        difference_high: Option<f64>, "number", "upper end of the 95 % interval";
         ratio: Option<f64>, "factor",
             "effect_b / effect_a; null for not_ok_share, whose verdict uses the difference";
         ratio_low: Option<f64>, "factor", "lower end of the 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper end of the 99.9 % Wilson interval of the drop probability";
+        ratio_high: Option<f64>, "factor", "upper end of the 95 % interval";
         interval: Option<IntervalKind>, "text",
             "interval type: between-run, or within-run if either side has a single run; null without an interval";
         margin: f64, "number", "largest ratio that counts as equal (--margin); for not_ok_share, a difference of 0.01";

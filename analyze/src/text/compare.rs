@@ -118,7 +118,7 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     text.note("the intervals come from single runs and exclude run-to-run variation");
     text.note("");
     if differing.is_empty() {
-        text.note("the runs have the same settings and environment");
+        text.note("the runs have the same settings and environment, as far as recorded");
     } else {
         text.note("differences in settings and environment:");
         differences::lines(differing).iter().for_each(|line| text.note(line));

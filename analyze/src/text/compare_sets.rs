@@ -53,7 +53,7 @@ pub fn table(compared: &Compared, runs: (usize, usize), differing: &[Difference]
     notes(compared).iter().for_each(|note| text.note(note));
     text.note("");
     if differing.is_empty() {
-        text.note("the compared runs have the same settings and environment");
+        text.note("the compared runs have the same settings and environment, as far as recorded");
     } else {
         text.note("differences in settings and environment between the compared runs:");
         differences::lines(differing).iter().for_each(|line| text.note(line));

@@ -48,9 +48,7 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
     text.note("member noticed: first sign in its log or metrics; >: throughput had not recovered by the run's end");
     let breach_reasons: Vec<&str> = detection.iter().filter_map(|row| row.client_why).collect();
     let recovery_reasons: Vec<&str> = detection.iter().filter_map(|row| row.recovered_why).collect();
-    for (what, mut reasons) in
-        [("no effect on clients detected", breach_reasons), ("no recovery time", recovery_reasons)]
-    {
+    for (what, mut reasons) in [("no time shown for clients", breach_reasons), ("no recovery time", recovery_reasons)] {
         // The table already shows two of the reasons.
         reasons.retain(|reason| *reason != NOT_LOW && *reason != NOT_SEEN);
         reasons.sort_unstable();
@@ -85,11 +83,6 @@ mod tests {
         let one = detected(&operations(slow), &rows, &[], 10 * S);
         let other = detected(&operations(|due_ns, _| usual(due_ns)), &[], &[], 10 * S);
         let shown = table(&[one, other], false).expect("a table").to_string();
-        for part in
-            ["clients felt it", "2.00", "put etcd", "late heartbeat", "etcd1", "at no time were most operations slow"]
-        {
-            assert!(shown.contains(part), "{part:?} in {shown}");
-        }
-        assert!(shown.contains("members' logs were not recorded in 2 runs"), "{shown}");
+        insta::assert_snapshot!(shown);
     }
 }

@@ -19,11 +19,11 @@ pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
         .right("at most, %", |row| percent(row.needless_at_most))
         .under("needless elections")
         .right("median, s", |row| wait(row.failover_s))
-        .under("write outage after a leader crash")
+        .under("write stall on failover")
         .right("from", |row| wait(row.failover_low_s))
-        .under("write outage after a leader crash")
+        .under("write stall on failover")
         .right("to", |row| wait(row.failover_high_s))
-        .under("write outage after a leader crash")
+        .under("write stall on failover")
         .table();
     text.note("disturbed: Raft terms in which a fault hit the cluster; needless: the leader had not crashed");
     text.note("at least, at most: one-sided 95 % bounds (together 90 %); from, to: 95 % interval of the median");

@@ -52,7 +52,7 @@ fn answer(request: &Request) -> Result<(Vec<String>, Option<OwnedFd>)> {
         Request::FaultProcess => {
             // The connection closes when the recorder is gone.
             let started = fault_process::start(|_| {});
-            let (connection, _) = started.map_err(|error| failed("cannot start the fault injection process", error))?;
+            let (connection, _) = started.map_err(|error| failed("cannot start the fault injector", error))?;
             Ok((Vec::new(), Some(connection.into())))
         }
         Request::Try(mechanism) => faults::try_here(*mechanism).map(|()| (Vec::new(), None)),

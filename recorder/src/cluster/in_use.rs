@@ -6,6 +6,7 @@ use etcd_client::ResponseHeader;
 use itertools::Itertools;
 use procfs::net::TcpState;
 use procfs::process::Process;
+use run_folder::message::one_line;
 
 use super::containers::members::access_to;
 use crate::discovery::local_process::tcp_sockets;
@@ -47,7 +48,8 @@ async fn by_others(cluster: &FoundCluster) -> Option<String> {
         // No error, because a member that does not respond must still be restartable.
         Err(problem) => {
             terminal::line(format_args!(
-                "warning: cannot check whether other clients are writing to the containers: {problem}"
+                "warning: cannot check whether other clients are writing to the containers: {}",
+                one_line(&problem)
             ));
             None
         }

@@ -140,7 +140,7 @@ fn examine_inside() -> u8 {
     let (netem, queue) = (faults::try_here(Mechanism::Netem), faults::try_here(Mechanism::Queue));
     let finding = |own: &Result<()>, works: &str, other: &Result<()>, instead: &str| match (own, other) {
         (Ok(()), _) => Finding::Yes(works.to_owned()),
-        (Err(error), Ok(())) => Finding::Missing(format!("{error}; {instead} will be used instead")),
+        (Err(error), Ok(())) => Finding::Missing(format!("{instead} will be used instead: {error}")),
         (Err(error), Err(_)) => Finding::Needed(error.to_string()),
     };
     let works = "the kernel can delay and drop packets";

@@ -99,5 +99,5 @@ pub fn start(place: impl FnOnce(&mut Command)) -> std::io::Result<(Connection, C
 }
 
 fn cannot_start(error: std::io::Error) -> Error {
-    Error::run(format!("cannot start the fault injection process: {error}"))
+    Error::run(format!("cannot start the fault injector: {error}"))
 }

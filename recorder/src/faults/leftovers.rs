@@ -61,11 +61,11 @@ pub fn clear_rules() {
 
 fn say(cleared: Result<Vec<String>>) {
     match cleared {
-        Ok(lines) => lines.iter().for_each(|line| {
-            terminal::line(format_args!("note: cleaned up after a killed fault injection process: {line}"))
-        }),
+        Ok(lines) => lines
+            .iter()
+            .for_each(|line| terminal::line(format_args!("note: cleaned up after a killed fault injector: {line}"))),
         Err(error) => terminal::line(format_args!(
-            "warning: cannot clean up after a killed fault injection process: {}",
+            "warning: cannot clean up after a killed fault injector: {}",
             one_line(&error.to_string())
         )),
     }

@@ -268,7 +268,7 @@ impl Host {
     }
 
     fn relay_faults(&self, request: &Request) -> Result<FaultProcess> {
-        let failed = |error: io::Error| self.failed(&format!("cannot connect to the fault injection process: {error}"));
+        let failed = |error: io::Error| self.failed(&format!("cannot connect to the fault injector: {error}"));
         let (ours, theirs) = Connection::pair().map_err(failed)?;
         let theirs = Arc::new(theirs);
         let number = self.link.begin(Waiting::Fault(theirs.clone()), request);

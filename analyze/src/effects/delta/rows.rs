@@ -64,14 +64,14 @@ table_row! {
         difference_low as "{metric}_difference_low": Option<f64>, "as its name says",
             "lower end of the 95 % interval; null if there is none";
         difference_high as "{metric}_difference_high": Option<f64>, "as its name says",
-            "upper end of the 99.9 % Wilson interval of the drop probability";
+            "upper end of the 95 % interval";
         ratio as "{metric}_ratio": Option<f64>, "factor",
             "value / reference, geometric mean over repeats; null if the reference is 0, or if the value is 0 in only \
              some repeats";
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor",
             "lower end of the ratio's 95 % interval: between repeats, or within the run if there is only one";
         ratio_high as "{metric}_ratio_high": Option<f64>, "factor",
-            "upper end of the 99.9 % Wilson interval of the drop probability";
+            "upper end of the 95 % interval";
         noise as "{metric}_noise": Option<f64>, "factor",
             "noise floor: the largest ratio (or inverse ratio) in baselines and controls";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no",

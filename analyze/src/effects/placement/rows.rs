@@ -71,7 +71,7 @@ table_row! {
             "geometric mean of the runs' ratios; null if any ratio is missing or 0";
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower end of the 95 % interval";
         ratio_high as "{metric}_ratio_high": Option<f64>, "factor",
-            "upper end of the 99.9 % Wilson interval of the drop probability";
+            "upper end of the 95 % interval";
         noise as "{metric}_noise": Option<f64>, "factor", "noise floor, as in delta";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no",
             "whether the ratio is within the noise floor";
@@ -100,7 +100,7 @@ table_row! {
             "this row's ratio divided by the ratio for clients of healthy members";
         low as "{metric}_times_healthy_low": Option<f64>, "factor", "lower end of the 95 % interval";
         high as "{metric}_times_healthy_high": Option<f64>, "factor",
-            "upper end of the 99.9 % Wilson interval of the drop probability";
+            "upper end of the 95 % interval";
     }
 }
 

@@ -36,14 +36,14 @@ table_row! {
         is_at_least: bool, "yes/no",
             "whether the ratio is a lower bound, because latencies exclude unacknowledged operations";
         ratio_low: Option<f64>, "factor", "lower end of the 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper end of the 99.9 % Wilson interval of the drop probability";
+        ratio_high: Option<f64>, "factor", "upper end of the 95 % interval";
         interval: Option<IntervalKind>, "text",
             "interval type: between-run, or within-run with a single run or baseline; null without an interval";
         degradation_percent: Option<f64>, "percent",
             "performance lost: 1 - ratio for throughput, 1 - 1/ratio for latency";
         degradation_low_percent: Option<f64>, "percent", "lower end of the 95 % interval";
         degradation_high_percent: Option<f64>, "percent",
-            "upper end of the 99.9 % Wilson interval of the drop probability";
+            "upper end of the 95 % interval";
         noise: Option<f64>, "factor", "noise floor, as in delta";
         within_noise: Option<bool>, "yes/no", "whether the ratio is within the noise floor";
         is_reversal: Option<bool>, "yes/no",

@@ -31,7 +31,7 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
         let what = if matches!(metric, Throughput | P50 | P99) {
             "never recovered"
         } else {
-            "had not ended when recording stopped"
+            "were still affected when the recording ended"
         };
         format!("{} of {} runs {what}: {first}", open.len(), group.len())
     });

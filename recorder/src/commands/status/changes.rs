@@ -199,7 +199,7 @@ mod tests {
     /// Turns all members into candidates.
     fn leaderless(mut rows: Vec<MemberStatusRow>) -> Vec<MemberStatusRow> {
         for row in rows.iter_mut().filter(|row| row.answers()) {
-            (row.leader_id, row.problem) = (None, Some(Problem::new("knows no leader")));
+            (row.leader_id, row.problem) = (None, Some(Problem::new("has no leader")));
         }
         rows
     }
@@ -228,9 +228,9 @@ mod tests {
     #[test]
     fn a_member_that_is_cut_off_is_told_although_it_answers() {
         let mut cut_off = healthy();
-        (cut_off[1].leader_id, cut_off[1].problem) = (None, Some(Problem::new("knows no leader")));
+        (cut_off[1].leader_id, cut_off[1].problem) = (None, Some(Problem::new("has no leader")));
         let looks = said(vec![healthy(), cut_off.clone(), cut_off, healthy()]);
-        let expected: [&[&str]; 4] = [&[], &["etcd1 knows no leader"], &[], &["etcd1 is following the leader again"]];
+        let expected: [&[&str]; 4] = [&[], &["etcd1 has no leader"], &[], &["etcd1 is following the leader again"]];
         assert_eq!(looks, expected);
     }
 

@@ -177,10 +177,15 @@ impl Report {
         }
         let failover = row
             .failover_s
-            .map(|wait_s| format!(" Writes stall for {wait_s:.1} s if the leader dies."))
+            .map(|wait_s| format!(" Writes stall for about {wait_s:.1} s if the leader dies."))
             .unwrap_or_default();
         lines.push(format!("Needless elections: {} rounds with {}.{failover}{untested}", row.count(), self.survive));
         lines.push(dependent_limits(row.timeouts));
+        if election_ms < rule.election_ms {
+            lines.push(
+                "etcd's rule of thumb is longer, which leaves a margin for occasional network delays.".to_owned(),
+            );
+        }
         lines.join("\n")
     }
 }

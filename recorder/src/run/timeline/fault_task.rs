@@ -304,7 +304,7 @@ async fn keep_in_force(
         event.cleared_ns = event.applied_ns.map(|_| cleared_ns);
         if let Err(error) = &held {
             event.confirmed = Some(false);
-            event.evidence = error.to_string();
+            event.evidence = one_line(&error.to_string());
         }
     }
     run.record(&events);
