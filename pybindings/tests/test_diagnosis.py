@@ -20,7 +20,7 @@ def test_diagnosis_equals_the_command_line(analyze):
 
 
 def test_input_without_etcd_raises(tmp_path):
-    with pytest.raises(laggard.errors.ArgumentError, match="no log lines or metrics of etcd"):
+    with pytest.raises(laggard.errors.ArgumentError, match="no etcd logs or metrics"):
         laggard.diagnose(tmp_path)
     with pytest.raises(laggard.errors.ArgumentError, match="missing"):
         laggard.diagnose(tmp_path / "missing")

@@ -80,7 +80,7 @@ def test_queries_see_computed_tables(run: laggard.Run, table: str, method: str) 
 @pytest.mark.parametrize(
     ("method", "arguments", "args", "expected"),
     [
-        ("summary", {"by": "membr"}, ["--by", "membr"], "the nearest is member"),
+        ("summary", {"by": "membr"}, ["--by", "membr"], "did you mean member?"),
         ("delta", {"by": "run,"}, ["--by", "run,"], "unknown key"),
         ("cdf", {"where": "respons_ms > 1"}, ["--where", "respons_ms > 1"], "response_ms"),
         ("throughput", {"where": "kind = = 1"}, ["--where", "kind = = 1"], "line 1, column"),
@@ -98,11 +98,11 @@ def test_errors_equal_the_command_line(run: laggard.Run, analyzer: Path, method:
 
 
 def test_errors_name_python_arguments(runs: laggard.Runs, run: laggard.Run) -> None:
-    with pytest.raises(errors.ArgumentError, match="^kind phases takes neither by nor where;"):
+    with pytest.raises(errors.ArgumentError, match="^kind phases does not support by or where\n"):
         run.plot("phases", by="member")
-    with pytest.raises(errors.ArgumentError, match="^by worker,member,phase: .* choose some with where or pattern,"):
+    with pytest.raises(errors.ArgumentError, match="^by worker,member,phase: .*\nhint: .* with where or pattern,"):
         run.plot("latency", by="worker,member,phase")
-    with pytest.raises(errors.ArgumentError, match="choose runs with pattern, or pool them by adding label to by$"):
+    with pytest.raises(errors.ArgumentError, match="hint: .* with pattern, .* `label` to by$"):
         runs.plot("throughput", by="member")
     with pytest.raises(errors.ArgumentError, match=r"^by=\[\]"):
         run.summary(by=[])
@@ -116,14 +116,14 @@ def test_user_text_is_unchanged(run: laggard.Run, tmp_path: Path) -> None:
     assert "--dir" in repr(run.query("SELECT '--dir' AS text FROM runs"))
     folder = tmp_path / "a--dir--pattern"
     folder.mkdir()
-    with pytest.raises(errors.NoRunsError, match="^path .*/a--dir--pattern: holds no run"):
+    with pytest.raises(errors.NoRunsError, match="^path .*/a--dir--pattern: no runs found"):
         laggard.open(folder)
 
 
 def test_condition_without_matches_gives_an_empty_table(run: laggard.Run) -> None:
     table = run.summary(by="member", where="response_ms > 60000")
     assert len(table) == 0 and "member" in table.columns
-    assert any("no operation meets" in note for note in table.notes)
+    assert any("no operations match" in note for note in table.notes)
 
 
 def test_excerpt_counts_all_rows_of_a_long_result(runs: laggard.Runs) -> None:

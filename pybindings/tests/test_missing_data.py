@@ -162,7 +162,7 @@ def test_misspelt_label_is_an_error_and_replaces_an_earlier_pass(gate, elections
     assert gate(elections, rules, "--pattern", "delay60_mid")[0] == 0
     rules.write_text(rules.read_text().replace("election", "eletcion"))
     code, output = gate(elections, rules)
-    assert code == 3 and '"eletcion" matches no label' in output and "nearest are election" in output
+    assert code == 3 and '"eletcion" matches no label' in output and "closest labels are election" in output
 
 
 def test_leadership_is_unknown_after_the_last_sample(gate, analyze, elections):

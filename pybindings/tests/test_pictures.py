@@ -30,15 +30,15 @@ def test_plots_are_pictures_with_their_numbers(runs: laggard.Runs, kind: str, tm
 
 def test_pictures_of_one_run(runs: laggard.Runs) -> None:
     few = runs.filter(label="delay20_mid")
-    with pytest.raises(errors.ArgumentError, match=r"these are 3; choose one, as in runs\[0\]"):
+    with pytest.raises(errors.ArgumentError, match=r"3 are selected\nhint: .* runs\[0\]"):
         few.plot("members")
     assert "members" in few[0].plot("members").data
-    with pytest.raises(errors.ArgumentError, match='kind="latencies": takes one of'):
+    with pytest.raises(errors.ArgumentError, match='kind="latencies": expected one of'):
         few.plot("latencies")
-    with pytest.raises(errors.ArgumentError, match="scale: belongs to kind cdf"):
+    with pytest.raises(errors.ArgumentError, match="^scale only applies to kind cdf"):
         few.plot("latency", scale="nines")
     assert few.plot("cdf", scale="linear").svg != few.plot("cdf").svg
-    with pytest.raises(errors.OutputError, match="choose another place"):
+    with pytest.raises(errors.OutputError, match="cannot write /nowhere/plot.svg"):
         few.plot("cdf").save("/nowhere/plot.svg")
 
 

@@ -35,7 +35,7 @@ def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
     plot = type_line("analyze plot").stdout.strip()
     assert plot == "etcd_bench_results/plots/throughput_loss_mid.svg"
     texts = {text.strip() for text in ElementTree.parse(plot).getroot().itertext()}
-    assert {*LOSSES, "p99", "median", "acknowledged"} <= texts
+    assert {*LOSSES, "p99", "median", "throughput"} <= texts
 
     names = {}
     exec(re.search(r"```python\n(.*?)```", README, re.DOTALL)[1], names)

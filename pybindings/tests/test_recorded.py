@@ -47,9 +47,9 @@ def test_columns_and_rows_can_be_chosen(generated) -> None:
     assert len(run.operations(rows=slice(0, 2**70))) == len(there)
     assert [batch.num_rows for batch in run.operations(["op_id"], rows=slice(0, 300_000)).batches()] == [262_144, 37_856]
     for rows in [slice(-5, None), slice(0, 10, 2), slice(5, 1), slice(0, 1.5), (0, 10)]:
-        with pytest.raises(errors.ArgumentError, match="takes a slice of rows from the front"):
+        with pytest.raises(errors.ArgumentError, match="^rows=.*: expected a slice"):
             run.operations(rows=rows)
-    with pytest.raises(errors.ArgumentError, match="column \"latency\": is not in the table; there are op_id"):
+    with pytest.raises(errors.ArgumentError, match='unknown column "latency"\nhint: .* op_id'):
         run.operations(["latency"])
 
 

@@ -50,7 +50,7 @@ def test_runs_by_label_and_name(runs: laggard.Runs) -> None:
     assert repeats[:1]["delay20_mid"] == repeats[0]
     with pytest.raises(errors.AmbiguousLabelError, match=r"runs\.filter\(label='delay20_mid'\)"):
         runs["delay20_mid"]
-    with pytest.raises(errors.NoRunsError, match="nearest labels are delay20_mid") as wrong:
+    with pytest.raises(errors.NoRunsError, match="closest labels are delay20_mid") as wrong:
         runs["delay20_mit"]
     assert isinstance(wrong.value, LookupError)
 
@@ -64,13 +64,13 @@ def test_filters(runs: laggard.Runs) -> None:
     assert set(either.labels) == {"loss5_full", "loss5_mid", "loss20_full", "loss20_mid"}
     long = runs.filter(lambda run: run.manifest["rows"]["operations"] > 10, label="loss*_mid")
     assert set(long.labels) == {"loss5_mid", "loss20_mid"}
-    with pytest.raises(errors.UnknownFieldError, match=r"nearest are .*spec\.fault\.target") as wrong:
+    with pytest.raises(errors.UnknownFieldError, match=r"closest fields are .*spec\.fault\.target") as wrong:
         runs.filter(spec__fault__targt="leader")
     assert isinstance(wrong.value, KeyError)
-    with pytest.raises(errors.NoRunsError, match="their labels are"):
+    with pytest.raises(errors.NoRunsError, match="available labels are"):
         runs.filter(spec__fault__target="etcd9")
     assert set(runs.filter(label=["delay5*_mid", "null_mid"]).labels) == {"delay5_mid", "delay50_mid", "null_mid"}
-    with pytest.raises(errors.PatternError, match="no label holds"):
+    with pytest.raises(errors.PatternError, match="labels cannot contain"):
         runs.filter(label="delay[12]0_mid")
     manifest = runs[0].manifest
     manifest.clear()
@@ -79,10 +79,10 @@ def test_filters(runs: laggard.Runs) -> None:
 
 def test_no_runs_are_no_table(runs: laggard.Runs) -> None:
     assert len(runs[5:5]) == 0 and list(runs[1000:]) == [] and runs[:2] == runs[:2] != runs[1:3]
-    with pytest.raises(errors.NoRunsError, match="there are no runs"):
+    with pytest.raises(errors.NoRunsError, match="contains no runs"):
         runs[5:5].delta()
     for empty in ([], ()):
-        with pytest.raises(errors.ArgumentError, match="give None, to take everything"):
+        with pytest.raises(errors.ArgumentError, match="^pattern=.*is empty"):
             laggard.open(runs.folder, pattern=empty)
     with pytest.raises(errors.ArgumentError, match="columns="):
         runs[0].operations(columns=[])
@@ -179,7 +179,7 @@ def test_tables_of_one_kind_of_operation() -> None:
     assert set(runs[0].summary().to_pandas()["kind"]) == {"get"}
     with pytest.raises(errors.NoRunsError, match="no operations of kind watch"):
         laggard.open(every_kind, of="watch")
-    with pytest.raises(errors.ArgumentError, match="there are put, get"):
+    with pytest.raises(errors.ArgumentError, match="one of put, get"):
         laggard.open(every_kind, of="reads")
 
 
@@ -192,11 +192,11 @@ def test_what_runs_look_like(runs: laggard.Runs) -> None:
 
 
 def test_what_is_not_there(tmp_path: Path, runs: laggard.Runs) -> None:
-    with pytest.raises(FileNotFoundError, match="no such folder; name the folder that `recorder` wrote to"):
+    with pytest.raises(FileNotFoundError, match="nowhere does not exist\nhint: "):
         laggard.open(tmp_path / "nowhere")
-    with pytest.raises(errors.NoRunsError, match="holds no run"):
+    with pytest.raises(errors.NoRunsError, match="no runs found"):
         laggard.open(tmp_path)
-    with pytest.raises(errors.PatternError, match=r"pattern .a b.: no label holds ' '") as wrong:
+    with pytest.raises(errors.PatternError, match=r"pattern .a b.: labels cannot contain ' '") as wrong:
         laggard.open(runs.folder, pattern="a b")
     assert isinstance(wrong.value, ValueError)
     with pytest.raises(errors.NoRunsError, match="matches no label") as nothing:
@@ -236,7 +236,7 @@ def test_a_run_with_the_wrong_number_of_rows_can_be_checked(tmp_path: Path, runs
     (folder / "manifest.json").write_text(json.dumps(manifest))
     opened = laggard.open(folder)
     assert opened.check().verdict == "fail"
-    with pytest.raises(errors.UnreadableRunError, match="rows where the manifest says"):
+    with pytest.raises(errors.UnreadableRunError, match="rows, but the manifest lists"):
         opened.summary()
 
 

@@ -101,7 +101,8 @@ def test_columns_keep_their_names_unless_they_collide(query):
 
 @pytest.mark.parametrize("sql", REFUSED)
 def test_refusal_names_the_construct_and_its_commands_work(query, database, analyze, sql, tmp_path, monkeypatch):
-    problem, *exports, last = query(sql).strip().splitlines()
+    problem, commands = query(sql).split("in DuckDB instead:\n")
+    *exports, last = commands.strip().splitlines()
     assert REFUSED[sql] in problem
     monkeypatch.chdir(tmp_path)
     for export in exports:

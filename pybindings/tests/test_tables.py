@@ -105,7 +105,7 @@ def test_every_column_is_documented(runs: laggard.Runs) -> None:
         assert known, table.name
         unknown = [name for name in table.columns if not any(re.fullmatch(column, name) for column in known)]
         assert not unknown, (table.name, unknown)
-    with pytest.raises(errors.ArgumentError, match="the tables are"):
+    with pytest.raises(errors.ArgumentError, match='unknown table "sumary"\nhint: .* summary'):
         laggard.columns("sumary")
 
 
@@ -158,7 +158,7 @@ def test_comparisons(runs: laggard.Runs) -> None:
     assert single.to_arrow().to_pylist()[0]["a"] == follower[0].name
     with pytest.raises(errors.ArgumentError, match="margin=0.5"):
         follower.compare(leader, margin=0.5)
-    with pytest.raises(errors.ArgumentError, match='metric="p99": no such metric; there are'):
+    with pytest.raises(errors.ArgumentError, match='metric="p99": unknown metric\nhint: '):
         follower.compare(leader, metric="p99")
 
 
@@ -169,7 +169,7 @@ def test_gates_and_checks(runs: laggard.Runs) -> None:
     assert some.gate(["leader_changes == 0", "fsync.p99 < 10s"]).verdict == "pass"
     assert some.gate("leases_lost == 0").verdict == "cannot tell"
     assert some.summary().verdict is None
-    with pytest.raises(errors.ArgumentError, match='rule="put": has no'):
+    with pytest.raises(errors.ArgumentError, match='rule="put": missing comparison operator'):
         some.gate("put")
     checked = some[:1].check()
     assert checked.verdict in ("pass", "cannot tell") and "real_time_order" in checked.to_polars()["check"].to_list()
@@ -177,27 +177,27 @@ def test_gates_and_checks(runs: laggard.Runs) -> None:
 
 def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
     for asked, message in [
-        (lambda: runs.recovery(by="kind"), r"by=.kind.: takes one of .label., .run."),
-        (lambda: runs.verdict(hold_s=0.0), "^hold_s=0: is no number of seconds"),
-        (lambda: runs.severity(certain=math.nan), "^certain=NaN: is no percentage"),
-        (lambda: runs.gate(), "^no rules; .* with the argument rules, such as"),
+        (lambda: runs.recovery(by="kind"), r"by=.kind.: expected one of .label., .run."),
+        (lambda: runs.verdict(hold_s=0.0), "^hold_s=0: expected a duration"),
+        (lambda: runs.severity(certain=math.nan), "^certain=NaN: expected a percentage"),
+        (lambda: runs.gate(), "^no rules.*\nhint: .* the rules argument"),
         (lambda: runs.severity("p99"), "metric="),
-        (lambda: runs.severity(begins=60.0), "begins 60 is not below certain 50"),
-        (lambda: runs.recovery(share=20.0), "share=20: is no percentage from 50 to 100"),
-        (lambda: runs.member_samples("nothing"), "no such metric"),
+        (lambda: runs.severity(begins=60.0), "begins 60 must be less than certain 50"),
+        (lambda: runs.recovery(share=20.0), "share=20: expected a percentage from 50 to 100"),
+        (lambda: runs.member_samples("nothing"), "unknown metric"),
     ]:
         with pytest.raises(errors.ArgumentError, match=message):
             asked()
-    with pytest.raises(errors.NoRunsError, match="nothing to tell the severity of"):
+    with pytest.raises(errors.NoRunsError, match="cannot compute severity"):
         runs.filter(label="baseline").severity()
-    with pytest.raises(errors.NoRunsError, match="nothing to place"):
+    with pytest.raises(errors.NoRunsError, match="no placements"):
         runs.filter(label="baseline").placement()
 
 
 def test_versions_of_etcd_are_compared_where_only_they_differ(generate, tmp_path: Path, analyze) -> None:
     generate(tmp_path, "--sweep", "20270115_080000_slow", "--only", "delay5_mid", "--repeats", "2")
     made = sorted(tmp_path.glob("*_delay5_mid/manifest.json"))
-    with pytest.raises(errors.NoRunsError, match="differ in nothing but etcd"):
+    with pytest.raises(errors.NoRunsError, match="differ only in etcd"):
         laggard.open(tmp_path).etcd()
     manifest = json.loads(made[1].read_text())
     manifest["cluster"]["etcd_version"] = "3.7.4"

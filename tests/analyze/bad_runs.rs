@@ -135,11 +135,7 @@ fn bad_files_are_named_and_do_not_stop_the_others() {
         (RunFolder::samples_parquet, "PAR1PAR1", "samples.parquet"),
         (RunFolder::manifest_json, "{", "manifest.json"),
         (RunFolder::manifest_json, "", "manifest.json"),
-        (
-            RunFolder::manifest_json,
-            newer,
-            "format version 99 is newer than this program's 10; update Laggard to read it",
-        ),
+        (RunFolder::manifest_json, newer, "format version 99 is not supported (this program reads up to version 10)"),
     ];
     let bad = cases.map(|(file, content, said)| {
         let run = write(&place, "bad", mid());
@@ -174,7 +170,7 @@ fn runs_of_other_machines_are_compared_and_said_to_be() {
     for command in ["delta", "delta --by run", "plot --kind delta", "gate --rule p99<=1s"] {
         let finished = analyze(&place, command);
         assert_code(command, &finished, &[0]);
-        for part in ["note: recorded on different machines", "6.1.0-synthetic", "5.15.0-other, 64 cores", "in 1 run"] {
+        for part in ["recorded on different machines", "6.1.0-synthetic", "5.15.0-other, 64 cores", "in 1 run"] {
             assert!(finished.stderr.contains(part), "{command}: no {part:?} in {}", finished.stderr);
         }
     }

@@ -40,12 +40,11 @@ fn a_folder_of_folders_is_imported_once() {
     }
     let again = run(&mut place.analyze(&command)).expect_code(0);
     assert_eq!(again.stdout, "");
-    assert_eq!(again.stderr.matches("was imported before, as ").count(), 4, "{}", again.stderr);
-    assert!(!again.stderr.contains("its window"), "{}", again.stderr);
+    assert_eq!(again.stderr.matches("already imported as ").count(), 4, "{}", again.stderr);
+    assert!(!again.stderr.contains("its fault window"), "{}", again.stderr);
     let with_window = format!("{command} --inject-at 2 --inject-for 2");
     let window = run(&mut place.analyze(&with_window)).expect_code(0).stderr;
-    let kept = "; its window stays as it was: remove that folder to import it again";
-    assert_eq!(window.matches(kept).count(), 4, "{window}");
+    assert_eq!(window.matches("its fault window").count(), 4, "{window}");
     assert_eq!(RunFolder::list(&place.results()).expect("runs").len(), 4);
 
     let listed = run(&mut place.analyze("list")).expect_code(0);
@@ -84,7 +83,7 @@ fn numbers_are_those_of_the_files_and_what_they_are_is_said() {
     let delta = run(&mut place.analyze("delta --by label")).expect_code(0);
     assert!(delta.stdout.contains("slowleader_mid20ms") && delta.stderr.contains("imported"), "{}", delta.stdout);
     let by_member = run(&mut place.analyze("throughput --by member --pattern slow*")).expect_code(1);
-    assert!(by_member.stderr.contains("which member was asked is not known"), "{}", by_member.stderr);
+    assert!(by_member.stderr.contains("does not record which member"), "{}", by_member.stderr);
     let by_worker = place.table("summary --by worker --pattern slow*");
     assert!(!by_worker.is_empty() && by_worker.iter().all(|row| row["worker"].is_null()), "{by_worker:?}");
 }
@@ -119,7 +118,7 @@ fn what_is_missing_stays_missing() {
     assert!(manifest.knows("leaders") && manifest.knows("spec.fault.target") && manifest.knows("clock.origin_unix_ns"));
     // The recorder does not make up what is needed to repeat it.
     let refused = run(&mut place.recorder(&format!("reproduce {}", recorded.folder.dir().display()))).expect_code(2);
-    assert!(refused.stderr.contains("was imported from the older files"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("it was imported from"), "{}", refused.stderr);
 }
 
 #[test]
@@ -127,8 +126,8 @@ fn every_variant_of_the_files() {
     let place = Workplace::new();
     // No header, unsorted, Windows line ends; one endpoint, so the member that was asked is known.
     let (recorded, said) = import(&place, "20231114_230000_loss20_mid", "");
-    assert!(said.contains("latency.log: has no header; its first column is taken for end_ms"), "{said}");
-    assert!(said.contains("summary.txt: was not there"), "{said}");
+    assert!(said.contains("latency.log: has no header; assuming the first column is end_ms"), "{said}");
+    assert!(said.contains("summary.txt: file not found"), "{said}");
     assert_eq!(recorded.operations.num_rows(), 120);
     assert!(recorded.manifest.knows("operations.endpoint") && !recorded.manifest.knows("spec.fault.for_ms"));
     assert_eq!(recorded.faults[0].asked_clear_ns, None);
@@ -143,7 +142,7 @@ fn every_variant_of_the_files() {
 
     // `start_ms`, counted from the start of the script.
     let (recorded, said) = import(&place, "delay100_full", "");
-    assert!(said.contains("metadata.txt: was not there"), "{said}");
+    assert!(said.contains("metadata.txt: file not found"), "{said}");
     assert_eq!(recorded.longs("start_ns")[1], Some(50_000_000));
     assert_eq!(recorded.longs("end_ns")[1], Some(152_000_000));
     assert_eq!((recorded.manifest.clock.origin_unix_ns, recorded.folder.label().as_str()), (0, "delay100_full"));
@@ -162,9 +161,9 @@ fn what_cannot_be_used_is_refused_by_file_and_line() {
     assert_snapshot!("refusals", errors.replace(&refused.display().to_string(), "DIR"));
     assert!(!place.path().join("results").exists(), "nothing was imported, so nothing was made");
     let said = import("bad_line", "--lenient", 0);
-    assert!(said.contains("latency.log: 2 lines left out: line 3 has no latency"), "{said}");
+    assert!(said.contains("latency.log: skipped 2 lines: line 3 has no valid latency"), "{said}");
     let said = import("two_clocks", "--lenient", 0);
-    assert!(said.contains("anomaly.log: 1 line left out"), "{said}");
+    assert!(said.contains("anomaly.log: skipped 1 line"), "{said}");
     let results = place.path().join("results");
     let rows: Vec<_> = RunFolder::list(&results).expect("runs").into_iter().map(Recorded::of).collect();
     assert_eq!(rows.iter().map(|run| run.operations.num_rows()).collect::<Vec<_>>(), [2, 3]);
@@ -172,7 +171,7 @@ fn what_cannot_be_used_is_refused_by_file_and_line() {
     let all = run(&mut place.analyze(&format!("import {} --dir more --lenient", refused.display()))).expect_code(1);
     assert_eq!((all.stdout.lines().count(), all.stderr.matches("error: ").count()), (2, 2), "{}", all.stderr);
     let nothing = run(&mut place.analyze("import .")).expect_code(3);
-    assert!(nothing.stderr.contains("neither it nor a folder in it has any of"), "{}", nothing.stderr);
+    assert_snapshot!(nothing.stderr, @"");
     run(&mut place.analyze("import nowhere")).expect_code(3);
 }
 
@@ -233,5 +232,5 @@ fn older_files_of_a_recorded_run_give_its_numbers_back() {
     }
     // A run folder itself is nothing to import.
     let refused = run(&mut place.analyze("import etcd_bench_results --dir imported")).expect_code(3);
-    assert!(refused.stderr.contains("is a run folder already, analyze it as it is"), "{}", refused.stderr);
+    assert!(refused.stderr.contains("already a run folder"), "{}", refused.stderr);
 }

@@ -37,7 +37,7 @@ fn a_folder_of_the_script_for_slow_followers_needs_no_option() {
     assert_eq!(phase(&rows, "all").0, 985);
     let (before, during) = (phase(&rows, "before"), phase(&rows, "during"));
     assert_eq!((before.1, before.2, during.1, during.2), (52.0, 57.0, 172.0, 177.0));
-    assert!(said.contains("its fault is taken to begin at 11.0 s") && !said.contains("not used"), "{said}");
+    assert!(said.contains("fault started at 11.0 s") && !said.contains("ignored"), "{said}");
     let results = place.path().join("results0");
     let runs = place.table(&format!("list --dir {}", results.display()));
     assert_eq!((&runs[0]["fault"], &runs[0]["target"]), (&Value::from("delay 60ms"), &Value::from("etcd1")));
@@ -75,9 +75,9 @@ fn the_same_folder_as_other_systems_and_programs_save_it() {
 fn logs_of_other_scripts_have_other_numbers_and_units() {
     let place = Workplace::new();
     for (name, median_ms, said) in [
-        ("semicolons", 8.93, "has decimal commas"),
-        ("commas", 8.93, "has decimal commas"),
-        ("seconds", 7.7, "its times are taken for seconds"),
+        ("semicolons", 8.93, "uses decimal commas"),
+        ("commas", 8.93, "uses decimal commas"),
+        ("seconds", 7.7, "timestamps are in seconds"),
     ] {
         let (rows, notes) = imported(&place, &case(name));
         let (count, p50, _) = phase(&rows, "all");
@@ -104,7 +104,7 @@ fn the_oldest_shapes_are_read() {
     assert_eq!(phase(&rows, "all"), (400, 50.0, 60.0));
     let rate = rows.iter().find(|row| row["phase"] == "all").and_then(|row| row["ops_per_s"].as_f64());
     assert!((rate.expect("a number") - 100.0).abs() < 2.0, "{rows:?}");
-    assert!(said.contains("spread evenly over the time that the run took"), "{said}");
+    assert!(said.contains("spread evenly over the duration of the run"), "{said}");
 
     let log =
         |took: i64| -> String { (0..100).map(|at| format!("{},{took}\n", 1_723_995_000_000_i64 + 20 * at)).collect() };
@@ -136,9 +136,9 @@ fn what_does_not_fit_together_is_said_or_refused() {
         run(&mut place.analyze(&format!("import other --dir none {options}"))).expect_code(1).stderr
     };
     for options in ["", "--lenient"] {
-        assert!(refused("127.0.0.1 - GET /index.html\n", options).contains("line 1 is no header that is known"));
+        assert!(refused("127.0.0.1 - GET /index.html\n", options).contains("line 1 is not a recognized header"));
         let rounded = refused("end_ms,latency_ms\n1.72E+12,7\n1.72E+12,8\n", options);
-        assert!(rounded.contains("a spreadsheet has rounded") && !rounded.contains("--lenient"), "{rounded}");
+        assert!(rounded.contains("rounded by a spreadsheet") && !rounded.contains("--lenient"), "{rounded}");
     }
     assert!(!place.path().join("none").exists());
 }

@@ -69,5 +69,5 @@ fn a_fault_to_the_end_has_no_recovery_to_draw() {
         assert_eq!(row["why"], "the fault lasts to the end of the run");
     }
     let plot = run(&mut place.analyze("plot --kind recovery")).expect_code(3);
-    assert!(plot.stderr.contains("has a fault that ends"), "{}", plot.stderr);
+    assert!(plot.stderr.contains("--kind recovery needs"), "{}", plot.stderr);
 }

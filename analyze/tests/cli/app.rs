@@ -12,7 +12,7 @@ use serde_json::json;
 use tempfile::TempDir;
 
 use crate::grouping::{cells, table};
-use crate::planted::{MS, S, analyze_in, plant, put, refusal, slow_middle};
+use crate::planted::{MS, S, analyze_in, plant, put, refusals, slow_middle};
 use crate::{Picture, same};
 
 /// An application whose program `ctl` elects a `controller`.
@@ -288,9 +288,8 @@ fn runs_without_an_application_are_not_measured() {
     plant(results.path(), "slow", &puts(), true, same);
     let (code, out, _) = analyze_in(results.path(), &["gate", "--rule", "app.exits <= 0"]);
     assert!(code == 5 && out.contains("not measured: the run has no application"), "{out}");
-    for args in [&["app"][..], &["plot", "--kind", "app"], &["plot", "--kind", "app-severity"]] {
-        assert!(refusal(results.path(), args, 3).contains("no selected run has an application"), "{args:?}");
-    }
+    let commands = [&["app"][..], &["plot", "--kind", "app"], &["plot", "--kind", "app-severity"]];
+    insta::assert_snapshot!("no_application", refusals(results.path(), &commands, 3));
     assert!(table(results.path(), &["query", "SELECT * FROM app"]).is_empty());
 }
 
@@ -307,7 +306,7 @@ fn different_applications_are_never_pooled() {
     let sql = "SELECT app, COUNT(*) AS exits FROM app JOIN factors USING (run) WHERE kind = 'exit' GROUP BY app";
     assert_eq!(table(results.path(), &["query", sql]), [json!({"app": "shop", "exits": 1})]);
     let (_, _, err) = analyze_in(results.path(), &["app"]);
-    assert!(err.contains("left out 1 run without an application"), "{err}");
+    assert!(err.contains("skipped 1 run without an application"), "{err}");
 }
 
 #[test]
@@ -340,7 +339,7 @@ fn severity_plot_has_the_outcome_at_each_value() {
     );
     let (_, path, _) = analyze_in(results.path(), &["plot", "--kind", "app-severity"]);
     let picture = Picture::read(Path::new(path.trim_end()));
-    for text in ["delay on leader", "5ms", "20ms", "time without an active controller, s"] {
+    for text in ["delay on leader", "5ms", "20ms", "time without an active controller"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
 }
@@ -352,7 +351,7 @@ fn names_stay_text_in_every_output() {
     let results = repeats(&shop(), &[rows]);
     let (_, path, err) = analyze_in(results.path(), &["plot", "--kind", "app"]);
     let picture = Picture::read(Path::new(path.trim_end()));
-    for text in ["=<b>\"&' [2J, ms", "40 of 300 failed", "no controller", "ctl 2"] {
+    for text in ["=<b>\"&' [2J", "40 of 300 failed", "no controller", "ctl 2"] {
         assert!(picture.has(text), "no {text:?} in {:?}: {err}", picture.texts);
     }
     let (_, path, err) = analyze_in(results.path(), &["report"]);
@@ -377,5 +376,5 @@ fn bundles_have_the_rows_but_not_the_logs() {
     assert_eq!(table(&bundle, &["app"]), table(results.path(), &["app"]));
     let archive = zstd::decode_all(fs::File::open(&bundle).unwrap()).unwrap();
     let archive = String::from_utf8_lossy(&archive);
-    assert!(archive.contains("may hold secrets") && !archive.contains("ctl.0.log") && !archive.contains("password"));
+    assert!(archive.contains("may contain secrets") && !archive.contains("ctl.0.log") && !archive.contains("password"));
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use chrono::DateTime;
+use insta::assert_snapshot;
 use run_folder::synthetic::SweepShape;
 use run_folder::{RunFolder, Status, SweepManifest};
 use sha2::{Digest, Sha256};
@@ -94,7 +95,7 @@ impl Place {
         let (verified, out, said) = self.run(&["bundle", "--verify", file]);
         assert_eq!((verified, out.as_str(), said), (1, "", err.clone()));
         let message = err.strip_prefix(&format!("error: {file}: ")).unwrap_or_else(|| panic!("{err}")).to_owned();
-        assert_eq!(message.lines().count(), 1, "{message}");
+        assert!(message.lines().skip(1).all(|line| line.starts_with("hint: ")), "{message}");
         message
     }
 }
@@ -193,7 +194,7 @@ fn what_a_pattern_takes_is_compared_with_what_came_along() {
     let place = Place::with_sweep();
     let (out, err) = place.bundle(&["--pattern", "delay10_full"], "full.tar.zst");
     assert_eq!(out, "full.tar.zst\n");
-    assert!(err.contains("of them to compare with), ") && err.contains(" bytes, sha256 "), "{err}");
+    assert!(err.contains("included for comparison), ") && err.contains(" bytes, sha256 "), "{err}");
     let delta = |dir| place.run(&["delta", "--pattern", "delay10_full", "--format", "csv", "--dir", dir]);
     let folder = delta("results");
     // Full runs have nothing but baselines to be compared with.
@@ -234,12 +235,12 @@ fn the_report_can_be_left_out() {
     let place = Place::with_two_runs();
     place.bundle(&[], "with.tar.zst");
     let (_, err) = place.bundle(&["--no-report"], "without.tar.zst");
-    assert!(err.contains("report.html: asked for without"), "{err}");
+    assert!(err.contains("report.html: --no-report"), "{err}");
     let has_report = |file: &str| entries(&place.path(file)).iter().any(|(name, _)| name.ends_with("report.html"));
     assert_eq!((has_report("with.tar.zst"), has_report("without.tar.zst")), (true, false));
     let (code, out, _) = place.run(&["bundle", "--verify", "without.tar.zst"]);
     assert_eq!(code, 0);
-    assert!(out.starts_with("without.tar.zst: whole: 2 runs, 20 files, "), "{out}");
+    assert!(out.starts_with("without.tar.zst: intact: 2 runs, 20 files, "), "{out}");
 }
 
 #[test]
@@ -285,14 +286,9 @@ fn what_does_not_belong_is_left_out_and_named() {
     let running =
         plant(&place.results(), "loss9_mid", &slow_middle(), true, |manifest| manifest.status = Status::Running);
     let (_, err) = place.bundle(&[], "all.tar.zst");
-    for expected in [
-        "left out 20270115_080000_baseline/notes.txt: is no part of a recording".to_owned(),
-        "left out 20270115_080500_delay20_mid/summary.txt: is not there".to_owned(),
-        format!("left out {}: failed: a member died", failed.name()),
-        format!("left out {}: unfinished", running.name()),
-    ] {
-        assert!(err.contains(&expected), "{expected} is not in {err}");
-    }
+    let left_out: Vec<&str> = err.lines().filter(|line| line.starts_with("note: left out ")).collect();
+    assert_snapshot!("left_out", left_out.join("\n"));
+    assert!(err.contains(&failed.name()) && err.contains(&running.name()), "{err}");
     let (_, err) = place.bundle(&["--include-failed"], "more.tar.zst");
     assert!(!err.contains("a member died") && err.contains("unfinished"), "{err}");
     let (_, listed, _) = place.run(&["list", "--dir", "more.tar.zst"]);
@@ -308,12 +304,12 @@ fn a_file_that_is_there_is_replaced_on_request_only() {
     fs::write(place.path("paper.tar.zst"), "dear to me").expect("a file");
     let (code, _, err) = place.run(&["bundle", "--dir", "results", "-o", "paper.tar.zst"]);
     assert_eq!(code, 2);
-    assert!(err.contains("--output paper.tar.zst: is there already") && err.contains("--force"), "{err}");
+    assert_snapshot!(err, @"");
     assert_eq!(fs::read(place.path("paper.tar.zst")).expect("a file"), b"dear to me");
     place.bundle(&["--force"], "paper.tar.zst");
     let (code, out, _) = place.run(&["bundle", "--verify", "paper.tar.zst"]);
     assert_eq!(code, 0);
-    assert!(out.starts_with("paper.tar.zst: whole: 2 runs, 21 files, "), "{out}");
+    assert!(out.starts_with("paper.tar.zst: intact: 2 runs, 21 files, "), "{out}");
     let (code, _, err) = place.run(&["bundle", "--dir", "results", "-o", "nowhere/paper.tar.zst"]);
     assert_eq!(code, 1);
     assert!(err.contains("nowhere/paper.tar.zst: cannot write the result"), "{err}");
@@ -343,7 +339,7 @@ fn runs_of_a_bundle_have_names() {
     assert!(code == 0 && out.contains("all.tar.zst"), "{code} {out} {err}");
     let (code, _, err) = compare("all.tar.zst:20270115_080000_base", baseline);
     assert_eq!(code, 3);
-    assert!(err.contains("in all.tar.zst; the nearest are 20270115_080000_baseline"), "{err}");
+    assert_snapshot!(err, @"");
     let timeline = |args: &[&str]| place.run(&[&["diagram", "--type", "timeline", "--format", "ascii"], args].concat());
     let of_folder = timeline(&["--dir", "results", "--run", baseline]);
     assert_eq!(of_folder.0, 0, "{}", of_folder.2);
@@ -365,18 +361,21 @@ fn no_byte_can_be_changed_unseen_and_none_can_be_missing() {
         bytes[good.len() * part / 8] ^= 0x10;
         fs::write(place.path("bad.tar.zst"), bytes).expect("a file");
         let message = place.refusal("bad.tar.zst");
-        assert!(message.contains("damaged") || message.contains("checksum") || message.contains("cut"), "{message}");
+        assert!(
+            message.contains("damaged") || message.contains("checksum") || message.contains("truncated"),
+            "{message}"
+        );
     }
     for length in [5, 100, good.len() / 2, good.len() - 1] {
         fs::write(place.path("bad.tar.zst"), &good[..length]).expect("a file");
         let message = place.refusal("bad.tar.zst");
-        assert!(message.starts_with("is cut short"), "{length} bytes: {message}");
+        assert!(message.starts_with("the bundle is truncated"), "{length} bytes: {message}");
     }
     for (bytes, expected) in [
-        (&b""[..], "is no bundle"),
-        (b"PK\x03\x04 is not zstd", "is no bundle"),
-        (&[&good[..], b"and more"].concat(), "is damaged"),
-        (&[&good[..], &good[..]].concat(), "refused: something follows its end"),
+        (&b""[..], "not a Laggard bundle"),
+        (b"PK\x03\x04 is not zstd", "not a Laggard bundle"),
+        (&[&good[..], b"and more"].concat(), "the bundle is damaged"),
+        (&[&good[..], &good[..]].concat(), "invalid bundle: unexpected data after"),
     ] {
         fs::write(place.path("bad.tar.zst"), bytes).expect("a file");
         let message = place.refusal("bad.tar.zst");
@@ -389,7 +388,7 @@ fn no_byte_can_be_changed_unseen_and_none_can_be_missing() {
     changed[at].1[middle] ^= 1;
     archive(&place.path("bad.tar.zst"), &changed, regular);
     let message = place.refusal("bad.tar.zst");
-    assert!(message.contains("operations.parquet does not have the checksum in bundle.json"), "{message}");
+    assert!(message.contains("operations.parquet does not match its checksum"), "{message}");
 }
 
 #[test]
@@ -409,18 +408,18 @@ fn archives_that_mean_harm_are_refused() {
 
     // Paths, in the archive alone and in the list too.
     for (path, expected) in [
-        ("/etc/laggard", "has an absolute path"),
-        ("laggard-bundle/../../escaped", "has a path that leaves its folder"),
-        ("laggard-bundle/etcd_bench_results/../escaped", "has a path that leaves its folder"),
-        ("laggard-bundle//escaped", "has an absolute path"),
-        ("laggard-bundle/C:\\escaped", "has an absolute path"),
-        ("laggard-bundle/etcd_bench_results/baseline/manifest.json", "is in no run folder"),
-        ("laggard-bundle/etcd_bench_results/20270115_080000_a/.bashrc", "is no file of a recording"),
+        ("/etc/laggard", "has an absolute"),
+        ("laggard-bundle/../../escaped", "could escape"),
+        ("laggard-bundle/etcd_bench_results/../escaped", "could escape"),
+        ("laggard-bundle//escaped", "has an absolute"),
+        ("laggard-bundle/C:\\escaped", "has an absolute"),
+        ("laggard-bundle/etcd_bench_results/baseline/manifest.json", "not in a run folder"),
+        ("laggard-bundle/etcd_bench_results/20270115_080000_a/.bashrc", "not part of a recording"),
         ("escaped.txt", "is not in laggard-bundle/"),
     ] {
         let mut entries = good.clone();
         entries.push((path.to_owned(), b"x".to_vec()));
-        check(&entries, if path == "escaped.txt" { "is there twice, or not listed" } else { "" });
+        check(&entries, if path == "escaped.txt" { "is not listed" } else { "" });
         if path != "escaped.txt" {
             check(&relisted(entries.clone(), |_| {}), expected);
         }
@@ -446,41 +445,41 @@ fn archives_that_mean_harm_are_refused() {
     for kind in kinds {
         archive(&bad, &good, |at| if at == 4 { kind } else { EntryType::Regular });
         let message = place.refusal("bad.tar.zst");
-        assert!(message.contains("is a link, a folder, a device or otherwise no plain file"), "{kind:?}: {message}");
+        assert!(message.contains("not a regular file"), "{kind:?}: {message}");
     }
 
     // The same name twice: in the archive, in the list, and differing in case alone.
     let mut doubled = good.clone();
     doubled.insert(5, good[4].clone());
-    check(&doubled, "is there twice, or not listed");
-    check(&relisted(doubled, |_| {}), "is there twice");
+    check(&doubled, "is not listed");
+    check(&relisted(doubled, |_| {}), "appears twice");
     let mut cased = good.clone();
     let upper = good[4].0.replace("_baseline", "_BASELINE");
     cased.push((upper, good[4].1.clone()));
-    check(&relisted(cased, |_| {}), "is there twice");
+    check(&relisted(cased, |_| {}), "appears twice");
     let mut swapped = good.clone();
     swapped.swap(3, 4);
-    check(&swapped, "is not where bundle.json has it");
-    check(&good[..good.len() - 1], "is cut short: it ends before");
-    check(&good[1..], "refused: its entry");
+    check(&swapped, "not in the order");
+    check(&good[..good.len() - 1], "is truncated: ");
+    check(&good[1..], "invalid bundle: entry");
 
     // Sizes that are not what was said.
-    check(&relisted(good.clone(), |json| json["files"][4]["size_bytes"] = 7.into()), "where bundle.json says 7");
+    check(&relisted(good.clone(), |json| json["files"][4]["size_bytes"] = 7.into()), "bundle.json lists 7");
     let bomb = relisted(good.clone(), |json| json["files"][4]["size_bytes"] = 10_000_000_000_000_u64.into());
-    check(&bomb, "times as many, which no recording does");
+    check(&bomb, "more than 200 times");
 
     // Versions to come, and lists that are none.
     let newer = relisted(good.clone(), |json| {
         json["bundle_version"] = 2.into();
         json["files"] = serde_json::json!([]);
     });
-    check(&newer, "bundle version 2 is newer than this program's 1; update Laggard");
+    check(&newer, "bundle version 2 is not supported");
     let mut broken = good.clone();
     broken[0].1 = b"{}".to_vec();
-    check(&broken, "its bundle.json is damaged");
+    check(&broken, "bundle.json is damaged");
     let mut contradicting = good.clone();
     contradicting[1].1[0] ^= 1;
-    check(&contradicting, "contradict each other");
+    check(&contradicting, "SHA256SUMS does not match");
 }
 
 #[test]
@@ -493,7 +492,7 @@ fn a_bomb_takes_neither_disk_nor_memory() {
     entries[at].1 = vec![0; 200 << 20];
     archive(&place.path("bomb.tar.zst"), &relisted(entries, |_| {}), regular);
     let message = place.refusal("bomb.tar.zst");
-    assert!(message.contains("would unpack to more than 200 times as many"), "{message}");
+    assert!(message.contains("more than 200 times"), "{message}");
 }
 
 #[cfg(unix)]
@@ -535,7 +534,7 @@ fn a_bundle_is_not_bundled_again() {
     place.bundle(&[], "good.tar.zst");
     let (code, _, err) = place.run(&["bundle", "--dir", "good.tar.zst", "-o", "again.tar.zst"]);
     assert_eq!(code, 2);
-    assert!(err.contains("--dir good.tar.zst: is a file") && err.contains("zstd -d | tar x"), "{err}");
+    assert_snapshot!(err, @"");
     let (code, _, err) = place.run(&["summary", "--dir", "none.tar.zst"]);
     assert_eq!(code, 3);
     assert!(err.contains("--dir none.tar.zst: no such folder"), "{err}");

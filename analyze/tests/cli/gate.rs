@@ -11,7 +11,7 @@ use run_folder::{RunFolder, Status};
 
 use crate::planted::{
     MS, S, analyze, analyze_in, delays, lost, plant, plant_leaders, plant_steady_leader, plant_sweep, put, refusal,
-    slow_middle, without_plan_note,
+    refusals, slow_middle, without_plan_note,
 };
 use crate::{results, same};
 
@@ -38,25 +38,25 @@ fn verdicts_on_planted_runs() {
     let dir = results.path();
     // Under the fault puts take 22 ms, before and after it 2 ms; the baseline takes 2 ms.
     check(dir, "during.put.response.p99 <= 11 * before", 0, "pass", "");
-    check(dir, "during.put.response.p99 <= 10.9 * before", 4, "fail", "x1.009 the limit");
+    check(dir, "during.put.response.p99 <= 10.9 * before", 4, "fail", "1.009 times the limit");
     check(dir, "during.p50 <= 22ms", 0, "pass", "");
     check(dir, "during.p50 < 22ms", 4, "fail", "");
     check(dir, "during.p50 < 0.0221 s", 0, "pass", "");
     check(dir, "after.p99 <= before", 0, "pass", "");
     check(dir, "during.throughput >= 0.99 * before", 0, "pass", "");
-    check(dir, "during.throughput >= 101 ops/s", 4, "fail", "of what it should be at least");
+    check(dir, "during.throughput >= 101 ops/s", 4, "fail", "the required minimum");
     check(dir, "error_rate <= 0.1%", 0, "pass", "");
     check(dir, "during.error_rate <= 0.1%", 4, "fail", "");
     check(dir, "during.p99 <= 11.5 * baseline", 0, "pass", "");
     check(dir, "during.p99 <= 5 * baseline", 4, "fail", "");
     check(dir, "during.failed == 1", 0, "pass", "");
     check(dir, "during.failed == 0", 4, "fail", "");
-    check(dir, "during.failed == 2", 4, "fail", "x0.500 the expected value");
+    check(dir, "during.failed == 2", 4, "fail", "0.500 times the expected value");
     // What is not there passes nothing.
     check(dir, "during.get.p99 <= 1s", 5, "cannot tell", "no get operations");
     let (code, rows, _) = gate(dir, &["--rule", "during.p99 <= 1s", "--pattern", "baseline"]);
     assert_eq!((code, rows.len()), (5, 1));
-    assert_eq!(rows[0]["why"], "no selected run has a fault and is no control; there are baseline");
+    assert_snapshot!(rows[0]["why"], @"");
 }
 
 #[test]
@@ -80,14 +80,14 @@ fn a_bound_may_fail_a_rule_and_never_passes_it() {
     plant(results.path(), "lossy", &operations, true, same);
     let dir = results.path();
 
-    check(dir, "response.p99 <= 6s", 5, "cannot tell", "60 of 3000 were not acknowledged");
-    check(dir, "service.max <= 6s", 5, "cannot tell", "60 of 3000 were not acknowledged");
-    check(dir, "response.p99 <= 1ms", 4, "fail", "at least x2.000 the limit");
+    check(dir, "response.p99 <= 6s", 5, "cannot tell", "60 of 3000 operations");
+    check(dir, "service.max <= 6s", 5, "cannot tell", "60 of 3000 operations");
+    check(dir, "response.p99 <= 1ms", 4, "fail", "at least 2.000 times the limit");
     check(dir, "response.p99 >= 1ms", 0, "pass", "");
     check(dir, "response.p95 <= 6s", 0, "pass", "");
-    check(dir, "mean <= 6s", 5, "cannot tell", "60 of 3000 were not acknowledged");
+    check(dir, "mean <= 6s", 5, "cannot tell", "60 of 3000 operations");
     check(dir, "response_due.p99 <= 6s", 5, "cannot tell", "only a lower bound");
-    check(dir, "response_due.p99 <= 4s", 4, "fail", "at least x1.250 the limit");
+    check(dir, "response_due.p99 <= 4s", 4, "fail", "at least 1.250 times the limit");
     check(dir, "response_due.p99 == 5s", 5, "cannot tell", "only a lower bound");
     check(dir, "response_due.p99 == 4s", 4, "fail", "");
     check(dir, "response_due.p50 <= 3ms", 0, "pass", "");
@@ -100,15 +100,9 @@ fn a_bound_may_fail_a_rule_and_never_passes_it() {
     let all_lost: Vec<_> = (0..100).map(|at| lost(at * 100 * MS, Outcome::Failed)).collect();
     let dir = tempfile::tempdir().expect("a folder");
     plant(dir.path(), "all_failed", &all_lost, false, same);
-    check(
-        dir.path(),
-        "p99 <= 1h".replace("1h", "100s").as_str(),
-        5,
-        "cannot tell",
-        "none of 100 operations was acknowledged",
-    );
+    check(dir.path(), "p99 <= 1h".replace("1h", "100s").as_str(), 5, "cannot tell", "none of the 100 operations");
     check(dir.path(), "throughput >= 1", 4, "fail", "");
-    check(dir.path(), "error_rate <= 5%", 4, "fail", "x20.00 the limit");
+    check(dir.path(), "error_rate <= 5%", 4, "fail", "20.00 times the limit");
 }
 
 #[test]
@@ -134,7 +128,7 @@ fn recovery_is_judged_and_never_passes_unseen() {
     plant(results.path(), "never", &never, true, same);
     let dir = results.path();
     check(dir, "recovery <= 5s", 4, "fail", "at least");
-    check(dir, "recovery <= 60s", 5, "cannot tell", "it was not seen to end, so only a lower bound is known");
+    check(dir, "recovery <= 60s", 5, "cannot tell", "ended too early");
     let (code, rows, _) = gate(dir, &["--rule", "recovery <= 60s", "--pattern", "never"]);
     assert_eq!((code, rows[0]["observed_is_bound"].as_bool()), (5, Some(true)), "{rows:?}");
     plant(dir, "full", &back, true, |manifest| manifest.clock.workload_end_ns = 20 * S);
@@ -181,20 +175,20 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
         assert!((found - observed).abs() <= 0.02 * observed, "{rule}: {rows:?}");
         assert!(rows[0]["why"].as_str().unwrap_or_default().contains(why), "{rule}: {rows:?}");
     };
-    judged(open.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 never recovered: 2027");
+    judged(open.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 runs never recovered: 2027");
     judged(open.path(), "recovery <= 1s", "fail", 3.0, "the limit");
     judged(open.path(), "recovery >= 1s", "pass", 3.0, "");
     // The run with most of it stands for the label, and may have had more.
     judged(open.path(), "longest_gap <= 4s", "fail", 10.0, "at least");
-    judged(open.path(), "longest_gap <= 60s", "cannot tell", 10.0, "1 of 3 not seen to end");
-    judged(open.path(), "unavailable <= 60s", "cannot tell", 10.0, "1 of 3 not seen to end");
-    judged(open.path(), "ops_lost <= 5000", "cannot tell", 1000.0, "1 of 3 not seen to end");
-    judged(open.path(), "ops_lost == 1000", "cannot tell", 250.0, "1 of 3 not seen to end");
+    judged(open.path(), "longest_gap <= 60s", "cannot tell", 10.0, "1 of 3 runs had not ended");
+    judged(open.path(), "unavailable <= 60s", "cannot tell", 10.0, "1 of 3 runs had not ended");
+    judged(open.path(), "ops_lost <= 5000", "cannot tell", 1000.0, "1 of 3 runs had not ended");
+    judged(open.path(), "ops_lost == 1000", "cannot tell", 250.0, "1 of 3 runs had not ended");
     judged(open.path(), "ops_lost <= 900", "fail", 1000.0, "at least");
-    judged(dead.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 cannot be judged: 2027");
+    judged(dead.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 runs cannot be evaluated: 2027");
     judged(dead.path(), "recovery <= 1s", "fail", 3.0, "the limit");
-    judged(dead.path(), "p99 <= 1s", "cannot tell", 2.0, "none of 301 operations was acknowledged");
-    judged(dead.path(), "p99 <= 1ms", "fail", 2.0, "x2.000 the limit");
+    judged(dead.path(), "p99 <= 1s", "cannot tell", 2.0, "none of the 301 operations");
+    judged(dead.path(), "p99 <= 1ms", "fail", 2.0, "2.000 times the limit");
     // By itself such a run has a lower bound.
     check(open.path(), "ops_lost <= 5000", 5, "cannot tell", "only a lower bound");
     check(open.path(), "unavailable <= 60s", 5, "cannot tell", "only a lower bound");
@@ -218,7 +212,7 @@ fn pooled_repeats_have_the_ratios_and_intervals_of_delta() {
     let (code, rows, err) = gate(results.path(), &[&file]);
     assert_eq!((code, err.as_str(), rows.len()), (5, "", 2), "{rows:?}");
     assert_eq!((rows[0]["verdict"].as_str(), rows[1]["verdict"].as_str()), (Some("pass"), Some("cannot tell")));
-    assert_eq!(rows[1]["why"], "the limit lies within the 95 % interval");
+    assert_snapshot!(rows[1]["why"], @"");
     assert_eq!((rows[0]["runs"].as_u64(), rows[0]["interval"].as_str()), (Some(3), Some("between-run")));
     assert!(rows[0]["run"].is_null() && rows[0]["label"] == "delay20_mid");
 
@@ -251,7 +245,7 @@ fn pooled_repeats_have_the_ratios_and_intervals_of_delta() {
     found.sort();
     assert_eq!(found, [(Some(1), Some(1)), (Some(2), Some(0))]);
     let alone = rows.iter().find(|row| row["runs"] == 1).expect("a row");
-    assert_eq!(alone["why"], "sure takes repeats, and this is one run");
+    assert_snapshot!(alone["why"], @"");
 }
 
 #[test]
@@ -266,8 +260,8 @@ fn runs_that_are_missing_pass_nothing() {
     assert_eq!(code, 5, "{verdicts:?}");
     assert_eq!(verdicts.iter().filter(|verdict| verdict.1 == Some("pass")).count(), 2, "{verdicts:?}");
     assert!(verdicts.contains(&(Some("delay30_mid"), Some("cannot tell"))), "{verdicts:?}");
-    assert!(rows.iter().any(|row| row["why"] == "it failed: fault not confirmed"), "{rows:?}");
-    assert!(rows.iter().any(|row| row["why"] == "it is unfinished"), "{rows:?}");
+    assert!(rows.iter().any(|row| row["why"] == "the run failed: fault not confirmed"), "{rows:?}");
+    assert!(rows.iter().any(|row| row["why"] == "the run is unfinished"), "{rows:?}");
     assert!(err.contains("delay40_mid: left out: unfinished"), "{err}");
     let (code, _, _) =
         gate(results.path(), &["--rule", "during.p99 <= 1s", "--include-failed", "--pattern", "delay30*"]);
@@ -277,7 +271,7 @@ fn runs_that_are_missing_pass_nothing() {
     fs::write(damaged.operations_parquet(), "").expect("a table");
     let (code, rows, err) = gate(results.path(), &["--rule", "during.p99 <= 1s", "--pattern", "delay20*"]);
     assert_eq!((code, rows.len()), (1, 2), "{err}");
-    assert!(rows.iter().any(|row| row["why"] == "it cannot be read, see the error"), "{rows:?}");
+    assert!(rows.iter().any(|row| row["why"] == "the run cannot be read; see the error message"), "{rows:?}");
 }
 
 #[test]
@@ -309,7 +303,7 @@ fn several_outputs_in_one_go() {
     let counts = ["tests", "failures", "errors"].map(|name| root.attribute(name).expect(name).to_owned());
     assert_eq!(counts, ["6", "2", "3"]);
     let failure = xml.descendants().find(|node| node.tag_name().name() == "failure").expect("a failure");
-    assert_eq!(failure.attribute("message"), Some("22.00 ms, expected <= 5.000 ms; x4.400 the limit"));
+    assert_eq!(failure.attribute("message"), Some("22.00 ms, expected <= 5.000 ms; 4.400 times the limit"));
     let case = failure.parent().expect("a case");
     assert_eq!(case.attribute("name"), Some("20270115_080500_delay20_mid"));
     assert_eq!(case.attribute("classname"), Some("p|ts <fast>"));
@@ -336,24 +330,17 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
     let (code, out, err) = analyze_in(nowhere, &["gate", path]);
     assert_eq!((code, out.as_str()), (2, ""));
     assert_snapshot!("mistake_in_file", err.replace(path, "FILE"));
-    for (args, expected) in [
-        (&["gate"][..], "name a rules file (RULES.toml), or give rules with --rule"),
-        (&["gate", "--rule", "p99 50"], "has no <=, <, >=, > or =="),
-        (&["gate", "/nowhere/rules.toml"], "/nowhere/rules.toml: cannot read the rules"),
-    ] {
-        let (code, out, err) = analyze_in(nowhere, args);
-        assert_eq!((code, out.as_str()), (2, ""), "{args:?}: {err}");
-        assert!(err.contains(expected), "{args:?}: {err}");
-    }
+    let commands = [&["gate"][..], &["gate", "--rule", "p99 50"], &["gate", "/nowhere/rules.toml"]];
+    assert_snapshot!("mistakes_in_arguments", refusals(nowhere, &commands, 2));
     let help = String::from_utf8(analyze(&["gate", "--help"]).stdout).expect("text");
     for expected in ["QUANTITY OP LIMIT", "Exit codes:", "  4  gate: a rule does not hold"] {
         assert!(help.contains(expected), "{help}");
     }
     // Outside of terminals help has lines of at most 100 characters; what is aligned in it must not be broken.
-    let aligned = "  sure = true             # the whole 95 % interval over repeats has to keep the limit\n";
+    let aligned = "  sure = true             # the whole 95 % interval over repeats must meet the limit\n";
     assert!(help.contains(aligned), "{help}");
     let words = help.split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(words.contains("or, with `sure`, an interval around the limit"), "{help}");
+    assert!(words.contains("`sure` is set and the interval contains the limit"), "{help}");
 }
 
 #[test]

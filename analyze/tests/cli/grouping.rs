@@ -7,7 +7,7 @@ use run_folder::Operation;
 use run_folder::operation::{Kind, Outcome};
 use serde_json::{Value, json};
 
-use crate::planted::{MS, S, analyze_in, lost, plant, plant_leaders, put};
+use crate::planted::{MS, S, analyze_in, lost, plant, plant_leaders, put, refusal, refusals};
 
 /// 30 operations a second for 30 seconds, to the members in turn. Member `n` takes `n + 1` ms, but etcd1 takes `slow_ms`
 /// from second 10 to 20. Every tenth is a get.
@@ -198,7 +198,7 @@ fn a_condition_that_matches_nothing_gives_an_empty_table_and_a_note() {
     for command in ["summary", "throughput", "cdf", "delta"] {
         let (code, out, err) = analyze_in(results.path(), &[command, "--where", "member = 'etcd9'", "--format", "csv"]);
         assert_eq!((code, out.lines().count()), (0, 1), "{command}: {out}{err}");
-        assert!(err.contains("note: no operation meets the condition member = 'etcd9'"), "{command}: {err}");
+        assert!(err.contains("note: no operations match member = 'etcd9'"), "{command}: {err}");
     }
 }
 
@@ -214,26 +214,26 @@ fn operations_that_a_table_leaves_out_are_not_said_to_be_absent() {
     for kind in ["throughput", "latency", "cdf"] {
         let (code, out, err) = analyze_in(results.path(), &[&["plot", "--kind", kind][..], &condition].concat());
         assert_eq!((code, out.as_str()), (3, ""), "{kind}: {err}");
-        assert!(err.contains("among the kinds and phases that the table covers"), "{kind}: {err}");
+        assert!(err.contains("in the kinds and phases"), "{kind}: {err}");
     }
 }
 
 #[test]
 fn bad_keys_and_conditions_say_what_to_write() {
     let results = two_repeats();
-    for (args, expected) in [
-        (["--by", "memebr"], "the nearest is member"),
-        (["--where", "outcom = 'ok'"], "the nearest is outcome"),
-        (["--where", "kind = = 'put'"], "syntax error at line 1, column 8"),
-        (["--where", "kind = 1"], "cannot compare"),
-        (["--where", "response_ms"], "is not true or false"),
-        (["--where", "response_ms > AVG(response_ms)"], "one operation at a time"),
-        (["--where", "CAST(kind AS INT) = 1"], "condition CAST(kind AS INT) = 1"),
-    ] {
-        let (code, out, err) = analyze_in(results.path(), &[&["summary"][..], &args].concat());
-        assert_eq!((code, out.as_str(), err.matches("error: ").count()), (2, "", 1), "{args:?}: {err}");
-        assert!(err.contains(expected), "{args:?}: {err}");
-    }
+    let commands = [
+        &["summary", "--by", "memebr"][..],
+        &["summary", "--where", "outcom = 'ok'"],
+        &["summary", "--where", "kind = = 'put'"],
+        &["summary", "--where", "kind = 1"],
+        &["summary", "--where", "response_ms"],
+        &["summary", "--where", "response_ms > AVG(response_ms)"],
+    ];
+    insta::assert_snapshot!("bad_keys_and_conditions", refusals(results.path(), &commands, 2));
+
+    // This error quotes rows, and which ones is up to polars.
+    let err = refusal(results.path(), &["summary", "--where", "CAST(kind AS INT) = 1"], 2);
+    assert!(err.matches("error: ").count() == 1 && err.contains("condition CAST(kind AS INT) = 1"), "{err}");
 }
 
 #[test]

@@ -101,7 +101,7 @@ fn stalled_disk_is_raised_and_fails_the_gate() {
         let share = cause["during"].as_f64().expect("a bound") / (duration_ns / MS) as f64;
         assert!((0.99..=1.000_001).contains(&share), "{cause}");
         assert!(analyze_in(results.path(), &["causes"]).1.contains(">= "));
-        check(results.path(), "fsync.p99 < 10ms", 4, "fail", "etcd1 completed few fsyncs during the fault (1)");
+        check(results.path(), "fsync.p99 < 10ms", 4, "fail", "etcd1 completed too few fsyncs during the fault (1)");
         check(results.path(), "after.fsync.p99 < 10ms", 0, "pass", "");
     }
 }
@@ -126,8 +126,8 @@ fn disk_without_evidence_is_never_normal() {
     }
     let mut silent = scrapes(1, &steady(Some(MS)));
     silent.retain(|sample| sample.time_ns < 25 * S);
-    check(results_with(silent).path(), "fsync.p99 < 10ms", 5, "cannot tell", "etcd1 did not report");
-    check(results_with(Vec::new()).path(), "fsync.p99 < 10ms", 5, "cannot tell", "no fsyncs of etcd1");
+    check(results_with(silent).path(), "fsync.p99 < 10ms", 5, "cannot tell", "etcd1 have gaps");
+    check(results_with(Vec::new()).path(), "fsync.p99 < 10ms", 5, "cannot tell", "no fsyncs were measured on etcd1");
 }
 
 #[test]

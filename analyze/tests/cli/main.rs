@@ -179,8 +179,8 @@ fn a_plot_with_nothing_but_a_pattern_draws_throughput_and_prints_its_path() {
             .contains("20270115_080500_delay20_mid: 20 ms of delay on the leader (etcd1), 10.0 s to 20.0 s")
     );
     assert!(picture.description.contains("during: 999 of 1,002 operations acknowledged, 100.0 per second"));
-    assert!(picture.description.contains("Leader etcd1 to etcd2 at 12.5 s."), "{}", picture.description);
-    for text in ["delay20_mid", "2 runs, n = 6,000 of 6,006", "fault on", "▼ leader changed", "0", "100"] {
+    assert!(picture.description.contains("etcd1 to etcd2 at 12.5 s."), "{}", picture.description);
+    for text in ["delay20_mid", "2 runs, n = 6,000 of 6,006", "fault", "leader change", "0", "100"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     assert!(
@@ -251,12 +251,8 @@ fn latency_is_drawn_with_its_outliers_and_the_unanswered() {
     let picture = Picture::read(&to);
     assert_eq!(picture.title, "Latency of delay20_mid");
     assert!(picture.description.contains("put during: response p50 22.000 ms, p99 22.000 ms, max 22.000 ms."));
-    assert!(
-        picture.texts.join(" ").contains("×, at the deadline: 6 operations not acknowledged."),
-        "{:?}",
-        picture.texts
-    );
-    for text in ["delay20_mid #1", "delay20_mid #2", "fastest to slowest", "p50 to p99", "10"] {
+    assert!(picture.texts.join(" ").contains("6 operations that failed"), "{:?}", picture.texts);
+    for text in ["delay20_mid #1", "delay20_mid #2", "min–max", "p50–p90", "p90–p99", "10"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     assert_eq!(picture.shaded.len(), 2);
@@ -290,7 +286,7 @@ fn wrong_command_lines_end_with_2() {
         assert!(err.starts_with("error: "), "{err}");
     }
     let (_, _, err) = analyze_in(results.path(), &["summary", "--pattern", "loss/20"]);
-    assert!(err.contains("no label holds '/'"), "{err}");
+    assert_snapshot!(err, @"");
     let help = String::from_utf8(analyze(&["summary", "--help"]).stdout).expect("text");
     assert!(help.contains("Exit codes:"), "{help}");
 }
@@ -313,7 +309,7 @@ fn unfinished_and_failed_runs_are_left_out_and_named() {
 
     let (code, out, err) = analyze_in(results.path(), &["plot", "--pattern", "killed"]);
     assert_eq!((code, out.as_str()), (3, ""));
-    assert!(err.contains("none of the 1 run"), "{err}");
+    assert!(err.contains("1 run matched, but none"), "{err}");
     assert!(!results.path().join("plots").exists(), "nothing half-written");
 
     let (code, out, _) = analyze_in(results.path(), &["list"]);
@@ -341,9 +337,9 @@ fn one_damaged_run_does_not_stop_the_others() {
         }
     };
     fs::write(damaged.operations_parquet(), &whole[..whole.len() / 2]).expect("a table");
-    check("is cut short or damaged");
+    check("is truncated or damaged");
     fs::write(damaged.operations_parquet(), "").expect("a table");
-    check("is cut short or damaged");
+    check("is truncated or damaged");
     fs::remove_file(damaged.operations_parquet()).expect("a table");
     check("cannot open the table");
     let mut swapped = whole.clone();
@@ -353,7 +349,7 @@ fn one_damaged_run_does_not_stop_the_others() {
     check("operations.parquet");
     fs::write(damaged.operations_parquet(), &whole).expect("a table");
     fs::write(damaged.manifest_json(), "{}").expect("a manifest");
-    check("is not a manifest");
+    check("invalid manifest");
 }
 
 #[test]
@@ -366,8 +362,8 @@ fn endless_files_are_refused() {
     let err = refusal(dir, &["compare", "baseline", plan.to_str().expect("a path")], 3);
     assert_snapshot!(err, @"error: DIR/plan.toml: cannot be read: larger than the limit of 16 MiB");
     for (path, problem) in [
-        (run.latency_log(), "latency.log: has a line of 4096 bytes or more"),
-        (run.manifest_json(), "manifest.json: cannot read the manifest: larger than the limit of 64 MiB"),
+        (run.latency_log(), "latency.log: a line is too long (4096 bytes"),
+        (run.manifest_json(), "manifest.json: cannot read the manifest: the file exceeds the size limit of 64 MiB"),
     ] {
         let link = dir.join("link");
         std::os::unix::fs::symlink("/dev/zero", &link).and_then(|()| fs::rename(link, path)).expect("a link");
@@ -385,7 +381,7 @@ fn a_newer_format_is_refused_by_name() {
     assert_eq!(code, 1);
     assert!(out.contains("delay20_mid"), "{out}");
     let expected =
-        format!("format version 99 is newer than this program's {}; update Laggard", run_folder::FORMAT_VERSION);
+        format!("version 99 is not supported (this program reads up to version {})", run_folder::FORMAT_VERSION);
     assert!(err.contains(&expected), "{err}");
     let (code, _, err) = analyze_in(results.path(), &["list"]);
     assert_eq!(code, 1, "{err}");
@@ -462,7 +458,7 @@ fn an_impossible_end_is_refused_before_it_takes_all_memory() {
     for command in ["summary", "throughput", "plot"] {
         let (code, out, err) = analyze_in(results.path(), &[command]);
         assert_eq!(code, 1, "{command}");
-        assert!(!out.is_empty() && err.contains("manifest.json") && err.contains("which cannot be"), "{err}");
+        assert!(!out.is_empty() && err.contains("manifest.json") && err.contains("invalid workload duration"), "{err}");
     }
 }
 
@@ -480,7 +476,7 @@ fn imported_runs_contradict_nothing_that_they_do_not_say() {
     assert_eq!(fields.len(), 4, "{out}");
     for row in fields {
         assert_eq!(row["result"], "held", "{row}");
-        assert!(row["detail"].as_str().is_some_and(|detail| detail.contains("it is not known: ")), "{row}");
+        assert!(row["detail"].as_str().is_some_and(|detail| detail.contains("not checked: ")), "{row}");
     }
 }
 

@@ -7,7 +7,7 @@ use run_folder::Manifest;
 use run_folder::manifest::Imported;
 use run_folder::spec::{Attachment, Scope};
 
-use crate::planted::{MS, analyze_in, plant, put, slow_middle};
+use crate::planted::{MS, analyze_in, plant, put, refusals, slow_middle};
 use crate::{Picture, same};
 
 /// A run with its clients there, under a fault on the leader, etcd1, of which they feel something or nothing.
@@ -98,8 +98,7 @@ fn the_picture_has_a_cell_for_each_place_and_says_which_are_empty() {
     let (code, out, err) = analyze_in(dir, &["plot", "--kind", "placement"]);
     assert_eq!((code, err.as_str()), (0, ""));
     let picture = Picture::read(Path::new(out.trim_end()));
-    for text in ["slow leader", "slow follower", "all its traffic", "traffic with clients", "×11.0", "~×1.00", "×10"]
-    {
+    for text in ["slow leader", "slow follower", "all traffic", "client traffic", "×11.0", "~×1.00", "×10"] {
         assert!(picture.has(text) || picture.has(text.trim_start_matches('~')), "no {text:?} in {:?}", picture.texts);
     }
     let count = |text: &str| picture.texts.iter().filter(|own| *own == text).count();
@@ -107,14 +106,9 @@ fn the_picture_has_a_cell_for_each_place_and_says_which_are_empty() {
     // at the leader that is slow.
     assert_eq!((count("not recorded"), count("= slow member")), (2 * 3, 2 * 2), "{:?}", picture.texts);
     assert_eq!(count("×11.0"), 2 * 2);
-    let described =
-        "slow leader, all its traffic, clients at slow member: p50 11.0 (11.0..11.0), p99 11.0 (11.0..11.0).";
+    let described = "slow leader, all traffic, clients at slow member: p50 11.0 (11.0..11.0), p99 11.0 (11.0..11.0).";
     assert!(picture.description.contains(described), "{}", picture.description);
-    assert!(
-        picture.description.contains("for clients at it response p50 grew 11.0 times as much"),
-        "{}",
-        picture.description
-    );
+    assert!(picture.description.contains("response p50 grew 11.0 times as much"), "{}", picture.description);
 }
 
 #[test]
@@ -122,11 +116,7 @@ fn what_cannot_be_placed_is_named() {
     let results = tempfile::tempdir().expect("a folder");
     let dir = results.path();
     plant(dir, "baseline", &slow_middle(), false, same);
-    let (code, out, err) = analyze_in(dir, &["placement"]);
-    assert_eq!((code, out.as_str()), (3, ""));
-    assert!(err.contains("nothing to place"), "{err}");
-    let (code, _, err) = analyze_in(dir, &["plot", "--kind", "placement"]);
-    assert!(code == 3 && err.contains("nothing to place"), "{err}");
+    assert_snapshot!("no_placements", refusals(dir, &[&["placement"], &["plot", "--kind", "placement"]], 3));
 
     plant_at(dir, Attachment::Target, Scope::All, true);
     plant(dir, "older", &slow_middle(), true, |manifest| {
@@ -135,5 +125,5 @@ fn what_cannot_be_placed_is_named() {
     });
     let (code, out, err) = analyze_in(dir, &["placement", "--format", "csv"]);
     assert_eq!((code, out.lines().count()), (0, 2), "{out}");
-    assert!(err.contains("_older: where its fault and its clients were is not known"), "{err}");
+    assert!(err.contains("_older: its fault target or client position is unknown"), "{err}");
 }

@@ -141,7 +141,7 @@ pub(crate) fn plant_steady_leader(folder: &RunFolder) {
 
 /// Returns the messages other than the note that planted sweeps have no plan.
 pub(crate) fn without_plan_note(err: &str) -> String {
-    err.split_inclusive('\n').filter(|line| !line.contains("_slow.json is absent")).collect()
+    err.split_inclusive('\n').filter(|line| !line.contains("_slow.json is missing")).collect()
 }
 
 /// Replaces the samples of a run.
@@ -208,4 +208,10 @@ pub(crate) fn refusal(results: &Path, args: &[&str], code: i32) -> String {
 /// Replaces the path of a temporary folder with `DIR`, for snapshots.
 pub(crate) fn without_dir(text: &str, dir: &Path) -> String {
     text.replace(dir.to_str().expect("a path"), "DIR")
+}
+
+/// Runs commands that must fail with `code`, and returns each command line with its error, for a snapshot.
+pub(crate) fn refusals(results: &Path, commands: &[&[&str]], code: i32) -> String {
+    let entries = commands.iter().map(|args| format!("$ analyze {}\n{}", args.join(" "), refusal(results, args, code)));
+    without_dir(&entries.collect::<Vec<_>>().join("\n"), results)
 }

@@ -8,7 +8,7 @@ use run_folder::{FaultEvent, RunFolder, reader};
 use serde_json::{Value, json};
 
 use crate::grouping::{table, two_repeats};
-use crate::planted::{analyze, analyze_in, plant_faults};
+use crate::planted::{analyze, analyze_in, plant_faults, refusal};
 
 /// Returns the values of the result's only column.
 fn column(results: &Path, sql: &str) -> Value {
@@ -125,36 +125,28 @@ fn bad_queries_get_one_message_with_a_next_step() {
     let results = two_repeats();
     let deep = format!("SELECT 1{}", " + 1".repeat(4000));
     let long = format!("SELECT '{}'", "x".repeat(20_000));
-    for (sql, expected) in [
-        (
-            "SELECT respons_ms FROM operations",
-            "unknown column respons_ms at line 1, column 8: the nearest is response_ms",
-        ),
-        ("SELECT * FROM sumary", "unknown table sumary at line 1, column 15: the nearest is summary"),
-        (
-            "SELECT run\nFROM runs WHERE AND = 1 )",
-            "at line 2, column 25: expected the end, found )\n  FROM runs WHERE AND = 1 )\n                          ^",
-        ),
-        ("SELECT run FROM runs WHERE", "syntax error at line 1, column 27"),
-        ("DROP TABLE runs", "expected SELECT"),
-        ("SELECT * FROM read_csv('manifest.json')", "unknown table read_csv"),
-        ("SELECT run FROM operations WHERE member = 'etcd1'", "member_name is text"),
-        ("SELECT MIN(key) AS k, MAX(key) AS k FROM operations", "name them with AS"),
-        ("SELECT ARRAY_AGG(run) FROM runs", "STRING_AGG"),
-        (&deep, "levels deep"),
-        (&long, "shorten it"),
-    ] {
-        let (code, out, err) = analyze_in(results.path(), &["query", sql]);
-        assert_eq!((code, out.as_str(), err.matches("error: ").count()), (2, "", 1), "{err}");
-        assert!(err.contains(expected), "{err}");
-    }
+    let queries = [
+        "SELECT respons_ms FROM operations",
+        "SELECT * FROM sumary",
+        "SELECT run\nFROM runs WHERE AND = 1 )",
+        "SELECT run FROM runs WHERE",
+        "DROP TABLE runs",
+        "SELECT * FROM read_csv('manifest.json')",
+        "SELECT run FROM operations WHERE member = 'etcd1'",
+        "SELECT MIN(key) AS k, MAX(key) AS k FROM operations",
+        "SELECT ARRAY_AGG(run) FROM runs",
+        deep.as_str(),
+        long.as_str(),
+    ];
+    let errors = queries.map(|sql| format!("$ {sql:.60}\n{}", refusal(results.path(), &["query", sql], 2)));
+    insta::assert_snapshot!("bad_queries", errors.join("\n"));
 }
 
 #[test]
 fn an_empty_result_has_a_note() {
     let results = two_repeats();
     let found = analyze_in(results.path(), &["query", "SELECT run FROM operations WHERE key < 0", "--format", "csv"]);
-    assert_eq!(found, (0, "run\n".to_owned(), "note: no row matches the query\n".to_owned()));
+    assert_eq!(found, (0, "run\n".to_owned(), "note: the query returned no rows\n".to_owned()));
 }
 
 #[test]

@@ -9,7 +9,9 @@ use run_folder::synthetic::SweepShape;
 use run_folder::{Label, Manifest, RunFolder, Status, SweepManifest};
 
 use crate::Picture;
-use crate::planted::{S, analyze_in, delays, plant_leaders, plant_steady_leader, plant_sweep, without_dir};
+use crate::planted::{
+    S, analyze_in, delays, plant_leaders, plant_steady_leader, plant_sweep, refusal, refusals, without_dir,
+};
 
 const FIRST: &str = "20270115_080000_slow";
 const SECOND: &str = "20270116_080000_slow";
@@ -68,12 +70,11 @@ fn the_danger_zone_of_a_sweep() {
     assert!(code == 0 && is_narrow(&out), "{out}");
     assert_snapshot!("crossings", out);
 
-    let (code, _, err) = analyze_in(results.path(), &["severity", "--begins", "60"]);
-    assert!(code == 2 && err.contains("--begins 60 is not below --certain 50"), "{err}");
-    let (code, _, err) = analyze_in(results.path(), &["severity", "--metric", "speed"]);
-    assert!(code == 2 && err.contains("no such metric") && err.contains("response_p99_ms"), "{err}");
-    let (code, out, err) = analyze_in(results.path(), &["severity", "--pattern", "baseline"]);
-    assert!((code, out.as_str()) == (3, "") && err.contains("nothing to tell the severity of"), "{err}");
+    let errors = [
+        refusals(results.path(), &[&["severity", "--begins", "60"], &["severity", "--metric", "speed"]], 2),
+        refusals(results.path(), &[&["severity", "--pattern", "baseline"]], 3),
+    ];
+    assert_snapshot!("severity_errors", errors.join("\n"));
 }
 
 #[test]
@@ -90,8 +91,8 @@ fn a_picture_of_severity() {
         "response time, p50",
         "response time, p99",
         "delay (ms)",
-        "leader, full ×3",
-        "leader, mid ×3",
+        "leader, full (3 runs)",
+        "leader, mid (3 runs)",
         "danger zone",
         "10 % lost",
         "50 % lost",
@@ -100,7 +101,11 @@ fn a_picture_of_severity() {
     }
     let svg = fs::read_to_string(paths[0]).expect("a picture");
     let beginnings = svg.matches("stroke-dasharray").count();
-    assert_eq!(beginnings, 2 * 3, "two curves in three panels; nothing was measured below their first values");
+    assert_eq!(
+        beginnings,
+        2 * 3 + 1,
+        "two curves in three panels, and the legend; nothing was measured below their first values"
+    );
     let words = &picture.description;
     assert!(words.contains("delay, leader, mid, throughput: 5 ms ") && words.contains("50 % lost at "), "{words}");
     let points = fs::read_to_string(paths[1]).expect("points");
@@ -120,7 +125,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(is_narrow(&out), "{out}");
     assert!(!out.contains("\ndiffer: "), "the same made twice: {out}");
     assert!(out.contains("\ndelay20_full\nduring/baseline  ops_per_s        3, 3"), "{out}");
-    assert!(out.contains("do not differ in what was asked"), "{out}");
+    assert!(out.contains("the same settings and environment"), "{out}");
 
     // Patterns: another fault differs; families are matched by their values.
     let (code, out, err) = compare(&["delay5_mid", "delay100_mid", "--format", "csv"]);
@@ -128,14 +133,14 @@ fn sweeps_patterns_and_folders_against_each_other() {
     let both = format!("\"{FIRST}, {SECOND}\"");
     let row = format!("delay5_mid,delay100_mid,{both},{both},all,during/before,ops_per_s,6,6,");
     assert!(out.contains(&row) && out.contains(",differ"), "{out}");
-    assert!(err.contains("note: differ: ") && err.contains("each has one"), "{err}");
+    assert!(err.contains("note: differ: ") && err.contains("each set has a single label"), "{err}");
 
     // A run against its label, and another results folder.
     let run =
         RunFolder::list(results.path()).expect("runs").into_iter().find(|run| run.label().as_str() == "delay20_mid");
     let (code, out, err) = compare(&[&run.expect("a run").name(), "delay20_mid"]);
     assert!(code == 0 && out.contains(", 1 run\n") && out.contains("1, 6"), "{out}{err}");
-    assert!(err.contains("both sides have 2027") && err.contains("agrees with itself"), "{err}");
+    assert!(err.contains("both sides include 2027"), "{err}");
     let other = tempfile::tempdir().expect("a folder");
     sweep(other.path(), FIRST, 0, 3, Some(COMPARED));
     let (code, out, err) = compare(&[FIRST, other.path().to_str().expect("a path")]);
@@ -143,23 +148,14 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(!out.contains("\ndiffer: "), "{out}");
 
     // Nothing in common, nothing there, nothing finished.
-    let (code, out, err) = compare(&["delay*_mid", "delay*_full"]);
-    assert!(
-        (code, out.as_str()) == (3, "") && err.contains("nothing in common") && err.contains("delay20_full"),
-        "{err}"
-    );
-    let (code, _, err) = compare(&["delay*_mid", "speed*"]);
-    assert!(
-        code == 3 && err.contains("B: speed*: neither a run folder") && err.contains("nor is it a results folder"),
-        "{err}"
-    );
+    let commands = [&["compare", "delay*_mid", "delay*_full"][..], &["compare", "delay*_mid", "speed*"]];
+    assert_snapshot!("nothing_to_compare", refusals(results.path(), &commands, 3));
     for run in RunFolder::list(other.path()).expect("runs") {
         edit(&run, |manifest| manifest.status = Status::Running);
     }
     let (code, _, err) = compare(&[FIRST, other.path().to_str().expect("a path")]);
-    assert!(code == 3 && err.contains("unfinished") && err.contains("nothing to analyse"), "{err}");
-    let (code, _, err) = compare(&[FIRST]);
-    assert!(code == 2 && err.contains("is no run that repeats another"), "{err}");
+    assert!(code == 3 && err.contains("unfinished") && err.contains("nothing to analyze"), "{err}");
+    assert_snapshot!(refusal(results.path(), &["compare", FIRST], 2), @"");
 }
 
 #[test]
@@ -197,8 +193,8 @@ fn a_name_that_is_two_things() {
     assert!(out.contains("B: results folder "), "{out}");
     assert_snapshot!("ambiguous_name", without_dir(&err, results.path()));
     let (_, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mi?"]);
-    assert!(out.contains("B: labels delay20_mi?, 3 runs") && !err.contains("is taken for"), "{out}{err}");
-    assert!(err.contains("that a run agrees with itself says nothing"), "{err}");
+    assert!(out.contains("B: labels delay20_mi?, 3 runs") && !err.contains("is ambiguous"), "{out}{err}");
+    assert!(err.contains("both sides include 2027"), "{err}");
 }
 
 #[test]
@@ -223,9 +219,7 @@ fn pictures_of_comparisons() {
     );
     analyze_in(results.path(), &["compare", "delay5_mid", "delay100_mid", "--plot", path]);
     let picture = Picture::read(&to);
-    for text in
-        ["before the fault", "during the fault", "after the fault", "p99", "distributions of A", "distributions of B"]
-    {
+    for text in ["before the fault", "during the fault", "after the fault", "p99", "runs of A", "runs of B"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     let runs = RunFolder::list(results.path()).expect("runs");
@@ -254,6 +248,5 @@ fn every_name_of_a_sweep_gives_the_same_comparison() {
     assert_eq!((code, err.as_str(), &by_file), (0, "", &out));
     assert_eq!(compare(&[FIRST, "latest"]).1, out);
     fs::write(plan, "seed = 3\n").expect("a plan");
-    let (code, _, err) = compare(&[FIRST, plan]);
-    assert!(code == 3 && err.contains("made from this plan as it stands"), "{err}");
+    assert_snapshot!(refusal(results.path(), &["compare", FIRST, plan], 3), @"");
 }

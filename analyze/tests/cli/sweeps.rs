@@ -11,7 +11,8 @@ use run_folder::{FaultEvent, Manifest, Part, RunFolder};
 
 use crate::Picture;
 use crate::planted::{
-    MS, analyze, analyze_in, delays, plant, plant_faults, plant_steady_leader, plant_sweep, put, small_sweep, sweep,
+    MS, analyze, analyze_in, delays, plant, plant_faults, plant_steady_leader, plant_sweep, put, refusal, small_sweep,
+    sweep,
 };
 
 pub(crate) const SWEEP: &str = "20270115_080000_slow";
@@ -161,7 +162,7 @@ fn runs_are_compared_with_baselines_of_their_own_machine() {
     assert_eq!(medians, ["2.0", "4.0"], "{baselines}");
 
     let (_, out, _) = analyze_in(dir, &["delta"]);
-    assert!(out.contains("runs of 2 machines"), "{out}");
+    assert!(out.contains("from 2 machines"), "{out}");
     let notes = |command: &str| analyze_in(dir, &[command]).2;
     assert!(!notes("list").contains("different clusters"), "{}", notes("list"));
     for run in RunFolder::list(dir).expect("runs") {
@@ -203,7 +204,7 @@ fn runs_in_which_the_leader_changed_are_told_apart() {
     let counts: Vec<_> = during.iter().map(|row| (row["runs"].as_u64(), row["leader_changes"].as_u64())).collect();
     assert_eq!(counts, [(Some(1), Some(0)), (Some(1), Some(1))], "{json}");
     let (_, out, _) = analyze_in(results.path(), &["delta", "--pattern", &label]);
-    assert!(out.contains("  ldr  ") && out.contains("ldr: leader changes"), "{out}");
+    assert!(out.contains("  ldr  ") && out.contains("\nldr: "), "{out}");
     let to = results.path().join("picture.svg");
     let path = to.to_str().expect("a path");
     analyze_in(results.path(), &["plot", "--kind", "delta", "--pattern", &label, "--output", path]);
@@ -218,7 +219,7 @@ fn runs_that_measure_the_capacity_are_left_out_unless_named() {
     edit(&capacity, |manifest| manifest.sweep.as_mut().expect("a sweep").role = Role::Capacity);
     let (code, out, err) = analyze_in(results.path(), &["delta", "--format", "csv"]);
     assert_eq!(code, 0);
-    assert!(!out.contains("delay5_mid") && err.contains("left out 1 run that measures the capacity"), "{err}");
+    assert!(!out.contains("delay5_mid") && err.contains("left out 1 capacity"), "{err}");
     let (_, out, err) = analyze_in(results.path(), &["delta", "--format", "csv", "--pattern", "delay5_mid"]);
     assert!(out.contains("delay5_mid") && err.is_empty(), "{err}");
     let (_, out, _) = analyze_in(results.path(), &["summary", "--format", "csv"]);
@@ -238,7 +239,7 @@ fn saturated_clients_and_links_and_null_faults_are_named() {
     });
     for command in ["list", "summary", "delta"] {
         let (_, out, _) = analyze_in(results.path(), &[command]);
-        let expected = "client saturated, not the cluster, in 2027";
+        let expected = "was the bottleneck in 2027";
         assert!(out.contains(expected) && out.contains("_delay5_mid: its threads were busy"), "{command}: {out}");
     }
     let (_, json, _) = analyze_in(results.path(), &["list", "--format", "json"]);
@@ -269,22 +270,33 @@ fn pictures_of_a_whole_sweep() {
     };
     for kind in ["throughput", "latency", "cdf"] {
         let picture = draw(kind, "*");
-        for text in ["delay#_full", "delay#_mid", "other labels", "delay 100ms", "null_mid", "baseline"] {
+        for text in ["delay5_full", "delay5_mid", "delay100_full", "delay100_mid", "null_mid", "baseline"] {
             assert!(picture.has(text), "{kind}: no {text:?} in {:?}", picture.texts);
         }
     }
     // Twelve labels, the fault's window in each but the baseline's.
     assert_eq!(draw("throughput", "*").shaded.len(), 12);
     let picture = draw("delta", "*");
-    for text in ["throughput", "response time, p50", "response time, p99", "delay5_full ×3", "null_mid ×3", "1", "/2"]
-    {
+    for text in [
+        "throughput",
+        "response time, p50",
+        "response time, p99",
+        "delay5_full (3 runs)",
+        "null_mid (3 runs)",
+        "1",
+        "/2",
+    ] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
-    assert!(picture.description.contains("delay100_mid ×3: throughput during/before 0."), "{}", picture.description);
+    assert!(
+        picture.description.contains("delay100_mid (3 runs): throughput during/before 0."),
+        "{}",
+        picture.description
+    );
     let picture = draw("cdf", "delay100_full");
-    assert!(picture.texts.iter().any(|text| text.starts_with("baselines, geometric mean")), "{:?}", picture.texts);
+    assert!(picture.has("baselines (geometric mean)"), "{:?}", picture.texts);
     let picture = draw("throughput", "delay20_mid");
-    assert!(picture.texts.iter().any(|text| text.contains("the middle run of each second")), "{:?}", picture.texts);
+    assert!(picture.has("median of runs"), "{:?}", picture.texts);
     let (code, out, _) = analyze_in(results.path(), &["plot", "--kind", "delta", "--format", "csv"]);
     assert!(code == 0 && out.starts_with("label,family,sweep,role,"), "{out}");
     let (code, out, _) = analyze_in(results.path(), &["cdf", "--pattern", "delay5_mid", "--format", "csv"]);
@@ -307,7 +319,7 @@ fn a_run_and_the_one_that_it_repeats() {
         manifest.warnings = vec!["a sentence that is too long to stand in a column of a table".to_owned()];
     });
     let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name()]);
-    assert!(code == 0 && err.starts_with("note: recorded on different machines"), "{err}");
+    assert!(code == 0 && err.starts_with("note: the runs were recorded on different machines"), "{err}");
     assert!(out.starts_with("No difference was found between A and B"), "{out}");
     let mut lines = out.lines().skip_while(|line| !line.starts_with("A: "));
     assert_eq!(lines.next(), Some(format!("A: {}", repeats[0].name()).as_str()));
@@ -331,13 +343,10 @@ fn a_run_and_the_one_that_it_repeats() {
     assert!(out.starts_with("a,b,kind,compared,metric,effect_a,effect_b,ratio,ratio_low,ratio_high,margin,verdict"));
     assert!(err.starts_with("note: differ: ") && out.contains(",differ"), "{err}");
 
-    let (code, _, err) = analyze_in(results.path(), &["compare", &repeats[0].name()]);
-    assert!(code == 2 && err.contains("repeats no other run"), "{err}");
-    let (code, _, err) = analyze_in(results.path(), &["compare", "delay50"]);
-    assert!(code == 3 && err.contains("neither a run folder nor the name of one") && err.contains("nearest"), "{err}");
+    assert_snapshot!(refusal(results.path(), &["compare", &repeats[0].name()], 2), @"");
+    assert_snapshot!(refusal(results.path(), &["compare", "delay50"], 3), @"");
     let (code, _, err) = analyze_in(results.path(), &["compare", a, b, "--margin", "0.5"]);
     assert!(code == 2 && err.contains("--margin"), "{err}");
     fs::remove_dir_all(repeats[0].dir()).expect("gone");
-    let (code, _, err) = analyze_in(results.path(), &["compare", &repeats[1].name()]);
-    assert!(code == 3 && err.contains("which is not beside it"), "{err}");
+    assert_snapshot!(refusal(results.path(), &["compare", &repeats[1].name()], 3), @"");
 }

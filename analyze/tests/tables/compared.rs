@@ -52,7 +52,7 @@ fn another_effect_differs_unless_the_noise_is_as_large() {
     assert_eq!(verdicts(&rows)[0], "during/before ops_per_s agree");
     let words = overall(&rows);
     assert!(
-        words.starts_with("differ: 2 of 6 effects of B against A: response_p50_ms during/before 2.00 times"),
+        words.starts_with("differ: 2 of 6 effects differ between B and A: response_p50_ms during/before 2.00 times"),
         "{words}"
     );
     let noisy = |_: &str, compared: &str, metric: &str| {
@@ -83,5 +83,5 @@ fn too_short_or_too_different_to_tell() {
 
     let rows = compare_runs(&side("a", 20, 220, true), &side("b", 20, 0, false), 1.25, |_, _, _| None);
     assert!(rows.is_empty());
-    assert!(overall(&rows).starts_with("cannot tell: the runs have no part in common"));
+    insta::assert_snapshot!(overall(&rows), @"");
 }

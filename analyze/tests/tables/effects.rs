@@ -153,7 +153,7 @@ fn a_full_run_is_compared_with_the_geometric_mean_of_its_own_baselines() {
     assert_eq!((cell("baselines"), cell("ok_reference")), (Some(2.0), Some(300.0)));
     let notes = delta::notes(&model(&all(&hidden)));
     assert_eq!(notes.len(), 1, "{notes:?}");
-    assert!(notes[0].starts_with("1 baseline is not used, because the leader changed"), "{notes:?}");
+    insta::assert_snapshot!(notes[0], @"");
 }
 
 #[test]
@@ -192,7 +192,7 @@ fn a_run_that_acknowledged_nothing_is_no_loss_of_the_label() {
     );
     assert_eq!(during(&table, "not_ok_share").map(|share| (share * 100.0).round()), Some(33.0));
     let text = text(&runs);
-    assert!(text.contains("delay20_mid during/before: 1 of 3 runs acknowledged nothing"), "{text}");
+    assert!(text.contains("delay20_mid during/before: 1 of 3 runs had no successful"), "{text}");
 
     let runs = ["4_delay20_mid", "5_delay20_mid"].map(|run| lost(repeat(run)));
     let table = by_label(&runs);
@@ -209,9 +209,9 @@ fn without_a_baseline_there_are_nulls_and_a_note() {
         assert_eq!(column(&table, name, "during/baseline"), [None], "{name}");
     }
     let notes = delta::notes(&model(&runs));
-    assert!(notes[0].starts_with("no baseline for 3_delay20_full: record a run without a fault"), "{notes:?}");
+    insta::assert_snapshot!(notes[0], @"");
     let text = text(&runs);
-    assert!(text.contains("no noise floor"), "{text}");
+    assert!(text.contains("noise floor is unknown"), "{text}");
 }
 
 #[test]
@@ -358,7 +358,7 @@ fn what_is_significant_is_corrected_over_the_experiments_of_a_sweep_and_outside_
     // 2 % is sure but within the 5 % of the null fault; the double is sure; from 1.05 to 4.5 is not.
     assert_eq!(significant, [Some(false), Some(true), Some(false), None], "{p:?} {corrected:?}");
     let text = text(&runs);
-    assert!(text.contains("1.02~") && text.contains("2.02*") && text.contains("after Holm's correction"), "{text}");
+    assert!(text.contains("1.02~") && text.contains("2.02*") && text.contains("*: significant"), "{text}");
 }
 
 /// The run with its milliseconds taken for microseconds.

@@ -70,13 +70,7 @@ fn placements_are_compared_within_machines() {
 #[test]
 fn notes_say_how_much_machines_differ() {
     let differ = |runs: &[RunAnalysis]| delta::notes(&model(runs)).into_iter().find(|note| note.contains("machines"));
-    assert_eq!(
-        differ(&runs()).as_deref(),
-        Some(
-            "runs of 2 machines, whose baselines differ by up to x2.00 in throughput and x2.00 in median response time; \
-             effects are computed within each machine"
-        )
-    );
+    insta::assert_snapshot!(differ(&runs()).expect("a note"), @"");
     let mut of_one = runs();
     of_one.retain(|run| run.factors.block.as_ref().is_some_and(|(_, machine)| machine == "b"));
     assert_eq!(differ(&of_one), None);

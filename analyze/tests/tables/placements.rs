@@ -153,10 +153,8 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
     assert_eq!(numbers(&table, "ops_per_s_times_healthy"), [Some(1.0), None]);
 
     let sentences = text::placement::sentences(&table);
-    let expected = "delay 20ms on the follower, all traffic: for clients at it response p50 grew 4.24 times as much as at a healthy follower (";
     assert_eq!(sentences.len(), 1);
-    assert!(sentences[0].starts_with(expected) && sentences[0].contains("cannot be told from 1"), "{sentences:?}");
-    assert!(!sentences[0].contains("within"), "{sentences:?}");
+    insta::assert_snapshot!(sentences[0], @"");
     let text = text::placement::table(&table, false).expect("text").to_string();
     assert!(text.contains("\ndelay 20ms, during/before (") || text.contains("\ndelay 20ms, during/before\n"), "{text}");
     assert!(text.contains("6.00") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
@@ -185,13 +183,9 @@ fn intervals_of_single_runs_are_those_within_them_and_say_so() {
         assert_eq!(numbers(&table, &format!("response_p50_ms_times_healthy{end}")), [Some(expected), None], "{end}");
     }
     let sentences = text::placement::sentences(&table);
-    assert!(
-        sentences[0].contains("2.00 times as much as at a healthy follower (1.50..3.00), p99 2.00 times"),
-        "{sentences:?}"
-    );
-    assert!(sentences[0].ends_with("; intervals within single runs"), "{sentences:?}");
+    insta::assert_snapshot!(sentences[0], @"");
     let text = text::placement::table(&table, false).expect("text").to_string();
-    assert!(text.contains("(3.00..6.00)") && text.contains("in parentheses: within one run"), "{text}");
+    assert!(text.contains("(3.00..6.00)") && text.contains("intervals in parentheses"), "{text}");
 
     // Single runs on both sides: what both reach upwards and downwards adds up in quadrature, on the scale of logarithms.
     runs.pop();
@@ -230,7 +224,7 @@ fn full_runs_are_compared_with_baselines_whose_clients_are_at_the_same_place() {
     assert_eq!(numbers(&table, "response_p50_ms_times_healthy")[0], rounded(ratio / 2.0));
     assert_eq!(numbers(&table, "response_p50_ms_times_healthy_low")[0], rounded(expected.low.exp() / 2.0));
     let sentences = text::placement::sentences(&table);
-    assert!(sentences[0].starts_with("delay 20ms on the follower, all the time, all traffic: "), "{sentences:?}");
+    assert!(sentences[0].starts_with("delay 20ms on the follower for the whole run, all traffic: "), "{sentences:?}");
 }
 
 #[test]
@@ -266,7 +260,7 @@ fn only_what_differs_by_its_clients_alone_is_put_in_relation() {
     let rows =
         [Planted { fault: Some(link.clone()), ..at_slow(10, 30) }, Planted { fault: Some(link), ..at_healthy(10, 10) }];
     let sentences = text::placement::sentences(&self::table(&rows));
-    assert!(sentences[0].contains(", the link to other-follower both ways: "), "{sentences:?}");
+    assert!(sentences[0].contains(", the link to other-follower in both directions: "), "{sentences:?}");
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn equal_sets_agree_and_a_label_that_differs_is_found() {
     let words = overall(&compared.rows);
     assert!(
         words.starts_with(
-            "differ: 2 of 12 effects of B against A: delay20_mid response_p50_ms during/before 1.75 times"
+            "differ: 2 of 12 effects differ between B and A: delay20_mid response_p50_ms during/before 1.75 times"
         ),
         "{words}"
     );
@@ -157,7 +157,7 @@ fn runs_in_which_the_leader_changed_are_compared_with_such_only() {
     let (mut a, b) = (set("a", &[("delay10_mid", 200)], 3), set("b", &[("delay10_mid", 200)], 3));
     extend(&mut a, &[run("delay10_mid", 7, 900, 1)]);
     let unmatched = compare(&a, &b);
-    assert_eq!(unmatched.only_a, ["delay10_mid (runs in which the leader changed)"]);
+    assert_eq!(unmatched.only_a, ["delay10_mid (runs with a leader change)"]);
     assert!(
         unmatched.only_b.is_empty() && text::compare_sets::notes(&unmatched).len() == 1,
         "{:?}",
@@ -185,8 +185,7 @@ fn runs_that_acknowledged_nothing_are_told() {
     let (rows, lost_b, words, ratio) = told(&whole, &lost);
     assert_eq!(rows, ["ops_per_s differ", "response_p50_ms cannot tell"]);
     assert_eq!((lost_b, ratio), (3, Some(0.0)));
-    assert!(words.starts_with("differ: 1 of 6") && words.contains("3 of 3 runs of B acknowledged nothing"), "{words}");
-    assert!(words.ends_with("; of 3, runs acknowledged nothing"), "{words}");
+    insta::assert_snapshot!(words, @"");
 
     let (rows, lost_b, words, ratio) = told(&whole, &partly);
     assert_eq!(rows, ["ops_per_s cannot tell", "response_p50_ms cannot tell"]);

@@ -172,15 +172,16 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
         assert_eq!(all(&table, |row| row.runs_lost), [0, 0, lost]);
         assert_eq!((table[2].ratio, table[2].degradation_percent), (None, None));
         let text = text::severity::table(&table, false).expect("text").to_string();
-        assert!(text.contains(&format!("40 ms: {lost} of 2 runs acknowledged nothing")), "{text}");
+        assert!(text.contains(&format!("40 ms: no ratio, because {lost} of 2 runs")), "{text}");
         let found = zone(&runs, &["ops_per_s"], crossings::USUAL_PERCENT);
         assert_eq!((found[0].crossing, found[0].value_severest), (None, Some(20.0)));
         assert_eq!(found[0].crossing_side, Some(Side::Beyond));
         assert_eq!(found[0].nothing_acknowledged, ["40"]);
         let text = text::severity::crossings(&found, false).expect("text").to_string();
-        assert!(text.contains("> 20 ms") && text.contains("runs acknowledged nothing at 40 ms"), "{text}");
+        assert!(text.contains("> 20 ms") && text.contains("runs at 40 ms had no successful"), "{text}");
         let by_run = delta::by_run(&model(&runs)).expect("rows");
         let picture = plots::severity::draw_svg(&table, &found, &by_run, "made up").expect("a picture");
-        assert!(picture.contains("40 ms acknowledged nothing in a run") && picture.contains(">\n†\n<"), "{picture}");
+        assert!(picture.contains("40 ms (all requests of a run failed)"), "{picture}");
+        assert!(picture.matches(">\n†\n<").count() > 1, "a mark in addition to the legend: {picture}");
     }
 }

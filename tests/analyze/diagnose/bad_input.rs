@@ -99,7 +99,7 @@ fn two_clusters_are_refused() {
     ]);
     for kind in ["log", "metrics"] {
         let refused = diagnose(place.path(), &format!("a.{kind} b.{kind}")).expect_code(2).stderr;
-        assert!(refused.contains(&format!("a.{kind} and b.{kind} are of different clusters")), "{refused}");
+        assert!(refused.contains(&format!("a.{kind} and b.{kind} belong to different clusters")), "{refused}");
     }
 }
 
