@@ -52,6 +52,8 @@ table_row! {
 pub struct LabelLevels<'a> {
     /// Their factors.
     pub factors: &'a Factors,
+    /// The manifest of the first run.
+    pub manifest: &'a run_folder::Manifest,
     /// Number of runs.
     pub runs: usize,
     /// Their levels.
@@ -111,7 +113,7 @@ pub fn by_label(analysis: &Analysis) -> PolarsResult<Vec<LabelLevels<'_>>> {
     let labels = repeats.chunk_by(|a, b| a[0].factors.condition == b[0].factors.condition).map(|groups| {
         let mut rows: Vec<LevelRow> = groups.iter().flat_map(|runs| pool(analysis, runs)).collect();
         rows.sort_by(|a, b| a.kind.cmp(&b.kind));
-        LabelLevels { factors: &groups[0][0].factors, runs: groups.iter().map(Vec::len).sum(), rows }
+        LabelLevels { factors: &groups[0][0].factors, manifest: &groups[0][0].listed.manifest, runs: groups.iter().map(Vec::len).sum(), rows }
     });
     Ok(labels.collect())
 }

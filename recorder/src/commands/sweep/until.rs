@@ -181,7 +181,7 @@ impl Until {
             None => "\nhint: use a longer --duration or a looser --until".to_owned(),
         };
         terminal::line(format_args!(
-            "reached the limit of {made} repeats before the effect on {name} was measured to within {precision}: {}\n\
+            "reached the limit of {made} repeats before the effect on {name} was measured to within {precision}: {}; \
              {more}{advice}",
             shown.join(", ")
         ));
