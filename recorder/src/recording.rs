@@ -110,7 +110,10 @@ impl Recording {
         shared.closing.store(true, Ordering::SeqCst);
         let rows = match self.thread.join() {
             Ok(rows) => rows.map_err(Error::from),
-            Err(_) => Err(Error::run("the recording thread panicked")),
+            Err(_) => Err(Error::run(
+                "the recording thread panicked, so the recorded data may be incomplete\n\
+                 hint: this is a bug; please report it",
+            )),
         };
         let lost = shared.lost.load(Ordering::SeqCst);
         debug!(?rows, lost, "closed the tables");

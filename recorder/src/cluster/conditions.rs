@@ -92,7 +92,9 @@ impl Cluster {
         let measured = connecting.await?;
         match measured.filter(|measured_us| expected.contains(measured_us)) {
             Some(measured_us) => Ok(MeasuredRoundTrip { ends, asked_us, measured_us }),
-            None => Err(not_confirmed("--rtt", &format!("connecting {}", ends.join(" to ")), measured, asked_us)),
+            None => {
+                Err(not_confirmed("--rtt", &format!("a TCP connect from {}", ends.join(" to ")), measured, asked_us))
+            }
         }
     }
 

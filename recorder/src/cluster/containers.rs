@@ -297,7 +297,7 @@ impl Platform for Containers {
             Site::Client => self.client.as_ref().ok_or_else(|| Error::run("the clients do not run in a container"))?,
             Site::Router => {
                 return Err(Error::run(
-                    "faults can only be injected at the router in a sandbox, not between containers",
+                    "network faults cannot be injected at a router, because only sandbox clusters have one",
                 ));
             }
             Site::Disk(_) => {

@@ -165,7 +165,7 @@ impl Cluster {
     async fn remove_and_add(&self, member: usize) -> Result<std::result::Result<(u64, u64), String>> {
         let processes = self.child_processes()?;
         let Some(other) = (0..self.members.len()).find(|other| *other != member) else {
-            return Ok(Err("there is no other member to copy the data from".into()));
+            return Ok(Err("cannot replace the only member: there is no other member to copy the data from".into()));
         };
         // A removed leader leaves its followers without one, and changes of members need one.
         if self.leader().await? == Some(member)
@@ -226,7 +226,7 @@ async fn add_in_place_of(client: Client, old_id: u64) -> std::result::Result<u64
             }
         };
         if began.elapsed() > BACK_TIMEOUT {
-            return changed.and(Err("the member list did not change".into()));
+            return changed.and(Err("timed out waiting for the cluster's member list to change".into()));
         }
         tokio::time::sleep(CHANGE_POLL).await;
     }
@@ -239,7 +239,7 @@ async fn try_to_promote(mut client: Client, id: u64) -> std::result::Result<(), 
     if list.members().iter().any(|member| member.id() == id && !member.is_learner()) {
         return Ok(());
     }
-    promoted.and(Err("the new member is still a learner".into()))
+    promoted.and(Err("the new member is still a learner after the request to promote it".into()))
 }
 
 /// Calls `task` with a client of a member, from the member's own network namespace.

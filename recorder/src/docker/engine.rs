@@ -178,7 +178,7 @@ async fn try_socket(path: &Path, named: bool) -> Result<()> {
         ),
         ErrorKind::NotFound | ErrorKind::ConnectionRefused | ErrorKind::NotADirectory if named => format!(
             "no Docker engine is listening at DOCKER_HOST={place}: {error}\n\
-             hint: start it, unset DOCKER_HOST, {other}"
+             hint: start Docker, or unset DOCKER_HOST, {other}"
         ),
         ErrorKind::NotFound | ErrorKind::ConnectionRefused => format!(
             "no Docker engine is running at {place}: {error}\n\

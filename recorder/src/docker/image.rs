@@ -67,7 +67,7 @@ impl Engine {
         if self.image_id(PUBLIC_IMAGE).await?.is_none() {
             if self.image_id(OWN_IMAGE).await?.is_some() {
                 let note = format!(
-                    "image {OWN_IMAGE} (built by `make images`), because {PUBLIC_IMAGE} is not available locally"
+                    "using image {OWN_IMAGE} (built by `make images`), because {PUBLIC_IMAGE} is not available locally"
                 );
                 return Ok((OWN_IMAGE.to_owned(), Some(note)));
             }
@@ -79,7 +79,7 @@ impl Engine {
                 ))
             })?;
         }
-        Ok((PUBLIC_IMAGE.to_owned(), Some(format!("image {PUBLIC_IMAGE}, the default"))))
+        Ok((PUBLIC_IMAGE.to_owned(), Some(format!("using the default image {PUBLIC_IMAGE}"))))
     }
 
     /// Returns the id of an image; `None` when the engine does not have it.

@@ -50,7 +50,8 @@ impl Program {
                 Some(gates) if name == FEATURE_GATES => *gates += &format!(",{value}"),
                 Some(_) => {
                     return Err(Error::usage(format!(
-                        "--etcd-flag {name} is set twice under different names\nhint: remove one of them"
+                        "--etcd-flag {name} is set twice, under two names that etcd uses for the same setting\n\
+                         hint: remove one of them"
                     )));
                 }
                 None => {

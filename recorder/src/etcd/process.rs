@@ -90,24 +90,23 @@ impl Process {
             return Some(format!("{}: {end}{}", self.name, self.last_log_lines()));
         }
         let status = self.child.try_wait().ok().flatten()?;
-        Some(format!(
-            "{} exited ({status}){}{}",
-            self.name,
-            self.last_log_lines(),
-            self.describe_full_disk().unwrap_or_default()
-        ))
+        let name = &self.name;
+        let log = self.last_log_lines();
+        Some(match self.free_bytes_if_disk_full() {
+            Some(free_bytes) => format!(
+                "{name} exited ({status}), and its disk is full ({} free){log}\n\
+                 hint: free up space, or use another --data-dir",
+                bytes_in_words(free_bytes)
+            ),
+            None => format!("{name} exited ({status}){log}"),
+        })
     }
 
     /// The log is on the same disk, and so may lack the line that says that it is full.
-    fn describe_full_disk(&self) -> Option<String> {
+    fn free_bytes_if_disk_full(&self) -> Option<u64> {
         let disk = statvfs(data_dir(&self.flags)?.parent()?).ok()?;
         let free_bytes = disk.blocks_available() * disk.fragment_size();
-        (free_bytes < FREE_BYTES_MIN).then(|| {
-            format!(
-                "\nhint: its disk is full ({} free); free up space, or use another --data-dir",
-                bytes_in_words(free_bytes)
-            )
-        })
+        (free_bytes < FREE_BYTES_MIN).then_some(free_bytes)
     }
 
     /// Returns how its supervisor ended, if it has.

@@ -56,7 +56,11 @@ impl Quota {
     pub(crate) fn reason(self) -> String {
         match self {
             Self::Known(bytes) => {
-                format!("etcd rejects all writes once it exceeds its quota of {}", bytes_in_words(bytes))
+                format!(
+                    "the recorder limits it to {} because etcd rejects all writes once it exceeds its quota of {}",
+                    bytes_in_words(usable(bytes)),
+                    bytes_in_words(bytes)
+                )
             }
             _ => format!(
                 "the recorder limits it to {} because its quota is unknown",

@@ -146,6 +146,11 @@ fn judge_effect(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<Strin
     }
 }
 
+/// Returns the measurements as evidence if the check passed, and otherwise with the problem that they show.
+fn require(is_passed: bool, measurements: String, problem: &str) -> Result<String, String> {
+    if is_passed { Ok(measurements) } else { Err(format!("{problem}: {measurements}")) }
+}
+
 fn count_packets(event: &mut FaultEvent, counters: &Counters) {
     event.packets_matched = Some(counters.matched as i64);
     event.packets_received = Some(counters.received as i64);
@@ -166,13 +171,13 @@ fn packets_missed(effect: Effect, counters: &Counters) -> Option<String> {
         return None;
     }
     if let Some(overflowed) = counters.overflowed.filter(|packets| *packets > 0) {
-        return Some(format!("{overflowed} packets were dropped because netem's queue was full"));
+        return Some(format!("{overflowed} packets were dropped unintentionally because netem's queue was full"));
     }
     if counters.received < counters.matched {
         // More packets may arrive than match: segments that the sender's kernel passes on in one piece are split for
         // the queue.
         let missed = counters.matched.abs_diff(counters.received);
-        return Some(format!("{missed} of {} packets bypassed the shaper", counters.matched));
+        return Some(format!("{missed} of {} packets bypassed the fault injector", counters.matched));
     }
     (counters.received == 0).then(|| "no packets crossed the affected link".to_owned())
 }

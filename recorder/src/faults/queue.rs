@@ -27,9 +27,13 @@ const TRIAL: u32 = 4000;
 
 /// Tries the shaper in the calling thread's network namespace, without affecting any packet.
 pub fn try_here() -> Result<()> {
-    QueueFault::prepare(&trial(Hook::Forward))
-        .and_then(|mut fault| fault.drain().and_then(|_| fault.remove()))
-        .map_err(|error| Error::environment(format!("the queue shaper (NFQUEUE) is not available: {error}")))
+    QueueFault::prepare(&trial(Hook::Forward)).and_then(|mut fault| fault.drain().and_then(|_| fault.remove())).map_err(
+        |error| {
+            Error::environment(format!(
+                "cannot intercept packets for network faults, because NFQUEUE is not available: {error}"
+            ))
+        },
+    )
 }
 
 /// Tries the rules for IPv6 on the loopback, without affecting any packet.
@@ -238,5 +242,5 @@ impl Drop for QueueFault {
 }
 
 fn shaper_failed(error: std::io::Error) -> Error {
-    Error::run(format!("the queue shaper failed: {error}"))
+    Error::run(format!("cannot delay or drop packets with NFQUEUE: {error}"))
 }

@@ -69,7 +69,7 @@ fn trial() -> io::Result<()> {
     match (continued, outcome.raw_os_error()) {
         (true, Some(libc::EBADF)) => Ok(()),
         (true, _) => Err(outcome),
-        (false, _) => Err(io::Error::other("the kernel sent no notification")),
+        (false, _) => Err(io::Error::other("the kernel sent no notification in a self-test")),
     }
 }
 

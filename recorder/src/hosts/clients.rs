@@ -138,8 +138,12 @@ impl RemoteCommand {
         let mut printed = tempfile::tempfile().map_err(|error| Error::run(error.to_string()))?;
         let output = printed.try_clone().map_err(|error| Error::run(error.to_string()))?;
         command.stdin(Stdio::piped()).stdout(output).stderr(Stdio::inherit());
-        let lost =
-            || Error::run(format!("lost the SSH connection to {}; the hosts will clean up automatically", self.client));
+        let lost = || {
+            Error::run(format!(
+                "lost the SSH connection to {}; the hosts will stop their members and remove any faults automatically",
+                self.client
+            ))
+        };
         debug!(host = %self.client, folder = %folder.display(), "running the command remotely");
         let mut recording = command.spawn().await.map_err(|_| lost())?;
         let input = recording.stdin().take();
@@ -172,7 +176,10 @@ impl RemoteCommand {
         if paths.is_empty() {
             return Ok(());
         }
-        let failed = run_folder::Error::io(&self.results, "cannot copy the manifests to the clients' host");
+        let failed = run_folder::Error::io(
+            &self.results,
+            "cannot copy the manifest.json files of earlier runs to the clients' host",
+        );
         let pack = || -> std::io::Result<File> {
             let mut archive = tempfile::tempfile_in(&self.results)?;
             let names = paths.iter().filter_map(|path| path.strip_prefix(&self.results).ok());

@@ -44,13 +44,14 @@ pub fn serve() -> Result<u8> {
     let input = io::stdin().as_fd().try_clone_to_owned();
     let mut input = BufReader::new(File::from(input.map_err(|error| no_input(&error.to_string()))?));
     let asked = next_line(&mut input).and_then(|line| serde_json::from_value(line.message?).ok());
-    let (_lock, data) = match begin(&asked.ok_or_else(|| no_input("no valid request received"))?) {
-        Ok(begun) => begun,
-        Err(error) => {
-            send(0, &Answer::<()>::Err(error.to_string()));
-            return Ok(0);
-        }
-    };
+    let (_lock, data) =
+        match begin(&asked.ok_or_else(|| no_input("no valid request received from the controlling recorder"))?) {
+            Ok(begun) => begun,
+            Err(error) => {
+                send(0, &Answer::<()>::Err(error.to_string()));
+                return Ok(0);
+            }
+        };
     let member = Arc::new(OnceLock::new());
     let (tasks, received) = channel();
     let (own, log) = (member.clone(), data.path().join("log"));

@@ -41,7 +41,8 @@ impl Scenario<'_> {
         if self.spec.workload.app.as_ref().is_some_and(|app| !app.events.is_empty()) {
             manifest.warnings.extend(manifest.silent_programs.iter().map(|program| {
                 format!(
-                    "{program} produced no output, so its events were not measured; make it print a line at startup"
+                    "{program} produced no output, so no events could be detected in its log; make it print a line at \
+                     startup"
                 )
             }));
         }

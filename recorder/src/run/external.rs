@@ -200,7 +200,7 @@ fn check_fault(fault: &FaultSpec) -> Result<()> {
         }
         effect if effect.restarts() => refused(
             "cannot restart members of an external cluster\n\
-             hint: record without this task, and perform it manually during the run",
+             hint: remove this maintenance task, and perform it manually during the run",
         ),
         Effect::Maintain { .. } => Ok(()),
         Effect::Fsync { .. } => refused(

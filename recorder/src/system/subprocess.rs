@@ -76,7 +76,8 @@ impl Supervisor {
                 Ok(WaitStatus::Exited(_, code)) => return Ok(u8::try_from(code).unwrap_or(u8::MAX)),
                 Ok(WaitStatus::Signaled(..)) if self.signals > 1 && self.kills => {
                     return Err(Error::Interrupted(
-                        "aborted by a second signal, so the newest run folder may be incomplete\n\
+                        "aborted by a second interrupt before cleanup finished, so the newest run folder may be \
+                         incomplete\n\
                          hint: run `recorder recover RUN_FOLDER` to repair it"
                             .into(),
                     ));

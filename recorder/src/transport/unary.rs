@@ -114,7 +114,7 @@ fn decode<M: Message + Default>(mut payload: Bytes) -> Result<M, Status> {
     let is_one_message =
         payload.len() >= PREFIX_BYTES && payload.get_u8() == 0 && payload.get_u32() as usize == payload.len();
     if !is_one_message {
-        return Err(Status::internal("the response is not a single uncompressed gRPC message"));
+        return Err(Status::internal("malformed response: expected a single uncompressed gRPC message"));
     }
     M::decode(payload).map_err(|error| Status::internal(error.to_string()))
 }

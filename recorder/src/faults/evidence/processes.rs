@@ -4,7 +4,7 @@
 use run_folder::FaultEvent;
 
 use super::verdict::PEAK_SHARE_MIN;
-use super::{Measurements, Window};
+use super::{Measurements, Window, require};
 use crate::faults::protocol::ProcessCounters;
 
 /// A pause must have been observed for at least this share of the requested time: observations are 20 ms apart, and the
@@ -45,8 +45,8 @@ pub fn check_silence(event: &mut FaultEvent, window: &Window<'_>, answers: &[Sta
         event.confirmed = Some(false);
         event.confirmed_ns = None;
         event.evidence = format!(
-            "the member still responded to {count} status requests, so the target process may be a wrapper or proxy \
-             rather than etcd (target process: {})",
+            "the member still responded to {count} status requests during the fault, so the target process may be a \
+             wrapper or proxy rather than etcd (target process: {})",
             event.evidence
         );
     }
@@ -77,11 +77,15 @@ fn used(event: &FaultEvent) -> String {
 pub(super) fn pause(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let process = process_counters(event, seen)?;
     let (still_ms, asked_ms) = (process.held_still_ns as f64 / 1e6, seen.window_ms() * seen.mean_strength());
-    let text = format!("paused for {still_ms:.0} of {asked_ms:.0} ms (pauses: {}); {}", process.times, used(event));
+    let text = format!(
+        "the process was paused for {still_ms:.0} ms of the expected {asked_ms:.0} ms (pauses: {}); {}",
+        process.times,
+        used(event)
+    );
     // Between pulses it may use every CPU.
     let is_idle = seen.mean_strength() < 1.0 || event.cpu_used_percent.is_none_or(|percent| percent <= IDLE_PERCENT);
     let is_still = still_ms >= STILL_SHARE_MIN * asked_ms && process.times > 0;
-    if is_still && is_idle { Ok(text) } else { Err(text) }
+    require(is_still && is_idle, text, "the member was not seen to stay paused")
 }
 
 /// Passes when the process was observed to be gone.
@@ -94,8 +98,8 @@ pub(super) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
         None => "the member has not responded since its restart".to_owned(),
     };
     match process.first_seen_ns {
-        Some(_) => Ok(format!("the process exited; {back}")),
-        None => Err(format!("the process was not seen to exit; {back}")),
+        Some(_) => Ok(format!("the process exited when killed; {back}")),
+        None => Err(format!("the process was not seen to exit after SIGKILL; {back}")),
     }
 }
 
@@ -114,7 +118,7 @@ pub(super) fn cpu(event: &mut FaultEvent, cpu_percent: f64, seen: &Measurements<
     let most = cpu_percent * LIMIT_SHARE_MAX + LIMIT_SLACK_PERCENT;
     // Below full strength it may use more.
     let is_kept = seen.mean_strength() < 1.0 || event.cpu_used_percent.is_some_and(|percent| percent <= most);
-    if is_kept { Ok(text) } else { Err(text) }
+    require(is_kept, text, "the member was not seen to stay within its CPU limit")
 }
 
 /// Passes when calls were held for the requested time.
@@ -152,5 +156,5 @@ pub(super) fn fsync(
         false => max_us >= PEAK_SHARE_MIN * peak_us - jitter_us,
     };
     let most_us = HELD_SHARE_MAX * peak_us + HELD_SLACK_US + stray_us;
-    if is_long_enough && mean_us <= most_us { Ok(text) } else { Err(text) }
+    require(is_long_enough && mean_us <= most_us, text, "the measured delay differs from the requested one")
 }

@@ -169,7 +169,7 @@ fn a_delay_that_is_not_what_was_asked_is_not() {
     assert_eq!(check(10_400.0, dropped(0, 0)), Some(false), "no packet came");
     assert_eq!(check(10_400.0, dropped(10, 0)), Some(false), "every packet was let go early");
     let bypassed = Counters { matched: 1001, ..held(10_100) };
-    assert_eq!(judged(DELAY, &probes(10_400.0), bypassed).evidence, "1 of 1001 packets bypassed the shaper");
+    assert_eq!(judged(DELAY, &probes(10_400.0), bypassed).evidence, "1 of 1001 packets bypassed the fault injector");
 }
 
 #[test]

@@ -47,7 +47,12 @@ pub(super) fn judge(
     let Measurements { asked, window, counters, .. } = *seen;
     let readings = match own.readings {
         Ok(readings) => readings,
-        Err(error) => return Ok(format!("; cannot list etcd's connections ({error})")),
+        Err(error) => {
+            return Ok(format!(
+                "; an optional check that etcd's own traffic was affected was skipped (cannot list etcd's \
+                 connections: {error})"
+            ));
+        }
     };
     let between = |from_ns, until_ns| Traffic::between(readings, from_ns, until_ns, own.meant);
     let before = between(i64::MIN, window.applied_ns);
@@ -67,12 +72,12 @@ pub(super) fn judge(
         let standing_us = probes.iter().map(|probe| probe.standing.rtt_us).fold(0.0, f64::max);
         return match between(window.applied_ns + UNDER_WAY_NS + (standing_us * 1e3) as i64, window.whole_until_ns) {
             Some(cut_off) if cut_off.acked > 0 => Err(format!(
-                "etcd's traffic still got through: {} was acknowledged{}",
+                "etcd's traffic still got through the partition: TCP acknowledged {}{}",
                 kilobytes(cut_off.acked),
                 by(&cut_off)
             )),
             _ if carried == 0 => Ok(idle()),
-            _ => Ok("; nothing that etcd sent was acknowledged".to_owned()),
+            _ => Ok("; etcd's own traffic was blocked too (TCP acknowledged none of it)".to_owned()),
         };
     }
     if carried < BYTES_MIN {
@@ -87,15 +92,19 @@ pub(super) fn judge(
     let data = caught.saturating_sub(headers + if shows_delay(&during, seen) { 0 } else { estimated });
     if (data as f64) < SHARE_MIN * carried as f64 {
         return Err(format!(
-            "the fault affected the probes but missed etcd's traffic: etcd's connections carried {}, of which only {} \
-             was affected{}",
+            "the fault affected the recorder's test connections but missed etcd's traffic: etcd's connections carried \
+             {}, of which only {} was affected{}",
             kilobytes(carried),
             kilobytes(data),
             by(&during)
         ));
     }
     let rtts = event.etcd_rtt_during_us.zip(event.etcd_rtt_before_us).map(|(during_us, before_us)| {
-        format!(", with a round-trip time of {:.1} ms ({:.1} ms before)", during_us / 1000.0, before_us / 1000.0)
+        format!(
+            ", with a round-trip time of {:.1} ms ({:.1} ms before the fault)",
+            during_us / 1000.0,
+            before_us / 1000.0
+        )
     });
     Ok(format!(
         "; etcd's connections carried {} over the affected link{}",

@@ -7,7 +7,7 @@ use run_folder::FaultEvent;
 use run_folder::spec::{Effect, Shape};
 
 use super::links::{Links, PROBES_MIN};
-use super::{Measurements, Probe};
+use super::{Measurements, Probe, require};
 use crate::faults::protocol::Counters;
 
 /// Half width of the interval in standard deviations: 99.9 % for the reader, and one false alarm in a million runs
@@ -39,6 +39,7 @@ pub(super) const PEAK_SHARE_MIN: f64 = 0.9;
 const UNTOUCHED_CONNECT_US: f64 = 900_000.0;
 /// TCP detects at least this share of the affected packets.
 const NOTICED_SHARE_MIN: f64 = 0.1;
+const LOSS_DIFFERS: &str = "the measured packet loss differs from the requested one";
 
 /// Hold times are judged first, if the mechanism reports them, because they are many and exact. Where the delay exceeds
 /// the noise, the probes must agree, since they do not depend on the mechanism.
@@ -74,24 +75,31 @@ pub(super) fn delay(
         let timeouts = links.during_count as usize - links.during.len();
         if asked_us >= Probe::TIMEOUT.as_micros() as f64 && timeouts >= PROBES_MIN {
             return Ok(format!(
-                "{held}; {timeouts} connection attempts timed out after {} s",
+                "{held}; {timeouts} connection attempts timed out after {} s, as expected with this delay",
                 Probe::TIMEOUT.as_secs()
             ));
         }
-        let text = format!("{held}; the fault was too short or too small to show in TCP connect times");
         // The kernel does not report hold times.
-        return match is_netem(counters) {
-            true => Err(format!(
-                "{text}, and netem does not report actual delays; make the fault last longer, or use --mechanism \
-                     queue"
-            )),
-            false => Ok(text),
-        };
+        if is_netem(counters) {
+            return Err(format!(
+                "{held}, but their delay is unknown: netem does not report it, and the fault was too short or too \
+                 small to show in TCP connect times; make the fault last longer, or use --mechanism queue"
+            ));
+        }
+        return Ok(format!(
+            "{held}, which confirms the fault; it was too short or too small to also show in TCP connect times"
+        ));
     };
     let achieved_us = during_us - base_us;
     event.confirmed_ns = links.first_during(|connect_us| connect_us - base_us >= least_us);
+    let crossings = if delays_per_connect > 1.0 {
+        format!(" (each connect is delayed {delays_per_connect} times)")
+    } else {
+        String::new()
+    };
     let text = format!(
-        "median TCP connect time was {:.2} ms ({:.2} ms without the fault): {:.2} ms added, {} ms requested; {held}",
+        "median TCP connect time was {:.2} ms ({:.2} ms without the fault): {:.2} ms added, {} ms \
+         requested{crossings}; {held}",
         ms(during_us),
         ms(base_us),
         ms(achieved_us),
@@ -100,7 +108,7 @@ pub(super) fn delay(
     let whole_us = WHOLE_SHARE_MIN * (asked_us + links.standing.rtt_us) - stray_us;
     let most_us = SHOWN_SHARE_MAX * asked_us + 4.0 * SLACK_US + stray_us;
     let shown = during_us >= whole_us && (least_us..=most_us).contains(&achieved_us);
-    if shown { Ok(text) } else { Err(text) }
+    require(shown, text, "test connections did not show the requested delay")
 }
 
 /// Judges a delay whose strength changes: no hold time may exceed the peak, and the longest must come near it. Uses
@@ -115,7 +123,11 @@ fn changing_delay(
     let peak_us = delay_us * seen.peak();
     let (shape, asked_us) = (seen.asked.shape, peak_us * seen.delays_per_connect());
     let mut problems = Vec::new();
-    let mut text = format!("{shape} up to {:.2} ms ({} ms requested)", ms(peak_us), ms(delay_us));
+    let mut text = format!(
+        "the delay varied ({shape}) with an expected peak of {:.2} ms ({} ms requested)",
+        ms(peak_us),
+        ms(delay_us)
+    );
     match (event.hold_mean_us, event.hold_max_us) {
         (Some(mean_us), Some(max_us)) => {
             text += &format!(
@@ -153,7 +165,7 @@ fn changing_delay(
              delays",
         );
     }
-    if problems.is_empty() { Ok(text) } else { Err(format!("{text}: {}", problems.join(", "))) }
+    if problems.is_empty() { Ok(text) } else { Err(format!("{}: {text}", problems.join(", "))) }
 }
 
 /// Whether the counters are the kernel's own.
@@ -171,7 +183,7 @@ fn hold(mean_us: f64, delay_us: f64, jitter_us: f64, held: u64) -> Result<String
     let stray_us = 4.0 * jitter_us / (held as f64).sqrt() + 0.06 * jitter_us;
     let is_as_asked =
         (HELD_SHARE_MIN * delay_us - stray_us..=HELD_SHARE_MAX * delay_us + SLACK_US + stray_us).contains(&mean_us);
-    if is_as_asked { Ok(hold) } else { Err(hold) }
+    require(is_as_asked, hold, "the measured delay differs from the requested one")
 }
 
 /// Checks that traffic did not exceed the rate, and that the limit had an effect: packets queued, or the traffic
@@ -194,7 +206,7 @@ pub(super) fn rate(event: &mut FaultEvent, rate: f64, seen: &Measurements<'_>) -
     match (is_kept, is_felt) {
         (true, true) => Ok(text),
         (true, false) => Err(format!("{text}; traffic stayed well below the limit, so try a lower one")),
-        (false, _) => Err(text),
+        (false, _) => Err(format!("traffic exceeded the limit: {text}")),
     }
 }
 
@@ -206,24 +218,28 @@ pub(super) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
     }
     let held = counters.held;
     let Some(mean_us) = event.hold_mean_us else {
-        return Err("no packets went through the traffic shaper".to_owned());
+        return Err("no packets went through the fault injector".to_owned());
     };
-    let text =
-        format!("{held} packets spent {mean_us:.1} us in the traffic shaper on average{}", connecting(event, links));
-    if mean_us <= NOISE_US { Ok(text) } else { Err(text) }
+    let text = format!(
+        "{held} packets passed through the fault injector in {mean_us:.1} us on average{}",
+        connecting(event, links)
+    );
+    require(mean_us <= NOISE_US, text, "this control should add no delay, but did")
 }
 
 /// The rules must have matched packets, and the shaper must have received none.
 pub(super) fn null(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String, String> {
     let (links, counters) = (seen.links, seen.counters);
     match (counters.matched, counters.received) {
-        (0, _) => Err("no packets crossed the link".to_owned()),
-        (matched, 0) => {
-            Ok(format!("{matched} packets were counted and passed through unchanged{}", connecting(event, links)))
-        }
-        (matched, received) => {
-            Err(format!("{received} of {matched} packets reached the fault mechanism, but none should in this control"))
-        }
+        (0, _) => Err("no packets crossed the targeted link".to_owned()),
+        (matched, 0) => Ok(format!(
+            "{matched} packets were counted and passed through unchanged, as intended for this control{}",
+            connecting(event, links)
+        )),
+        (matched, received) => Err(format!(
+            "{received} of {matched} packets went through the fault injector, although --fault null should only count \
+             them"
+        )),
     }
 }
 
@@ -255,7 +271,8 @@ pub(super) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
     let is_bursty = matches!(seen.asked.effect, Effect::Gemodel { .. });
     let shown_percent = if is_bursty { format!("{loss_percent:.2}") } else { loss_percent.to_string() };
     let text = format!(
-        "{} of {} packets were dropped: {:.2} % [{:.2}, {:.2}] measured, {shown_percent} % requested",
+        "{} of {} packets were dropped: {:.2} % measured (99.9 % interval {:.2} to {:.2} %), {shown_percent} % \
+         requested",
         counters.dropped,
         counters.received,
         counters.dropped as f64 / counters.received as f64 * 100.0,
@@ -271,13 +288,16 @@ pub(super) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
     if seen.asked.shape != Shape::Step {
         // Packets arrive at another pace while they are lost, so the expected share does not follow from the share of
         // time.
-        let text =
-            format!("{text} at full strength ({}, peaking at {:.2} of full strength)", seen.asked.shape, seen.peak());
+        let text = format!(
+            "{text} at full strength; the fault varied ({}) and reached {:.0} % of full strength",
+            seen.asked.shape,
+            seen.peak() * 100.0
+        );
         let is_as_asked = counters.dropped > 0 && low <= asked * seen.peak() + 1e-9;
-        return if is_as_asked { Ok(text) } else { Err(text) };
+        return require(is_as_asked, text, LOSS_DIFFERS);
     }
     // Rounding may put the interval's ends slightly beyond 0 and 1.
-    if counters.dropped > 0 && (low - 1e-9..=high + 1e-9).contains(&asked) { Ok(text) } else { Err(text) }
+    require(counters.dropped > 0 && (low - 1e-9..=high + 1e-9).contains(&asked), text, LOSS_DIFFERS)
 }
 
 /// Returns how many packets are worth one independent observation of a loss: the variance of the mean of a stationary
@@ -315,11 +335,11 @@ pub(super) fn partition(event: &mut FaultEvent, seen: &Measurements<'_>) -> Resu
     };
     let text = format!("{} of {} packets were dropped; {attempts}", counters.dropped, counters.received);
     if seen.asked.shape != Shape::Step {
-        return if counters.dropped > 0 { Ok(text) } else { Err(text) };
+        return require(counters.dropped > 0, text, "the partition blocked no traffic");
     }
     // Either the attempt's first packet or the answer crosses the cut, so every attempt fails.
     let is_whole = counters.dropped == counters.received && connected == 0;
-    if is_whole { Ok(text) } else { Err(text) }
+    require(is_whole, text, "some traffic got through the partition")
 }
 
 /// Most packets must have been held for the delay, and the requested share must have passed at once.
@@ -342,7 +362,7 @@ pub(super) fn reorder(
             let held = format!("{} packets were delayed by up to {:.2} ms", counters.held, max_us / 1000.0);
             // At strength 0 packets are held for no time.
             if max_us < PEAK_SHARE_MIN * delay_us * seen.peak() {
-                return Err(held);
+                return Err(format!("the longest delay was shorter than requested: {held}"));
             }
             held
         }
@@ -356,7 +376,7 @@ pub(super) fn reorder(
     let asked = reorder_percent / 100.0;
     let early = counters.let_go_early as f64 / counters.received as f64;
     let is_as_asked = low - early - 1e-9 <= asked && asked <= high + 1e-9;
-    if is_as_asked { Ok(text) } else { Err(text) }
+    require(is_as_asked, text, "the share of reordered packets differs from the requested one")
 }
 
 /// netem reports neither how many packets it held nor for how long, so this uses connect attempts, which take the delay
@@ -386,12 +406,12 @@ fn reorder_by_probes(
         ));
     }
     if seen.asked.shape != Shape::Step {
-        return if held > 0 { Ok(text) } else { Err(text) };
+        return require(held > 0, text, "no reordering was observed");
     }
     let asked = 1.0 - (reorder_percent / 100.0).powf(seen.delays_per_connect());
     let (low, high) = wilson(held as f64, tried as f64, Z_JUDGED);
     let text = format!("{text}; expected {:.0} % of connects to be delayed", asked * 100.0);
-    if (low - 1e-9..=high + 1e-9).contains(&asked) { Ok(text) } else { Err(text) }
+    require((low - 1e-9..=high + 1e-9).contains(&asked), text, "test connections did not show the requested reordering")
 }
 
 /// netem's effects on single packets show in TCP's counters. Not every packet does, because acknowledgements carry no
@@ -417,10 +437,11 @@ pub(super) fn noticed_by_tcp(
     // Any other fault that loses or holds packets causes retransmissions too.
     if matches!(seen.asked.effect, Effect::Corrupt { .. }) && seen.window.is_shared() {
         return Err(format!(
-            "{text}, but an overlapping fault may have caused that; inject the faults one after the other"
+            "{text}, but an overlapping fault may have caused the retransmissions; inject the faults one after the \
+             other"
         ));
     }
-    if noticed as f64 >= NOTICED_SHARE_MIN * expected { Ok(text) } else { Err(text) }
+    require(noticed as f64 >= NOTICED_SHARE_MIN * expected, text, "too few affected packets were observed")
 }
 
 /// Returns Wilson's score interval of a probability.

@@ -101,19 +101,19 @@ fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
         [enter, leave, bad_loss, good_loss] => (enter, leave, bad_loss, good_loss),
         _ => {
             return Err(ValueError::new(format!(
-                "expected netem's gemodel parameters P,R or P,R,1-H,1-K (such as 1%,10% or 1%,10%,70%,0.1%), not \
-                 {text:?}"
+                "expected 2 to 4 percentages for bursty loss, such as '1%,10%', not {text:?}: the chance per packet \
+                 that a burst starts, the chance that it ends, and optionally the loss during and between bursts"
             )));
         }
     };
     if enter_percent <= 0.0 || leave_percent <= 0.0 {
-        return Err(ValueError::new(
-            "with a transition probability of 0%, the link would stay in its good or bad state forever",
-        )
-        .hint("set the first two percentages above 0%"));
+        return Err(ValueError::new("with a probability of 0%, a burst of packet loss would never start or never end")
+            .hint("set the first two percentages above 0%"));
     }
     if bad_loss_percent <= 0.0 && good_loss_percent <= 0.0 {
-        return Err(ValueError::new(format!("{text:?} would drop no packets, because both loss rates are 0%")));
+        return Err(ValueError::new(format!(
+            "{text:?} would drop no packets, because the loss is 0% both during and between bursts"
+        )));
     }
     Ok(Effect::Gemodel { enter_percent, leave_percent, bad_loss_percent, good_loss_percent })
 }
@@ -121,7 +121,8 @@ fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
 /// Parses reordering: the share of packets that overtake others, and the delay of the others.
 fn parse_reorder(text: &str) -> Result<Effect, ValueError> {
     let (share, time) = text.split_once(',').ok_or_else(|| {
-        ValueError::new(format!("{text:?} is missing the delay")).hint("use a percentage and a delay, such as 25%,10ms")
+        ValueError::new(format!("{text:?} is missing the delay"))
+            .hint("use a percentage and a delay, such as '25%,10ms'")
     })?;
     let reorder_percent = Amount::from(share.trim()).percent()?;
     let delay_us = Amount::from(time.trim()).time_us()?;

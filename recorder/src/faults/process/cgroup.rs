@@ -70,7 +70,11 @@ pub fn try_here() -> Result<()> {
         });
         drop(child.stdin.take());
         let ended = child.wait();
-        limited.and(ended.map(drop).map_err(|error| Error::environment(format!("cat: {error}"))))
+        limited.and(
+            ended
+                .map(drop)
+                .map_err(|error| Error::environment(format!("cannot wait for the test process `cat`: {error}"))),
+        )
     };
     attempt().map_err(|error| {
         Error::environment(format!(

@@ -73,7 +73,7 @@ impl Filter {
         });
         match found.collect::<Vec<_>>() {
             none if none.is_empty() => Err(Error::environment(
-                "the queue shaper needs iptables or nft, but neither is on PATH\n\
+                "intercepting packets for network faults needs iptables or nft, but neither is on PATH\n\
                  hint: install one, for example with `apt install iptables`",
             )),
             found => Ok(found),

@@ -89,7 +89,9 @@ impl Shaper {
     pub(super) fn drain(self) -> io::Result<Counters> {
         self.stage.store(DRAIN, Ordering::SeqCst);
         self.wake.write(1)?;
-        self.thread.join().unwrap_or_else(|_| Err(io::Error::other("the traffic shaper thread panicked")))
+        self.thread
+            .join()
+            .unwrap_or_else(|_| Err(io::Error::other("the thread that delays and drops packets panicked")))
     }
 }
 

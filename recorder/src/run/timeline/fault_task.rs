@@ -67,8 +67,8 @@ pub(super) async fn execute(
             run.release(number);
             if done.is_empty() {
                 return Err(Error::run(
-                    "the fault was not injected: its time window passed while waiting for the target to be identified \
-                     or released by another fault\n\
+                    "the fault was not injected: its scheduled end passed while the recorder was identifying the \
+                     target member, or waiting for an earlier fault on it to end\n\
                      hint: make the fault last longer, or leave more time between faults",
                 ));
             }
@@ -99,8 +99,11 @@ pub(super) async fn execute(
             window::judge(event, &stretch, &held, run);
             if moves > 1 && is_short && event.confirmed == Some(false) {
                 event.confirmed = None;
-                event.evidence =
-                    format!("too little time between leader changes to confirm the fault; {}", event.evidence);
+                event.evidence = format!(
+                    "the fault follows the leader and stayed on this member too briefly to be confirmed, which is \
+                         not an error; inconclusive result: {}",
+                    event.evidence
+                );
             }
         }
         run.record(&events);
@@ -193,9 +196,9 @@ async fn with_used_member(fault: &FaultSpec, context: &Context<'_>, injected: &m
     let used = app.used_member(context.cluster).await?;
     let name = context.cluster.members[used.member].name.clone();
     if used.is_one_of_several {
-        injected.warnings.push(format!(
-            "--target used: the application uses several members, so the busiest one ({name}) was selected"
-        ));
+        injected
+            .warnings
+            .push(format!("'--target used' selected {name}, the busiest of the members that the application uses"));
     }
     Ok(FaultSpec { target: Target::Member(name), ..fault.clone() })
 }
@@ -238,9 +241,9 @@ fn attach_clients(
             "the leader changed before the fault was injected, so the clients switched to the new target {name}"
         ));
     } else if !follows && is_hit && touches_clients(fault) {
-        injected
-            .warnings
-            .push("the clients are connected to the fault target, although --attach target was not used".into());
+        injected.warnings.push(
+            "the clients are connected to the member with the fault, although '--attach target' was not used".into(),
+        );
     }
     Ok(())
 }
