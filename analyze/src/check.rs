@@ -115,12 +115,14 @@ impl Check {
                 "every scheduled operation has exactly one row: ids start at 0, have no gaps, and match the count in \
                  the manifest"
             }
-            Self::RowFields => "in each row, intended <= start <= end, and the response and error match the outcome",
+            Self::RowFields => {
+                "in each row, scheduled time <= send time <= end time, and the response and error match the outcome"
+            }
             Self::OlderFiles => "the counts in latency.log, anomaly.log and throughput.csv match operations.parquet",
             Self::Concurrency => "the number of operations in flight never exceeds the workload's concurrency",
             Self::RealTimeOrder => {
-                "a linearizable operation that starts after another has finished never has a lower revision; a write \
-                 has a higher one"
+                "a linearizable operation that starts after another has finished never has a lower revision; if it is \
+                 a write, its revision is higher"
             }
             Self::Terms => "the raft term of linearizable operations never decreases over time",
             Self::MemberOrder => {
@@ -134,7 +136,10 @@ impl Check {
                 "every successful compare-and-swap compared against the latest preceding write to its key"
             }
             Self::Origins => "every observed modification is explained by a write to that key, or predates the run",
-            Self::FinalState => "the final state reflects every acknowledged write and contains nothing unexplained",
+            Self::FinalState => {
+                "the data at the end of the run reflects every acknowledged write and contains no change that the \
+                 recorded writes do not explain"
+            }
             Self::MembersAgree => "all members have the same data at the final revision",
             Self::RevisionGrowth => {
                 "the revision grew by at least the number of acknowledged writes, and at most the number that may \
@@ -145,7 +150,8 @@ impl Check {
                  that may have been applied"
             }
             Self::LittlesLaw => {
-                "in each phase, writes in flight = sampled rate of raft entries x recorded mean service time"
+                "the recording agrees with etcd's metrics: in each phase, writes in flight = raft entries per second \
+                 x mean service time (Little's law)"
             }
             Self::Watches => "each watcher receives every write exactly once, in revision order",
             Self::Lock => "no candidate acquires the lock before the previous holder has released it",

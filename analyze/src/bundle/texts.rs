@@ -32,7 +32,7 @@ Or unpack it and run analyze in laggard-bundle/, without --dir.
   report.html          the report, if included
   etcd_bench_results/  the recordings: one folder <UTC TIME>_<LABEL> per run, containing
     manifest.json        the run's configuration, cluster, leaders, host, clock
-    operations.parquet   one row per scheduled operation; times in ns after the run's time 0
+    operations.parquet   one row per scheduled operation; times in ns after the warm-up
     faults.parquet       the injected faults, with their times, commands and evidence
     samples.parquet      status and metrics sampled from the members
     app.parquet          the application's requests and events, if one was run

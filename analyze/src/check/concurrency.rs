@@ -23,7 +23,8 @@ pub(super) fn at_most(history: &History, concurrency: u32) -> Finding {
         if under_way > i64::from(concurrency) {
             violations.add(|| {
                 format!(
-                    "{under_way} operations were in flight when {} started, but the limit is {concurrency}",
+                    "{under_way} operations were in flight when {} started, but the workload's concurrency is \
+                     {concurrency}",
                     history.at(at)
                 )
             });

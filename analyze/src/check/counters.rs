@@ -83,7 +83,7 @@ const OWN_ENTRIES_A_TERM: u64 = 4;
 /// logged by then. Writes of other clients count too, so that there is no upper bound where `others` is set.
 pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) -> Finding {
     if points.is_empty() {
-        return Finding::not_checkable(Check::RaftCounters, "the members' counters were not sampled");
+        return Finding::not_checkable(Check::RaftCounters, "the members' raft indexes and revisions were not sampled");
     }
     let (mut on, mut violations, mut seen) = (Counted::default(), Violations::default(), Vec::new());
     history.entries.iter().filter(|entry| entry.is_logged()).for_each(|entry| on.add(entry.kind));
@@ -103,10 +103,7 @@ pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) 
             let grew = last.value - first.value;
             if grew < least as i64 {
                 violations.add(|| {
-                    format!(
-                        "member {member}: {name} grew by {grew}, but the member acknowledged {least} writes between \
-                         the samples"
-                    )
+                    format!("member {member}: {name} grew by only {grew} while the member acknowledged {least} writes")
                 });
             }
             let most = count(history, |entry| {
@@ -123,7 +120,7 @@ pub(super) fn growth(history: &History, points: &[Point], others: Option<&str>) 
             }
         }
     }
-    let upper = others.map_or(String::new(), |others| format!("; the upper bound was not checked because {others}"));
+    let upper = others.map_or(String::new(), |others| format!("; excess growth was not checked because {others}"));
     Finding::new(Check::RaftCounters, on, violations).with(format!("based on {}{upper}", seen.join(", ")))
 }
 
@@ -199,7 +196,8 @@ pub(super) fn littles_law(
             .for_each(|entry| on.add(entry.kind));
         let expected = rate_per_s * stretch.mean_s;
         let told = format!(
-            "{phase}: {:.2} writes in flight, {expected:.2} expected from rate x service time",
+            "phase \"{phase}\": {:.2} writes in flight on average, {expected:.2} expected from etcd's write rate x \
+             service time",
             stretch.under_way
         );
         if (stretch.under_way - expected).abs() > allowed {

@@ -96,8 +96,8 @@ impl std::fmt::Display for Entry {
             false => f.write_str(", outcome unknown")?,
         }
         match (self.seen(), self.txn_succeeded) {
-            (Some(seen), Some(true)) => write!(f, ", compared with {seen})"),
-            (Some(seen), _) => write!(f, ", saw {seen})"),
+            (Some(seen), Some(true)) => write!(f, ", compared with mod revision {seen})"),
+            (Some(seen), _) => write!(f, ", saw mod revision {seen})"),
             (None, _) => f.write_str(")"),
         }
     }

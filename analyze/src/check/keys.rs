@@ -397,7 +397,9 @@ impl Judge<'_> {
         self.of_unknown.sort_unstable();
         for pair in self.of_unknown.clone().windows(2).filter(|pair| pair[0] == pair[1]) {
             let violations = &mut self.tally(Check::Origins).violations;
-            violations.add(|| format!("two different keys have mod revision {}", pair[0]));
+            violations.add(|| {
+                format!("two different keys have mod revision {}, although each write changes only one key", pair[0])
+            });
         }
         let finding = |check| {
             let Tally { on, violations, doubtful, of_unknown } = self.tallies.remove(&check).unwrap_or_default();
@@ -407,7 +409,9 @@ impl Judge<'_> {
                 0 => finding,
                 n => finding.with(format!("{n} of the observed revisions came from writes with an unknown outcome")),
             }
-            .doubted(others.map(|others| format!("{doubtful} observations are unexplained, but {others}")))
+            .doubted(others.map(|others| {
+                format!("{doubtful} observed changes match no recorded write, which may be harmless because {others}")
+            }))
         };
         (checks.into_iter().map(finding).collect(), self.deletes)
     }

@@ -184,22 +184,23 @@ fn problem(row: &Operation, known: Known) -> Option<String> {
     let is_ok = outcome == Outcome::Ok;
     if let Some(start_ns) = start_ns.filter(|start_ns| *start_ns < intended_ns || *start_ns > end_ns) {
         return Some(format!(
-            "has timestamps out of order: due at {intended_ns} ns, sent at {start_ns} ns, finished at {end_ns} ns"
+            "has timestamps out of order: scheduled at {intended_ns} ns, sent at {start_ns} ns, finished at {end_ns} \
+             ns"
         ));
     }
     if end_ns < intended_ns {
-        return Some(format!("finished at {end_ns} ns, before it was due at {intended_ns} ns"));
+        return Some(format!("finished at {end_ns} ns, before its scheduled start at {intended_ns} ns"));
     }
     let is_start_known = known.starts || is_ok || start_ns.is_some();
     if is_start_known && start_ns.is_none() != (outcome == Outcome::Unsent) {
         return Some(format!(
-            "has outcome {outcome} but {}",
+            "has outcome \"{outcome}\" but {}",
             if start_ns.is_none() { "was never sent" } else { "was sent" }
         ));
     }
     if is_ok != row.error.is_none() {
         return Some(format!(
-            "has outcome {outcome} but {}",
+            "has outcome \"{outcome}\" but {}",
             row.error.map_or("no error".to_owned(), |error| format!("error {error}"))
         ));
     }
@@ -208,7 +209,7 @@ fn problem(row: &Operation, known: Known) -> Option<String> {
         || row.member.is_some();
     // It says which write a watcher was not told of.
     if !is_ok && row.kind != Kind::Watch {
-        return has_answer.then(|| format!("has outcome {outcome} but also a response"));
+        return has_answer.then(|| format!("has outcome \"{outcome}\" but also a response"));
     }
     if row.revision.is_some_and(|revision| revision <= 0) || row.raft_term.is_some_and(|term| term < 0) {
         return Some("has a response with an invalid revision or term".to_owned());

@@ -102,7 +102,7 @@ fn of_revisions(history: &History, subject: &Subject) -> Vec<Finding> {
 /// Returns the final revision, or why the final state is not known.
 fn last_state(subject: &Subject) -> Result<i64, String> {
     let Some(store) = &subject.store else {
-        return Err("the run was recorded without a final state".to_owned());
+        return Err("the final state of the keys was not recorded".to_owned());
     };
     match (store.revision_after, &subject.final_keys, &store.problem) {
         (Some(_), Some(keys), _) if keys.len() as u64 != store.keys => {
@@ -110,8 +110,10 @@ fn last_state(subject: &Subject) -> Result<i64, String> {
         }
         (Some(revision), Some(_), _) => Ok(revision),
         (Some(_), None, _) => Err("final_state.parquet is missing".to_owned()),
-        (None, _, Some(problem)) => Err(format!("the final state could not be read: {}", one_line(problem))),
-        (None, _, None) => Err("the recorder stopped before reading the final state".to_owned()),
+        (None, _, Some(problem)) => {
+            Err(format!("the final state of the keys could not be read: {}", one_line(problem)))
+        }
+        (None, _, None) => Err("the recorder stopped before reading the final state of the keys".to_owned()),
     }
 }
 
@@ -171,7 +173,10 @@ fn growth(history: &History, references: &References<'_>, deletes: &Deletes, mor
     if beyond && references.others.is_none() {
         violations.add(|| format!("{told}: some writes were applied twice, or were not recorded"));
     }
-    let doubt = references.others.filter(|_| beyond).map(|others| format!("{told}, but {others}"));
+    let doubt = references
+        .others
+        .filter(|_| beyond)
+        .map(|others| format!("{told}; the excess may be harmless because {others}"));
     Finding::new(Check::RevisionGrowth, on, violations).with(told).doubted(doubt)
 }
 
@@ -179,14 +184,17 @@ fn growth(history: &History, references: &References<'_>, deletes: &Deletes, mor
 fn members_agree(subject: &Subject) -> Finding {
     let check = Check::MembersAgree;
     let Some(store) = &subject.store else {
-        return Finding::not_checkable(check, "the members' hashes were not recorded");
+        return Finding::not_checkable(check, "the members' data hashes were not recorded");
     };
     if store.members.is_empty() {
         return match (&store.problem, &subject.other_writers) {
             (None, Some(_)) if store.revision_after.is_some() => {
-                Finding::not_applicable(check, "hashes are not requested from an external cluster")
+                Finding::not_applicable(check, "data hashes are not requested from an external cluster")
             }
-            _ => Finding::not_checkable(check, "hashes were not requested because the final state could not be read"),
+            _ => Finding::not_checkable(
+                check,
+                "data hashes were not requested because the final state of the keys could not be read",
+            ),
         };
     }
     let name = |member: usize| subject.members.get(member).map_or("?", String::as_str);
@@ -208,7 +216,9 @@ fn members_agree(subject: &Subject) -> Finding {
         .collect();
     let doubt = match (silent.is_empty(), comparable == known.len()) {
         (false, _) => Some(silent.join("; ")),
-        (true, false) => Some("members are compacted to different revisions".to_owned()),
+        (true, false) => {
+            Some("the members are compacted to different revisions, so their data hashes cannot be compared".to_owned())
+        }
         (true, true) => None,
     };
     let finding = Finding::new(check, Counted::default(), violations);
@@ -216,6 +226,6 @@ fn members_agree(subject: &Subject) -> Finding {
         Verdict::NotApplicable => Finding { verdict: Verdict::Held, ..finding },
         _ => finding,
     }
-    .with(format!("{} members", known.len()))
+    .with(format!("data hashes from {} members", known.len()))
     .doubted(doubt)
 }

@@ -73,7 +73,7 @@ impl Run {
         if effects.any(|effect| {
             matches!(effect, Effect::Maintain { task: Maintenance::Burst { kind: BurstKind::Write, .. } })
         }) {
-            return Some("the write burst adds more");
+            return Some("the write burst adds unrecorded writes");
         }
         let updates = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
         (updates || workload.lock.is_some()).then_some("lock candidates or leases also write")

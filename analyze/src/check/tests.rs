@@ -382,7 +382,7 @@ fn an_absent_final_state_is_not_checkable_and_says_why() {
         assert_eq!(finding.verdict, Verdict::NotCheckable);
         finding.detail
     };
-    assert!(told(Subject { store: None, ..subject() }).contains("without a final state"));
+    assert!(told(Subject { store: None, ..subject() }).contains("was not recorded"));
     let refused = Store { problem: Some("etcdserver: no leader".to_owned()), ..Store::default() };
     assert!(told(Subject { store: Some(refused), ..subject() }).contains("no leader"));
     insta::assert_snapshot!(told(Subject { final_keys: None, ..ending(11, &[]) }), @"");

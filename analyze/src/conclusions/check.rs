@@ -13,9 +13,10 @@ table_row! {
         check: Check, "text", "the check's name";
         guarantee: &'static str, "text", "what the check guarantees if it passes";
         result: Verdict, "text",
-            "held, violated, not checkable (not enough data) or not applicable (nothing to check)";
+            "result of the check: \"held\" (passed), \"violated\", \"not checkable\" (not enough data) or \"not \
+             applicable\" (nothing to check)";
         operations: u64, "count", "operations that were checked";
-        kinds: String, "text", "number of checked operations of each kind";
+        kinds: String, "text", "number of checked operations of each kind (put, get, ...)";
         violations: u64, "count", "number of violations found";
         examples: Option<String>, "text", "the first violations, one per line; null if there are none";
         detail: Option<String>, "text", "why the check was not possible, or other details";

@@ -19,10 +19,10 @@ table_row! {
     pub struct EtcdRow {
         label: String, "text", "the runs' label";
         sweep: Option<String>, "text", "id of the sweep; null if not part of a sweep";
-        fault: String, "text", "the fault and its target, such as pause on follower";
+        fault: String, "text", "the fault and its target, such as \"pause on follower\"";
         etcd: String, "text", "etcd version and the flags set for the run";
         runs: u64, "count", "number of repeats";
-        runs_with_election: u64, "count", "runs in which the leader changed after time 0";
+        runs_with_election: u64, "count", "runs in which the leader changed after the warm-up";
         response_p99_ms: Option<f64>, "ms", "p99 response time during the fault; median over runs";
         longest_gap_s: Option<f64>, "s",
             "longest time without an acknowledged write after the fault started; median over runs";
@@ -32,14 +32,15 @@ table_row! {
         response_p50_ms: Option<f64>, "ms", "median response time during the fault; median over runs";
         not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; median over runs";
         leases: Option<u64>, "count", "total leases over all runs; null without leases";
-        leases_lost: Option<u64>, "count", "leases that were lost";
+        leases_lost: Option<u64>, "count", "leases that expired or could not be renewed within their TTL";
         lock_lost: Option<u64>, "count",
             "number of times a holder lost the lock, over all runs; null without lock candidates";
         watch_late_s: Option<f64>, "s", "longest delay of a watch event in any run; null without watchers";
         watch_missed: Option<u64>, "count",
             "writes that a watcher never received, over all runs; null without watchers";
         headline: String, "text",
-            "which variant is worse, in which metric, and with what certainty; the same in all rows of an experiment";
+            "which etcd version or configuration did worse, in which metric, and with what certainty; repeated in \
+             each of the compared rows";
     }
 }
 

@@ -10,36 +10,44 @@ table_row! {
     pub struct FindingRow {
         subject: String, "text", "the run, label or variant that the finding describes";
         against: Option<String>, "text",
-            "the variant that the subject is compared with; null in verdicts, which compare with the before phase or \
-             with baselines";
+            "what the subject column is compared with, such as another etcd version; null in `analyze verdict`, which \
+             compares with the time before the fault or with baseline runs";
         sweep: Option<String>, "text",
-            "id of the subject's sweep; null if not part of a sweep, and in `analyze compare`";
-        rank: u64, "number", "position among the subject's findings, starting at 1 for the most harmful";
+            "id of the sweep that the runs belong to; null if not part of a sweep, and in `analyze compare`";
+        rank: u64, "number",
+            "position among the findings for the same run, label or variant, starting at 1 for the most harmful";
         quantity: &'static str, "text", "the measured quantity, such as leases_lost or response_p99";
-        answer: &'static str, "text", "worse, better, unchanged or cannot tell";
+        answer: &'static str, "text",
+            "how the measured quantity changed: \"worse\", \"better\", \"unchanged\" or \"cannot tell\"";
         certainty: Option<&'static str>, "text",
-            "observed (counted or timed), between-run, within-run or every run; null if the finding is inconclusive";
+            "evidence for the finding: \"observed\" (counted or timed), \"between-run\" (confidence interval over \
+             repeats), \"within-run\" (interval from one run) or \"every run\" (a large change in each run); null if \
+             inconclusive";
         reason: Option<&'static str>, "text", "why the finding is inconclusive";
         more_repeats: Option<u64>, "count",
             "number of additional repeats that may give a conclusive answer; null if they would not help or are not \
              needed";
         margin: Option<f64>, "number",
-            "for unchanged findings, the upper bound on the change: a factor if there is a ratio, otherwise a \
-             difference in the row's unit";
+            "if the answer is \"unchanged\", the largest change that cannot be ruled out: a factor if there is a \
+             ratio, otherwise a difference in the row's unit";
         unit: &'static str, "text", "unit of the values: count, share, ms, ops/s or cores";
         value: Option<f64>, "number",
-            "value over all runs: geometric mean for latency and throughput, overall share for shares, otherwise the \
-             mean; null if not measured";
+            "the measured quantity over all runs: geometric mean for latency and throughput, overall share for \
+             shares, otherwise the mean; null if not measured";
         value_low: Option<f64>, "number", "lower bound of the value's 95 % interval; latency and throughput only";
         value_high: Option<f64>, "number", "upper bound of the value's 95 % interval";
-        value_min: Option<f64>, "number", "lowest value of any run";
-        value_max: Option<f64>, "number", "highest value of any run";
+        value_min: Option<f64>, "number", "lowest value of the measured quantity in any run";
+        value_max: Option<f64>, "number", "highest value of the measured quantity in any run";
         at_least: Option<bool>, "yes/no", "whether the true value may be higher, because a timeout or the recording's end cut it off";
-        reference: Option<f64>, "number", "the reference value for the comparison";
-        ratio: Option<f64>, "factor", "value divided by reference; latency and throughput only";
-        ratio_low: Option<f64>, "factor", "lower bound of the ratio's 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper bound of the ratio's 95 % interval";
-        runs: u64, "count", "runs that measured the value";
+        reference: Option<f64>, "number",
+            "the value compared against: from before the fault, from baseline runs, or from the runs named in the \
+             \"against\" column";
+        ratio: Option<f64>, "factor",
+            "the measured value divided by the value it is compared against (column \"reference\"); latency and \
+             throughput only";
+        ratio_low: Option<f64>, "factor", "lower bound of the 95 % interval of the latency or throughput ratio";
+        ratio_high: Option<f64>, "factor", "upper bound of the 95 % interval of the latency or throughput ratio";
+        runs: u64, "count", "number of runs in which the quantity was measured";
         text: String, "text", "the finding as a line of text";
     }
 }

@@ -39,7 +39,7 @@ pub fn clients_in_words(manifest: &Manifest) -> String {
         Attachment::RoundRobin => "clients on all members, including the slow one".to_owned(),
         Attachment::Balanced => "clients balanced across the connected members".to_owned(),
         Attachment::Leader => beside(leader, "the leader"),
-        Attachment::Target if spares_targets => "clients on the target".to_owned(),
+        Attachment::Target if spares_targets => "clients on the fault's target".to_owned(),
         Attachment::Target if targets.is_empty() => "clients on a follower".to_owned(),
         Attachment::Target if targets.len() >= members => "clients on one member (all members are slow)".to_owned(),
         Attachment::Target => "clients on the slow member".to_owned(),

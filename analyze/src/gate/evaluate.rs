@@ -58,14 +58,14 @@ table_row! {
     pub(crate) struct GateRow {
         rule: String, "text", "the rule's name, or its text if it has no name";
         text: String, "text", "the rule's text";
-        of: Of, "text", "what the rule was evaluated on: run or label";
+        of: Of, "text", "what the rule was evaluated on: run (a single run) or label (all its repeats together)";
         run: Option<String>, "text",
             "name of the run folder; null if repeats were evaluated together, or no run matched";
         label: Option<String>, "text", "the label; null if no run matched";
         runs: u64, "count", "number of runs evaluated together";
-        leader_changes: u64, "count", "leader changes after time 0, over all runs in the row";
+        leader_changes: u64, "count", "leader changes after the warm-up, over all runs in the row";
         kind: Option<&'static str>, "text", "operation kind that the rule applies to; null for all kinds combined";
-        phase: &'static str, "text", "phase that the rule applies to";
+        phase: &'static str, "text", "phase that the rule applies to: before, during or after the fault, or all";
         observed: Option<f64>, "number",
             "the observed value, in the row's unit; over repeats, the geometric mean (counts: the mean; shares: \
              pooled over all operations; cluster health: the worst run)";
@@ -74,15 +74,19 @@ table_row! {
             "lower bound of the observed value's 95 % interval; null if there is no interval";
         observed_high: Option<f64>, "number",
             "upper bound of the observed value's 95 % interval; null if there is no interval";
-        interval: Option<IntervalKind>, "text", "between-run (over repeats) or within-run";
-        op: Op, "text", "<=, <, >=, > or ==";
+        interval: Option<IntervalKind>, "text",
+            "type of the 95 % interval: between-run (over repeats) or within-run (from one run)";
+        op: Op, "text", "the rule's comparison operator: <=, <, >=, > or ==";
         limit: Option<f64>, "number",
-            "the limit, in the row's unit; null if the reference of a relative limit is missing";
-        limit_factor: Option<f64>, "factor", "multiplier of a relative limit; null for an absolute limit";
-        limit_of: Option<Reference>, "text", "reference of a relative limit: before, during, after, all or baseline";
-        unit: Unit, "text", "ms, s, ops/s, share, operations or events";
+            "the rule's limit, in the row's unit; null if it is relative to a value that was not measured";
+        limit_factor: Option<f64>, "factor",
+            "multiplier of a relative limit, such as 3 in \"3 * before\"; null for an absolute limit";
+        limit_of: Option<Reference>, "text",
+            "what a relative limit multiplies: the value in a phase (before, during, after, all) or in the baseline \
+             runs (baseline)";
+        unit: Unit, "text", "unit of the observed value and the limit: ms, s, ops/s, share, operations or events";
         sure: bool, "yes/no", "whether the whole confidence interval must satisfy the limit";
-        verdict: Verdict, "text", "pass, fail or cannot tell";
+        verdict: Verdict, "text", "result of the rule: \"pass\", \"fail\" or \"cannot tell\"";
         why: Option<String>, "text", "explanation of the verdict";
         observed_at_most: Option<f64>, "number",
             "upper bound of the observed value if only a range is known, such as a histogram bucket";
@@ -202,7 +206,9 @@ fn no_run(rule: &Rule, analysis: &Analysis) -> String {
         false => format!("selected labels: {}{more}", labels.join(", ")),
     };
     match rule.runs.is_empty() {
-        true => format!("no selected run has a fault (controls do not count); {there}"),
+        true => format!(
+            "no selected run has a fault (control runs, whose faults should have no effect, do not count); {there}"
+        ),
         false => {
             let patterns: Vec<&str> = rule.runs.iter().map(|pattern| pattern.as_str()).collect();
             format!("no selected run has a label that matches runs = {}; {there}", patterns.join(", "))
@@ -242,7 +248,7 @@ fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<
             let sweep = &group[0].factors.sweep;
             let mut planned = analysis.missing().iter().filter(|run| sweep.is_some() && run.sweep == *sweep);
             if let Some(baseline) = planned.find(|run| run.role == Role::Baseline) {
-                return Some(format!("a baseline is missing ({})", baseline.reason));
+                return Some(format!("a baseline run that the limit depends on is missing ({})", baseline.reason));
             }
             used.extend(analysis.all_baselines(group).into_iter().map(|run| (run, Phase::All)));
         }
@@ -303,9 +309,10 @@ impl Pooled {
         let value = interval.filter(|_| rule.is_sure).map_or((low, high), |(from, to)| (from, to + (high - low)));
         let is_unsure = rule.is_sure && kind != Some(IntervalKind::BetweenRun);
         let (verdict, why) = match decide(op, value, limit) {
-            _ if is_unsure && row.runs == 1 => {
-                (Verdict::CannotTell, Some("sure = true needs repeats, but there is only one run".to_owned()))
-            }
+            _ if is_unsure && row.runs == 1 => (
+                Verdict::CannotTell,
+                Some("\"sure = true\" needs repeats for a confidence interval, but there is only one run".to_owned()),
+            ),
             _ if is_unsure => {
                 (Verdict::CannotTell, Some("no confidence interval could be computed from the repeats".to_owned()))
             }
@@ -317,7 +324,9 @@ impl Pooled {
             Verdict::CannotTell if low < high || limit.0 < limit.1 => {
                 (Verdict::CannotTell, Some(format!("{}, so only a lower bound is known", self.why_inexact)))
             }
-            Verdict::CannotTell => (Verdict::CannotTell, Some("the limit is within the 95 % interval".to_owned())),
+            Verdict::CannotTell => {
+                (Verdict::CannotTell, Some("the value's 95 % interval extends to both sides of the limit".to_owned()))
+            }
         };
         let (observed_low, observed_high) = interval.unzip();
         GateRow {

@@ -95,7 +95,8 @@ fn parse(text: &str) -> Result<Vec<Rule>, Mistake> {
     file.rule.into_iter().map(rule).collect()
 }
 
-const SURE: &str = "a confidence interval needs repeats\nhint: set of = \"label\", or sure = false";
+const SURE: &str =
+    "\"sure\" tests a confidence interval, which needs repeats\nhint: set of = \"label\", or sure = false";
 
 fn patterns(runs: &Spanned<Value>) -> Result<Arc<[Pattern]>, Mistake> {
     let wrong = |problem: String| mistake(runs.span(), problem);

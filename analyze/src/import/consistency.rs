@@ -50,8 +50,8 @@ pub(super) fn cross_check(
     let ops_per_s = lines as f64 * 1e3 / elapsed_ms;
     if lines >= 20 && ops_per_s > SHELL_OPS_PER_S_MAX && !texts.metadata.is_recorded() {
         notes.push(format!(
-            "latency.log: {ops_per_s:.0} operations per second is implausibly high for a shell script; check the \
-             timestamps"
+            "latency.log: {ops_per_s:.0} operations per second is implausibly high for the older benchmark scripts; \
+             check the timestamps"
         ));
     }
     let is_said = |key: &str| texts.each().iter().any(|(_, pairs)| pairs.number(key).is_some());

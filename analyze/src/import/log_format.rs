@@ -301,7 +301,7 @@ impl Form {
             }
             if named_time.is_none() && !is_possible(self.time_unit) {
                 return Err(format!(
-                    "{:.0} operations per second is implausibly high for a shell script\n\
+                    "{:.0} operations per second is implausibly high for the older benchmark scripts\n\
                      hint: if the timestamps are correct, add a header line with the units, as in {}",
                     ops_per_s(self.time_unit),
                     self.as_header(self.time_unit, self.time_unit)
@@ -367,8 +367,12 @@ impl Form {
         let is_end = told.unwrap_or_else(|| backward(0.0) <= 2 * backward(1.0));
         self.is_end = is_end;
         let what = if is_end { "end_ms" } else { "start_ms" };
-        let why =
-            if told.is_none() && !is_end { ", because the lines are then ordered by completion time" } else { "" };
+        let why = if told.is_none() && !is_end {
+            ", because requests are logged as they finish, and timestamp + latency fits the line order better \
+                 than the timestamp alone"
+        } else {
+            ""
+        };
         let header =
             if self.header.is_some() { "the header does not specify start or end times" } else { "has no header" };
         notes.push(format!("{name}: {header}; assuming the first column is {what}{why}"));

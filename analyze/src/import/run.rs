@@ -254,7 +254,7 @@ fn spread(answers: &mut [Answer], texts: &Texts, log: &Path) -> String {
     }
     answers.sort_unstable();
     let name = name(log);
-    format!("{name}: has latencies but no timestamps; the operations are spread evenly over {how}")
+    format!("{name}: has latencies but no timestamps; assuming the operations were spread evenly over {how}")
 }
 
 /// Returns the run's time 0 on the clock of `latency.log`: the start in `metadata.txt`, else that of the first

@@ -40,8 +40,8 @@ impl Window {
             at_ns = at_ns.map(|at_ns| at_ns.saturating_add(FOLLOWER_SCRIPT_LATER_NS));
             window.note = at_ns.map(|at_ns| {
                 format!(
-                    "metadata.txt: assuming the fault started at {:.1} s, because the script waits one second longer \
-                     than inject_at_s; starting its container may have delayed the fault slightly more",
+                    "metadata.txt: assuming the fault started at {:.1} s, because the slow-follower script waits one \
+                     second longer than inject_at_s; container startup may have delayed the fault slightly more",
                     in_seconds(at_ns)
                 )
             });

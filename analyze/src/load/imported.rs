@@ -40,7 +40,7 @@ pub(crate) fn note<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Option<Str
         format!(
             "imported from older files: {named}{more}. These runs have no request schedule, so response time equals \
              service time and excludes any wait before sending (coordinated omission). Fault times are as requested, \
-             not measured, with a 0.5 s margin on each side. Leader changes are unknown"
+             not measured, and are assumed to be accurate to 0.5 s. Leader changes are unknown"
         )
     })
 }

@@ -77,7 +77,7 @@ impl Made {
     pub(super) fn notes(&self) -> impl Iterator<Item = String> {
         self.second.iter().map(|((sweep, part), count)| {
             let runs = if *count == 1 { "1 run is".to_owned() } else { format!("{count} runs are") };
-            format!("part {part} of sweep {sweep} was recorded twice: {runs} left out")
+            format!("part {part} of sweep {sweep} was recorded twice: {runs} left out to avoid double counting")
         })
     }
 }

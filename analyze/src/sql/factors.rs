@@ -39,7 +39,7 @@ macro_rules! factors {
         },)*];
         /// The columns of the table.
         pub const COLUMNS: &[Documented] =
-            &[$(Documented { name: $name, unit: $unit, meaning: concat!($meaning $(, "; called ", $plan_name, " in plans")?) },)*];
+            &[$(Documented { name: $name, unit: $unit, meaning: concat!($meaning $(, "; called \"", $plan_name, "\" in sweep plans")?) },)*];
     };
     (@some) => { None };
     (@some $value:literal) => { Some($value) };
@@ -48,27 +48,42 @@ macro_rules! factors {
 factors! {
     "run", "text", "name of the run folder", Computed(|run| run.listed.run.as_str().into());
     "label", "text", "the run's label", Computed(|run| run.listed.label.as_str().into());
-    "family", "text", "the label with the fault's value replaced by #", Computed(|run| run.factors.family.as_str().into());
+    "family", "text",
+        "the label with the fault's value replaced by #, such as \"delay#_mid\"",
+        Computed(|run| run.factors.family.as_str().into());
     "sweep", "text", "id of the sweep", Computed(|run| run.factors.sweep.clone().into());
     "repeat", "number", "repeat number, starting at 1", Computed(|run| run.factors.repeat.into());
-    "fault", "text", "all faults and tasks, such as delay 20ms and pause", Computed(|run| run.factors.fault.clone().into());
-    "fault_kind", "text", "kind of the first fault", Computed(|run| fault(run).map(|fault| fault.effect.kind()).into());
+    "fault", "text",
+        "all faults and maintenance tasks of the run, such as \"delay 20ms\" or \"delay 20ms and pause\"",
+        Computed(|run| run.factors.fault.clone().into());
+    "fault_kind", "text",
+        "type of the first fault, such as delay or pause",
+        Computed(|run| fault(run).map(|fault| fault.effect.kind()).into());
     "fault_value" ("value"), "number", "strength of the first fault: ms for delay and fsync, Mbit/s for rate, otherwise percent",
         Computed(|run| run.factors.value.into());
-    "window", "text", "full for a fault from the start to the end of the run, otherwise mid", Computed(window);
-    "at_ms" ("at"), "ms", "start of the first fault", Spec("/fault/at_ms");
+    "window", "text", "\"full\" if the first fault lasts the whole run, otherwise \"mid\"", Computed(window);
+    "at_ms" ("at"), "ms",
+        "planned start of the first fault, measured from the end of the warm-up", Spec("/fault/at_ms");
     "for_ms" ("for"), "ms", "duration of the first fault", Spec("/fault/for_ms");
-    "target_asked" ("target"), "text", "target of the first fault: leader, follower, all, all-but-leader, used, a member or a zone",
+    "target_asked" ("target"), "text",
+        "target of the first fault: leader, follower, all, all-but-leader, used (the member that the application is \
+         connected to), a member or a zone",
         Computed(|run| known(run, "spec.fault.target", fault(run).map(|fault| fault.target.to_string())));
-    "also", "text", "additional faults", Computed(|run| further_faults(run, false));
-    "tasks" ("do"), "text", "maintenance tasks", Computed(|run| further_faults(run, true));
-    "jitter_us" ("jitter"), "us", "jitter of the delay", Spec("/fault/effect/jitter_us");
-    "distribution", "text", "distribution of the jitter", Spec("/fault/effect/distribution");
-    "fault_scope" ("scope"), "text", "affected traffic: all, peers or clients", Spec("/fault/scope");
+    "also", "text", "the run's faults other than the first", Computed(|run| further_faults(run, false));
+    "tasks" ("do"), "text",
+        "maintenance tasks performed during the run, such as a defragmentation",
+        Computed(|run| further_faults(run, true));
+    "jitter_us" ("jitter"), "us", "jitter of the injected delay", Spec("/fault/effect/jitter_us");
+    "distribution", "text",
+        "statistical distribution of the injected delay's jitter", Spec("/fault/effect/distribution");
+    "fault_scope" ("scope"), "text", "traffic affected by the fault: all, peers or clients", Spec("/fault/scope");
     "peer_asked" ("peer"), "text", "the peer whose traffic is affected, if the fault is limited to one link",
         Computed(|run| fault(run).and_then(|fault| fault.peer.as_ref()).map(ToString::to_string).into());
-    "fault_direction" ("direction"), "text", "egress, ingress or both", Spec("/fault/direction");
-    "shape", "text", "step, ramp or pulse", Computed(|run| fault(run).map(|fault| fault.shape.to_string()).into());
+    "fault_direction" ("direction"), "text",
+        "direction of the target's traffic that the fault affects: egress, ingress or both", Spec("/fault/direction");
+    "shape", "text",
+        "how the fault's strength varies over time: step (constant), ramp (rising) or pulse (on and off)",
+        Computed(|run| fault(run).map(|fault| fault.shape.to_string()).into());
     "follow_leader", "yes/no", "whether the fault moves to the new leader after an election",
         Computed(|run| fault(run).map(|fault| fault.follow_leader).into());
     "mechanism", "text", "the mechanism that injected the fault",
@@ -76,16 +91,19 @@ factors! {
     "app", "text", "name of the application", Computed(|run| run.app_name().into());
     "duration_ms" ("duration"), "ms", "planned duration of the workload", Spec("/workload/duration_ms");
     "operations", "count", "planned number of operations", Spec("/workload/operations");
-    "pacing", "text", "closed, even, constant or poisson", Spec("/workload/pacing");
+    "pacing", "text",
+        "how requests are scheduled: closed (each after the previous response), or on a timetable (even, constant or \
+         poisson)", Spec("/workload/pacing");
     "rate_per_s" ("rate"), "ops/s", "operations scheduled per second in an open loop", Spec("/workload/rate_per_s");
-    "load_percent" ("load"), "percent", "load as a percentage of the measured capacity", Spec("/workload/load/percent");
+    "load_percent" ("load"), "percent",
+        "load as a percentage of the cluster's measured maximum throughput", Spec("/workload/load/percent");
     "attachment" ("attach"), "text", "the members that clients use",
         Computed(|run| known(run, "spec.workload.attachment", workload(run).attachment.to_string()));
     "client_at", "text", "where the clients run",
         Computed(|run| known(run, "spec.workload.client_at", workload(run).client_at.to_string()));
-    "concurrency", "count", "number of workers", Spec("/workload/concurrency");
-    "connections", "count", "connections to each member", Spec("/workload/connections");
-    "keepalive_ms" ("keepalive"), "ms", "interval between keepalive pings", Spec("/workload/keepalive_ms");
+    "concurrency", "count", "number of concurrent client workers", Spec("/workload/concurrency");
+    "connections", "count", "client connections to each member", Spec("/workload/connections");
+    "keepalive_ms" ("keepalive"), "ms", "interval between the clients' keepalive pings", Spec("/workload/keepalive_ms");
     "keepalive_timeout_ms" ("keepalive-timeout"), "ms", "timeout for keepalive pings",
         Computed(|run| workload(run).keepalive_ms.map(|_| workload(run).keepalive_timeout_ms.unwrap_or(KEEPALIVE_TIMEOUT_MS)).into());
     "leases", "count", "leases that are kept alive", Spec("/workload/leases/count");
@@ -94,16 +112,19 @@ factors! {
         Computed(|run| lease_or_lock_times(run).map(|(ttl_s, _)| ttl_s).into());
     "renew_ms" ("renew"), "ms", "renewal interval of the leases or the lock",
         Computed(|run| lease_or_lock_times(run).map(|(_, renew_ms)| renew_ms).into());
-    "candidates", "count", "number of lock candidates", Spec("/workload/lock/candidates");
-    "lock", "text", "kind of lock", Spec("/workload/lock/kind");
+    "candidates", "count", "number of clients competing for the lock", Spec("/workload/lock/candidates");
+    "lock", "text",
+        "locking protocol that the clients imitate: etcd, kubernetes or patroni", Spec("/workload/lock/kind");
     "watchers", "count", "number of watchers", Computed(|run| workload(run).watchers.into());
-    "watch_kind", "text", "kind of watcher",
+    "watch_kind", "text", "type of client that the watchers imitate: etcd or kubernetes",
         Computed(|run| serde_json::json!((workload(run).watchers > 0).then_some(workload(run).watch_kind)));
-    "on_timeout", "text", "action after an attempt times out", Spec("/workload/on_timeout/then");
-    "attempt_timeout_ms" ("attempt-timeout"), "ms", "timeout of one attempt", Spec("/workload/on_timeout/after_ms");
+    "on_timeout", "text",
+        "what a client does when one attempt at a request times out", Spec("/workload/on_timeout/then");
+    "attempt_timeout_ms" ("attempt-timeout"), "ms",
+        "timeout of one attempt at a request", Spec("/workload/on_timeout/after_ms");
     "mix", "text", "weights of the operation kinds, such as get=3,put=1", Spec("/workload/mix");
-    "keys", "count", "number of keys", Spec("/workload/keys");
-    "key_distribution", "text", "how keys are chosen", Spec("/workload/key_distribution");
+    "keys", "count", "number of keys that the workload uses", Spec("/workload/keys");
+    "key_distribution", "text", "how the key of each request is chosen", Spec("/workload/key_distribution");
     "key_size", "bytes", "size of keys", Spec("/workload/key_bytes");
     "value_size", "bytes", "size of values", Spec("/workload/value_bytes");
     "deadline_ms" ("deadline"), "ms", "timeout of an operation", Spec("/workload/deadline_ms");
@@ -111,14 +132,16 @@ factors! {
     "sample_interval_ms" ("sample-interval"), "ms", "time between two scrapes of a member's metrics; 0 without sampling",
         Computed(|run| run.listed.manifest.imported.is_none().then(|| workload(run).sample_interval_ms.unwrap_or(SAMPLE_INTERVAL_MS)).into());
     "etcd" ("etcd-flag"), "text", "etcd version and the flags set for the run", Computed(|run| run.factors.etcd.clone().into());
-    "db_size", "bytes", "size to which the database is filled", Spec("/cluster/database/bytes");
+    "db_size", "bytes", "size to which the database is filled before the run", Spec("/cluster/database/bytes");
     "db_history_percent" ("db-history"), "percent", "percentage of db_size that is old revisions", Spec("/cluster/database/history_percent");
     "db_value_size", "bytes", "size of the values used to fill the database",
         Computed(|run| run.listed.manifest.spec.cluster.database.as_ref().map(|database| database.value_bytes).into());
     "members" ("nodes"), "count", "number of cluster members", Spec("/cluster/nodes");
     "zones" ("zone"), "text", "zones and their members", Computed(|run| condition(run, "zone"));
-    "rtt", "text", "round-trip times that apply for the whole run, such as east-west=60ms", Computed(|run| condition(run, "rtt"));
-    "rtt_jitter", "text", "jitter of the round-trip times", Computed(|run| condition(run, "rtt-jitter"));
+    "rtt", "text",
+        "emulated network round-trip times that apply for the whole run, such as east-west=60ms",
+        Computed(|run| condition(run, "rtt"));
+    "rtt_jitter", "text", "jitter of the emulated round-trip times", Computed(|run| condition(run, "rtt-jitter"));
     "disk_latency", "text", "latency added to each fsync for the whole run", Computed(|run| condition(run, "disk-latency"));
     "leader_asked" ("leader"), "text", "the member chosen as the initial leader", Computed(|run| condition(run, "leader"));
 }

@@ -16,7 +16,8 @@ pub(super) fn rewrite(select: &mut Select) -> PolarsResult<()> {
             Right(constraint) | RightOuter(constraint) | FullOuter(constraint) => {
                 polars_ensure!(
                     !uses_merged_key(&written, constraint)?,
-                    SQLInterface: "RIGHT and FULL JOIN with USING or NATURAL are not supported\n\
+                    SQLInterface: "a RIGHT or FULL JOIN cannot be NATURAL, or combine USING with SELECT *, an unqualified join \
+                         column or another join\n\
                          hint: write ON a.run = b.run, and select COALESCE(a.run, b.run)"
                 );
                 can_filter_later = false;

@@ -112,7 +112,7 @@ impl Query {
             }
             PolarsError::SQLInterface(_) | PolarsError::SQLSyntax(_) => "queries use the SQL dialect of polars",
             _ if self.uses_column("member") && known.contains(&"member_name") => {
-                "member is a numeric index; use member_name to compare with a name"
+                "the column \"member\" is a numeric index; use \"member_name\" to compare with a name"
             }
             _ => "run `analyze columns` to list the columns",
         };

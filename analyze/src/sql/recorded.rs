@@ -19,24 +19,27 @@ use crate::{Result, interruption};
 pub const OPERATIONS: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
     "label", "text", "in SQL only: the run's label";
-    "phase", "text", "in SQL only: warm_up, before, during, after or edge, as in summary; all in a run without a fault";
+    "phase", "text",
+        "in SQL only: when the operation was scheduled: warm_up; before, during or after the fault; edge (around its \
+         start or end); \"all\" in a run without a fault";
     "second", "s",
-        "in SQL only: second in which the operation finished, as in throughput; null if it was due in the warm-up or \
-         finished after the workload";
+        "in SQL only: second in which the operation finished, counted from the end of the warm-up; null if it was \
+         scheduled in the warm-up or finished after the workload";
     "response_ms", "ms",
-        "in SQL only: response time (end - intended) for any outcome; the percentiles in summary use only outcome = \
-         'ok'";
-    "service_ms", "ms", "in SQL only: service time (end - start); null for unsent operations";
+        "in SQL only: response time (from scheduled start to end) for any outcome; the percentiles in `analyze \
+         summary` use only outcome = 'ok'";
+    "service_ms", "ms", "in SQL only: service time (from sending the request to its end); null for unsent operations";
     "member_name", "text", "in SQL only: name of the member that the request was sent to (endpoint); null if unknown";
     "role", "text",
-        "in SQL only: slow if a fault in the run affected the member, otherwise healthy; followed by leader or \
-         follower if the leader was known when the operation was due";
+        "in SQL only: the member's state, such as \"slow leader\" or \"healthy follower\"; slow means that a fault in \
+         the run affected it; the role is as of the operation's scheduled start, and omitted if unknown";
 };
 
 /// The derived columns of `samples`.
 pub const SAMPLES: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
-    "phase", "text", "in SQL only: phase at time_ns, as in operations";
+    "phase", "text",
+        "in SQL only: phase of the run when the sample was taken, such as before, during or after the fault";
     "second", "s", "in SQL only: time_ns rounded down to seconds";
     "member_name", "text", "in SQL only: name of the member";
 };
@@ -52,9 +55,11 @@ pub const FAULTS: &[Documented] = documented! {
 pub const APP: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
     "label", "text", "in SQL only: the run's label";
-    "phase", "text", "in SQL only: before, during or after, as in analyze app; all in a run without a fault; warm_up for requests only";
+    "phase", "text",
+        "in SQL only: phase of the run: before, during or after the fault; \"all\" in a run without a fault; \
+         \"warm_up\" for requests in the warm-up";
     "response_ms", "ms",
-        "in SQL only: response time (end - intended) for any outcome; 0 for rows that are not requests";
+        "in SQL only: response time (from scheduled start to end) for any outcome; 0 for rows that are not requests";
 };
 
 /// The first and the last sample of the leader also stand for this much time outside of them.

@@ -22,7 +22,7 @@ pub(super) fn parse<T: Visit>(
     rule: impl FnOnce(&mut Parser<'_>) -> Result<T, ParserError>,
 ) -> Result<(T, Names), String> {
     if sql.len() > SQL_BYTES_MAX {
-        return Err(format!("the text is too long ({} bytes; the limit is {SQL_BYTES_MAX})", sql.len()));
+        return Err(format!("the SQL text is too long ({} bytes; the limit is {SQL_BYTES_MAX})", sql.len()));
     }
     let options = ParserOptions::new().with_trailing_commas(true);
     let mut names = Names::default();

@@ -92,7 +92,8 @@ impl Checkpoint {
     }
 
     fn parse(bytes: &[u8], path: &Path) -> Result<Self> {
-        let damaged = || Error::corrupt(path, "is damaged; the operations that it describes cannot be recovered");
+        let damaged =
+            || Error::corrupt(path, "is damaged; the operations saved up to this checkpoint cannot be recovered");
         if bytes.len() < METADATA_AT + FOOTER_END_BYTES + CHECKSUM_BYTES || &bytes[..8] != MAGIC {
             return Err(damaged());
         }

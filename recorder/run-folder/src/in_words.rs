@@ -23,16 +23,17 @@ pub fn beside_the_mix(workload: &WorkloadSpec) -> String {
 pub fn imitation_caveat(workload: &WorkloadSpec) -> Option<&'static str> {
     let has_node_leases = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
     match workload.lock.map(|lock| lock.kind) {
-        Some(LockKind::Patroni) => {
-            Some("a lost lock means a demotion, but not always a failover; use --app patroni to run Patroni itself")
-        }
+        Some(LockKind::Patroni) => Some(
+            "in Patroni, losing the lock demotes the primary but does not always cause a failover; use --app \
+                 patroni to run Patroni itself",
+        ),
         Some(LockKind::Kubernetes) => Some(
-            "with external etcd, real controllers lose their lock more often; use --app kubernetes-external to \
-                 run them",
+            "with external etcd, real Kubernetes controllers lose their lock more often than these clients; use --app \
+             kubernetes-external to run them",
         ),
         _ if has_node_leases || workload.watch_kind == WatchKind::Kubernetes => Some(
-            "covers only the load on etcd, not the API server's cache and timeouts; use --app kubernetes to run a \
-                 real one",
+            "covers only a Kubernetes API server's load on etcd, not its cache and timeouts; use --app kubernetes to \
+             run a real one",
         ),
         _ => None,
     }

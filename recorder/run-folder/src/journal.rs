@@ -22,7 +22,7 @@ pub(crate) fn open_if_there(path: &Path) -> Result<Option<File>> {
     match File::open(path) {
         Ok(file) => Ok(Some(file)),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(Error::io(path, "cannot open the journal")(error)),
+        Err(error) => Err(Error::io(path, "cannot open the recovery journal")(error)),
     }
 }
 
@@ -41,7 +41,7 @@ impl Appender {
             .append(true)
             .create_new(true)
             .open(&path)
-            .map_err(Error::io(&path, "cannot create the journal"))?;
+            .map_err(Error::io(&path, "cannot create the recovery journal"))?;
         Ok(Self { path, file, len_bytes: 0 })
     }
 
@@ -51,7 +51,7 @@ impl Appender {
             // A full disk may take half an entry, and anything after it would be unreadable. An error of truncating is
             // not reported: the reader stops at the incomplete entry.
             let _ = self.file.set_len(self.len_bytes);
-            return Err(Error::io(&self.path, "cannot write to the journal")(error));
+            return Err(Error::io(&self.path, "cannot write to the recovery journal")(error));
         }
         self.len_bytes += entries.len() as u64;
         Ok(())
@@ -59,7 +59,7 @@ impl Appender {
 
     /// Empties the file in place, which keeps its lock.
     fn clear(&mut self) -> Result<()> {
-        self.file.set_len(0).map_err(Error::io(&self.path, "cannot truncate the journal"))?;
+        self.file.set_len(0).map_err(Error::io(&self.path, "cannot truncate the recovery journal"))?;
         self.len_bytes = 0;
         Ok(())
     }

@@ -18,7 +18,7 @@ pub(crate) fn lock(file: &File, path: &Path, is_taken: Error) -> Result<()> {
         Err(TryLockError::WouldBlock) => Err(is_taken),
         // Some network file systems have no locks. A recording without a lock is better than none.
         Err(TryLockError::Error(error)) if error.kind() != std::io::ErrorKind::Unsupported => {
-            Err(Error::io(path, "cannot lock")(error))
+            Err(Error::io(path, "cannot acquire the file lock")(error))
         }
         _ => Ok(()),
     }

@@ -229,7 +229,7 @@ pub(crate) fn damaged(folder: &RunFolder, path: &Path, problem: String) -> Error
     let next_step = if folder.operations_journal().exists() {
         format!("run `recorder recover {}`", crate::shell::quoted(&folder.dir().to_string_lossy()))
     } else {
-        "there is no journal to recover it from, so record the run again".to_owned()
+        "the file cannot be rebuilt (no recovery journal is left), so record the run again".to_owned()
     };
     Error::corrupt(path, format!("{problem}\nhint: {next_step}"))
 }

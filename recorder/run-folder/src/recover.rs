@@ -96,7 +96,7 @@ fn rebuild(folder: &RunFolder, manifest: &mut Manifest, journal: Option<&File>, 
         _ => format!("the recorder was killed; {operations}, at most the last second is missing"),
     };
     if found.dropped_bytes > 0 {
-        reason += &format!("; discarded {} bytes of incomplete rows at the end of the journals", found.dropped_bytes);
+        reason += &format!("; discarded {} bytes of partly written rows", found.dropped_bytes);
     }
     manifest.rows = rows;
     set_clock(manifest, &found, modified);
@@ -184,9 +184,9 @@ fn set_clock(manifest: &mut Manifest, found: &Found, modified: Option<SystemTime
         // soon after the last end.
         let modified_unix_ns = i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX);
         clock.origin_unix_ns = modified_unix_ns.saturating_sub(last_end_ns);
-        manifest.warnings.push(
-            "the run's start time was not recorded; it was estimated from the journal's modification time".into(),
-        );
+        manifest
+            .warnings
+            .push("the run's start time was not recorded; it was estimated from a file's modification time".into());
     }
     clock.workload_end_ns = last_end_ns.max(0);
     clock.ended_unix_ns = clock.origin_unix_ns.saturating_add(last_end_ns);

@@ -247,7 +247,8 @@ impl SweepManifest {
             let (from, to) = (results.join(&attempt.run), aside.join(&attempt.run));
             if from.is_dir() && attempt.status != Status::Running {
                 fs::create_dir_all(&aside).map_err(Error::io(&aside, "cannot create the folder"))?;
-                fs::rename(&from, &to).map_err(Error::io(&from, "cannot move the superseded run"))?;
+                fs::rename(&from, &to)
+                    .map_err(Error::io(&from, "cannot move the earlier attempt at this run aside"))?;
             }
         }
         Ok(())

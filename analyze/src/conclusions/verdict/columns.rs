@@ -93,24 +93,30 @@ impl table_row::Cells for Option<Pooled> {
 
 const EFFECT_COLUMNS: &[Documented] = documented! {
     "{effect}_ratio", "factor",
-        "value during the fault divided by the value before it or in the baselines; null for p99 if there are too few \
-         operations";
-    "{effect}_ratio_low", "factor", "lower bound of the ratio's 95 % interval";
-    "{effect}_ratio_high", "factor", "upper bound of the ratio's 95 % interval";
-    "{effect}_within_noise", "yes/no", "whether the ratio is within the noise floor";
-    "{effect}_significant", "yes/no", "whether the change is significant, as in `analyze delta`; null if not tested";
+        "throughput or latency during the fault, divided by its value before the fault or in baseline runs; null for \
+         p99 if there are too few operations";
+    "{effect}_ratio_low", "factor",
+        "lower bound of the 95 % interval of the throughput or latency ratio (with fault / without)";
+    "{effect}_ratio_high", "factor",
+        "upper bound of the 95 % interval of the throughput or latency ratio (with fault / without)";
+    "{effect}_within_noise", "yes/no",
+        "whether the change in throughput or latency is within the variation seen in runs without a real fault";
+    "{effect}_significant", "yes/no",
+        "whether the change in throughput or latency is statistically significant, as in `analyze delta`; null if not \
+         tested";
 };
 
 /// The columns of a recovery; those of latencies have their name before it.
 const TIME_COLUMNS: &[Documented] = documented! {
     "recovery_s", "s",
-        "time until throughput recovered, as in `analyze recovery`; null if the fault did not end or no recovery was \
-         observed";
-    "recovery_lower_bound_s", "s", "lower bound on the recovery time, if no recovery was observed";
+        "time from the end of the fault until throughput recovered, as in `analyze recovery`; null if the fault did \
+         not end or no recovery was observed";
+    "recovery_lower_bound_s", "s", "lower bound on the time for throughput to recover, if no recovery was observed";
     "recovered", "count", "runs in which throughput recovered";
     "recovery_runs", "count", "runs in which throughput recovery could be evaluated";
     "{latency}_recovery_s", "s",
-        "time until the latency recovered; null if the fault did not end or no recovery was observed";
+        "time from the end of the fault until the latency recovered; null if the fault did not end or no recovery was \
+         observed";
     "{latency}_recovery_lower_bound_s", "s", "lower bound on the latency's recovery time, if no recovery was observed";
     "{latency}_recovered", "count", "runs in which the latency recovered";
     "{latency}_recovery_runs", "count", "runs in which latency recovery could be evaluated";

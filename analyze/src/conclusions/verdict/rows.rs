@@ -32,28 +32,35 @@ table_row! {
         sentence: String, "text",
             "all listed findings on one line, the most harmful first; for a sweep, its headline and a summary of its \
              experiments";
-        kind: Option<String>, "text", "operation kind that the row covers: all, or the only kind in the workload";
+        kind: Option<String>, "text",
+            "operation kind (put, get, ...) that the row covers: \"all\", or the only kind in the workload";
         compared: Option<Compared>, "text",
-            "what the runs are compared with, as in `analyze delta`; null if there is no reference";
+            "what is compared, such as the time during the fault with the time before it or with baseline runs; null \
+             if there is nothing to compare with";
         runs: u64, "count", "number of runs in the row; for a sweep, only experiments (no baselines or controls)";
         throughput: Effect;
         response_p50: Effect;
         response_p99: Effect;
-        interval: Option<IntervalKind>, "text", "between-run or within-run; null if there are no intervals";
-        not_ok_share: Option<f64>, "share", "share of the operations due during the fault that were not acknowledged";
-        not_ok_share_reference: Option<f64>, "share", "share of operations not acknowledged in the reference";
+        interval: Option<IntervalKind>, "text",
+            "type of the 95 % intervals: between-run (over repeats) or within-run (from one run); null if there are \
+             none";
+        not_ok_share: Option<f64>, "share",
+            "share of the operations scheduled during the fault that were not acknowledged";
+        not_ok_share_reference: Option<f64>, "share",
+            "share of operations not acknowledged before the fault or in the baseline runs";
         not_ok_p: Option<f64>, "number",
             "p-value for an increase in the share of unacknowledged operations (one-sided Fisher's exact test)";
         has_effect: Option<bool>, "yes/no",
-            "whether harm was found, or throughput or a latency is beyond the noise floor (without a floor: its whole \
-             interval is more than 1 % away from 1); false does not mean unchanged, see --findings; null if \
-             undecidable without a noise floor";
+            "whether harm was found, or throughput or a latency changed more than in runs without a real fault \
+             (lacking those: by over 1 % across its whole 95 % interval); false does not mean unchanged, see \
+             --findings; null if such runs are needed to decide";
         baselines: Option<u64>, "count",
-            "number of baselines used as the reference; null if the run is compared with itself";
+            "number of baseline (fault-free) runs used for comparison; null if phases of the same run are compared";
         clients: Option<String>, "text", "which members the clients were connected to";
         leader_changes: u64;
         leaderless_s: Option<f64>, "s",
-            "total time during which no majority reported a leader in time; for several runs, the longest";
+            "total time during which no majority of members reported a leader (late responses do not count); for \
+             several runs, the highest total";
         fsync_raised: u64, "count", "runs with elevated fsync latency";
         fsync_judged: u64, "count", "runs in which fsync latency could be evaluated";
         recovery: Option<Pooled>;
@@ -64,10 +71,12 @@ table_row! {
         client_saturated: u64, "count", "runs in which the load generator, not the cluster, was the bottleneck";
         headline: Option<String>, "text",
             "the fault, and its worst findings during and after it; for a sweep, the headline of its worst experiment";
-        leases_lost: Option<u64>, "count", "leases that were lost, each counted once; null without leases";
+        leases_lost: Option<u64>, "count",
+            "leases that expired or could not be renewed within their TTL, each counted once; null without leases";
         lock_lost: Option<u64>, "count", "number of times a holder lost the lock; null without lock candidates";
         lock_free_s: Option<f64>, "s",
-            "time after time 0 during which no candidate held the lock, summed over runs; null without lock candidates";
+            "time after the warm-up during which no client held the lock, summed over runs; null without lock \
+             candidates";
         watch_late_s: Option<f64>, "s",
             "longest delay between a client learning of a write and a watcher receiving it; null without watchers";
         watch_missed: Option<u64>, "count",
@@ -177,7 +186,7 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
     if first.factors.fault.is_none() && has_effects {
         lines.push((
             "no fault",
-            "the middle third of the run is compared with the first third to show the noise".to_owned(),
+            "the middle third of the run is compared with the first third to show normal variation".to_owned(),
         ));
     } else if first.listed.manifest.imported.is_some() && !has_effects && first.factors.fault.is_some() {
         lines.push((

@@ -19,19 +19,26 @@ table_row! {
         sweep: Option<String>;
         sentence: String;
         labels: u64, "count",
-            "number of experiment labels (no baselines or controls); this and the following columns describe a sweep";
+            "number of experiments (labels) in the sweep, excluding baselines and controls; sweep rows only";
         runs: u64;
-        beyond_noise: u64, "count", "experiment labels with an effect beyond the noise floor";
-        significant: u64, "count", "experiment labels with a significant effect";
+        beyond_noise: u64, "count",
+            "experiments in the sweep that show harm, or a change beyond normal variation (see has_effect)";
+        significant: u64, "count",
+            "experiments in the sweep with a statistically significant change in throughput or latency";
         not_comparable: u64, "count",
-            "labels that cannot be evaluated because they have no reference or no noise floor";
+            "labels that cannot be evaluated because there is no fault-free data to compare with, or to estimate \
+             normal variation from";
         worst: Option<String>, "text",
             "the experiment label with the most harmful finding; null if no harm was found";
-        worst_response_p99_ratio: Option<f64>, "factor", "p99 response time ratio of the worst label";
-        worst_throughput_ratio: Option<f64>, "factor", "throughput ratio of the worst label";
-        controls: u64, "count", "number of control labels";
-        controls_with_effect: u64, "count", "control labels that show an effect; should be 0";
-        controls_cannot_tell: u64, "count", "control labels with an inconclusive result";
+        worst_response_p99_ratio: Option<f64>, "factor",
+            "p99 response time with the fault divided by p99 without it, in the sweep's most harmful experiment";
+        worst_throughput_ratio: Option<f64>, "factor",
+            "throughput with the fault divided by throughput without it, in the sweep's most harmful experiment";
+        controls: u64, "count", "number of controls in the sweep (labels whose fault should have no effect)";
+        controls_with_effect: u64, "count",
+            "controls (labels whose fault should have no effect) that show a change anyway; should be 0";
+        controls_cannot_tell: u64, "count",
+            "controls (labels whose fault should have no effect) with an inconclusive result";
         leader_changed: u64, "count", "labels with a leader change in at least one run";
         not_recovered: u64, "count",
             "labels with at least one run in which throughput or a latency was not observed to recover";

@@ -49,7 +49,7 @@ impl Bounds {
 fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bounds> {
     let span_ns = span_ns(run, phase)?;
     let leases = run.results.other_clients.leases.ok_or("the run has no leases");
-    let lock = run.results.other_clients.lock.ok_or("the run has no lock");
+    let lock = run.results.other_clients.lock.ok_or("the run has no clients competing for a lock");
     let watches = run.results.other_clients.watches.ok_or("the run has no watchers");
     let value = match metric {
         HealthMetric::App(metric) => return app::measure(metric, phase, run),
@@ -78,7 +78,7 @@ fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bou
             let watches = watches?;
             require_watch_events(run)?;
             if watches.missed > 0 {
-                let why = format!("{} events never arrived", watches.missed);
+                let why = format!("{} watch events never arrived", watches.missed);
                 return Ok(Bounds::at_least(seconds(watches.late_ns), why));
             }
             seconds(watches.late_ns)
@@ -132,9 +132,10 @@ fn slowest_member(run: &RunAnalysis, histograms: &[DiskHistogram], calls: &str, 
         let sampled = histogram.calls(&span_ns).and_then(|sampled| Some((sampled.p99_bounds_ms()?, sampled)));
         match sampled {
             None => Bounds::at_least(0.0, format!("no {calls} were measured on {member}{when}")),
-            Some(((low, _), sampled)) if sampled.are_few() => {
-                Bounds::at_least(low, format!("{member} completed too few {calls}{when} ({})", sampled.count()))
-            }
+            Some(((low, _), sampled)) if sampled.are_few() => Bounds::at_least(
+                low,
+                format!("{member} completed too few {calls}{when} for a reliable p99 (only {})", sampled.count()),
+            ),
             Some(((low, _), _))
                 if !histogram.covers(&span_ns) || run.gaps.unsampled.overlaps(span_ns.start, span_ns.end) =>
             {
@@ -242,13 +243,18 @@ pub(super) fn judge(
 /// Explains why the ranges of a value and its limit do not decide.
 fn explain_overlap(value: &Bounds, limit: &Bounds) -> String {
     if value.high.is_infinite() {
-        "only a lower bound is known".to_owned()
+        "the true value may be higher than measured".to_owned()
     } else if limit.high.is_infinite() {
         let note = limit.why_open.as_ref().map_or(String::new(), |note| format!(" ({note})"));
-        format!("only a lower bound of the limit is known{note}")
+        format!("the limit is relative to a value that may be higher than measured{note}")
     } else if limit.low < limit.high {
-        format!("etcd's histogram only shows that the limit is {} to {} ms", number(limit.low), number(limit.high))
+        format!(
+            "the limit is relative to a p99 from etcd's coarse histogram, so it could be anywhere from {} to {} ms",
+            number(limit.low),
+            number(limit.high)
+        )
     } else {
-        "the limit is inside the histogram bucket that holds the p99 (edges: 1, 2, 4, 8, ... ms)".to_owned()
+        "etcd's histogram is too coarse: the p99 and the limit are in the same bucket (1-2, 2-4, 4-8, ... ms)"
+            .to_owned()
     }
 }

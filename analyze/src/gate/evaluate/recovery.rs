@@ -11,7 +11,9 @@ use crate::tables::recovery::{self, RecoveryTime};
 /// Pools a metric over repeats, some of which may not have been recorded until they recovered.
 pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) -> Reading<Pooled> {
     let op = rule.condition.op;
-    let Limit::Number(limit) = rule.condition.limit else { return Err("nothing to compare with".to_owned()) };
+    let Limit::Number(limit) = rule.condition.limit else {
+        return Err("recovery metrics need an absolute limit".to_owned());
+    };
     if group[0].factors.fault.is_none() {
         return Err("the run has no fault to recover from".to_owned());
     }
@@ -29,11 +31,11 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
     // A time that was not observed to its end keeps any lower limit that it has already reached.
     let unseen = open.first().filter(|_| group.len() > 1 && op.is_upper()).map(|first| {
         let what = if matches!(metric, Throughput | P50 | P99) {
-            "never recovered"
+            "had not recovered when the recording ended"
         } else {
             "were still affected when the recording ended"
         };
-        format!("{} of {} runs {what}: {first}", open.len(), group.len())
+        format!("{} of {} runs {what} (first: {first})", open.len(), group.len())
     });
     Ok(Pooled {
         value: match value.expect("`read_each` fails without values") {

@@ -59,7 +59,11 @@ pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis
             ((factor * low, factor * high), interval)
         }
     };
-    let (inexact, place) = if value.0 < value.1 { (rows, "") } else { (references.concat(), " in the reference") };
+    let (inexact, place) = if value.0 < value.1 {
+        (rows, "")
+    } else {
+        (references.concat(), " in the phase or baselines that the limit refers to")
+    };
     let (due, ok) = inexact.iter().fold((0, 0), |(due, ok), row| (due + row.count, ok + row.ok));
     Ok(Pooled {
         value,
@@ -84,7 +88,7 @@ fn find_row<'a>(quantity: &Quantity, metric: Metric, phase: Phase, run: &'a RunA
     let when = if phase == Phase::All { String::new() } else { format!(" {name} the fault") };
     match row.count {
         _ if row.value(metric).is_some() => Ok(row),
-        0 => Err(format!("no {operations} were due{when}")),
+        0 => Err(format!("no {operations} were scheduled{when}")),
         _ if metric == Metric::Throughput => Err(format!("the duration of the {name:?} phase is unknown")),
         due => Err(format!("none of the {due} {operations} were acknowledged{when}")),
     }

@@ -24,7 +24,7 @@ impl LinesJournal {
         let mut lines = Vec::new();
         for row in rows {
             serde_json::to_writer(&mut lines, row)
-                .map_err(|error| Error::io(&self.0.path, "cannot write a row to the journal")(error.into()))?;
+                .map_err(|error| Error::io(&self.0.path, "cannot write a row to the recovery journal")(error.into()))?;
             lines.push(b'\n');
         }
         self.0.append(&lines)
@@ -35,7 +35,7 @@ impl LinesJournal {
 /// there on; `None` without a journal.
 pub fn read<Row: DeserializeOwned>(path: &Path, mut take: impl FnMut(Row) -> Result<()>) -> Result<Option<u64>> {
     let Some(file) = open_if_there(path)? else { return Ok(None) };
-    let failed = |error| Error::io(path, "cannot read the journal")(error);
+    let failed = |error| Error::io(path, "cannot read the recovery journal")(error);
     let mut unread_bytes = file.metadata().map_err(failed)?.len();
     let (mut file, mut line) = (BufReader::new(file), Vec::new());
     loop {

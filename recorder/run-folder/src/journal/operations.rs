@@ -117,7 +117,7 @@ impl JournalReader {
     /// Starts to read `file`, the journal at `path`, from its current position, which must be the beginning. A journal
     /// with an incomplete header has no rows.
     pub fn new(file: File, path: PathBuf) -> Result<Self> {
-        let read = |error| Error::io(&path, "cannot read the journal")(error);
+        let read = |error| Error::io(&path, "cannot read the recovery journal")(error);
         let len_bytes = file.metadata().map_err(read)?.len();
         let file = BufReader::with_capacity(1 << 20, file);
         let mut reader = Self { file, unread_bytes: len_bytes, torn: false, base: None };
@@ -126,7 +126,7 @@ impl JournalReader {
         reader.file.read_exact(&mut header[..header_bytes]).map_err(read)?;
         let magic_bytes = header_bytes.min(MAGIC.len());
         if header[..magic_bytes] != MAGIC[..magic_bytes] {
-            return Err(Error::corrupt(&path, "is not an operations journal; it cannot be recovered"));
+            return Err(Error::corrupt(&path, "is not a recovery journal, so no operations can be recovered from it"));
         }
         if header_bytes < HEADER_BYTES {
             reader.torn = true;

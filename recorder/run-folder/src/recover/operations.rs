@@ -70,7 +70,7 @@ impl<'a> Tail<'a> {
 
 fn open_journal(folder: &RunFolder, mut journal: &File) -> Result<JournalReader> {
     let path = folder.operations_journal();
-    let action = "cannot read the journal";
+    let action = "cannot read the recovery journal";
     journal.rewind().map_err(Error::io(&path, action))?;
     // A clone shares the position and the lock.
     let journal = journal.try_clone().map_err(Error::io(&path, action))?;
@@ -78,7 +78,7 @@ fn open_journal(folder: &RunFolder, mut journal: &File) -> Result<JournalReader>
 }
 
 fn next_row(journal: &mut JournalReader, folder: &RunFolder) -> Result<Option<Operation>> {
-    journal.next_row().map_err(Error::io(folder.operations_journal(), "cannot read the journal"))
+    journal.next_row().map_err(Error::io(folder.operations_journal(), "cannot read the recovery journal"))
 }
 
 /// The rows in the row groups that the checkpoint describes.
@@ -108,8 +108,8 @@ impl Head {
         let lost = |problem| Err(Error::corrupt(folder.operations_journal(), problem));
         match tail.base {
             Some(base) if base > self.rows => lost(format!(
-                "the run cannot be recovered because operations are missing: the journal starts after {base} \
-                 operations, but the checkpoint covers only {}",
+                "the run cannot be recovered because operations are missing: the recovery journal starts after {base} \
+                 operations, but only {} were saved before it",
                 self.rows
             )),
             // The journal is emptied only after a checkpoint, and only a row group makes a table longer than its start.

@@ -149,7 +149,10 @@ pub struct ProbeSpec {
 
 /// A number of copies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case", expecting = "expected a number up to 255, or \"members\"")]
+#[serde(
+    rename_all = "kebab-case",
+    expecting = "expected a number of copies up to 255, or \"members\" for one per member"
+)]
 pub enum Copies {
     /// One for each member.
     Members,
