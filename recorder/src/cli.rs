@@ -99,8 +99,8 @@ pub enum Command {
     /// Record a run with a slow follower, using the older scripts' arguments
     ///
     /// Clients send requests to the slow follower in a closed loop. The fault lasts from INJECT_AT_S to the end of the
-    /// run: 0 makes a `_full` run, a later time a `_mid` run. It targets the second member, or the third if the second
-    /// is the leader.
+    /// run; by convention, the label ends in `_full` if it starts at 0, and otherwise in `_mid`. The fault targets the
+    /// second member, or the third if the second is the leader.
     #[command(after_long_help = EXIT_CODES)]
     SlowFollower(Box<SlowFollowerCommand>),
     /// Record a series of runs to compare faults, workloads or etcd versions
@@ -132,7 +132,7 @@ pub enum Command {
         #[arg(value_parser = SHIPPED.map(|(name, _)| name))]
         name: Option<String>,
     },
-    /// Rebuild the folder of a killed run from its journals
+    /// Rebuild the data files of a run that crashed or was killed
     Recover {
         /// The run folder
         run: PathBuf,

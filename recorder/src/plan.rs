@@ -326,7 +326,7 @@ fn check_without_fault(options: &RunOptions) -> Result<(), OptionError> {
     if options.target != Target::Follower && shared.attach == Some(Attachment::Target) {
         return Err(OptionError::new(
             "--attach",
-            "ignores --target in a run without a fault, and would connect to the default follower",
+            "would connect to the default follower, because --target is ignored in a run without a fault",
         )
         .value(Attachment::Target)
         .hint("choose the member directly, for example --attach leader or --attach etcd2"));

@@ -12,7 +12,7 @@ use crate::system::units::{ByteCount, Millis};
 pub(super) const BENCH_HELP: &str = "\
 Runs three workloads in sequence on one cluster: puts, linearizable gets of the same keys, and compare-and-swap \
 transactions. Each has a short warm-up, then the same number of operations (or the same duration), sent round-robin \
-to all members. Latency covers acknowledged operations, from when each was due until its response.
+to all members. Latency covers acknowledged operations, from when each was scheduled until its response.
 
 Without --endpoints, the benchmark uses the sandbox started by `recorder up`, or running containers that no other \
 program uses. If there are neither, it starts a temporary sandbox.
@@ -88,7 +88,7 @@ pub struct BenchCommand {
     /// Size of a value, in bytes or with a unit; up to etcd's max-request-bytes, and at most 64MiB
     #[arg(long, allow_negative_numbers = true, value_name = "SIZE", default_value = "256", help_heading = "Workload")]
     pub value_size: ByteCount,
-    /// Timeout for each operation, measured from when it was due
+    /// Timeout for each operation, measured from its scheduled start
     #[arg(long, value_name = "TIME", default_value = "5s", help_heading = "Workload")]
     pub deadline: Millis,
     /// Length of the warm-up before each workload

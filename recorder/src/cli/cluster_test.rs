@@ -16,8 +16,9 @@ afterwards.
 The member-failure check kills and restarts the leader, which causes an election and disconnects its clients. On \
 clusters that the recorder did not create, it only runs with --kill-member.
 
-A check that cannot run, for example because a member does not respond, is reported as `not made` and fails the \
-test; use --skip to omit it. A check that fails during an election is retried, with a note in the output.
+A check that cannot run, for example because a member does not respond, is reported as `blocked` (`not_made` in JSON) \
+and fails the test; use --skip to omit it. A check that fails during an election is retried, with a note in the \
+output.
 
 Exit codes:
   0    all checks passed

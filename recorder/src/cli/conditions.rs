@@ -14,27 +14,27 @@ options! {
     /// Conditions that hold from the start of a sandbox to its end. [`crate::plan::conditions`] checks the names in them.
     #[derive(Debug, Clone, Default, Args)]
     pub struct ConditionOptions {
-        /// Group members, and optionally the clients, into a zone, as in east=etcd0,etcd1,clients
+        /// Group members, and optionally the clients, into a zone, as in 'east=etcd0,etcd1,clients'
         ///
         /// Repeat the option or separate values with ';'.
-        #[arg(long = "zone", value_name = "NAME=HOST,...", value_delimiter = ';', value_parser = Zone::from_text, help_heading = "Standing conditions")]
+        #[arg(long = "zone", value_name = "NAME=HOST,...", value_delimiter = ';', value_parser = Zone::from_text, help_heading = "Cluster environment")]
         pub zones: Vec<Zone>,
         /// Round-trip time between members, such as 2ms
         ///
-        /// A plain time applies to members that do not share a zone. east-west=60ms applies between two zones, members
-        /// or the clients. Repeat the option or separate values with ';'.
-        #[arg(long, value_name = "[A-B=]TIME", value_delimiter = ';', value_parser = Latency::from_text, help_heading = "Standing conditions")]
+        /// A plain time applies to members that do not share a zone. A value such as 'east-west=60ms' applies between
+        /// two zones, members or the clients. Repeat the option or separate values with ';'.
+        #[arg(long, value_name = "[A-B=]TIME", value_delimiter = ';', value_parser = Latency::from_text, help_heading = "Cluster environment")]
         pub rtt: Vec<Latency>,
         /// Random variation of --rtt, plus or minus
-        #[arg(long, value_name = "TIME", help_heading = "Standing conditions")]
+        #[arg(long, value_name = "TIME", help_heading = "Cluster environment")]
         pub rtt_jitter: Option<Micros>,
         /// Time added to each fsync, such as 5ms or etcd1=20ms
         ///
         /// Applies to all members unless a member or zone is named. Repeat the option or separate values with ';'.
-        #[arg(long, value_name = "[PLACE=]TIME", value_delimiter = ';', value_parser = Latency::from_text, help_heading = "Standing conditions")]
+        #[arg(long, value_name = "[PLACE=]TIME", value_delimiter = ';', value_parser = Latency::from_text, help_heading = "Cluster environment")]
         pub disk_latency: Vec<Latency>,
         /// Initial leader: a member, or a zone to use its first member [default: the winner of the election]
-        #[arg(long, value_name = "MEMBER", help_heading = "Standing conditions")]
+        #[arg(long, value_name = "MEMBER", help_heading = "Cluster environment")]
         pub leader: Option<String>,
     }
 }

@@ -135,7 +135,7 @@ impl FaultArgs {
             OptionError::invalid(&target, format!("{kind} needs a single follower to transfer leadership to"))
                 .hint("set the target to follower, or to a follower's name")
         } else if effect.is_burst() && has_several_targets {
-            OptionError::invalid(&target, "a burst can only target one member")
+            OptionError::invalid(&target, "a read-burst or write-burst can only target one member")
                 .hint("use a separate --do for each member")
         } else if self.peer.is_some() && has_several_targets {
             OptionError::new(&peer, format!("cannot be used with {target} {}", self.target))

@@ -12,9 +12,10 @@ use crate::system::units::Millis;
 pub enum Profile {
     /// Imitates Kubernetes API servers: compare-and-swap updates, deletes, gets, lists, 10 watches, and 100 node leases
     Kubernetes,
-    /// Imitates three Patroni nodes that compete for the leader lock, in addition to the mix
+    /// Imitates three Patroni nodes that compete for the leader lock, in addition to the --mix requests
     Patroni,
-    /// Imitates three Kubernetes controllers on stacked etcd that compete for client-go's leader lock, in addition to the mix
+    /// Imitates three Kubernetes controllers on stacked etcd that compete for client-go's leader lock, in addition to
+    /// the --mix requests
     ClientGoLock,
 }
 

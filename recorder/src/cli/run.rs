@@ -30,8 +30,8 @@ Advanced examples:
   recorder run slow --fault delay --value 1ms..100ms --find p99=50ms --rate 200
 
 --find bisects the range in --value, on a logarithmic scale if both bounds are above 0. It stops when the range is \
-narrower than --tolerance, or when noise hides any further difference (the 95 % interval at the midpoint contains \
-the target). Without --at, the fault starts a third of the way into each run. The runs form a sweep; view it with \
+narrower than --tolerance, or when noise hides any further difference (the 95 % interval at the midpoint contains the \
+--find goal). Without --at, the fault starts a third of the way into each run. The runs form a sweep; view it with \
 `analyze severity --sweep latest`.
 
 Exit codes:
@@ -62,8 +62,9 @@ options! {
         /// Fault strength: a time (20ms), or for loss and cpu a percentage
         ///
         /// delay and fsync take a time with a unit (100ms); loss, duplicate, corrupt and cpu a percentage (20%); rate a
-        /// bit rate (1mbit); gemodel P,R[,1-H[,1-K]] (1%,10%); reorder a percentage and a time (25%,10ms). partition,
-        /// pause and kill take no value. 0 means no fault.
+        /// bit rate (1mbit); gemodel (bursty loss) the probabilities that a burst starts and ends (1%,10%), in netem's
+        /// format P,R[,1-H[,1-K]]; reorder a percentage and a time (25%,10ms). partition, pause and kill take no value.
+        /// 0 means no fault.
         #[arg(long, value_name = "VALUE", help_heading = "Fault")]
         pub value: Option<Amount>,
         /// When the fault starts, in seconds or with a unit [default: 0]
@@ -76,21 +77,21 @@ options! {
         pub lasting: Option<Millis>,
         /// Fault target: leader, follower, all or a name
         ///
-        /// follower is the second member, or the third if the second is the leader. Also accepts all-but-leader, a
-        /// zone, and used (the member that the active copy of --app is connected to).
+        /// 'follower' is the second member, or the third if the second is the leader. Also accepts 'all-but-leader', a
+        /// zone, and 'used' (the member that the active instance of --app is connected to).
         #[arg(long, value_name = "MEMBER", default_value = "follower", value_parser = Target::from_text, help_heading = "Fault")]
         pub target: Target,
         /// Add another fault to the run, as in 'pause target=etcd2 at=5s for=3s'
         ///
-        /// The format is KIND [VALUE], followed by any of target, at, for, scope, peer, direction, mechanism, jitter,
-        /// distribution, shape and follow-leader. Repeat the option or separate values with ';'.
+        /// The format is KIND [VALUE], followed by NAME=VALUE settings: target, at, for, scope, peer, direction,
+        /// mechanism, jitter, distribution, shape and follow-leader. Repeat the option or separate values with ';'.
         #[arg(long, value_name = "FAULT", value_delimiter = ';', help_heading = "Fault")]
         pub also: Vec<ExtraFault>,
         /// Run a maintenance task or a burst of load, as in 'defrag target=leader at=10s'
         ///
         /// The tasks are defrag, compact, snapshot, move-leader, restart, upgrade VERSION and replace, with optional
-        /// target and at. write-burst and read-burst take a number of clients, as in 'write-burst 200 at=10s for=10s'.
-        /// Repeat the option or separate values with ';'.
+        /// 'target=' and 'at='. write-burst and read-burst take a number of clients, as in 'write-burst 200 at=10s
+        /// for=10s'. Repeat the option or separate values with ';'.
         #[arg(long = "do", value_name = "TASK", value_delimiter = ';', help_heading = "Fault")]
         pub tasks: Vec<Task>,
         /// Length of the run, excluding the warm-up [default: 30s]
@@ -117,16 +118,16 @@ options! {
         /// app.failed=10%).
         #[arg(long, value_name = "AIM", requires = "value", help_heading = "Search")]
         pub find: Option<SearchTarget>,
-        /// Runs per value in a search; use 3 or more to distinguish an effect from noise [default: 3]
+        /// Runs per fault value with --find; use 3 or more to distinguish an effect from noise [default: 3]
         #[arg(long, value_name = "N", requires = "find", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Search")]
         pub repeat: Option<u32>,
-        /// Stop the search when its bounds differ by no more than this; at least 1% [default: 10%]
+        /// Stop --find when the bounds of its remaining range differ by no more than this; at least 1% [default: 10%]
         #[arg(long, value_name = "PERCENT", requires = "find", help_heading = "Search")]
         pub tolerance: Option<Percent>,
         /// Imitate a real cluster, given the output of `recorder collect` or other input for `analyze diagnose`
         ///
         /// Sets and prints the cluster and workload options that you did not specify. May be repeated.
-        #[arg(long, value_name = "PATH", help_heading = "Standing conditions")]
+        #[arg(long, value_name = "PATH", help_heading = "Cluster environment")]
         pub like: Vec<PathBuf>,
         /// Options shared by all runs.
         #[command(flatten)]
@@ -145,7 +146,7 @@ pub struct SlowLeaderCommand {
     pub duration_seconds: Millis,
     /// Name of the run, as in slowleader_mid20ms
     pub label: Label,
-    /// Kind of fault, such as delay or loss; none records a baseline
+    /// Kind of fault, such as delay or loss; 'none' for no fault
     #[arg(value_enum)]
     pub fault_type: FaultKind,
     /// When the fault starts, in seconds after the warm-up
@@ -166,7 +167,7 @@ pub struct SlowFollowerCommand {
     pub duration_s: Millis,
     /// Name of the run, as in delay100_mid
     pub label: Label,
-    /// Kind of fault, such as delay or loss; none records a baseline
+    /// Kind of fault, such as delay or loss; 'none' for no fault
     #[arg(value_enum)]
     pub fault_type: FaultKind,
     /// When the fault starts, in seconds after the warm-up
@@ -208,7 +209,7 @@ options! {
         /// Random variation of a delay, plus or minus, such as 5ms
         #[arg(long, value_name = "TIME", help_heading = "Fault")]
         pub jitter: Option<Micros>,
-        /// Distribution of --jitter, which is the standard deviation except with uniform
+        /// Distribution of the delay; --jitter is its standard deviation, or its maximum deviation with 'uniform'
         #[arg(long, value_enum, default_value = "uniform", help_heading = "Fault")]
         pub distribution: Distribution,
         /// Traffic affected by the fault
@@ -220,7 +221,7 @@ options! {
         /// Direction of the affected traffic, relative to the target [default: egress; for partition: both]
         #[arg(long, value_enum, help_heading = "Fault")]
         pub direction: Option<Direction>,
-        /// How the strength changes during the fault: step, ramp:TIME (rising from zero), or pulse:ON/OFF [default:
+        /// How the fault's strength changes over time: step, ramp:TIME (rising from zero), or pulse:ON/OFF [default:
         /// step]
         #[arg(long, value_name = "SHAPE", value_parser = Shape::from_text, help_heading = "Fault")]
         pub shape: Option<Shape>,
@@ -233,15 +234,15 @@ options! {
         pub mechanism: std::option::Option<Mechanism>,
         /// Where requests go: round-robin, leader, target, a member, ...
         ///
-        /// target is the member with the fault. Also accepts healthy-follower, and balanced (all connected members, as
-        /// in etcd's Go client). [default: round-robin; for slow-follower: target]
+        /// 'target' is the member with the fault. Also accepts 'healthy-follower', and 'balanced' (all connected
+        /// members, as in etcd's Go client). [default: round-robin; for slow-follower: target]
         #[arg(long, value_name = "MEMBERS", value_parser = Attachment::from_text, help_heading = "Workload")]
         pub attach: Option<Attachment>,
         /// Where the clients connect from
         ///
-        /// host is the machine that runs the containers; own is a dedicated container or namespace; target or a
-        /// member's name is that member's network. With --hosts, name a host. [default: own; for containers: host, if
-        /// the kernel has netem]
+        /// 'host' is the machine that runs the containers; 'own' is a dedicated container or namespace; 'target' (the
+        /// member with the fault) or a member's name is that member's network. With --hosts, name a host. [default:
+        /// own; for containers: host, if the kernel has netem]
         #[arg(long, value_name = "PLACE", value_parser = ClientPlace::from_text, help_heading = "Workload")]
         pub client_at: Option<ClientPlace>,
         /// Maximum requests in flight [default: 16; with --rate: 512]
@@ -260,7 +261,7 @@ options! {
         #[arg(long, value_name = "TIME", help_heading = "Workload")]
         pub keepalive_timeout: Option<Millis>,
         /// Number of leases to keep alive during the run, each with a dedicated client; renewals are recorded as
-        /// operations of kind lease
+        /// operations of kind 'lease'
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub leases: Option<u32>,
         /// Time to live of each lease, in whole seconds [default: 15s]
@@ -273,7 +274,7 @@ options! {
         #[arg(long, value_enum, help_heading = "Workload")]
         pub lease_kind: Option<LeaseKind>,
         /// Number of clients that compete for a lock during the run; each change of holder is recorded as an operation
-        /// of kind lock
+        /// of kind 'lock'
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub candidates: Option<u32>,
         /// Lock protocol for --candidates: etcd, kubernetes or patroni [default: etcd]
@@ -282,7 +283,7 @@ options! {
         /// waits for a response before it steps down.
         #[arg(long, value_name = "LOCK", help_heading = "Workload")]
         pub lock: Option<Lock>,
-        /// Number of clients that watch all keys; each event is recorded as an operation of kind watch
+        /// Number of clients that watch all keys; each event is recorded as an operation of kind 'watch'
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub watchers: Option<u32>,
         /// Kind of watcher for --watchers [default: etcd]
@@ -315,18 +316,18 @@ options! {
         /// Size of a value, in bytes or with a unit; up to etcd's max-request-bytes, and at most 64MiB
         #[arg(long, value_name = "SIZE", default_value = "256", help_heading = "Workload")]
         pub value_size: ByteCount,
-        /// Timeout for each operation, measured from when it was due
+        /// Timeout for each operation, measured from its scheduled start
         #[arg(long, value_name = "TIME", default_value = "5s", help_heading = "Workload")]
         pub deadline: Millis,
         /// Length of the warm-up, which is recorded but not analysed
         #[arg(long, value_name = "TIME", default_value = "3s", help_heading = "Workload")]
         pub warm_up: Millis,
-        /// Seed for random numbers, saved in the manifest [default: random]
+        /// Seed for random numbers, saved with the run [default: random]
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub seed: Option<u64>,
         /// Interval between scrapes of each member's metrics, 100ms to 1m [default: 1s]
         ///
-        /// off disables sampling of metrics, status and logs, so elections and disks are not measured.
+        /// 'off' disables sampling of metrics, status and logs, so elections and disks are not measured.
         #[arg(long, value_name = "TIME", help_heading = "Output")]
         pub sample_interval: Option<SampleInterval>,
         /// Application to run: kubernetes, patroni, a file or a command

@@ -13,8 +13,8 @@ leader. The leader is the one reported by the members with the newest term, even
 that do not respond within 2 seconds are shown with - (null in JSON).
 
 --watch runs until Ctrl-C. On a terminal, it redraws the table or ASCII diagram, highlights changes for 5 seconds, \
-and lists elections and members that are lost or catch up. Otherwise it prints one line per change, or with --format \
-json one object per update.
+and lists elections and members that become unreachable or catch up. Otherwise it prints one line per change, or with \
+--format json one object per update.
 
 Exit codes:
   0    all members respond, report a leader, and have no alarms; or Ctrl-C stopped --watch

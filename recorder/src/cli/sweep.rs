@@ -41,8 +41,8 @@ pub struct SweepCommand {
     /// Each repeat uses a new random order. With --until, this is the maximum, and defaults to 30.
     #[arg(long, value_name = "N")]
     pub repeat: Option<u32>,
-    /// Repeat the runs at least 5 times, until the 95 % interval of each effect is this narrow, as in 'p99 ±10%'; also
-    /// accepts p50, p90, p99.9 and throughput
+    /// Repeat the runs at least 5 times, until the 95 % interval of each fault's effect is this narrow, as in 'p99
+    /// ±10%'; also accepts p50, p90, p99.9 and throughput
     #[arg(long, value_name = "AIM")]
     pub until: Option<String>,
     /// Length of each run; overrides the plan
@@ -60,13 +60,13 @@ pub struct SweepCommand {
     /// Print the plan as TOML, to save and edit, without recording
     #[arg(long, conflicts_with_all = ["dry_run", "duration", "repeat", "until", "seed", "resume", "reuse_cluster"])]
     pub print_plan: bool,
-    /// Record one part of the sweep, such as 3/10
+    /// Record one share of the repeats: 3/10 is part 3 of 10
     ///
     /// Record the other parts on other machines, with the same plan and options. To resume an interrupted part, run the
     /// same command again.
     #[arg(long, value_name = "K/N", conflicts_with_all = ["until", "print_plan", "force"])]
     pub part: Option<Part>,
-    /// Number of parts for --print
+    /// Number of jobs that --print splits the sweep into
     #[arg(long, value_name = "N", requires = "print", value_parser = clap::value_parser!(u32).range(1..=i64::from(PARTS_MAX)))]
     pub parts: Option<u32>,
     /// Print a job file that splits the sweep into --parts jobs, without recording
@@ -115,7 +115,7 @@ pub enum Preset {
     Placement,
     /// A follower that pauses for 10 s, with etcd 3.5, 3.6 and 3.7, which must be installed: 3 runs
     Versions,
-    /// Defragmentation of 1 and 2 GB on the leader, on a follower, and after a leadership transfer: 6 runs
+    /// Defragmentation of a 1 or 2 GB database on the leader, on a follower, and after a leadership transfer: 6 runs
     Maintenance,
     /// The etcd experiment from "One-Size-Fits-None" (NSDI 2025), with different client locations: 78 runs, plus
     /// controls and baselines

@@ -6,12 +6,12 @@ use super::Places;
 use crate::system::units::Millis;
 
 pub(super) const TORTURE_HELP: &str = "\
-A timeline is a run in a sandbox with one to three faults, chosen from all kinds that this machine supports. Each \
-has a random window, strength, shape and target. Clients send 100 writes, reads and transactions per second.
+A timeline is a run in a sandbox with one to three faults, chosen from all kinds that this machine supports. Each has \
+a random start, duration, strength, shape and target. Clients send 100 writes, reads and transactions per second.
 
-A timeline passes if every fault was confirmed and removed, and afterwards all members respond and agree on a \
-leader, and operations succeed. \"back after\" is the time from the end of the last fault until all members reported \
-that leader. To verify the responses too, run `analyze check --sweep latest`.
+A timeline passes if every fault was confirmed and removed, and afterwards all members respond and agree on a leader, \
+and operations succeed. \"recovery time\" is the time from the end of the last fault until all members reported that \
+leader. To verify the responses too, run `analyze check --sweep latest`.
 
 Exit codes:
   0    all timelines passed
@@ -25,12 +25,12 @@ Exit codes:
 pub struct TortureCommand {
     /// Seed for the random faults [default: random]
     ///
-    /// The same seed generates the same timelines on the same machine.
+    /// The same seed generates the same faults on the same machine.
     #[arg(long, value_name = "N")]
     pub seed: Option<u64>,
     /// Number of runs, each with one to three faults
     ///
-    /// The first fault of each run cycles through all kinds.
+    /// The first fault of each run cycles through all fault types.
     #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=10_000))]
     pub timelines: u32,
     /// Length of each run, at least 10s

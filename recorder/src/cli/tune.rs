@@ -11,9 +11,9 @@ use super::values::Nodes;
 use crate::system::units::{Micros, Millis};
 
 pub(super) const TUNE_HELP: &str = "\
-Each trial starts a sandbox with the given network and disk latency. Each round injects the faults of --survive, \
-then kills the leader to measure how long clients wait. A timeout passes if these faults cause no election in 30 \
-rounds. To plot the trials, run `analyze plot --kind timeouts --sweep latest`.
+Each trial starts a sandbox with the given network and disk latency. In each round of a trial, the recorder injects \
+the faults of --survive, then kills the leader to measure how long clients wait. An election timeout passes if these \
+faults cause no election in 30 rounds. To plot the trials, run `analyze plot --kind timeouts --sweep latest`.
 
 Exit codes:
   0    suitable timeouts were found
@@ -46,7 +46,7 @@ pub struct TuneCommand {
     /// leader. Repeat the option or separate values with ';'.
     #[arg(long, value_name = "FAULT", required = true, value_delimiter = ';', value_parser = parse_disturbance)]
     pub survive: Vec<FaultSpec>,
-    /// Time limit for all trials
+    /// Time limit for the whole search
     ///
     /// A shorter budget gives a less certain result.
     #[arg(long, value_name = "TIME", default_value = "15m")]

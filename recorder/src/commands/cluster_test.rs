@@ -49,8 +49,8 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
     let cluster = TestedCluster::find(typed)?;
     if !cluster.is_ours && !typed.kill_member && !skipped.contains(&CheckName::MemberFailure) {
         terminal::line(
-            "note: skipping member-failure because the recorder did not create this cluster; use --kill-member to run \
-             it",
+            "note: skipping the member-failure check, which kills the leader, because the recorder did not create \
+             this cluster; use --kill-member to run it",
         );
         skipped.push(CheckName::MemberFailure);
     }
@@ -58,7 +58,7 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
         && !typed.kill_member
         && !skipped.contains(&CheckName::MemberFailure)
     {
-        terminal::line("note: skipping member-failure because it needs at least 3 members");
+        terminal::line("note: skipping the member-failure check because it needs at least 3 members");
         skipped.push(CheckName::MemberFailure);
     }
     let runtime = super::runtime()?;

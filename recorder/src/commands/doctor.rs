@@ -144,8 +144,9 @@ fn examine_inside() -> u8 {
         (Err(error), Err(_)) => Finding::Needed(error.to_string()),
     };
     let works = "the kernel can delay and drop packets";
-    ready &= print("netem", &finding(&netem, works, &queue, "the queue shaper"));
-    ready &= print("NFQUEUE", &finding(&queue, "the queue shaper works", &netem, "netem"));
+    ready &= print("netem", &finding(&netem, works, &queue, "NFQUEUE"));
+    ready &=
+        print("NFQUEUE", &finding(&queue, "the recorder can delay and drop packets in user space", &netem, "netem"));
     u8::from(!ready)
 }
 

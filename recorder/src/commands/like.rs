@@ -85,8 +85,8 @@ impl Imitation {
         let renamed = names.filter(|(index, name)| **name != member_name(index));
         let lines = [
             ("--like sets", if self.options.is_empty() { "nothing".to_owned() } else { self.options.join(" ") }),
-            ("  members", renamed.map(|(index, name)| format!("{} is {name}", member_name(index))).join(", ")),
-            ("  unknown", self.unknown.join("; ")),
+            ("  members", renamed.map(|(index, name)| format!("{} stands for {name}", member_name(index))).join(", ")),
+            ("  unknown for your cluster", self.unknown.join("; ")),
             ("  differs from your cluster", self.differences.join("; ")),
         ];
         lines.into_iter().filter(|(_, text)| !text.is_empty()).map(|(label, text)| format!("{label}: {text}")).collect()
@@ -225,7 +225,7 @@ impl Imitation {
         };
         let missing = places.iter().filter(|(_, time_us)| time_us.is_none()).map(|(place, _)| place).join(", ");
         if !missing.is_empty() {
-            self.unknown.push(format!("{noun} for {missing} (using the median)"));
+            self.unknown.push(format!("{noun} for {missing} (using the median of the others)"));
         }
         let mut latencies: Vec<_> = if !is_same_size || known[known.len() - 1] as f64 <= ALIKE * known[0] as f64 {
             vec![Latency { place: None, time_us: median_us }]
@@ -298,9 +298,12 @@ impl Imitation {
     fn set_rate(&mut self, per_s: f64) -> f64 {
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
         if per_s < RATE_PER_S_MIN {
-            self.differences.push(format!("the rate was raised because {per_s:.1} requests/s is too low to measure"));
+            self.differences
+                .push(format!("the request rate was raised because {per_s:.1} requests/s is too low to measure"));
         } else if per_s > RATE_PER_CPU * cpus as f64 {
-            self.differences.push(format!("{cpus} CPUs may not sustain {per_s:.0} requests/s (see --load)"));
+            self.differences.push(format!(
+                "this machine's {cpus} CPUs may not sustain {per_s:.0} requests/s (use --load to scale the rate)"
+            ));
         }
         let rate = per_s.max(RATE_PER_S_MIN).round();
         self.add("rate", rate);

@@ -106,7 +106,7 @@ impl RunningTimelines<'_> {
         let total = planned.len();
         let run_ms = planned.first().map_or(0, |first| crate::plan::sweep::length_ms(&first.spec)) + BETWEEN_RUNS_MS;
         terminal::line(format_args!(
-            "torture {}: {total} timelines, about {}",
+            "torture {}: {total} timelines (runs with random faults), about {}",
             self.sweep.id(),
             units::in_words(total as u64 * run_ms / 1000)
         ));

@@ -168,7 +168,9 @@ impl RunningSearch<'_> {
             }
         }
         if row.runs.is_empty() {
-            return Ok(end.or_else(|| Some(End::Failed(format!("all runs at {value} failed; see the errors above")))));
+            return Ok(end.or_else(|| {
+                Some(End::Failed(format!("all runs with fault value {value} failed; see the errors above")))
+            }));
         }
         terminal::line(report::line(self.plan.aim, &row));
         self.search.add(value, row.scores(self.plan.aim));

@@ -54,7 +54,10 @@ pub fn record(typed: &TuneCommand) -> Result<u8> {
     if !typed.places.hosts.is_empty() {
         let cause = "`recorder tune` only runs its trials in a local sandbox";
         return Err(OptionError::invalid("--hosts", cause)
-            .hint("start a cluster on the hosts and use --endpoints, so that the sandbox emulates its network")
+            .hint(
+                "omit --hosts; to copy a running cluster's network and disk latency into the sandbox, use --endpoints \
+                 instead of --rtt",
+            )
             .into());
     }
     let mut places = Places { cluster: ClusterKind::Sandbox, endpoints: None, ..typed.places.clone() };
@@ -102,7 +105,7 @@ fn rounds_within(plan: &TunePlan, budget: Duration) -> Result<u64> {
     let rounds = (ROUNDS_MIN..=ROUNDS).rev().find(|rounds| needed(*rounds) <= budget);
     rounds.ok_or_else(|| {
         let cause = format!(
-            "is too short: the minimum of {ROUNDS_MIN} rounds at each of two election timeouts takes {}",
+            "is too short: the shortest search, which tests two election timeouts {ROUNDS_MIN} times each, takes {}",
             units::in_words(needed(ROUNDS_MIN).as_secs() + 1)
         );
         OptionError::new("--budget", cause).hint("raise --budget to at least that duration").into()
@@ -172,7 +175,8 @@ impl Tuning<'_> {
         let compared = others(self.plan, first).map(|other| run_time(self.plan, other, self.plan.rounds_max()));
         let expected = rounds_time(self.plan, first, self.rounds) + compared.iter().sum::<Duration>();
         terminal::line(format_args!(
-            "tune {}: {}; {} rounds with {}; takes about {} if a {} ms election timeout is enough, at most {}",
+            "tune {}: {}; testing each election timeout up to {} times with {}; takes about {} if a {} ms election \
+             timeout is enough, at most {}",
             self.sweep.id(),
             about.join(", "),
             self.rounds,

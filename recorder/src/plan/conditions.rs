@@ -151,7 +151,8 @@ fn check_all_apply(conditions: &Conditions, names: &Names<'_>) -> Result<(), Opt
                 "a single-member cluster has no peer links; set the client link instead, for example clients-etcd0=2ms"
             }
             (None, _) => {
-                "remove it: a value without a pair only applies to links between zones that have no --rtt of their own"
+                "remove it: a time without a prefix such as 'east-west=' only applies to links between zones that \
+                 have no --rtt of their own"
             }
             (Some(_), _) => "list each pair only once, and make sure that it covers two different hosts",
         };

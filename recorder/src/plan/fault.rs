@@ -136,9 +136,8 @@ fn check_window(
         }
     }
     if fault.effect.is_burst() && fault.for_ms.is_none() {
-        return Err(
-            OptionError::new(lasting, "is required for a burst").hint("set how long the burst lasts, for example 10s")
-        );
+        return Err(OptionError::new(lasting, "is required for a read-burst or write-burst")
+            .hint("set how long the burst lasts, for example 10s"));
     }
     let Some(for_ms) = fault.for_ms else { return Ok(()) };
     if fault.effect.is_maintenance() && !fault.effect.is_burst() {

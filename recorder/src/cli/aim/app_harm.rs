@@ -66,11 +66,11 @@ impl AppHarm {
 impl fmt::Display for AppHarm {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Exits => f.write_str("a program exits"),
+            Self::Exits => f.write_str("an application process exits"),
             Self::Failovers => f.write_str("the application fails over"),
-            Self::Events => f.write_str("an event is logged"),
-            Self::Inactive(time) => write!(f, "no copy is active for {time}"),
-            Self::Overlap(time) => write!(f, "several copies claim to be active for {time}"),
+            Self::Events => f.write_str("the application logs an event"),
+            Self::Inactive(time) => write!(f, "no instance of the application is active for {time}"),
+            Self::Overlap(time) => write!(f, "several instances of the application claim to be active for {time}"),
             Self::Failed(Percent(percent)) => write!(f, "{percent}% of the application's requests fail"),
         }
     }

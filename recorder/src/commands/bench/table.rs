@@ -45,9 +45,9 @@ fn cluster(report: &Report) -> String {
 fn workload(report: &Report) -> String {
     let workload = &report.workload;
     let amount = match (workload.operations, workload.duration_s) {
-        (Some(operations), Some(seconds)) => format!("{operations} operations of each kind in at most {seconds} s"),
-        (Some(operations), None) => format!("{operations} operations of each kind"),
-        (None, seconds) => format!("{} s per operation kind", seconds.unwrap_or(0.0)),
+        (Some(operations), Some(seconds)) => format!("{operations} operations per workload in at most {seconds} s"),
+        (Some(operations), None) => format!("{operations} operations per workload"),
+        (None, seconds) => format!("{} s per workload", seconds.unwrap_or(0.0)),
     };
     let load = match workload.rate_per_s {
         Some(rate) => format!("open loop at {rate:.0} operations/s"),

@@ -40,7 +40,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     let mut before = None;
     for round in 0..ROUNDS {
         for writer in &context.members {
-            let value = format!("{round} by {}", writer.name);
+            let value = format!("value-{round}-from-{}", writer.name);
             let revision = writer.put(&key, &value, context.lease).await?;
             let written = Written { by: writer.name.clone(), value, revision, before };
             let reads =
@@ -96,18 +96,26 @@ fn judge(reader: &str, written: &Written, shown: &Shown, read: Read) -> Answered
     if shown.at_revision < written.revision && shown.found == written.before && !went_back {
         return Ok(false);
     }
-    Err(mismatch(reader, written, shown, "a serializable", ", or the previous value at an earlier revision"))
+    Err(mismatch(
+        reader,
+        written,
+        shown,
+        "a serializable",
+        "; the previous value is only allowed while the member is behind that revision",
+    ))
 }
 
 fn mismatch(reader: &str, written: &Written, shown: &Shown, read: &str, or: &str) -> CheckError {
     let Written { by, value, revision, .. } = written;
     let found = match &shown.found {
-        Some((value, revision)) => format!("{value:?}, written at revision {revision}"),
-        None => "key not found".into(),
+        Some((value, revision)) => format!("the value {value:?}, written at revision {revision}"),
+        None => "no value (key not found)".into(),
     };
     CheckError::Failed(Failure {
-        expected: format!("{read} read from {reader} returns {value:?}, which {by} wrote at revision {revision}{or}"),
-        seen: format!("{reader}, at revision {}: {found}", shown.at_revision),
+        expected: format!(
+            "{read} read from {reader} returns the value {value:?}, which {by} wrote at revision {revision}{or}"
+        ),
+        seen: format!("{reader}, at revision {}, returned {found}", shown.at_revision),
         members: vec![reader.to_owned()],
     })
 }

@@ -102,7 +102,7 @@ fn judge_expiry(
         true => return Ok(None),
     };
     let expected =
-        format!("the key expires between {} and {} after its lease is granted", in_words(ttl), in_words(latest));
+        format!("a leased key expires between {} and {} after its lease is granted", in_words(ttl), in_words(latest));
     Err(CheckError::at(reader, expected, seen))
 }
 

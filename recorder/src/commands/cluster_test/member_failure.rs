@@ -63,7 +63,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     wait_for_revision(members, before, RECOVERY_TIMEOUT).await?;
     if let Err(CheckError::Failed(failure)) = compare_content(members, before).await {
         return not_made(format!(
-            "cannot verify recovery because the members' data did not match before the kill ({})",
+            "no member was killed, because the members' data already differs and recovery could not be verified ({})",
             failure.seen
         ));
     }
@@ -100,8 +100,8 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     let back = wait_for_revision(members, revision, RECOVERY_TIMEOUT).await?;
     compare_content(members, revision).await?;
     Ok(format!(
-        "killed leader {}: writes via {} resumed after {}, and none of the {} acknowledged writes was lost; it caught \
-         up {} after restarting",
+        "killed leader {}: writes via {} resumed after {}, and none of the {} acknowledged writes was lost; the \
+         killed member caught up {} after restarting",
         leader.name,
         names(others.iter().map(|member| &member.name)),
         in_words(outage),

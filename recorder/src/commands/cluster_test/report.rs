@@ -75,7 +75,7 @@ impl std::fmt::Display for CheckResult {
         let word = match self.verdict {
             Verdict::Passed => "ok",
             Verdict::Failed => "FAILED",
-            Verdict::NotMade => "not made",
+            Verdict::NotMade => "blocked",
             Verdict::Skipped => "skipped",
         };
         write!(f, "{word:8}  {:14}  {:>5.1} s  {}", self.name, self.seconds, self.detail)?;
@@ -173,7 +173,8 @@ pub(super) fn summary(checks: &[CheckResult]) -> String {
         checks.iter().filter(|check| check.verdict == verdict).map(|check| check.name.as_str()).collect()
     };
     let mut text = format!("{} of {} checks passed", names_of(Verdict::Passed).len(), checks.len());
-    for (verdict, word) in [(Verdict::Failed, "failed"), (Verdict::NotMade, "not made"), (Verdict::Skipped, "skipped")]
+    for (verdict, word) in
+        [(Verdict::Failed, "failed"), (Verdict::NotMade, "could not be completed"), (Verdict::Skipped, "skipped")]
     {
         let names = names_of(verdict).join(", ");
         if !names.is_empty() {
@@ -208,12 +209,12 @@ FAILED    replication       1.2 s  at etcd1
           expected  one hash
           seen      etcd1: another
                       quoted
-not made  member-failure    0.0 s  it cannot be killed
+blocked   member-failure    0.0 s  it cannot be killed
 skipped   lease             0.0 s  not selected";
         assert_eq!(lines.join("\n"), expected);
         assert_eq!(
             summary(&results()),
-            "1 of 4 checks passed; failed: replication; not made: member-failure; skipped: lease"
+            "1 of 4 checks passed; failed: replication; could not be completed: member-failure; skipped: lease"
         );
     }
 

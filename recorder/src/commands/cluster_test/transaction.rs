@@ -58,10 +58,10 @@ async fn check_failed_comparison(context: &CheckContext<'_>) -> Answered<()> {
             let shown = reader.get_all(&key(""), Read::Linearizable).await?;
             let is_there = |key: &String| shown.kvs().iter().any(|kv| kv.key() == key.as_bytes());
             if let Some(written) = guarded.iter().find(|guarded| is_there(guarded)) {
-                return failed(format!("{written} was written, according to a read from {}", reader.name));
+                return failed(format!("key {written} was written, according to a read from {}", reader.name));
             }
             if !is_there(&instead) {
-                return failed(format!("{instead} was not written, according to a read from {}", reader.name));
+                return failed(format!("key {instead} was not written, according to a read from {}", reader.name));
             }
         }
     }
@@ -136,7 +136,8 @@ fn judge_counter(reader: &str, counter: &str, expected: i64, value: Option<i64>,
         return Ok(());
     }
     let value = value.map_or_else(|| "missing or not a number".to_owned(), |value| value.to_string());
-    let expected = format!("{counter} has value and version {expected} after {expected} acknowledged increments");
+    let expected =
+        format!("key {counter} has value {expected} and version {expected} after {expected} acknowledged increments");
     Err(CheckError::at(reader, expected, format_args!("value {value}, version {writes}")))
 }
 
@@ -205,7 +206,7 @@ fn judge_pair(reader: &str, values: &[(Option<i64>, i64)]) -> Answered<()> {
         _ => {}
     }
     let seen = values.iter().map(|(value, revision)| {
-        format!("{} at revision {revision}", value.map_or("?".into(), |value| value.to_string()))
+        format!("value {} at revision {revision}", value.map_or("?".into(), |value| value.to_string()))
     });
     let expected = "two keys written by one transaction have the same value and revision";
     Err(CheckError::at(reader, expected, seen.collect::<Vec<_>>().join(", ")))

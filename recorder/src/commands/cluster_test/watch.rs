@@ -55,7 +55,11 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
             let next_revision = seen.iter().flatten().map(|event| event.revision).max().unwrap_or(0) + 1;
             seen.extend(collect(next_member.watch(prefix, Some(next_revision)).await?, usize::MAX).await?.0);
         }
-        Ok(Watched { about: format!(" that moved here from {first}"), member: next_member.name.clone(), seen })
+        Ok(Watched {
+            about: format!(" that switched to this member from {first}"),
+            member: next_member.name.clone(),
+            seen,
+        })
     };
     let written = async {
         let writers = members.iter().enumerate().flat_map(|(at, member)| {

@@ -22,7 +22,7 @@ pub(super) fn plan(timelines: &[Timeline], commands: &[String]) -> String {
 /// Formats a line for each fault, with the outcome beside a timeline's first one. The problems and the commands to
 /// repeat them follow.
 pub(super) fn table(timelines: &[Timeline], outcomes: &[Outcome], commands: &[String]) -> String {
-    let mut rows = vec![["timeline", "verdict", "back after", "faults"].map(str::to_owned)];
+    let mut rows = vec![["timeline", "verdict", "recovery time", "faults"].map(str::to_owned)];
     for (timeline, outcome) in timelines.iter().zip(outcomes) {
         let back = outcome.back_ns.map_or_else(|| "-".to_owned(), |ns| format!("{:.1} s", ns as f64 / 1e9));
         let verdict = if outcome.is_well() { PASSED } else { FAILED };
@@ -43,8 +43,8 @@ pub(super) fn table(timelines: &[Timeline], outcomes: &[Outcome], commands: &[St
     }
     let well = outcomes.iter().filter(|outcome| outcome.is_well()).count();
     text + &format!(
-        "\n{well} of {} timelines passed (all faults confirmed and removed, nothing left behind, cluster healthy at \
-         the end)\n",
+        "\n{well} of {} timelines passed (to pass: all faults confirmed and removed, nothing left behind, cluster \
+         healthy at the end)\n",
         outcomes.len()
     )
 }

@@ -61,7 +61,7 @@ fn side(aim: SearchTarget, estimate: &Estimate) -> &'static str {
 /// Formats the results at a value in a line.
 pub(super) fn line(aim: SearchTarget, row: &Row) -> String {
     let estimate = Estimate::of(&row.scores(aim));
-    let failed = if row.failed > 0 { format!("; {} failed", row.failed) } else { String::new() };
+    let failed = if row.failed > 0 { format!("; failed runs: {}", row.failed) } else { String::new() };
     format!(
         "{}: {} {}, {} {}{failed}",
         row.value,
@@ -85,7 +85,7 @@ pub(super) fn table(plan: &SearchPlan, search: &Search, rows: &[Row]) -> String 
         if row.leader_changed() {
             marks.push(row.value.to_string());
         }
-        let side = if estimate.contains(aim.score()) { "either side of" } else { side(aim, &estimate) };
+        let side = if estimate.contains(aim.score()) { "within noise of" } else { side(aim, &estimate) };
         cells.push([
             row.value.to_string() + mark,
             row.runs.len().to_string(),
@@ -98,7 +98,7 @@ pub(super) fn table(plan: &SearchPlan, search: &Search, rows: &[Row]) -> String 
     }
     let mut text = aligned(&cells, &[1, 2, 3, 4, 5]).join("\n") + "\n";
     if !marks.is_empty() {
-        text += &format!("* the leader changed in a run at {}\n", marks.join(", "));
+        text += &format!("* the leader changed in a run with fault value {}\n", marks.join(", "));
     }
     text
 }
@@ -129,7 +129,7 @@ pub(super) fn verdict(plan: &SearchPlan, search: &Search, verdict: Verdict) -> (
             format!("{} even at {mild}: {at_bounds}\nhint: extend the search range to milder values", aim.happens())
         }
         Verdict::Reversed => format!(
-            "cannot find where {}, because the mildest value had more impact than the most severe: {at_bounds}\n\
+            "cannot find where {}, because the mildest fault value had more impact than the most severe: {at_bounds}\n\
              hint: record the range with `recorder sweep`, then run `analyze severity`",
             aim.happens()
         ),
@@ -141,7 +141,10 @@ fn between(plan: &SearchPlan, bracket: Bracket, stop: Stop, at: impl Fn(Quantity
     let Bracket { mild, severe } = bracket;
     let (happens, at_bounds) = (plan.aim.happens(), format!("{}, {}", at(mild), at(severe)));
     let why = match stop {
-        Stop::Narrow => format!("the bounds are within the {:.0} % tolerance", plan.tolerance * 100.0),
+        Stop::Narrow => format!(
+            "the search stopped because these fault values are within the {:.0} % tolerance",
+            plan.tolerance * 100.0
+        ),
         Stop::Indivisible => "the range cannot be narrowed further".to_owned(),
         Stop::Noise(middle) => {
             return format!(
@@ -162,8 +165,12 @@ pub(super) fn surprise(aim: SearchTarget, search: &Search, surprise: &Surprise) 
         None => value.to_string(),
     };
     let doubt = match surprise.is_certain {
-        true => "; the target may be crossed more than once",
+        true => "; several fault values may meet the --find goal",
         false => ", which may be noise",
     };
-    format!("warning: the milder value {} had more impact than {}{doubt}", at(surprise.milder), at(surprise.severer))
+    format!(
+        "warning: the milder fault value {} had more impact than {}{doubt}",
+        at(surprise.milder),
+        at(surprise.severer)
+    )
 }

@@ -11,7 +11,19 @@ use crate::system::columns::aligned;
 /// Returns a line for each run, and the total time.
 pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
     let runs = &sweep.runs;
-    let heading = ["run", "repeat", "for", "label", "fault", "on", "window", "workload", "clients at", "seconds", ""];
+    let heading = [
+        "run",
+        "repeat",
+        "role",
+        "label",
+        "fault",
+        "target",
+        "fault time (s)",
+        "workload",
+        "clients at",
+        "seconds",
+        "",
+    ];
     let mut rows = vec![heading.map(str::to_owned)];
     rows.extend(runs.iter().enumerate().map(|(at, run)| row(at, run)));
     let mut text = aligned(&rows, &[]).join("\n") + "\n";
@@ -19,7 +31,7 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
     text += &format!("\n{} runs to record, about {total}", left.len());
     if unknown > 0 {
-        text += &format!(", plus unknown time for the {unknown} limited only by an operation count");
+        text += &format!(", plus unknown time for {unknown} of them that are limited only by an operation count");
     }
     text += &format!("\nseed {}: use --seed {} to reproduce this run order", sweep.seed, sweep.seed);
     text
@@ -64,7 +76,7 @@ fn workload(spec: &RunSpec) -> String {
         (None, rate) => format!("{}/s", rate.unwrap_or(0.0)),
     };
     match workload.pacing {
-        Pacing::Closed => format!("closed x{}", workload.concurrency),
+        Pacing::Closed => format!("{} clients", workload.concurrency),
         Pacing::Even => format!("{} operations", workload.operations.unwrap_or(0)),
         Pacing::Constant => rate,
         Pacing::Poisson => format!("{rate} Poisson"),

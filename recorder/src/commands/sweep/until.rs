@@ -171,7 +171,7 @@ impl Until {
             let is_enough = needed.is_some_and(|needed| needed <= most);
             let limit = if is_enough { String::new() } else { format!("; the limit is {most} repeats") };
             terminal::line(format_args!(
-                "after {made} repeats, the least precise effect on {name} is {}; {more}{limit}",
+                "after {made} repeats, the effect on {name} is least precise for {}; {more}{limit}",
                 shown[0]
             ));
             return true;

@@ -97,7 +97,8 @@ pub(super) fn line(tried: &Tried) -> String {
     let row = Row::of(tried);
     let Timeouts { election_ms, heartbeat_ms } = tried.timeouts;
     format!(
-        "election timeout {election_ms} ms, heartbeat {heartbeat_ms} ms: needless elections: {} rounds",
+        "election timeout {election_ms} ms, heartbeat {heartbeat_ms} ms: elections caused by the --survive faults: {} \
+         rounds",
         row.count()
     )
 }
@@ -179,11 +180,17 @@ impl Report {
             .failover_s
             .map(|wait_s| format!(" Writes stall for about {wait_s:.1} s if the leader dies."))
             .unwrap_or_default();
-        lines.push(format!("Needless elections: {} rounds with {}.{failover}{untested}", row.count(), self.survive));
+        lines.push(format!(
+            "Needless elections: {} test rounds, each with {}.{failover}{untested}",
+            row.count(),
+            self.survive
+        ));
         lines.push(dependent_limits(row.timeouts));
         if election_ms < rule.election_ms {
             lines.push(
-                "etcd's rule of thumb is longer, which leaves a margin for occasional network delays.".to_owned(),
+                "etcd's rule of thumb (10 × heartbeat) gives a longer election timeout, which leaves a margin for \
+                 occasional network delays."
+                    .to_owned(),
             );
         }
         lines.join("\n")
@@ -193,7 +200,7 @@ impl Report {
 /// Describes the limits that etcd derives from the election timeout.
 fn dependent_limits(timeouts: Timeouts) -> String {
     format!(
-        "The minimum lease TTL and the request timeout depend on the election timeout: {} s and {:.1} s (by default \
+        "With this election timeout, etcd's minimum lease TTL is {} s and its request timeout is {:.1} s (by default \
          {} s and {:.1} s).",
         timeouts.shortest_lease_s(),
         timeouts.request_timeout().as_secs_f64(),
@@ -223,7 +230,7 @@ mod tests {
             rule_of_thumb: timeouts,
             tried: Vec::new(),
         };
-        assert!(report.text().contains(": 8 s and 15.0 s (by default 2 s and 7.0 s)."), "{}", report.text());
+        insta::assert_snapshot!(report.text().lines().last().unwrap(), @"With this election timeout, etcd's minimum lease TTL is 8 s and its request timeout is 15.0 s (by default 2 s and 7.0 s).");
     }
 
     #[test]

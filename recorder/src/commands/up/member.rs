@@ -60,7 +60,7 @@ pub(in crate::commands) fn act(typed: KeptKind, action: MemberAction, member: &s
         if typed == KeptKind::Auto && action != MemberAction::Resume {
             if !consent::may_use_containers(Intent::Act(&format!("{action} {member}")))? {
                 return Err(Error::environment(
-                    "the running containers were not changed, because the action was not confirmed\n\
+                    "the running containers were not changed, because you did not confirm the action\n\
                      hint: use --cluster docker to act on them, or start a sandbox with `recorder up`",
                 ));
             }

@@ -327,8 +327,8 @@ pub(super) fn print_addresses() -> Result<()> {
     }
     super::print_access(&state.flags);
     terminal::line(
-        "note: these addresses are proxied, so do not benchmark them; to connect directly, use `recorder exec -- \
-         etcdctl ...`",
+        "note: the 127.0.0.1 addresses are proxied, so do not benchmark them; to connect directly, use `recorder exec \
+         -- etcdctl ...`",
     );
     listeners::warn_of_low_capacity()
 }

@@ -83,7 +83,10 @@ impl<'a> Combination<'a> {
         if self.get("fault").is_none() {
             return Err(self.file.error(
                 window.line,
-                format!("{WINDOW} is set, but this block has no fault\nhint: set `fault`, or remove `{WINDOW}`"),
+                format!(
+                    "`{WINDOW}` sets the timing of a fault, but this block has no fault\n\
+                     hint: set `fault`, or remove `{WINDOW}`"
+                ),
             ));
         }
         if options.fault == FaultKind::None {

@@ -42,7 +42,7 @@ impl<'a> Expansion<'a> {
             count = count.saturating_add(rows.saturating_mul(etcd_count));
             if count > RUNS_MAX {
                 let problem = format!(
-                    "the lists expand to more than {RUNS_MAX} runs\n\
+                    "the lists of option values expand to more than {RUNS_MAX} runs\n\
                      hint: use fewer values, or set combine = \"zip\""
                 );
                 return Err(file.error(block.line, problem));

@@ -120,7 +120,7 @@ fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Re
         matching.filter_map(|baseline| baseline.all).collect()
     });
     if reference.len() < 2 {
-        return Err("fewer than two comparable baselines have finished");
+        return Err("fewer than two comparable baselines (runs without a fault) have finished");
     }
     if let Measure::ResponseTime { quantile, .. } = measure
         && stats::is_lower_bound(quantile, not_ok_share(&during), not_ok_share(&reference))

@@ -65,7 +65,7 @@ pub(super) fn run_cluster(
         let served = Served { cluster: Arc::new(cluster), state: Arc::new(state.clone()), stop };
         folder.remove_control_socket();
         let control = Listener::open(&folder.control_socket())
-            .map_err(|error| Error::environment(format!("cannot open the sandbox's control socket: {error}")))?;
+            .map_err(|error| Error::environment(format!("cannot create the sandbox's control socket: {error}")))?;
         starter.try_write(&[start::READY]).map_err(|_| interrupted("`recorder up` exiting"))?;
         drop(starter);
         tokio::select! {
