@@ -21,7 +21,9 @@ pub(crate) fn notes(cluster: &Cluster) -> Vec<String> {
     }
     let mut notes = vec![read + "."];
     if cluster.may_have_unnamed_members() {
-        notes.push("The input names no other member. If there are others, nothing is known about them.".to_owned());
+        notes.push(
+            "The cluster may have members that the input does not mention; nothing is known about them.".to_owned(),
+        );
     }
     let unidentified = cluster.members.iter().filter(|member| member.id.is_none() && !member.is_mixed());
     let unidentified = cluster.labels(unidentified.map(|member| member.index));
@@ -46,7 +48,7 @@ fn describe_file(file: &FileSummary) -> String {
     match &file.problem {
         Some(problem) => format!("{} ({problem})", file.path),
         None if file.other_lines == 0 => format!("{} (empty, or only other metrics)", file.path),
-        None => format!("{} ({} of something else)", file.path, counted(file.other_lines, "line")),
+        None => format!("{} ({} not recognized as etcd logs or metrics)", file.path, counted(file.other_lines, "line")),
     }
 }
 
@@ -55,14 +57,14 @@ fn describe_times(cluster: &Cluster) -> Vec<String> {
     if cluster.has_mixed_clocks() {
         let lacking = if cluster.clocks.contains(&Clock::WithoutYear) { "year or zone" } else { "zone" };
         notes.push(format!(
-            "Some timestamps have no {lacking}, and may not line up with the others, so no cause is called likely. \
-             kubectl logs --timestamps and journalctl -o short-iso-precise add both."
+            "Some timestamps have no {lacking}, and may not line up with the others, so causes are rated \"possible\" \
+             at most. For full timestamps, use `kubectl logs --timestamps` or `journalctl -o short-iso-precise`."
         ));
     }
     if cluster.is_coarse {
         notes.push(
-            "There are so many warnings that their exact order was not kept, so no cause is called likely. Diagnose a \
-             shorter period."
+            "There are so many warnings that their exact order was not kept, so causes are rated \"possible\" at \
+             most. Diagnose a shorter period."
                 .to_owned(),
         );
     }

@@ -127,13 +127,14 @@ fn next_step(cause: Cause) -> String {
              and for snapshots or migrations of the virtual machine."
         }
         Cause::Overload => "Find the clients that sent more than before, and limit their rate. etcd's request stats name their addresses.",
-        Cause::ExpensiveRequests => "Find the client at the lines above, and make it read in pages, or watch instead of listing.",
+        Cause::ExpensiveRequests => "Find the client in the log lines listed above, and make it read in pages, or watch instead of listing.",
         Cause::Defragmentation => {
             "Keep clients away from a member while it is defragmented, and move the leadership to another member first."
         }
         Cause::Compaction => "Compact more often, so that each compaction has less to do, or lower etcd's compaction batch limit.",
         Cause::Failure(failure) => failure.remedy(),
-        Cause::Restart => "If nobody intended it, check on its host what stopped it: systemctl status etcd, kubectl describe pod.",
+        Cause::Restart => "If the member was not stopped on purpose, check on its host what stopped it: systemctl status etcd, \
+             kubectl describe pod.",
         // It depends on what the input lacks.
         Cause::Unknown | Cause::None => "",
     }

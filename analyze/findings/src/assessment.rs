@@ -93,7 +93,7 @@ pub fn compare(runs: &[Observations], other: &[Observations], pairs: usize, marg
             Scale::Sampled => None,
         }
     });
-    ranked(findings)
+    ranked(findings.map(|finding| Finding { compares_variants: true, ..finding }))
 }
 
 /// Withdraws every reassuring answer, because planned runs or the end of a recording are missing. Harm remains harm.
@@ -175,7 +175,7 @@ impl Sides {
 
     fn finding(self, answer: Answer, ratio: Option<Bounded>) -> Finding {
         let Self { quantity, level, reference, runs, .. } = self;
-        Finding { quantity, answer, level, reference, ratio, runs, has_sign_of_harm: false }
+        Finding { quantity, answer, level, reference, ratio, runs, has_sign_of_harm: false, compares_variants: false }
     }
 
     fn both(&self) -> Result<(&Level, &Level), Doubt> {

@@ -24,6 +24,8 @@ pub struct Finding {
     pub runs: usize,
     /// Whether the runs point to harm in another way than by the size of its mean.
     pub(crate) has_sign_of_harm: bool,
+    /// Whether the reference is another variant, rather than a time without a fault.
+    pub(crate) compares_variants: bool,
 }
 
 /// Whether a quantity changed.

@@ -210,7 +210,11 @@ fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) ->
     for (verdict, symbol) in [(Verdict::Agree, "●"), (Verdict::Differ, "■"), (Verdict::CannotTell, "○")] {
         heading = heading.key(Swatch::Symbol(symbol, colour(verdict)), verdict.as_str());
     }
-    let margin = if compared.iter().any(|row| row.label_a.is_some()) { "margin" } else { "margin plus noise" };
+    let margin = if compared.iter().any(|row| row.label_a.is_some()) {
+        "counts as equal"
+    } else {
+        "counts as equal (with noise)"
+    };
     heading = heading
         .key(Swatch::Line((GREY, Stroke::Solid), 1.6), "95 % interval")
         .key(Swatch::Area(MARGIN_BAND, 1.0), margin);

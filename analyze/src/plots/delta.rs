@@ -127,7 +127,7 @@ impl Effect {
         });
         let noise = self.noise.map_or(String::new(), |noise| {
             let is = if self.is_within { "within" } else { "outside" };
-            format!(", {is} the noise floor of ×{:.2}", 10_f64.powf(noise))
+            format!(", {is} the ×{:.2} variation of fault-free runs", 10_f64.powf(noise))
         });
         format!("{interval}{noise}{}", if self.is_significant { ", significant" } else { "" })
     }

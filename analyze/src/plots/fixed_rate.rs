@@ -41,7 +41,11 @@ pub(crate) fn bin_ns(longest_run_ns: i64) -> i64 {
 /// Draws the runs as SVG, all with the same scales. `subject` says which runs these are.
 pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
-    let description = format!("Response time and throughput for {subject}. {}", descriptions.join(" "));
+    let description = format!(
+        "Plot of response time and throughput over time for {subject}. Throughput of each run follows; operations \
+         right at the start or end of a fault count only in the total. {}",
+        descriptions.join(" ")
+    );
     let has_failures = runs.iter().flat_map(|run| &run.table.latency).any(|bin| bin.not_ok > 0);
     let heading = Heading::from_runs("Latency and throughput", runs, description)
         .key(Swatch::Line(P99, THIN), "p99")

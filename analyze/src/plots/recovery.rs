@@ -32,7 +32,7 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Res
     let groups = by_label(runs);
     let words: Vec<String> = recoveries.iter().map(RunRecovery::described).collect();
     let description = format!("Throughput around the end of the fault for {subject}. {}", words.join(" "));
-    let held = format!("recovered ({} % held for {} s)", rule.share_percent, rule.hold_s);
+    let held = format!("recovered (≥ {} % of normal for {} s)", rule.share_percent, rule.hold_s);
     let has_recovered = recoveries.iter().any(|run| run.dipped() && run.recovery_s().is_some());
     let heading = Heading::from_runs("Recovery", runs, description)
         .key(Swatch::Line((BLUE, Stroke::Solid), 1.3), "throughput (1 = before the fault)")
@@ -128,7 +128,7 @@ impl<'a> RunRecovery<'a> {
         };
         let count = |ops: Option<f64>| grouped(ops.unwrap_or(0.0).max(0.0).round() as u64);
         format!(
-            "{}: {}; {took}; {} operations lost, {} caught up later.",
+            "{}: {}; {took}; {} fewer operations than normal, {} made up later.",
             self.run.run,
             self.run.fault,
             count(self.recovery.levels.ops_lost),

@@ -20,8 +20,8 @@ use panel::{FLOOR, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
 
 const WIDTH: f64 = 1080.0;
 
-const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zone: where a curve is between the two \
-                       thresholds. Arrows: beyond the plotted or tested range.";
+const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zone: between the two performance loss thresholds. \
+     Arrows: beyond the plotted or tested range.";
 
 /// Draws [`crate::effects::severity::rows`] and [`crate::effects::severity::crossings::rows`] as SVG; the ratios of
 /// single runs, from [`crate::effects::delta::by_run`], stand behind as faint dots. Of several kinds of operation only

@@ -50,7 +50,7 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
     let below = Panel::new((LEFT, top + PANEL_HEIGHT + GAP), (width, PANEL_HEIGHT), x, (0.0, 1.05 * most_s));
     heading.draw(height_with(below.bottom() + 16.0, NOTES), NOTES, |canvas| {
         for (panel, title, y_title, is_last) in [
-            (&above, "Needless elections", "% of disturbed terms", false),
+            (&above, "Needless elections", "% of terms with a fault", false),
             (&below, "Time until writes resume after the leader dies", "median (s)", true),
         ] {
             canvas.text((panel.left(), panel.top() - 14.0), Anchor::Left, LABEL, title)?;
@@ -139,7 +139,7 @@ impl Line<'_> {
 fn described(row: &TimeoutsRow) -> String {
     let wait = row.failover_s.map_or(String::new(), |wait_s| format!("; failover takes {wait_s:.2} s"));
     format!(
-        "{} ms, heartbeat {} ms: {} of {} disturbed terms ended in a needless election{wait}.",
+        "Election timeout {} ms, heartbeat {} ms: {} of {} Raft terms with a fault ended in a needless election{wait}.",
         row.election_timeout_ms, row.heartbeat_interval_ms, row.needless, row.disturbed
     )
 }

@@ -68,10 +68,14 @@ const WORDS: &[(&str, &str)] = &[
     ),
     (
         "noise floor",
-        "The largest ratio seen in baselines and null faults. Smaller effects may be noise; they are grey and marked \
-         ~.",
+        "The largest change, as a ratio, seen in runs without a real fault. Smaller effects may be noise; they are \
+         grey and marked ~.",
     ),
-    ("significant", "Larger than the noise floor, with p < 0.05 after correction for multiple tests. Marked *."),
+    (
+        "significant",
+        "An effect larger than the variation of runs without a real fault, with p < 0.05 after correction for \
+         multiple tests. Marked *.",
+    ),
     (
         "guard band, edge",
         "A short period around the start and end of a fault, in which it is unknown whether an operation was \

@@ -15,7 +15,7 @@ const INTERVALS: &str = include_str!("../../stats/src/intervals.rs");
 const METHODS: &[(&str, &str, &[&str])] = &[
     ("Findings: changed, unchanged, or cannot tell", include_str!("../../findings/src/assessment.rs"), &[]),
     ("Phases", PHASES, &[]),
-    ("Fault window", PHASES, &["pub fn derive("]),
+    ("When a fault starts and ends", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),
     (
         "Percentiles when some operations got no response",
@@ -27,7 +27,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("Intervals against baselines: Welch's t", INTERVALS, &["pub fn welch("]),
     ("Multiple tests: Holm's correction", INTERVALS, &["pub fn holm("]),
     ("Intervals within one run: the block bootstrap", include_str!("../../stats/src/bootstrap.rs"), &[]),
-    ("Intervals within one run: all numbers of a phase", include_str!("../../stats/src/bootstrap/phase.rs"), &[]),
+    ("Intervals within one run: throughput and latency", include_str!("../../stats/src/bootstrap/phase.rs"), &[]),
     ("Intervals within one run: differences and ratios", INTERVALS, &["pub fn less("]),
     ("Severity", include_str!("../effects/severity.rs"), &[]),
     ("The danger zone", include_str!("../effects/severity/crossings.rs"), &[]),

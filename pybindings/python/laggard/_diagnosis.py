@@ -17,13 +17,13 @@ class Diagnosis:
     """What `analyze diagnose` reports. A notebook shows its timeline and its text."""
 
     findings: list[dict[str, Any]]
-    """As with `--format json`, the most important first; `pandas.DataFrame(findings)` makes a table of them."""
+    """The findings as in `--format json`, the most important first; `pandas.DataFrame(findings)` makes a table of them."""
     notes: list[str]
     """What was read, what was skipped, and which members are missing."""
     text: str
     """The findings as the command line prints them."""
     svg: str
-    """The timeline."""
+    """A timeline of each member's symptoms, as SVG."""
     html: str
     """The one-page report."""
 

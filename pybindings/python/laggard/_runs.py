@@ -128,7 +128,7 @@ class Run(Tables):
 
     @property
     def faults(self) -> Table:
-        """One row for each fault: scheduled and measured start and end (ns after time 0), parameters, evidence.
+        """One row for each fault: scheduled and measured start and end (ns after the warm-up), parameters, evidence.
 
         Raises:
             UnreadableRunError: The file is damaged or missing.
@@ -138,7 +138,7 @@ class Run(Tables):
     def operations(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
         """One row for each scheduled operation, including failed and unsent ones, in order of completion.
 
-        Times are nanoseconds after time 0, the end of the warm-up.
+        Times are nanoseconds since the end of the warm-up.
 
         Args:
             columns: The columns to read, returned in file order. Default: all.
@@ -151,7 +151,7 @@ class Run(Tables):
         return self._recorded("operations", columns, rows)
 
     def samples(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
-        """One row for each sampled value: ``time_ns`` (after time 0), ``member`` (index), ``metric``, ``label``, ``value`` in the metric's unit.
+        """One row for each sampled value: ``time_ns`` (after the warm-up), ``member`` (index), ``metric``, ``label``, ``value`` in the metric's unit.
 
         For per-second values as in `analyze samples`, use :meth:`member_samples`.
 
@@ -320,7 +320,7 @@ class Runs(Tables, Sequence["Run"]):
             condition: A predicate that takes a run, or a mapping from manifest fields to required values, such as
                 ``{"spec.fault.target": "leader"}``. Instead of a value, you can pass a list, tuple or set of alternatives, or a
                 predicate.
-            fields: The same with ``__`` for dots, such as ``spec__fault__target="leader"``; ``label`` takes globs, as :func:`open` does.
+            fields: Manifest fields with ``__`` for dots, such as ``spec__fault__target="leader"``; ``label`` takes globs, as :func:`open` does.
 
         Raises:
             UnknownFieldError: No run has such a field; the message suggests similar ones.

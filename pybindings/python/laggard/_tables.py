@@ -48,8 +48,8 @@ def _table(name: str, answer: _core.Answer) -> Table:
 class Tables:
     """The tables of `analyze` for one or more runs, with the same names, columns and values.
 
-    :func:`laggard.columns` describes the columns and their units. Baselines and null faults in the same results folder are used
-    as references, as on the command line.
+    :func:`laggard.columns` describes the columns and their units. Runs without a real fault in the same results folder are used
+    for comparison, as on the command line.
     """
 
     __slots__ = ()
@@ -61,7 +61,7 @@ class Tables:
         raise NotImplementedError
 
     def list(self) -> Table:
-        """One row for each run: fault, target, measured window (s after time 0), role, and caveats.
+        """One row for each run: fault, target, fault start and end (s after the warm-up), role in its sweep, and caveats.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -72,8 +72,8 @@ class Tables:
     def summary(self, by: _Keys = None, *, where: str | None = None) -> Table:
         """Counts, throughput and exact percentiles, one row for each run, kind of operation and phase.
 
-        ``service_*_ms`` is end - start and ``response_*_ms`` end - intended start, of acknowledged operations;
-        ``response_due_*_ms`` is over all operations that were due. Percentiles are nearest-rank.
+        ``service_*_ms`` is measured from sending a request, and ``response_*_ms`` from its scheduled start. Both cover
+        acknowledged operations; ``response_due_*_ms`` covers all scheduled ones. Percentiles are nearest-rank.
 
         Args:
             by: Keys to group by, such as ``"member"``, ``"label,role"`` or ``["label", "role"]``: ``member``, ``role``, ``kind``,
@@ -88,7 +88,7 @@ class Tables:
         return _table("summary", _core.summary(self._selected(), _keys(by), where))
 
     def throughput(self, by: _Keys = "run", *, where: str | None = None) -> Table:
-        """Operations in each second after time 0, by outcome; with ``by="member"`` one row for each second and member.
+        """Operations in each second after the warm-up, by outcome; with ``by="member"`` one row for each second and member.
 
         Args:
             by, where: As in :meth:`summary`.
@@ -101,7 +101,7 @@ class Tables:
         return _table("throughput", _core.throughput(self._selected(), _keys(by), where))
 
     def cdf(self, by: _Keys = None, *, where: str | None = None) -> Table:
-        """Distributions of service and response time (ms) by run, kind and phase.
+        """Distributions of service and response time (ms) by run, kind of operation and phase.
 
         Args:
             by, where: As in :meth:`summary`.
@@ -169,8 +169,8 @@ class Tables:
 
         Args:
             metric: ``ops_per_s``, or a latency such as ``response_p99_ms``. Default: throughput, p50 and p99 of response time.
-            crossings: Whether to return crossings instead of points.
-            begins, certain: The lower and upper thresholds of the danger zone, in percent of performance lost.
+            crossings: Return the fault strength at each threshold, instead of the loss at each strength.
+            begins, certain: The lower and upper thresholds, in percent of performance lost.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -184,7 +184,7 @@ class Tables:
         """Compares etcd versions and flags under the same fault: which is worse, in which metric, and with what confidence.
 
         Args:
-            findings: Whether to return one row for each finding of each pair of variants instead.
+            findings: Instead, return one row per pair of etcd configurations and measured quantity, such as p99.
 
         Raises:
             NoRunsError: No runs with the same fault differ only in etcd version or flags.
@@ -221,7 +221,7 @@ class Tables:
         return _table("causes", _core.causes(self._selected()))
 
     def app_summary(self, by: str = "label") -> Table:
-        """What applications did, as in `analyze app`: requests, exits, events, failovers and inactive time by name and phase.
+        """What applications did, as in `analyze app`: requests, exits, events, failovers and downtime, by phase of the run.
 
         Args:
             by: ``"label"`` or ``"run"``.
@@ -244,7 +244,7 @@ class Tables:
         return _table("verdict", _core.verdict(self._selected(), by, hold_s, share))
 
     def findings(self, by: str = "label") -> Table:
-        """The findings behind ``verdict`` of each ``"run"`` or ``"label"``, one per row, the most harmful first.
+        """Whether the fault changed each measured quantity, such as p99, per ``"run"`` or ``"label"``; worst first.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -254,7 +254,7 @@ class Tables:
         return _table("findings", _core.findings(self._selected(), by))
 
     def member_samples(self, metric: str | Iterable[str] | None = None) -> Table:
-        """The members' samples by second, as in `analyze samples`: one row per second, member and metric.
+        """The members' sampled metrics by second, as in `analyze samples`: one row per second, member and metric.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -288,14 +288,16 @@ class Tables:
     def compare(
         self, other: Run | Runs, *, metric: str | Iterable[str] | None = None, margin: float = 1.25, findings: bool = False
     ) -> Table:
-        """Whether other runs (B) agree with these (A): ratios of their effects, with 95 % intervals and verdicts.
+        """Whether faults had the same effect in other runs (B) as in these (A).
+
+        Each row has the effect in B divided by the effect in A, its 95 % interval, and a verdict.
 
         Args:
             other: The runs to compare with; they may be in another folder.
-            metric: For sets of runs: ``ops_per_s``, a latency such as ``response_p99_ms``, or ``not_ok_share``. Default: throughput, p50 and p99
-                of response time, and the share of unacknowledged operations.
-            margin: The largest ratio that counts as the same.
-            findings: Whether to return one row for each finding of B against A instead.
+            metric: ``ops_per_s``, a latency such as ``response_p99_ms``, or ``not_ok_share``. Default: throughput, p50 and p99
+                of response time, and the share of unacknowledged operations. Ignored when comparing two single runs.
+            margin: The largest ratio of two effects that counts as equal.
+            findings: Instead, return one row per measured quantity, such as p99, that says whether B is worse than A.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -311,8 +313,8 @@ class Tables:
         Args:
             kind: ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``, ``severity``, ``placement``,
                 ``timeouts``, ``app-severity``, or ``members`` or ``app``, which need a single run.
-                By default throughput, and for runs at a fixed rate also their median and p99.
-            scale: For a ``cdf``: ``"nines"`` or ``"linear"``.
+                By default throughput, and for runs at a fixed rate also their median and p99 latency.
+            scale: For a ``cdf``: ``"nines"`` (90 %, 99 % and 99.9 % evenly spaced) or ``"linear"``.
             by, where: As in :meth:`summary`, with a line for each group; for ``throughput``, ``latency``, ``cdf`` and ``delta``.
 
         Raises:

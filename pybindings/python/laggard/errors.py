@@ -48,7 +48,7 @@ class AmbiguousLabelError(LaggardError, LookupError):
 
 
 class PatternError(LaggardError, ValueError):
-    """A pattern that no label can match."""
+    """A label pattern is invalid, so it can never match a run."""
 
 
 class ArgumentError(LaggardError, ValueError):
@@ -56,7 +56,7 @@ class ArgumentError(LaggardError, ValueError):
 
 
 class UnknownFieldError(LaggardError, KeyError):
-    """A field that no manifest has."""
+    """A filter names a field that is in no run's manifest.json."""
 
     def __str__(self) -> str:
         # A KeyError shows its message quoted, as if it were a key.

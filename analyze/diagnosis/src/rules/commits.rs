@@ -77,11 +77,15 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
             let mut suspicion = Suspicion::new(Some(member.index), Cause::CpuOrPause, Some(span), seconds);
             suspicion.evidence.extend(describe(member, &idle));
             suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
-            suspicion
-                .against
-                .push("The network: a member that gets no messages counts most of its reads as slow.".to_owned());
-            suspicion.against.push("Its disk: that time was not spent in commits.".to_owned());
-            suspicion.open.push("Whether it was a pause: no second sign in this input confirms it.".to_owned());
+            suspicion.against.push(
+                "The network: nearly all reads are slow on a member that is cut off, but many on this one were \
+                     not."
+                    .to_owned(),
+            );
+            suspicion.against.push("Its disk: slow disk writes do not explain the time without commits.".to_owned());
+            suspicion.open.push(
+                "Whether the member was really paused: the only evidence is that it stopped committing.".to_owned(),
+            );
             case.explain(Some(member.index), span);
             case.add(suspicion);
         }

@@ -141,7 +141,9 @@ fn combine(cluster: &Cluster, span: Span, parts: Vec<Suspicion>) -> Suspicion {
         .extend(worst_first.filter_map(|part| part.evidence.into_iter().next()).take(cluster.members.len()));
     suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
     suspicion.against.push(format!("The disk of a single member: syncs were slow on {members} together."));
-    suspicion.open.push("Whether they share their storage, or a host that was short of CPU time.".to_owned());
+    suspicion
+        .open
+        .push("Whether the slow members share their storage, or a host that was short of CPU time.".to_owned());
     suspicion.next_step = "See what else uses the storage or the host that these members share.".to_owned();
     suspicion
 }
@@ -220,7 +222,7 @@ pub(super) fn describe(samples: &Histogram, noun: &str) -> String {
     );
     let tails = [STALL_S, 0.512].map(|bound| (samples.count_above(bound), bound));
     for (count, bound) in tails.into_iter().filter(|(count, _)| *count > 0.0) {
-        text += &format!(", {count:.0} more than {}", duration(bound));
+        text += &format!(", {count:.0} of them more than {}", duration(bound));
     }
     text
 }
@@ -232,7 +234,9 @@ pub(super) fn describe_normal(member: &Member, span: Span) -> Option<String> {
         .iter()
         .filter_map(|(metric, _)| member.metrics.samples(*metric, span))
         .all(|samples| samples.value.mean() < Some(SLOW_MEAN_S / 2.0) && samples.value.count_above(STALL_S) == 0.0);
-    is_normal.then(|| format!("Slow syncs on {}: {}.", member.label, describe(&syncs.value, "WAL sync")))
+    is_normal.then(|| {
+        format!("A slow disk on {}: its syncs were normal ({}).", member.label, describe(&syncs.value, "WAL sync"))
+    })
 }
 
 /// Notes how the other members' disks were. Returns false if they were as slow.
@@ -247,7 +251,10 @@ fn compare_members(cluster: &Cluster, member: &Member, span: Span, suspicion: &m
         }
     }
     if !fast.is_empty() {
-        suspicion.against.push(format!("Shared storage: at the same time, a sync took {}.", fast.join(" and ")));
+        suspicion.against.push(format!(
+            "Shared storage: other members' disks were faster at that time; a sync took {}.",
+            fast.join(" and ")
+        ));
     }
     if !slow.is_empty() {
         let others = cluster.labels(slow.iter().copied());
@@ -256,7 +263,10 @@ fn compare_members(cluster: &Cluster, member: &Member, span: Span, suspicion: &m
         ));
     }
     if !unknown.is_empty() {
-        suspicion.open.push(format!("Whether the disk of {} was slow: there are no metrics for this period.", cluster.labels(unknown)));
+        suspicion.open.push(format!(
+            "Whether the disk of {} was slow: there are no metrics for this period.",
+            cluster.labels(unknown)
+        ));
     } else if cluster.may_have_unnamed_members() {
         suspicion.open.push("Whether other members were healthy: their logs and metrics are missing.".to_owned());
     }
@@ -282,9 +292,12 @@ fn exclude_pause(cluster: &Cluster, member: &Member, span: Span, logged: &[&Mark
     } else if let Some(line) = line_during_sync(member, logged) {
         format!("it kept logging during a slow sync ({}:{})", cluster.path(line.location), line.location.line)
     } else if has_many_slow_syncs(member, logged) {
-        format!("{} of its syncs took more than 1 s", member.log.count(EventKind::SlowSync))
+        format!(
+            "the stalls kept occurring in disk syncs, {} of which took more than 1 s",
+            member.log.count(EventKind::SlowSync)
+        )
     } else if logged.len() >= 3 && logged.iter().map(|mark| mark.span.seconds()).sum::<f64>() >= 0.8 * hull_s(logged) {
-        "the slow syncs came back to back".to_owned()
+        "the member spent most of that time in one slow disk sync after another".to_owned()
     } else {
         return false;
     };

@@ -59,7 +59,7 @@ pub(super) fn find_secondary(cluster: &Cluster, case: &mut Case) {
 fn by_failure(cluster: &Cluster) -> impl Iterator<Item = (Failure, Vec<&Tally>)> {
     let known = cluster.problems.iter().filter_map(|tally| Some((tally.problem.failure()?, tally)));
     // Next to the members' logs, clients add only what those may lack.
-let relevant = known.filter(|(failure, tally)| {
+    let relevant = known.filter(|(failure, tally)| {
         tally.reporter != Reporter::Client || !cluster.has_logs() || !failure.is_secondary()
     });
     crate::by_key(relevant).into_iter()
@@ -170,12 +170,13 @@ fn add(cluster: &Cluster, case: &mut Case, failure: Failure, member: Option<usiz
     let mut suspicion = from_tallies(cluster, member, Cause::Failure(failure), tallies, EVIDENCE_MAX);
     let has_exited = tallies.iter().any(|tally| tally.problem.level == Level::Fatal);
     let has_prevented_join = failure.is_tls() && tallies.iter().any(|tally| precedes_failed_join(cluster, tally));
-let is_about_callers = failure.is_tls() && !has_prevented_join && tallies.iter().all(|tally| tally.peer().is_none());
+    let is_about_callers =
+        failure.is_tls() && !has_prevented_join && tallies.iter().all(|tally| tally.peer().is_none());
     suspicion.set_likely(match failure {
         Failure::ClockDrift => tallies.iter().any(|tally| is_steady_drift(tally)),
         Failure::DataLocked => has_exited,
         Failure::Crash => true,
-_ if has_prevented_join => true,
+        _ if has_prevented_join => true,
         // A removal may be planned, and a peer can be silent for many reasons.
         Failure::MemberRemoved | Failure::MemberUnreachable => false,
         _ if tallies.iter().all(|tally| is_startup_warning(tally)) => false,
@@ -189,7 +190,7 @@ _ if has_prevented_join => true,
             suspicion.next_step = "Read the line above, and search etcd's issues for its message. Copy the data folder before you change it.".to_owned();
         }
         Failure::ClusterIdMismatch if member.is_none() => suspicion.open.push(
-            "Which member is the odd one. etcdctl endpoint status -w json shows the cluster id of each.".to_owned(),
+            "Which member has the wrong cluster id. `etcdctl endpoint status -w json` shows the id of each.".to_owned(),
         ),
         Failure::MemberRemoved => suspicion.open.push("Whether the removal was intended.".to_owned()),
         Failure::ClockDrift => suspicion.open.push("Which of the clocks is right.".to_owned()),
@@ -274,7 +275,8 @@ pub(super) fn find_unrecognized(cluster: &Cluster, case: &mut Case) {
     let mut suspicion = from_tallies(cluster, None, Cause::Unknown, &tallies, UNRECOGNIZED_MAX);
     let lines = counted(std::mem::take(&mut suspicion.weight) as u64, "line");
     suspicion.headline = Some(format!("Cannot tell: the input has {lines} with unrecognized errors or warnings"));
-    suspicion.next_step = "Read the lines above. They are not quoted here, because they may contain keys.".to_owned();
+    suspicion.next_step =
+        "Open the log at the lines listed above. They are not quoted here, because they may contain keys.".to_owned();
     case.suspicions.push(suspicion);
 }
 

@@ -52,7 +52,7 @@ pub(super) fn describe(cluster: &Cluster) -> Suspicion {
     let is_incomplete = cluster.files.iter().any(|file| file.is_not_understood());
     if suspicion.evidence.is_empty() || !unproven.is_empty() || is_incomplete {
         suspicion.cause = Cause::Unknown;
-        suspicion.headline = Some("Cannot tell: this input is too little to judge".to_owned());
+        suspicion.headline = Some("Cannot tell: there is too little input to judge the cluster's health".to_owned());
         suspicion
             .open
             .extend((!unproven.is_empty()).then(|| format!("Whether {} finished starting.", cluster.labels(unproven))));
@@ -78,17 +78,19 @@ pub(super) fn describe(cluster: &Cluster) -> Suspicion {
     let warnings = counted(rare.iter().map(|tally| tally.count).sum::<u64>(), "rare warning");
     suspicion.evidence.extend(rare.first().map(|tally| (format!("Not recognized: {warnings}"), tally.location)));
     suspicion.open.push(
-        "Shorter delays: etcd reports slow requests from 100 ms on by default, and from 200 ms on in OpenShift."
+        "Whether there were short delays: by default, etcd only reports requests slower than 100 ms (200 ms in \
+         OpenShift)."
             .to_owned(),
     );
     suspicion.next_step = request_missing_input(cluster);
     if cluster.members.iter().all(|member| member.metrics.last_value(Metric::QuotaBytes).is_none()) {
         suspicion.open.push(
-            "How close the database is to its quota, and alarms that are not logged: etcdctl alarm list.".to_owned(),
+            "How close the database is to its quota, and whether an alarm is active. Check with `etcdctl alarm list`."
+                .to_owned(),
         );
     }
     if suspicion.cause == Cause::None {
-        suspicion.next_step.insert_str(0, "None, unless clients had trouble. ");
+        suspicion.next_step.insert_str(0, "Nothing to do, unless clients had trouble. ");
     }
     suspicion
 }

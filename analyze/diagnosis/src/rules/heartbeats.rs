@@ -19,7 +19,7 @@ const LONG_GAP_S: f64 = 1.5;
 const SHORT_GAPS_MIN: usize = 3;
 /// A busy machine has a few short gaps now and then.
 const CONVINCING_GAPS: usize = 8;
-const NOT_THE_NETWORK: &str = "The network: a leader notices that a heartbeat is late before it sends it.";
+const NOT_THE_NETWORK: &str = "The network: the heartbeats were already late when the leader sent them.";
 
 pub(super) fn find(cluster: &Cluster, case: &mut Case) {
     for member in &cluster.members {
@@ -54,8 +54,11 @@ fn judge_count(cluster: &Cluster, member: &Member, span: Span, changes: &[&Chang
         .push((format!("{} counted {}", member.label, counted(late as u64, "late heartbeat")), changes[0].location));
     suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
     suspicion.against.push(NOT_THE_NETWORK.to_owned());
-    suspicion.against.push(format!("Its disk: {}.", super::disk::describe(&syncs, "WAL sync")));
-    suspicion.open.push("How late they were. Its log would show that.".to_owned());
+    suspicion.against.push(format!(
+        "Its disk: too few syncs were slow to explain the late heartbeats ({}).",
+        super::disk::describe(&syncs, "WAL sync")
+    ));
+    suspicion.open.push("How late the heartbeats were. The member's log would show that.".to_owned());
     Some(suspicion)
 }
 
@@ -79,19 +82,23 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, marks: &[&Mark]) -> Opt
     let text =
         format!("{} had {} between heartbeats, of up to {}", member.label, counted(gaps, "gap"), duration(gap_s));
     suspicion.evidence.push((text, worst.location));
-    suspicion.evidence.extend(
-        period_s.map(|period_s| (format!("They came regularly, every {}", duration(period_s)), marks[0].location)),
-    );
+    suspicion.evidence.extend(period_s.map(|period_s| {
+        (format!("The late heartbeats came regularly, every {}", duration(period_s)), marks[0].location)
+    }));
     suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
     suspicion.against.push(NOT_THE_NETWORK.to_owned());
     match syncs.filter(|_| is_disk_excluded) {
-        Some(syncs) => {
-            suspicion.against.push(format!("Its disk: {}.", super::disk::describe(&syncs.value, "WAL sync")))
-        }
-        None if gap_s < LONG_GAP_S => suspicion.open.push("Whether syncs of less than 1 s stalled it.".to_owned()),
-        None => suspicion
-            .against
-            .push("A slow sync: etcd logs any of more than 1 s, and this log has none at that time.".to_owned()),
+        Some(syncs) => suspicion.against.push(format!(
+            "Its disk: too few syncs were slow to explain the late heartbeats ({}).",
+            super::disk::describe(&syncs.value, "WAL sync")
+        )),
+        None if gap_s < LONG_GAP_S => suspicion
+            .open
+            .push("Whether the member was stalled by disk syncs of less than 1 s, which etcd does not log.".to_owned()),
+        None => suspicion.against.push(
+            "A slow disk: etcd logs every sync that takes more than 1 s, and this log has none at that time."
+                .to_owned(),
+        ),
     }
     let has_write_times = writes.is_some_and(|writes| writes.value.count() > 0.0);
     suspicion.set_likely(is_disk_excluded && has_write_times && (gap_s >= LONG_GAP_S || gaps >= CONVINCING_GAPS));

@@ -107,7 +107,7 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
         ));
         suspicion
             .against
-            .push("Waiting for the leader or a disk: that was not the longest step of those requests.".to_owned());
+            .push("Waiting for the leader or a disk: the slow requests spent more time reading keys.".to_owned());
     }
     if has_surge {
         let Surge { change, before_per_s } = highest(sent);
@@ -119,12 +119,13 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
         );
         suspicion.evidence.push((text, change.location));
     } else {
-        suspicion.open.push("Whether such reads are new, or are usually faster.".to_owned());
+        suspicion.open.push("Whether these expensive reads are new, or are usually faster.".to_owned());
     }
     if large.is_empty() {
-        suspicion
-            .open
-            .push("Whether those bytes were reads, watch events or a backup: no large read is logged.".to_owned());
+        suspicion.open.push(
+            "Whether the extra traffic to clients was reads, watch events or a backup: no large read is logged."
+                .to_owned(),
+        );
     }
     suspicion.evidence.extend(slow);
     suspicion.set_likely(has_surge && count(&large) >= REQUESTS_MIN);
@@ -150,7 +151,7 @@ fn judge_logins(member: &Member, span: Span, logins: &[&Mark]) -> Option<Suspici
     let expired = member.log.marks(&[EventKind::TokenExpired], span);
     if let Some(first) = expired.first().filter(|_| span.length_ns() >= SECOND) {
         suspicion.evidence.push((
-            format!("About {:.0} tokens expired in each second", count(&expired) as f64 / span.seconds()),
+            format!("About {:.0} auth tokens expired per second", count(&expired) as f64 / span.seconds()),
             first.location,
         ));
     }
@@ -182,8 +183,11 @@ pub(super) fn find_expensive_writes(cluster: &Cluster, case: &mut Case) {
                 worst.location,
             ));
             suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
-            suspicion.open.push("Whether it waited for a slow commit instead.".to_owned());
-            suspicion.next_step = "Find the write at the line above, and split it into smaller ones.".to_owned();
+            suspicion
+                .open
+                .push("Whether the slow write was itself expensive, or waited for a slow database commit.".to_owned());
+            suspicion.next_step =
+                "Find the write in the log line listed above, and split it into smaller ones.".to_owned();
             case.add(suspicion);
         }
     }

@@ -86,9 +86,11 @@ pub(super) fn find_defragmentations(cluster: &Cluster, case: &mut Case) {
                     .push("Whether a client was waiting: no slow request of this member is in the input.".to_owned());
             } else {
                 suspicion.set_likely(true);
-                suspicion
-                    .against
-                    .push("Other causes of those requests: a member serves none while it is defragmented.".to_owned());
+                suspicion.against.push(
+                    "Other causes of the slow requests: a member serves no requests while it is being \
+                         defragmented."
+                        .to_owned(),
+                );
                 suspicion.evidence.extend(quiet.iter().take(cluster.members.len()).map(|other| {
                     let text = format!(
                         "{} was defragmented too, for {}, and reported no slow request",
@@ -123,8 +125,11 @@ pub(super) fn find_compactions(cluster: &Cluster, case: &mut Case, only_dominant
             let seconds = change.value.sum() / 1e3;
             if seconds >= COMPACTION_MIN_S {
                 let steps = counted(change.value.count() as u64, "step");
-                let text =
-                    format!("A compaction held the database of {} for {}, in {steps}", member.label, duration(seconds));
+                let text = format!(
+                    "A compaction locked the database of {} for {}, in {steps}",
+                    member.label,
+                    duration(seconds)
+                );
                 signals.push((change.span, seconds, (text, change.location)));
             }
         }
@@ -153,7 +158,11 @@ pub(super) fn find_compactions(cluster: &Cluster, case: &mut Case, only_dominant
         if is_dominant {
             suspicion.against.push("A single slow member: all members with metrics were equally affected.".to_owned());
         } else {
-            suspicion.open.push("Whether it was a coincidence: Kubernetes compacts every five minutes.".to_owned());
+            suspicion.open.push(
+                "Whether the compaction and the slow requests coincided by chance: Kubernetes compacts every five \
+                 minutes."
+                    .to_owned(),
+            );
         }
         case.explain(None, span);
         case.add(suspicion);

@@ -270,14 +270,16 @@ fn judge_member(
     }
     if let Some(report) = outbound.filter(|_| is_one_way) {
         suspicion.against.push(format!(
-            "The network: its own probes took {}, and they use the same links.",
+            "The network: probes to the member were slow, but its own probes over the same links took only {}.",
             duration(report.seconds)
         ));
     }
     if is_one_way || !stalls.is_empty() {
         suspicion.set_cause(Cause::CpuOrPause);
         suspicion.set_likely(stands_out && stalls.len() > usize::from(is_ambiguous));
-        suspicion.against.push("Its disk alone: that does not delay the responses to probes.".to_owned());
+        suspicion.against.push(
+            "Its disk alone: the member responded slowly to its peers' probes, which do not use the disk.".to_owned(),
+        );
         if stalls.is_empty() {
             suspicion
                 .open
@@ -291,11 +293,12 @@ fn judge_member(
             suspicion.against.push("A pause: it was the leader, and sent every heartbeat on time.".to_owned());
         }
         match normal {
-            Some(syncs) => suspicion
-                .against
-                .push(format!("Its disk, or a lack of CPU time: {}.", disk::describe(&syncs.value, "WAL sync"))),
+            Some(syncs) => suspicion.against.push(format!(
+                "Its disk, or a lack of CPU time: either would slow its syncs, but {}.",
+                disk::describe(&syncs.value, "WAL sync")
+            )),
             None => suspicion.open.push(format!(
-                "Whether {} was starved of CPU time: its own probes or syncs from that time are missing.",
+                "Whether {} was starved of CPU time: its round-trip or disk sync metrics from that time are missing.",
                 member.label
             )),
         }

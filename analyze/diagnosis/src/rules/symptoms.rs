@@ -185,12 +185,16 @@ fn describe(cluster: &Cluster, stalled: Option<&Member>, span: Span, symptoms: u
         {
             "What caused these messages.".to_owned()
         }
-        None => "Which member was slow: those that wait for it log the slow requests.".to_owned(),
+        None => {
+            "Which member was slow: healthy members also log slow requests while they wait for a slow one.".to_owned()
+        }
     });
     let unmeasured = cluster.members.iter().filter(|member| member.metrics.samples(Metric::WalSync, span).is_none());
     let unmeasured = cluster.labels(unmeasured.map(|member| member.index));
     if !unmeasured.is_empty() {
-        suspicion.open.push(format!("Whether the disk of {unmeasured} was slow: etcd logs only syncs of more than 1 s."));
+        suspicion
+            .open
+            .push(format!("Whether the disk of {unmeasured} was slow: etcd logs only syncs of more than 1 s."));
     }
     suspicion
 }

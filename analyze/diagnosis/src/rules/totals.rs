@@ -29,7 +29,7 @@ const COUNTERS: [(Metric, &str, f64); 3] = [
 ];
 
 fn period(totals: &Totals) -> &'static str {
-    if totals.is_since_start() { "since its start" } else { "between two pages" }
+    if totals.is_since_start() { "since startup" } else { "between two scrapes" }
 }
 
 fn with_totals(cluster: &Cluster) -> impl Iterator<Item = (&Member, &Totals)> {
@@ -52,7 +52,7 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
         }
         for mut suspicion in found {
             suspicion.open.push(format!(
-                "When that happened, and whether it still does: the counts are those {}.",
+                "When the problem occurred, and whether it continues: the metrics are totals {}.",
                 period(totals)
             ));
             suspicion.next_step = format!("See whether it still happens:\n{COLLECT}");
@@ -99,7 +99,7 @@ fn judge_distance(cluster: &Cluster, member: &Member, totals: &Totals) -> Option
     };
     let mut suspicion = Suspicion::new(culprit, Cause::Network, None, far[0].lower_s);
     suspicion.evidence.extend(far.iter().map(|link| link.evidence.clone()));
-    suspicion.open.push("Whether the members are that far apart by design.".to_owned());
+    suspicion.open.push("Whether the long round trips are expected, as between distant data centers.".to_owned());
     Some(suspicion)
 }
 
@@ -149,7 +149,7 @@ pub(super) fn describe_lost_contact(cluster: &Cluster, member: &Member) -> Optio
     let (own, location) = changes(member)?;
     let others = cluster.others(member).filter_map(changes).map(|(count, _)| count).collect_vec();
     let text = format!(
-        "{} counted {own} changes of leader and the others {}, so most were its own losses of contact",
+        "{} counted {own} changes of leader and the others {}, so in most cases it only lost contact with the leader",
         member.label,
         others.iter().join(" and ")
     );

@@ -113,9 +113,11 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, complaints: &[Complaint
             format!("{} took up to {} to apply or sync a write", member.label, duration(stall.longest.seconds())),
             stall.location,
         ));
-        suspicion
-            .against
-            .push("The network alone does not slow those down, and the disk alone breaks no connection.".to_owned());
+        suspicion.against.push(
+            "The network or the disk alone: the network does not slow local writes, and a disk breaks no \
+                 connections."
+                .to_owned(),
+        );
     } else if let Some(line) = member.log.line_within(silence).or(repeated_election) {
         let place = format!("{}:{}", cluster.path(line.location), line.location.line);
         suspicion
@@ -140,20 +142,23 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, complaints: &[Complaint
             && member.log.marks(&[EventKind::Election], Span::new(span.start_ns, end_ns - SILENCE_NS)).is_empty();
         suspicion.set_likely(witnesses > 1 && is_silent && (had_time || !gaps.is_empty()));
         if !is_silent {
-            suspicion
-                .open
-                .push(format!("Whether the log of {} is complete: it begins after the silence.", member.label));
+            suspicion.open.push(format!(
+                "Whether {} really logged nothing while it was unreachable: its log does not cover all of that \
+                     time.",
+                member.label
+            ));
         }
     } else if is_leaderless {
-        suspicion
-            .against
-            .push(format!("A pause: {} responded to a scrape meanwhile, and had no leader.", member.label));
+        suspicion.against.push(format!(
+            "A pause: {} still served its metrics while its peers could not reach it, and reported no leader.",
+            member.label
+        ));
     } else {
         if complaints.iter().all(|complaint| complaint.mark.kind == EventKind::PeerSilent) {
             suspicion.set_cause(Cause::Unknown);
         }
         suspicion.open.push(format!(
-            "Whether {} was frozen, which looks the same from outside. Its own log would show that.",
+            "Whether {} was frozen, which looks like a network failure to its peers. Its own log would show that.",
             member.label
         ));
         suspicion.next_step =
@@ -187,10 +192,14 @@ pub(super) fn find_leaderless(cluster: &Cluster, case: &mut Case) {
             {
                 let mut suspicion = Suspicion::new(Some(member.index), Cause::Network, Some(span), span.seconds());
                 suspicion.evidence.push((
-                    format!("{} heard from no leader, and started {}", member.label, counted(count(&elections), "election")),
+                    format!(
+                        "{} heard from no leader, and started {}",
+                        member.label,
+                        counted(count(&elections), "election")
+                    ),
                     elections[0].location,
                 ));
-                suspicion.against.push("A pause: it was running, or it would not have started them.".to_owned());
+                suspicion.against.push("A pause: the member started elections, so it was running.".to_owned());
                 suspicion.open.push("Whether the other members had a leader meanwhile.".to_owned());
                 case.add(suspicion);
             }
@@ -215,7 +224,10 @@ pub(super) fn find_leaderless(cluster: &Cluster, case: &mut Case) {
                 );
                 suspicion.evidence.push((text, scrapes[0].location));
                 suspicion.against.push(normal);
-                suspicion.open.push("Whether that was an election that the other scrapes missed.".to_owned());
+                suspicion.open.push(
+                    "Whether the whole cluster briefly had no leader, between two scrapes of the other members."
+                        .to_owned(),
+                );
                 case.add(suspicion);
             }
         }

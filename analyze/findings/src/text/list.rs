@@ -59,7 +59,8 @@ pub fn describe(finding: &Finding) -> String {
         .filter(|reference| finding.answer.certainty() != Some(Certainty::Observed) || reference.value > 0.0);
     let mut text = match reference {
         Some(reference) => {
-            format!("{} against {}", numbers::level(quantity, level), numbers::level(quantity, reference))
+            let source = if finding.compares_variants { "in the other variant" } else { "without a fault" };
+            format!("{} against {} {source}", numbers::level(quantity, level), numbers::level(quantity, reference))
         }
         None => observed(finding, level),
     };
@@ -90,7 +91,10 @@ pub fn describe(finding: &Finding) -> String {
             _ => format!("{text}: the same in every run"),
         },
         Answer::Better(_) => format!("{text}: better"),
-        Answer::CannotTell { .. } => format!("{text}: cannot tell, {}", doubt(finding)),
+        Answer::CannotTell { .. } => {
+            let question = if finding.compares_variants { "they differ" } else { "it changed" };
+            format!("{text}: cannot tell whether {question} ({})", doubt(finding))
+        }
         _ => text,
     }
 }

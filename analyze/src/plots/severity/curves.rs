@@ -176,7 +176,12 @@ impl Line<'_> {
         let is_shown = |row: &&&SeverityRow| row.ratio.is_some() || row.runs_lost > 0;
         let edge = |row: &&CrossingRow| {
             let interval = row.interval_in_words();
-            format!("{} % lost at {} (95 % {})", row.threshold_percent, row.in_words(), interval.trim_end())
+            format!(
+                "{} % of performance lost at {} (95 % interval {})",
+                row.threshold_percent,
+                row.in_words(),
+                interval.trim_end()
+            )
         };
         let points = self.rows.iter().filter(is_shown).map(|row| row.in_words()).collect::<Vec<_>>().join("; ");
         let edges = self.zone.iter().map(edge).collect::<Vec<_>>().join(", ");

@@ -153,7 +153,7 @@ fn conditions(part: &Part) -> Markup {
     words.extend(range(hosts().map(|host| host.steal_percent), "% CPU steal"));
     words.extend(range(
         generators().map(|generator| generator.own_lag_p99_us.unwrap_or(generator.lag_p99_us) / 1e3),
-        "ms recorder send lag (p99)",
+        "ms delay in sending requests (p99)",
     ));
     words.extend(range(generators().filter_map(|generator| generator.busy_percent), "% recorder thread utilization"));
     let saturated = generators().filter(|generator| generator.client_saturated.is_some()).count();
@@ -224,7 +224,7 @@ fn mechanisms(part: &Part) -> Vec<String> {
     let used: BTreeSet<&str> =
         part.runs().flat_map(|run| &run.listed.faults).map(|fault| fault.mechanism.as_str()).collect();
     let words = |mechanism: &str| match mechanism {
-        "queue" => "queue shaper: packets are delayed or dropped in user space (iptables NFQUEUE)".to_owned(),
+        "queue" => "packets are delayed or dropped in user space (iptables NFQUEUE)".to_owned(),
         "netem" => "the kernel's netem".to_owned(),
         other => other.to_owned(),
     };

@@ -46,7 +46,8 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let labels = &part.tables.effects;
     if labels.is_empty() {
         return Ok(has_faults(part).then(|| html! {
-            p { "Not measured: this needs operations during the fault, and a baseline or a period before the fault." }
+            p { "The faults' effects were not measured: that needs operations during the fault, and a baseline or a \
+                 period before the fault." }
             @for note in &part.tables.notes { p .aside { (note) } }
         }));
     }
@@ -60,8 +61,8 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
              if the fault lasts the whole run. A ratio of 1 means no effect. Ratios marked ~ are within the noise \
              floor: runs without a real fault varied as much. Ratios marked * are significant."
         }
-        (numbers.figure(&svg, "Ratios by label; grey bands are the noise floor."))
-        details { summary { "Table of ratios" } (numbers.table(&table, "Ratios by label, with repeats pooled.")) }
+        (numbers.figure(&svg, "Latency and throughput with each fault, relative to no fault; grey bands show normal variation."))
+        details { summary { "Table of ratios" } (numbers.table(&table, "Latency and throughput with each fault, relative to no fault, with repeats pooled.")) }
     }))
 }
 
@@ -100,7 +101,7 @@ pub(super) fn detection(part: &Part, numbers: &Numbers) -> Result<Option<Markup>
                 "Time from fault injection until clients slowed down, a member's log or counters showed a problem, an \
                  election started, and throughput recovered."
             }
-            (numbers.table(&by_run, "Detection times by run."))
+            (numbers.table(&by_run, "Time from fault injection to each symptom, by run."))
         }
     }))
 }
@@ -161,7 +162,7 @@ pub(super) fn checks(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
             }
             @if !bad.is_empty() { (numbers.table(&text::check::table(&bad, false), "Failed checks.")) }
             details { summary { "All checks" }
-                (numbers.table(&by_check(&checks), "Number of runs with each result."))
+                (numbers.table(&by_check(&checks), "Number of runs with each result, by consistency check."))
                 p { "For the results of each run, use " code { "analyze check" } "." }
             }
         }
@@ -195,7 +196,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let table = text::delta::by_run(by_run, false)?;
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))
-        (numbers.table(&table, "Reference value, measured value and ratio for each run."))
+        (numbers.table(&table, "Values without and with the fault, and their ratio, for each run."))
     }))
 }
 

@@ -23,11 +23,11 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let details = part.runs().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
     Ok(Some(html! {
         p {
-            "Times are seconds since the end of the warm-up (time 0). Latencies are in milliseconds and cover \
-             acknowledged operations, unless the column covers all operations that were due. There, >= marks a lower \
-             bound, because some operations got no response."
+            "Times are seconds since the end of the warm-up. Latencies are in milliseconds and cover acknowledged \
+             operations, unless the column covers all scheduled operations. There, >= marks a lower bound, because \
+             some operations got no response."
         }
-        (numbers.table(&table, "Fault, target and measured fault window of each run."))
+        (numbers.table(&table, "Fault, target and the fault's measured start and end, for each run."))
         div .runs { @for run in details { (run) } }
     }))
 }
@@ -66,7 +66,7 @@ fn evidence(run: &RunAnalysis) -> Markup {
             @if let Some(place) = &manifest.sweep {
                 (fact("Role in sweep", &format!("{}, run {}, repeat {}", place.role.as_str(), place.number, place.repeat)))
             }
-            (fact("Time 0", &time(manifest.clock.origin_unix_ns)))
+            (fact("End of warm-up", &time(manifest.clock.origin_unix_ns)))
             (fact("Measured", &measured(run)))
             (fact("Workload", &runs::workload_in_words(&manifest.spec.workload)))
             @if let Some(imported) = &manifest.imported {
@@ -78,7 +78,7 @@ fn evidence(run: &RunAnalysis) -> Markup {
             @if manifest.knows("leaders") { (fact("Leader", &leaders(run))) }
             @if let Some(generator) = &manifest.generator {
                 (fact("Recorder", &format!(
-                    "{:.1} responses per second; send lag: median {:.2} ms, p99 {:.2} ms, max {:.1} ms",
+                    "{:.1} responses per second; requests sent late by: median {:.2} ms, p99 {:.2} ms, max {:.1} ms",
                     generator.achieved_rate_per_s, generator.lag_p50_us / 1e3, generator.lag_p99_us / 1e3, generator.lag_max_us / 1e3
                 )))
             }
@@ -125,7 +125,9 @@ fn leaders(run: &RunAnalysis) -> String {
     }
     words += &format!(", {} at the end", name(leaders.end));
     match PlottedRun::new(run, ()).leader_changes.as_slice() {
-        [] if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => words + "; samples are missing in between",
+        [] if run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()) => {
+            words + "; samples are missing in between, so a change may have been missed"
+        }
         [] if manifest.spec.workload.sample_interval().is_none() => words + "; not measured in between",
         [] => words + "; no change seen",
         changes => {
@@ -238,7 +240,7 @@ fn packets(fault: &FaultEvent) -> Option<String> {
     let count = |count: i64| grouped(u64::try_from(count).unwrap_or(0));
     let mut parts = Vec::new();
     parts.extend(fault.packets_matched.map(|packets| format!("{} matched", count(packets))));
-    parts.extend(fault.packets_received.map(|packets| format!("{} reached the shaper", count(packets))));
+    parts.extend(fault.packets_received.map(|packets| format!("{} reached the fault injector", count(packets))));
     if let Some(dropped) = fault.packets_dropped {
         let share = fault.packets_received.filter(|&all| all > 0 && dropped > 0);
         let share = share.map_or(String::new(), |all| format!(" ({:.2} %)", dropped as f64 / all as f64 * 100.0));
@@ -271,7 +273,8 @@ fn process(fault: &FaultEvent) -> Option<String> {
         parts.push(format!("{calls} fsync and fdatasync calls {}", held(fault).unwrap_or("delayed".to_owned())));
     }
     if let Some(used) = fault.cpu_used_percent {
-        let before = fault.cpu_before_percent.map_or(String::new(), |percent| format!(", {percent:.1} % before"));
+        let before =
+            fault.cpu_before_percent.map_or(String::new(), |percent| format!(", {percent:.1} % before the fault"));
         parts.push(format!("used {used:.1} % of one CPU{before}"));
     }
     parts.extend(fault.held_still_us.map(|us| format!("paused or throttled for {:.3} s", us / 1e6)));

@@ -135,7 +135,7 @@ fn table(part: &Part, verdicts: &[&Verdict]) -> TextTable {
         })
         .count("runs", |verdict| Some(verdict.row.runs))
         .table();
-    table.note("acknowledged requests, geometric mean over the runs; failed: not acknowledged during the fault");
+    table.note("times: acknowledged requests, geometric mean of runs; failed: unacknowledged during the fault");
     table
 }
 

@@ -80,8 +80,8 @@ failures! {
     Permissions {
         title: "missing file permissions",
         signatures: ["permission denied", "desired file permission", "error listing data dir", "cannot access data directory"],
-        remedy: "The line above names the path. Make etcd's user own the data folder, with mode 700, and let it read its \
-                 certificates. With SELinux, check the labels too.",
+        remedy: "The log line listed above names the path. Make etcd's user own the data folder, with mode 700, and let \
+             it read its certificates. With SELinux, check the labels too.",
     }
     DataLocked {
         title: "a data folder that is locked or slow to open",
@@ -129,8 +129,8 @@ failures! {
     MemberRemoved {
         title: "a removal from the cluster",
         signatures: ["permanently removed from the cluster", "used by this member must be removed"],
-        remedy: "If it should be a member, keep its data folder under another name, add it again, and start it with the \
-                 settings that this prints:\n  etcdctl --endpoints HEALTHY member add NAME --peer-urls PEER_URL",
+        remedy: "If the member was removed by mistake, rename its data folder, add the member again, and start it with \
+             the settings that this prints:\n  etcdctl --endpoints HEALTHY member add NAME --peer-urls PEER_URL",
     }
     MembershipMismatch {
         title: "settings or data that do not match the member list",
@@ -165,14 +165,15 @@ failures! {
             ".pem: no such file", ".key: no such file", "private key does not match", "problem loading JWT options",
             "unsupported platform without", "Refusing to run etcd on unsupported", "could not get certs",
         ],
-        remedy: "The line above names the setting. Check the flags, the ETCD_ variables and the configuration file \
-                 against etcd --help of this version.",
+        remedy: "The log line listed above names the setting. Check the flags, the ETCD_ variables and the configuration \
+             file against etcd --help of this version.",
     }
     CertificateExpired {
         title: "a certificate that has expired or is not yet valid",
         signatures: ["certificate has expired or is not yet valid", "tls: expired certificate"],
         remedy: "Check the hosts' clocks, and the dates of the certificate and its authority. Renew it (with kubeadm: \
-                 kubeadm certs renew all), and restart its owner:\n  openssl x509 -noout -dates -in FILE",
+             kubeadm certs renew all), and restart the member or client that uses it:\n  openssl x509 -noout -dates \
+             -in FILE",
     }
     CertificateName {
         title: "a certificate for another name or address",
@@ -198,8 +199,8 @@ failures! {
     CertificateRejected {
         title: "a rejected certificate",
         signatures: ["tls: bad certificate", "tls: unknown certificate", "x509: "],
-        remedy: "The side that rejected it logs why. Check its dates, names and authority:\n  \
-                 openssl x509 -noout -dates -issuer -ext subjectAltName -in FILE",
+        remedy: "The side that rejected the certificate logs why. Check the certificate's dates, names and authority:\n  \
+             openssl x509 -noout -dates -issuer -ext subjectAltName -in FILE",
     }
     Crash {
         title: "a crash or a kill",
@@ -214,8 +215,8 @@ failures! {
     NameResolution {
         title: "a host name that does not resolve",
         signatures: ["no such host", "server misbehaving", "failed to resolve", "could not resolve host"],
-        remedy: "Check the name in the line above on that host: getent hosts NAME. In Kubernetes, a pod has its name only \
-                 while it runs, and before it is ready only with publishNotReadyAddresses.",
+        remedy: "On the host that logged the error, check that the name resolves: getent hosts NAME. In Kubernetes, a \
+             pod's name resolves only once the pod is ready, unless its service sets publishNotReadyAddresses.",
     }
     QuorumLost {
         title: "no leader, for lack of a quorum",
@@ -238,7 +239,8 @@ failures! {
     LeaderChanges {
         title: "an unstable leader",
         signatures: [],
-        remedy: "Check the members' sync times and round trips. --election-timeout should be at least ten round trips.",
+        remedy: "Check the members' disk sync times and network round trips. --election-timeout should be at least ten \
+             round trips.",
     }
     ClockDrift {
         title: "clocks that differ",
