@@ -144,7 +144,11 @@ impl Analysis {
             pooling != Pooling::Run && runs.iter().any(|run| run.factors.condition == other.factors.condition)
         });
         let cut_off = runs.iter().copied().chain(repeats).find_map(|run| {
-            Some(format!("{} was cut off after {:.1} s", run.name(), run.gaps.cut_off_ns? as f64 / 1e9))
+            Some(format!(
+                "the recording of {} was cut off after {:.1} s",
+                run.name(),
+                run.gaps.cut_off_ns? as f64 / 1e9
+            ))
         });
         cut_off.or_else(|| self.describe_missing_repeats(runs).filter(|_| pooling != Pooling::Run))
     }

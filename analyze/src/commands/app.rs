@@ -45,8 +45,8 @@ impl Query for App {
         vec![DocumentedTable::new(
             "app",
             "analyze app",
-            "one row per label (or run, with --by run), name and phase; in SQL this table is app_summary, and app is \
-             app.parquet",
+            "application requests, exits and failovers; one row per label (or run), name and phase; in SQL this table \
+             is app_summary",
             &[&app::AppSummaryRow::describe()],
         )]
     }

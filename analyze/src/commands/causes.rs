@@ -38,7 +38,7 @@ impl Query for Causes {
         vec![DocumentedTable::new(
             "causes",
             "analyze causes",
-            "one row per run, member and sampled metric",
+            "which resource metrics rose during the fault; one row per run, member and metric",
             &[&CausesRow::describe()],
         )]
     }

@@ -40,7 +40,12 @@ pub struct Check {
 
 impl Query for Check {
     fn describe() -> Vec<DocumentedTable> {
-        vec![DocumentedTable::new("check", "analyze check", "one row per run and check", &[&CheckRow::describe()])]
+        vec![DocumentedTable::new(
+            "check",
+            "analyze check",
+            "whether etcd's responses and the recording are consistent; one row per run and check",
+            &[&CheckRow::describe()],
+        )]
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {

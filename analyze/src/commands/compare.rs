@@ -83,18 +83,18 @@ pub(crate) struct CompareArgs {
 /// The options of `analyze compare`.
 #[derive(Debug, Args)]
 pub struct Compare {
-    /// Largest ratio of two effects that counts as equal
+    /// Largest ratio between B and A that counts as equal
     ///
-    /// Must be at least 1. When two runs are compared, the noise floor is used if it is larger. For not_ok_share, the
+    /// Must be at least 1. When two runs are compared, normal variation is used if it is larger. For not_ok_share, the
     /// margin is always one percentage point.
     #[arg(long, value_name = "FACTOR", default_value_t = Self::default().margin)]
     pub margin: f64,
-    /// Metric to compare sets by (repeatable)
+    /// Metric to compare sets of runs by (repeatable)
     ///
     /// Use the column names of `analyze delta`.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
     pub metrics: Vec<String>,
-    /// List the findings of B against A, one per row
+    /// List how B differs from A, one row per measured quantity
     #[arg(long)]
     pub findings: bool,
     /// Also plot the comparison to this SVG file
@@ -239,7 +239,7 @@ impl Compare {
         }
         if !has_effects && self.plot.is_some() {
             return Err(Error::nothing(
-                "no effects to plot, because the leader changed in the runs of only one side\n\
+                "nothing to plot: the leader changed in the runs of only one side, so the sides are not comparable\n\
                  hint: omit --plot to see what differs",
             ));
         }

@@ -51,7 +51,7 @@ impl Query for Delta {
             DocumentedTable::new(
                 "delta",
                 "analyze delta",
-                "one row per label (or run, with --by run), kind and comparison",
+                "how faults changed throughput and latency; one row per label (or run), operation kind and phase pair",
                 &[&delta::DeltaRow::describe()],
             )
             .with(&[("{metric}", &delta::METRICS)]),

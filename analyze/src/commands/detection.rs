@@ -37,7 +37,7 @@ impl Query for Detection {
             DocumentedTable::new(
                 "detection",
                 "analyze detection",
-                "one row per run; times are measured from the injection of the first fault",
+                "how soon clients and members noticed the first fault after its injection; one row per run",
                 &[&DetectionRow::describe()],
             )
             .with(&[("{sign}", &crate::tables::detection::SIGNS)]),

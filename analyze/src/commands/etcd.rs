@@ -24,7 +24,7 @@ leader.";
 /// The options of `analyze etcd`.
 #[derive(Debug, Default, Args)]
 pub struct Etcd {
-    /// List the findings for each pair of variants, one per row
+    /// List how each pair of etcd versions or flag sets differs
     #[arg(long)]
     pub findings: bool,
     /// What counts as recovered.
@@ -35,8 +35,13 @@ pub struct Etcd {
 impl Query for Etcd {
     fn describe() -> Vec<DocumentedTable> {
         vec![
-            DocumentedTable::new("etcd", "analyze etcd", "one row per fault and etcd variant", &[&EtcdRow::describe()])
-                .with(&[("{time}", &["recovery", "member_caught_up"])]),
+            DocumentedTable::new(
+                "etcd",
+                "analyze etcd",
+                "how etcd versions or flag sets cope with a fault; one row per fault and version or flag set",
+                &[&EtcdRow::describe()],
+            )
+            .with(&[("{time}", &["recovery", "member_caught_up"])]),
         ]
     }
 

@@ -46,8 +46,8 @@ pub(super) fn load_effects(
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
     if grouping.condition.as_ref().and_then(Condition::for_operations).is_some_and(|terms| terms.has_factors()) {
         messages.note(
-            "part of the condition mixes run factors with operation columns; each baseline is filtered using its \
-                 own factor values",
+            "the filter mixes run settings with operation columns; each baseline run is filtered by its own settings, \
+             not those of the run it is compared with",
         );
     }
     let needs = if grouped::delta::is_default(&grouping) {
@@ -66,7 +66,7 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
         let condition = condition.as_str();
         notes.push(if is_empty {
             // Most tables leave out some operations, such as the warm-up or leases, and these may well meet it.
-            format!("no operations match {condition} in the kinds and phases that this table covers")
+            format!("no operations match {condition} among the operation kinds and phases that this table covers")
         } else if is_about_runs {
             format!("only runs where {condition}")
         } else {
@@ -75,8 +75,7 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
     }
     if grouping.has("role") && !is_empty {
         notes.push(
-            "role: slow = targeted by a fault; leader or follower = role when the operation was due, if known"
-                .to_owned(),
+            "role: slow = targeted by a fault; leader, follower = role at the operation's scheduled start".to_owned(),
         );
     }
     if pools_repeats && grouping.has("member") && !grouping.has("role") && targets_differ(runs) {

@@ -70,7 +70,9 @@ impl Import {
                     Ok(Imported::Known { run }) => {
                         earlier += 1;
                         let window = match options.at_ms.is_some() || options.lasts.is_some() {
-                            true => "; to change its fault window, delete that run folder and import it again",
+                            true => {
+                                "; to change the fault's start or duration, delete that run folder and import it again"
+                            }
                             false => "",
                         };
                         messages.note(format!("skipped {source}: already imported as {run}{window}"));

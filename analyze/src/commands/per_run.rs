@@ -31,7 +31,7 @@ impl Query for List {
         vec![DocumentedTable::new(
             "list",
             "analyze list",
-            "one row per run, including unfinished and failed runs; in SQL this table is runs",
+            "settings and status; one row per run, even if unfinished or failed; in SQL this table is runs",
             &[&RunRow::describe()],
         )]
     }
@@ -70,7 +70,7 @@ impl Query for Summary {
             DocumentedTable::new(
                 "summary",
                 "analyze summary",
-                "one row per run, kind of operation and phase",
+                "operation counts and latency; one row per run, kind of operation and phase",
                 &[&SummaryRow::describe()],
             )
             .with(&[("{time}", &["service", "response"])]),
@@ -114,7 +114,7 @@ impl Query for Throughput {
         vec![DocumentedTable::new(
             "throughput",
             "analyze throughput",
-            "one row per run and second, and per member with --by member",
+            "throughput over time; one row per run and second, and per member with --by member",
             &[&throughput::ThroughputRow::describe(), &grouped::COLUMNS[..1]],
         )]
     }
@@ -150,7 +150,7 @@ impl Query for Cdf {
         vec![DocumentedTable::new(
             "cdf",
             "analyze cdf",
-            "one row per run, kind, phase, latency type and quantile, on a dense grid",
+            "latency distribution; one row per run, operation kind, phase, latency type and quantile",
             &[&cdf::CdfRow::describe()],
         )]
     }

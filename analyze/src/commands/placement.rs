@@ -45,7 +45,8 @@ impl Query for Placements {
             DocumentedTable::new(
                 "placement",
                 "analyze placement",
-                "one row per fault, target, traffic, client position, kind and comparison",
+                "how a fault's impact depends on where clients connect; one row per fault, target, affected traffic, \
+                 client position, operation kind and phase pair (such as during/before)",
                 &[&PlacementRow::describe()],
             )
             .with(&[("{metric}", &placement::METRICS)]),

@@ -42,7 +42,7 @@ impl Query for Sql {
         vec![DocumentedTable::new(
             "factors",
             "analyze query",
-            "one row per run, with the factors that a plan can vary; null if not applicable or unknown",
+            "the settings that a sweep can vary; one row per run; null if not applicable or unknown",
             &[factors::COLUMNS],
         )]
     }

@@ -103,8 +103,8 @@ impl Query for Recovery {
             DocumentedTable::new(
                 "recovery",
                 "analyze recovery",
-                "one row per label (or run, with --by run) and kind of operation; a label has medians over its runs \
-                 (the mean of the middle two for an even number), and runs that did not recover rank last",
+                "how fast the cluster recovered from the fault; one row per label (or run) and operation kind; a \
+                 label has medians over its runs, and runs that did not recover rank last",
                 &[&RecoveryRow::describe(), &LabelRecoveryRow::describe()],
             )
             .with(&[("{time}", &recovery::TIMES)]),

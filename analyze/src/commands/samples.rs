@@ -18,7 +18,7 @@ pub(super) fn help() -> String {
 
 const HELP: &str = "\
 The data has one row per second, member and metric, with the columns run, label, second, member, metric, unit and \
-value. Second s covers [s, s + 1) after time 0. Values that were not sampled are null (empty in CSV), never 0. etcd's \
+value. Second s covers [s, s + 1) after the warm-up. Unsampled values are null (empty in CSV), never 0. etcd's \
 counters are shown as their increase during the second, interpolated at its boundaries; they are null across a \
 sampling gap or a restart.
 
@@ -40,8 +40,7 @@ impl Query for Samples {
         vec![DocumentedTable::new(
             "samples",
             "analyze samples",
-            "one row per run, second, member and metric; in SQL this table is samples_by_second, and samples is \
-             samples.parquet",
+            "member metrics; one row per run, second, member and metric; in SQL this table is samples_by_second",
             &[members::COLUMNS],
         )]
     }

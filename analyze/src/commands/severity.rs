@@ -37,15 +37,15 @@ pub struct Severity {
     /// Use the column names of `analyze delta`.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
     pub metrics: Vec<String>,
-    /// Show the fault strengths at which the danger zone starts
+    /// Show the fault strengths at which performance degrades
     ///
     /// These are the strengths at which the loss reaches --begins and --certain.
     #[arg(long)]
     pub crossings: bool,
-    /// Performance loss (%) at which the danger zone begins
+    /// Performance loss (%) at which a fault starts to matter
     #[arg(long, value_name = "PERCENT", default_value_t = Self::default().begins, value_parser = options::percent)]
     pub begins: f64,
-    /// Performance loss (%) at which the danger is certain
+    /// Performance loss (%) at which a fault is clearly harmful
     #[arg(long, value_name = "PERCENT", default_value_t = Self::default().certain, value_parser = options::percent)]
     pub certain: f64,
     /// Show all columns
@@ -68,13 +68,15 @@ impl Query for Severity {
             DocumentedTable::new(
                 "severity",
                 "analyze severity",
-                "one row per family, target, kind, comparison, metric and fault strength",
+                "performance lost at each fault strength; one row per fault, target, operation kind, phase pair, \
+                 metric and strength",
                 &[&severity::SeverityRow::describe()],
             ),
             DocumentedTable::new(
                 "crossings",
                 "analyze severity --crossings",
-                "one row per family, target, kind, comparison, metric and threshold",
+                "the fault strength that causes a given performance loss; one row per fault, target, operation kind, \
+                 phase pair, metric and loss threshold",
                 &[&CrossingRow::describe()],
             ),
         ]

@@ -29,7 +29,7 @@ pub struct Verdict {
     /// Show one verdict per run, label or sweep
     #[arg(long, value_enum, default_value_t)]
     pub by: VerdictBy,
-    /// List the findings, one per row
+    /// List each measured quantity and whether it changed
     #[arg(long)]
     pub findings: bool,
     /// What counts as recovered.
@@ -55,7 +55,7 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "verdict",
                 "analyze verdict",
-                "one row per label, run or sweep, depending on --by",
+                "summary of what the fault did; one row per label, run or sweep, depending on --by",
                 &[&verdict::VerdictRow::describe(), &SweepVerdictRow::describe()],
             )
             .with(&[
@@ -65,7 +65,7 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "findings",
                 "analyze verdict, etcd or compare with --findings",
-                "one row per finding of a run, a label or a pair of variants",
+                "whether each measured quantity changed; one row per quantity and run, label or compared pair",
                 &[&finding_rows::FindingRow::describe()],
             ),
         ]

@@ -23,8 +23,9 @@ table_row! {
         app: String, "text", "name of the application";
         runs: u64, "count", "number of runs in the row; counts are summed over them";
         name: Option<String>, "text", "a probe, operation, program or event; null for the whole application";
-        phase: &'static str, "text", "before, during or after; all in a run without a fault";
-        requests: Option<u64>, "count", "probes and reported operations; null for programs and events";
+        phase: &'static str, "text", "before, during or after the fault; all in a run without a fault";
+        requests: Option<u64>, "count",
+            "application requests (probes and reported operations); null in rows for programs and events";
         failed: Option<u64>, "count", "requests that failed or were too slow";
         too_slow: Option<u64>, "count",
             "requests that count as failed only because they exceeded the application's too-slow limit";
@@ -33,19 +34,18 @@ table_row! {
         p50_ms: Option<f64>, "ms", "median latency of successful requests, including those that were too slow";
         p99_ms: Option<f64>, "ms", "99th percentile latency of successful requests";
         max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
-        exits: Option<u64>, "count", "program exits; null for a name with none in this phase";
-        restarts: Option<u64>, "count", "program restarts; null for a name with none in this phase";
+        exits: Option<u64>, "count", "program exits; null in a named row with none";
+        restarts: Option<u64>, "count", "program restarts; null in a named row with none";
         events: Option<u64>, "count",
-            "log lines that matched an event; null for a name with none in this phase, if no event is defined, or if \
-             a program printed nothing";
+            "log lines that matched an event pattern; null in a named row with none, or without patterns or output";
         failovers: Option<u64>, "count",
-            "times that one copy took over from another; null for a name with none in this phase, or without an \
+            "times that one application copy took over from another; null in a named row with none, or without an \
              election";
         inactive_s: Option<f64>, "s",
-            "time with no active copy (the longest, for several runs); null in rows with a name, or without an \
-             election";
+            "time with no active application copy (longest of the runs); null in named rows, or without an election";
         inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that inactive_s is a lower bound";
-        overlap_s: Option<f64>, "s", "time in which several copies claimed to be active; pooled like inactive_s";
+        overlap_s: Option<f64>, "s",
+            "time in which several application copies claimed to be active (longest of the runs)";
         overlap_censored: Option<bool>, "yes/no",
             "whether several copies were active when a recording ended, so that overlap_s is a lower bound";
     }

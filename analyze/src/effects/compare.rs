@@ -151,63 +151,63 @@ table_row! {
     /// The comparison of an effect in two runs, or in two sets of runs.
     #[derive(Default)]
     pub struct CompareRow {
-        a: String, "text", "the first set: a run, results folder, sweep, or labels";
-        b: String, "text", "the second set";
-        label_a: Option<String>, "text", "label in A";
-        label_b: Option<String>, "text", "label in B that it is compared with; usually the same";
-        sweeps_a: Option<String>, "text",
-            "comma-separated ids of the sweeps in A; null if there are none";
-        sweeps_b: Option<String>, "text", "comma-separated ids of the sweeps in B; null if there are none";
-        kind: String, "text", "kind of operation, as in summary";
+        a: String, "text", "set A: a run, results folder, sweep, or labels";
+        b: String, "text", "set B, which is compared with set A";
+        label_a: Option<String>, "text", "label of the runs in set A";
+        label_b: Option<String>, "text", "label in set B that is matched with set A's label";
+        sweeps_a: Option<String>, "text", "comma-separated ids of the sweeps in A; null if none";
+        sweeps_b: Option<String>, "text", "comma-separated ids of the sweeps in B; null if none";
+        kind: String, "text", "operation kind, such as put";
         compared: &'static str, "text",
-            "during/before, after/before or during/baseline if the effect is a ratio (a difference for not_ok_share); \
-             during or all if it is an absolute value";
-        metric: &'static str, "text", "name of the metric, as in delta";
-        runs_a: u64, "count", "runs of A; runs with a leader change have separate rows";
-        runs_b: u64, "count", "runs of B";
+            "phases compared: during/before, after/before or during/baseline; during or all if the row has absolute \
+             values";
+        metric: &'static str, "text", "metric, such as response_p99_ms";
+        runs_a: u64, "count", "runs in set A; those with a leader change have separate rows";
+        runs_b: u64, "count", "runs in set B";
         lost_a: u64, "count", "runs of A with no successful operations";
         lost_b: u64, "count", "runs of B with no successful operations";
         leader_changes_a: u64, "count", "leader changes over all runs of A";
         leader_changes_b: u64, "count", "leader changes over all runs of B";
         effect_a: Option<f64>, "number",
-            "effect in A, as the geometric mean over its runs: a ratio, or a value in the metric's unit; latencies \
+            "the metric in set A (geometric mean of its runs): a ratio to no fault, or an absolute value; latencies \
              exclude runs with no successful operations; throughput is 0 if no run had any, and null if only some did";
-        effect_a_low: Option<f64>, "number", "lower end of the 95 % interval; null if there is none";
-        effect_a_high: Option<f64>, "number", "upper end of the 95 % interval";
-        effect_b: Option<f64>, "number", "effect in B";
-        effect_b_low: Option<f64>, "number", "lower end of the 95 % interval";
-        effect_b_high: Option<f64>, "number", "upper end of the 95 % interval";
+        effect_a_low: Option<f64>, "number", "lower 95 % confidence limit of effect_a; null if none";
+        effect_a_high: Option<f64>, "number", "upper 95 % confidence limit of effect_a";
+        effect_b: Option<f64>, "number", "the metric in B: a ratio to no fault, or an absolute value";
+        effect_b_low: Option<f64>, "number", "lower 95 % confidence limit of effect_b";
+        effect_b_high: Option<f64>, "number", "upper 95 % confidence limit of effect_b";
         difference: Option<f64>, "number", "effect_b - effect_a";
-        difference_low: Option<f64>, "number", "lower end of the 95 % interval";
-        difference_high: Option<f64>, "number", "upper end of the 95 % interval";
+        difference_low: Option<f64>, "number", "lower 95 % confidence limit of the difference";
+        difference_high: Option<f64>, "number", "upper 95 % confidence limit of the difference";
         ratio: Option<f64>, "factor",
             "effect_b / effect_a; null for not_ok_share, whose verdict uses the difference";
-        ratio_low: Option<f64>, "factor", "lower end of the 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper end of the 95 % interval";
+        ratio_low: Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
+        ratio_high: Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         interval: Option<IntervalKind>, "text",
-            "interval type: between-run, or within-run if either side has a single run; null without an interval";
+            "confidence interval type: between-run, or within-run if either side has a single run; null if none";
         margin: f64, "number", "largest ratio that counts as equal (--margin); for not_ok_share, a difference of 0.01";
-        noise: Option<f64>, "factor", "the larger of the two sets' noise floors; null if unknown";
-        verdict: Verdict, "text", "agree, differ (beyond both the margin and the noise floor) or cannot tell";
+        noise: Option<f64>, "factor",
+            "normal variation: the largest ratio in either set's baseline and control runs; null if unknown";
+        verdict: Verdict, "text",
+            "whether A and B match: agree, differ (beyond both --margin and normal variation) or cannot tell";
         because: Option<String>, "text",
-            "additional reason for the verdict: runs with no successful operations, or the noise floor; otherwise null";
+            "explains a verdict caused by normal variation or by runs with no successful operations; otherwise null";
     }
 }
 
 pub(crate) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "a", "text", "name of the first run's folder";
     "b", "text", "name of the second run's folder";
-    "kind", "text", "kind of operation, as in summary";
-    "compared", "text",
-        "during/before or after/before if the effect is a ratio; during or all if it is an absolute value";
+    "kind", "text", "operation kind, such as put";
+    "compared", "text", "phases compared: during/before or after/before; during or all if the row has absolute values";
     "metric", "text", "ops_per_s, response_p50_ms or response_p99_ms";
-    "effect_a", "number", "effect in A: a ratio, or a value in the metric's unit";
-    "effect_b", "number", "effect in B";
+    "effect_a", "number", "the metric in run A: a ratio to before the fault, or an absolute value";
+    "effect_b", "number", "the metric in B: a ratio to no fault, or an absolute value";
     "ratio", "factor", "effect_b / effect_a";
     "ratio_low", "factor", "lower end of the ratio's 95 % within-run interval (block bootstrap)";
-    "ratio_high", "factor", "upper end of the 95 % interval; null if a phase is shorter than three seconds";
-    "margin", "factor", "largest ratio that counts as equal: --margin, or the noise floor if that is larger";
-    "verdict", "text", "agree, differ or cannot tell";
+    "ratio_high", "factor", "upper 95 % confidence limit of the ratio; null if a phase is shorter than three seconds";
+    "margin", "factor", "largest ratio that counts as equal: --margin, or normal variation if larger";
+    "verdict", "text", "whether the two runs match: agree, differ or cannot tell";
 };
 
 impl CompareRow {

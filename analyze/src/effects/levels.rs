@@ -17,16 +17,15 @@ use crate::tables::table_row::table_row;
 table_row! {
     /// A quantile of a phase of a run.
     pub struct RunLevelRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
-        kind: String, "text", "kind of operation, as in summary";
-        leader_changes: u64, "count", "leader changes after time 0";
-        phase: &'static str, "text", "before, during or after; baseline for an entire run without a fault";
+        kind: String, "text", "operation kind, such as put";
+        leader_changes: u64, "count", "leader changes after the warm-up";
+        phase: &'static str, "text", "before, during or after the fault; baseline for an entire run without a fault";
         ok: u64, "count", "acknowledged operations in the phase";
-        time: &'static str, "text", "response or service";
+        time: &'static str, "text", "latency type: response (from the scheduled start) or service (from sending)";
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
-        value_ms: Option<f64>, "ms",
-            "null if the phase has too few operations to distinguish the quantile from the maximum";
+        value_ms: Option<f64>, "ms", "latency at the quantile; null if the phase has too few operations";
     }
 }
 
@@ -34,16 +33,16 @@ table_row! {
     /// A quantile of a phase of the repeats of a label.
     pub struct LevelRow {
         label: String, "text", "the label; repeats share it";
-        kind: String, "text", "kind of operation, as in summary";
+        kind: String, "text", "operation kind, such as put";
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
-        phase: &'static str, "text", "before, during or after; baseline for entire runs without a fault";
-        time: &'static str, "text", "response or service";
+        phase: &'static str, "text", "before, during or after the fault; baseline for entire runs without a fault";
+        time: &'static str, "text", "latency type: response (from the scheduled start) or service (from sending)";
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
         runs: u64, "count", "runs whose phase has enough operations for the quantile";
         ok: u64, "count", "acknowledged operations in the phase in all runs";
-        value_ms: Option<f64>, "ms", "geometric mean over the runs; null if there are none";
-        low_ms: Option<f64>, "ms", "lower end of the 95 % t interval between runs; null with fewer than two";
-        high_ms: Option<f64>, "ms", "upper end of the 95 % interval";
+        value_ms: Option<f64>, "ms", "latency at the quantile, geometric mean over the runs; null without runs";
+        low_ms: Option<f64>, "ms", "lower 95 % confidence limit of the latency across runs; null with fewer than two";
+        high_ms: Option<f64>, "ms", "upper 95 % confidence limit of the latency";
     }
 }
 
@@ -113,7 +112,12 @@ pub fn by_label(analysis: &Analysis) -> PolarsResult<Vec<LabelLevels<'_>>> {
     let labels = repeats.chunk_by(|a, b| a[0].factors.condition == b[0].factors.condition).map(|groups| {
         let mut rows: Vec<LevelRow> = groups.iter().flat_map(|runs| pool(analysis, runs)).collect();
         rows.sort_by(|a, b| a.kind.cmp(&b.kind));
-        LabelLevels { factors: &groups[0][0].factors, manifest: &groups[0][0].listed.manifest, runs: groups.iter().map(Vec::len).sum(), rows }
+        LabelLevels {
+            factors: &groups[0][0].factors,
+            manifest: &groups[0][0].listed.manifest,
+            runs: groups.iter().map(Vec::len).sum(),
+            rows,
+        }
     });
     Ok(labels.collect())
 }

@@ -15,11 +15,11 @@ pub const COLUMNS: &[Documented] = documented! {
         "the member's role, such as slow follower or healthy leader; named member_role in delta, which already has a \
          role column";
     "kind", "text", "kind of operation";
-    "phase", "text", "phase, as in operations";
+    "phase", "text", "phase of the run, such as before, during or after the fault";
     "outcome", "text", "ok, failed, unknown or unsent";
     "error", "text", "why the operation was not acknowledged; null on success";
     "worker", "number", "worker that sent the request";
-    "runs", "count", "number of runs pooled; replaces run and label when grouping by a factor but not by run";
+    "runs", "count", "number of runs pooled; replaces run and label when grouping by a run setting but not by run";
 };
 
 /// A property of single operations.

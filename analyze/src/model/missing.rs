@@ -167,9 +167,9 @@ impl Inventory {
         // A folder with a single part is one job's share of the sweep.
         let parts: Vec<Part> = self.parts.iter().filter(|(sweep, _)| sweep == id).map(|(_, part)| *part).collect();
         let only_part = parts.first().filter(|part| parts.len() == 1 && part.of > 1);
-        messages.note_all(
-            only_part.map(|part| format!("found only part {part} of sweep {id}; the results cover only that part")),
-        );
+        messages.note_all(only_part.map(|part| {
+            format!("sweep {id} was split with --part and only part {part} was found; the results cover only that part")
+        }));
         for run in &plan.runs {
             let is_expected = run.role != Role::Capacity
                 && only_part.is_none_or(|part| part.has(run.repeat))

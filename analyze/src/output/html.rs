@@ -94,8 +94,10 @@ fn class(is_right: bool, begins_span: bool) -> Option<&'static str> {
 }
 
 /// Marks behind numbers, each with its class and its explanation.
-const MARKS: [(char, &str, &str); 2] =
-    [('~', "noise", "within the noise floor"), ('*', "sure", "significant, and outside the noise floor")];
+const MARKS: [(char, &str, &str); 2] = [
+    ('~', "noise", "within normal variation"),
+    ('*', "sure", "statistically significant, and larger than normal variation"),
+];
 
 fn cell(text: &str, is_first: bool, is_right: bool, begins_span: bool) -> Markup {
     let text = text.trim();
@@ -158,7 +160,7 @@ mod tests {
         let tree = roxmltree::Document::parse(&page).expect("well-formed");
         let marked: Vec<_> = tree.descendants().filter(|node| node.has_tag_name("abbr")).collect();
         assert_eq!(marked.len(), 1);
-        assert_eq!(marked[0].attribute("title"), Some("within the noise floor"));
+        assert_eq!(marked[0].attribute("title"), Some("within normal variation"));
         assert_eq!(marked[0].parent_element().and_then(|cell| cell.attribute("class")), Some("num noise"));
     }
 

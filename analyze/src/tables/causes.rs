@@ -115,24 +115,26 @@ table_row! {
         member: Option<String>, "text", "the member's name; null for the cluster as a whole and for the host";
         member_role: Option<&'static str>, "text",
             "target if the fault hit the member, leader if it was the leader at injection, otherwise follower";
-        seen_from: Option<String>, "text", "for connect times, where they were measured from";
-        is_faulted: Option<bool>, "yes/no", "whether the fault is on the member, or on the link";
+        seen_from: Option<String>, "text", "where a TCP connect time was measured from";
+        is_faulted: Option<bool>, "yes/no", "whether the fault hit the member or link that this row measures";
         metric: &'static str, "text", "name of the sampled metric, ending in its unit, such as wal_fsync_p99_ms";
         before: Option<f64>, "number", "value before the fault, in the metric's unit; null without enough samples";
         during: Option<f64>, "number",
             "value during the fault; a lower bound for a stalled disk, whose few calls are counted in a wal_fsyncs or \
              backend_commits row";
-        after: Option<f64>, "number", "value after the fault";
+        after: Option<f64>, "number", "the metric's value after the fault";
         all: Option<f64>, "number", "value over the whole run, excluding the warm-up";
-        least: f64, "number", "threshold below which an increase is negligible";
+        least: f64, "number", "smallest increase of the metric that can count as raised";
         factors: Factors;
         leader_changes: u64;
-        compared: &'static str, "text", "during/before, or during/baseline if the fault lasts the whole run";
+        compared: &'static str, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
         reference: Option<f64>, "number", "value before the fault, or in the baselines";
         ratio: Option<f64>, "factor", "during / reference; null if the reference is 0 or either is missing";
-        noise: Option<f64>, "factor", "largest ratio in baselines and controls; null if there are none";
+        noise: Option<f64>, "factor",
+            "normal variation: the largest ratio in baseline and control runs; null without any";
         judged: Option<Judgement>, "text",
-            "raised or normal; null if either side is missing, or a lower bound is not raised";
+            "raised if the metric clearly rose during the fault, otherwise normal; null if the data is missing or \
+             inconclusive";
     }
 }
 

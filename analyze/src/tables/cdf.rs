@@ -26,15 +26,17 @@ pub fn fractions() -> Vec<f64> {
 table_row! {
     /// A quantile of a time of the operations of a kind and phase.
     pub struct CdfRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
-        kind: String, "text", "kind of operation, as in summary";
-        phase: Phase, "text", "phase, as in summary";
-        time: &'static str, "text", "service, response or response_due (over all operations due)";
+        kind: String, "text", "operation kind, such as put";
+        phase: Phase, "text", "phase, such as before, during or after the fault";
+        time: &'static str, "text",
+            "latency type: service (from sending), response (from the scheduled start) or response_due (including \
+             unacknowledged operations)";
         operations: u64, "count", "number of operations in the distribution";
         fraction: f64, "share", "share of operations that took at most value_ms";
         value_ms: Option<f64>, "ms",
-            "nearest-rank quantile; null if it falls among operations without a response";
+            "latency at this quantile (nearest rank); null if it falls among operations without a response";
     }
 }
 

@@ -76,33 +76,33 @@ table_row! {
         factors: Factors;
         leader_changes: u64;
         injection_s: Option<f64>, "s",
-            "when the fault was injected, relative to time 0; without a fault, one third into the run";
+            "when the fault was injected, from the end of the warm-up; without a fault, one third into the run";
         fault_s: Option<f64>, "s", "how long the fault lasted";
         client_breach_s: Option<f64>, "s",
-            "time until most operations of one kind sent to one member were slow (see analyze detection --help); null \
-             if they never were";
-        client_kind: Option<String>, "text", "kind of the slow operations";
+            "time from injection until most operations of one kind sent to one member were slow; null if they never \
+             were";
+        client_kind: Option<String>, "text", "kind of operation that became slow first";
         client_member: Option<String>, "text", "member that the slow operations were sent to; null if unknown";
         client_limit_ms: Option<f64>, "ms",
             "response time above which an operation counts as slow: the p95 before the fault";
         client_why: Option<&'static str>, "text", "why client_breach_s is null";
-        sign_s: Option<f64>, "s", "time until a member first showed a sign of the fault; null if none did";
+        sign_s: Option<f64>, "s", "time from injection to the first symptom in a member's log or metrics; null if none";
         sign: Option<&'static str>, "text",
-            "the first sign: one of those listed below, or leader_change if sampling found a new leader";
-        sign_member: Option<String>, "text", "member that showed the sign; for leader_change, the new leader";
+            "first symptom in a member's log or metrics: a name listed below, or leader_change if polling found a new \
+             leader";
+        sign_member: Option<String>, "text", "member that showed the first symptom; for leader_change, the new leader";
         signs_from: Option<&'static str>, "text",
-            "sources searched for signs: logs and counters, logs, or counters; null if neither was recorded";
-        election_s: Option<f64>, "s", "time until the first sign of an election; null if there was none";
+            "sources searched for symptoms: logs, counters or both; null if neither was recorded";
+        election_s: Option<f64>, "s", "time from injection to the first sign of an election; null if none";
         election_sign: Option<&'static str>, "text",
             "first sign of the election: leader_lost, election, leader_elected, counted_leader_changes or \
              leader_change";
         election_member: Option<String>, "text", "member that showed the first sign of the election";
         leader_change_s: Option<f64>, "s",
-            "time until a majority of members reported a new leader (polled ten times per second)";
+            "time from injection until a majority reported a new leader (polled ten times per second)";
         new_leader: Option<String>, "text", "name of the new leader";
         recovered_s: Option<f64>, "s",
-            "time until throughput recovered after its first two consecutive low bins; null if no recovery was \
-             observed";
+            "time from injection until throughput recovered from a drop; null if no recovery was observed";
         recovered_lower_bound_s: Option<f64>, "s",
             "lower bound of the recovery time, if the recording ended before recovery";
         recovered_why: Option<&'static str>, "text", "why recovered_s is null";
@@ -114,7 +114,8 @@ table_row! {
     /// When a member first showed a sign.
     pub struct FirstSign {
         s as "first_{sign}_s": Option<f64>, "s",
-            "time until a member first showed this sign more often per second than before the fault; null if none did";
+            "time from injection until a member logged or counted this symptom more often per second than before; \
+             null if none did";
     }
 }
 
@@ -184,6 +185,6 @@ pub fn row(
 }
 
 /// Reason for a missing recovery where none was needed.
-pub(crate) const NOT_LOW: &str = "throughput was not low after the injection";
+pub(crate) const NOT_LOW: &str = "throughput did not drop after the injection";
 /// Reason for a missing recovery where the run ended too early.
-pub(crate) const NOT_SEEN: &str = "it was not seen to recover before the run's end";
+pub(crate) const NOT_SEEN: &str = "throughput had not recovered by the end of the run";

@@ -7,17 +7,17 @@ use crate::load::Factors;
 
 /// The columns of tables that begin with a run's name, label and factors.
 const COLUMNS: &[Documented] = documented! {
-    "run", "text", "name of the run folder; per-run rows only";
+    "run", "text", "run folder name; per-run rows only";
     "label", "text", "the runs' label";
     "family", "text", "the label with the fault strength replaced by #";
-    "sweep", "text", "id of the sweep; null if the run is not part of a sweep";
-    "repeat", "number", "number of the repeat, from 1; per-run rows only";
-    "role", "text", "experiment, baseline or control";
-    "fault", "text", "the injected fault, such as delay 20ms or delay 20ms (ramp:5s) and pause; null without a fault";
+    "sweep", "text", "sweep id; null outside a sweep";
+    "repeat", "number", "repeat number, from 1; per-run rows only";
+    "role", "text", "experiment, baseline (no fault) or control (no effect expected)";
+    "fault", "text", "injected faults, such as 'delay 20ms', joined by 'and'; null without a fault";
     "fault_value", "number",
-        "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for kinds without one";
-    "etcd", "text", "etcd version and the flags requested for the run; null if unknown";
-    "leader_changes", "count", "leader changes after time 0, over all runs of the row";
+        "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if it has none";
+    "etcd", "text", "etcd version and requested flags; null if unknown";
+    "leader_changes", "count", "leader changes after the warm-up, over all runs";
 };
 
 /// The columns `family`, `sweep`, `repeat`, `role`, `fault`, `fault_value` and `etcd`.

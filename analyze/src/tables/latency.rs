@@ -13,12 +13,12 @@ pub const COLUMNS_NEEDED: [&str; 4] = ["intended_ns", "start_ns", "end_ns", "out
 table_row! {
     /// Operations that were due in a bin of time.
     pub struct LatencyRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
-        from_s: f64, "s", "start of the bin after time 0";
-        length_s: f64, "s", "length of the bin";
-        ok: u64, "count", "acknowledged operations that were due in the bin";
-        not_ok: u64, "count", "unacknowledged operations that were due in the bin";
+        from_s: f64, "s", "start of the time bin, from the end of the warm-up";
+        length_s: f64, "s", "length of the time bin";
+        ok: u64, "count", "acknowledged operations scheduled in the time bin";
+        not_ok: u64, "count", "unacknowledged operations scheduled in the time bin";
         ..times: [Quantiles; "{time}" in ["response", "service"]];
     }
 }
@@ -30,8 +30,8 @@ table_row! {
         min_ms as "{time}_min_ms": Option<f64>, "ms",
             "latency of the fastest successful operation; null if the bin has none";
         p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency";
-        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "90th percentile";
-        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "99th percentile";
+        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency";
+        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency";
         max_ms as "{time}_max_ms": Option<f64>, "ms", "maximum latency";
     }
 }
@@ -109,10 +109,10 @@ pub fn rows(operations: &DataFrame, facts: &RunInfo, bin_ns: i64) -> PolarsResul
 table_row! {
     /// The repeats of a label in a bin of time.
     pub struct RepeatsRow {
-        label: String, "text", "the label";
+        label: String, "text", "label name";
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
-        from_s: f64, "s", "start of the bin after time 0";
-        runs: u64, "count", "runs that have this bin";
+        from_s: f64, "s", "start of the time bin, from the end of the warm-up";
+        runs: u64, "count", "runs that cover this time bin";
         ..columns: [Repeats; "{column}" in ["response_p50_ms", "response_p99_ms", "response_max_ms", "not_ok"]];
     }
 }

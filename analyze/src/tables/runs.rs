@@ -19,16 +19,16 @@ cells_by!(ToString::to_string, Status);
 table_row! {
     /// A run in the table of `analyze list`.
     pub struct RunRow {
-        run: String, "text", "name of the run folder, which identifies the run";
+        run: String, "text", "run folder name, which identifies the run";
         label: String, "text", "the run's label, shared by its repeats";
         status: Status, "text", "running, finished, or failed followed by the reason";
-        started: Option<String>, "UTC", "wall-clock time at time 0; null if the run never got that far";
-        duration_s: Option<f64>, "s", "end of the workload, relative to time 0; null if the run never got that far";
+        started: Option<String>, "UTC", "wall-clock time at the end of the warm-up; null if never reached";
+        duration_s: Option<f64>, "s", "length of the workload, excluding the warm-up; null if it never ended";
         fault: Option<String>, "text",
-            "the first fault, such as delay 20ms (ramp:5s), and how many more there are; null without one";
+            "the first fault, such as 'delay 20ms (ramp:5s)', and how many more there are; null without one";
         fault_kind: Option<&'static str>, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
         fault_delay_ms: Option<f64>, "ms", "requested delay, for delay, reorder and fsync faults";
-        fault_loss_percent: Option<f64>, "percent", "requested packet loss; for gemodel, the long-run average";
+        fault_loss_percent: Option<f64>, "percent", "requested packet loss; the long-run average if loss is bursty";
         fault_scope: Option<String>, "text",
             "affected traffic: all, peers or clients; null for non-network faults";
         fault_peer: Option<String>, "text",
@@ -38,17 +38,18 @@ table_row! {
         target: Option<String>, "text",
             "names of the members that the fault hit; the requested target if it was never injected";
         target_role: Option<String>, "text", "leader or follower at injection; null if the leader was unknown";
-        mechanism: Option<String>, "text", "queue, netem, signals, cgroup, seccomp or engine";
-        from_s: Option<f64>, "s", "measured start of the fault after time 0";
-        to_s: Option<f64>, "s", "measured end of the fault after time 0";
+        mechanism: Option<String>, "text", "injection method: queue, netem, signals, cgroup, seccomp or engine";
+        from_s: Option<f64>, "s", "measured start of the fault, from the end of the warm-up";
+        to_s: Option<f64>, "s", "measured end of the fault, from the end of the warm-up";
         confirmed: Option<bool>, "yes/no", "whether measurements confirm the fault; null if not checked";
         attachment: Option<String>, "text", "the members that clients send requests to";
         pacing: Option<&'static str>, "text",
-            "closed (each worker waits for its response), or even, constant, poisson (open loops)";
+            "how requests are paced: closed (each worker waits for its response), or on a schedule: even, constant or \
+             poisson";
         concurrency: Option<u64>, "count",
             "number of workers; in an open loop, the maximum number of operations in flight";
         connections: Option<u64>, "count", "connections to each member";
-        rate_per_s: Option<f64>, "ops/s", "operations due per second in an open loop";
+        rate_per_s: Option<f64>, "ops/s", "scheduled operations per second in an open loop";
         load_percent: Option<f64>, "percent",
             "requested load as a share of the measured capacity; null if the load was set another way";
         client_saturated: Option<String>, "text",
@@ -59,14 +60,15 @@ table_row! {
         operations: u64, "count", "rows in operations.parquet, including the warm-up";
         backend: Option<String>, "text", "how the members ran: sandbox, docker, hosts or endpoints";
         etcd_version: Option<String>, "text", "etcd version reported by the members";
-        members: Option<u64>, "count", "members of the cluster";
+        members: Option<u64>, "count", "number of members";
         earlier_runs: Option<u64>, "count", "number of earlier runs on the same cluster";
         seed: Option<u64>, "number", "the run's random seed";
-        warnings: u64, "count", "warnings in the manifest";
-        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        warnings: u64, "count", "warnings recorded for the run";
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
         number: Option<u64>, "number", "number of the run in its sweep, from 1";
-        repeat: Option<u64>, "number", "number of the repeat, from 1";
-        role: Option<Role>, "text", "experiment, baseline, control or capacity";
+        repeat: Option<u64>, "number", "repeat number, from 1";
+        role: Option<Role>, "text",
+            "experiment, baseline (no fault), control (no effect expected) or capacity (measures maximum throughput)";
         reproduces: Option<String>, "text", "name of the run that this run reproduces";
         imported: Option<String>, "text", "source of an imported run; null for recorded runs";
     }
@@ -202,7 +204,7 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
         Attachment::RoundRobin => "clients use all members in turn".to_owned(),
         Attachment::Balanced => "clients balanced across connected members".to_owned(),
         Attachment::Leader => "clients at the leader".to_owned(),
-        Attachment::Target => "clients at the target".to_owned(),
+        Attachment::Target => "clients at the fault target".to_owned(),
         Attachment::HealthyFollower => "clients at a healthy follower".to_owned(),
         Attachment::Member(name) => format!("clients at {name}"),
     };

@@ -79,14 +79,14 @@ fn add_replies(series: &mut SampleSeries, leadership: &Leadership, members: usiz
 }
 
 pub(crate) const COLUMNS: &[Documented] = documented! {
-    "run", "text", "name of the run folder";
+    "run", "text", "run folder name";
     "label", "text", "the run's label, shared by its repeats";
-    "second", "s", "second s covers [s, s + 1) after time 0";
-    "member", "text", "the member";
+    "second", "s", "start of the one-second interval, from the end of the warm-up";
+    "member", "text", "member name";
     "metric", "text",
         "metric name (see `analyze samples --help`); counters show their increase during the second";
-    "unit", "text", "the unit of the value";
-    "value", "number", "the value; null if nothing was sampled";
+    "unit", "text", "the metric's unit";
+    "value", "number", "the metric's value; null if not sampled";
 };
 
 /// Returns the positions of metrics in [`METRICS`]; of all for an empty list.
@@ -119,13 +119,13 @@ pub fn frame(rows: &[MemberSecond], metrics: &[String]) -> PolarsResult<DataFram
 table_row! {
     /// A metric of a member in one phase, over the seconds that lie completely in it.
     pub struct MemberPhaseRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label";
-        member: String, "text", "the member";
+        member: String, "text", "member name";
         metric: &'static str, "text", "the metric's name";
-        unit: &'static str, "text", "the unit of its values";
-        phase: &'static str, "text", "before, during or after; all without a fault";
-        seconds: u64, "count", "seconds with a value";
+        unit: &'static str, "text", "the metric's unit";
+        phase: &'static str, "text", "before, during or after the fault; all without a fault";
+        seconds: u64, "count", "seconds in which the metric was sampled";
         median: Option<f64>, "number", "median of the per-second values";
         max: Option<f64>, "number", "highest per-second value";
     }
@@ -171,14 +171,14 @@ pub fn by_phase(rows: &[MemberSecond], facts: &RunInfo) -> Vec<MemberPhaseRow> {
 table_row! {
     /// The role that a member reported for some time.
     pub struct RoleRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label";
-        member: String, "text", "the member";
+        member: String, "text", "member name";
         standing: &'static str, "text", "leads, follows, leaderless or silent";
-        leader: Option<String>, "text", "the member that it follows";
-        term: Option<u64>, "number", "the highest term that it reported";
-        from_s: f64, "s", "start of the period, relative to time 0";
-        to_s: f64, "s", "end of the period, relative to time 0";
+        leader: Option<String>, "text", "the leader that the member reported";
+        term: Option<u64>, "number", "highest Raft term that the member reported";
+        from_s: f64, "s", "start of the period, from the end of the warm-up";
+        to_s: f64, "s", "end of the period, from the end of the warm-up";
     }
 }
 

@@ -27,28 +27,27 @@ pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
 table_row! {
     /// The operations of a kind and phase of a run.
     pub struct SummaryRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
         kind: String, "text",
             "put, get, get_serializable, txn, delete or list; all is their total, unless exactly one of them occurs; \
              not in the total: lease (renewals; failed means lost), lock (time with no holder; failed means lost), \
              watch (event delay), put_attempt etc. (single attempts)";
         phase: Phase, "text",
-            "warm_up, before, during or after, based on the fault's measured start and end; edge: too close to \
-             either; all: everything except the warm-up";
+            "warm_up; before, during or after the fault; edge (too close to the fault's start or end); or all \
+             (everything but the warm-up)";
         length_s: Option<f64>, "s",
-            "length of the phase, excluding the guard bands around the fault's start and end; for edge, the length of \
-             the bands; null if unknown";
-        count: u64, "count", "operations due: ok + failed + unknown + unsent";
+            "length of the phase; time close to the fault's start and end counts under the phase edge; null if unknown";
+        count: u64, "count", "scheduled operations: ok + failed + unknown + unsent";
         ok: u64, "count", "acknowledged operations";
         failed: u64, "count", "operations that were definitely not applied";
         unknown: u64, "count", "operations that may have been applied";
         unsent: u64, "count", "operations that were never sent";
         in_flight: Option<u64>, "count",
-            "operations due in the phase and still in flight at its end; those from the before phase are counted in \
-             edge; null for edge";
+            "operations still in flight when their phase ended; those from phase 'before' count under 'edge'; null \
+             for 'edge'";
         ops_per_s: Option<f64>, "ops/s",
-            "acknowledged operations that were due in the phase, per second; null for edge";
+            "acknowledged operations per second, by scheduled start; null for phase 'edge'";
         intervals: PhaseIntervals;
         waits: Waits;
         ..times: [Times; "{time}" in ["service", "response"]];
@@ -60,13 +59,13 @@ table_row! {
     /// A time of ok operations.
     pub struct Times {
         mean_ms as "{time}_mean_ms": Option<f64>, "ms",
-            "mean over ok operations; service: end - start, response: end - intended";
-        p50_ms as "{time}_p50_ms": Option<f64>, "ms",
-            "median; all percentiles are nearest-rank, so each is a measured value";
-        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "90th percentile";
-        p95_ms as "{time}_p95_ms": Option<f64>, "ms", "95th percentile";
-        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "99th percentile";
-        p99_9_ms as "{time}_p99_9_ms": Option<f64>, "ms", "99.9th percentile";
+            "mean latency of acknowledged operations; service time counts from sending, response time from the \
+             scheduled start";
+        p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency; all percentiles are nearest-rank";
+        p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency";
+        p95_ms as "{time}_p95_ms": Option<f64>, "ms", "p95 latency";
+        p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency";
+        p99_9_ms as "{time}_p99_9_ms": Option<f64>, "ms", "p99.9 latency";
         max_ms as "{time}_max_ms": Option<f64>, "ms", "maximum";
     }
 }
@@ -76,16 +75,16 @@ table_row! {
     #[derive(Default)]
     pub struct DueTimes {
         p50_ms as "response_due_p50_ms": Option<f64>, "ms",
-            "median response time over all operations due; those without a response rank as the slowest";
+            "median response time over all scheduled operations; those without a response rank as the slowest";
         p90_ms as "response_due_p90_ms": Option<f64>, "ms",
-            "90th percentile over all operations due; if it falls among those without a response, a lower bound: the \
-             deadline or, if that is unknown, the slowest response";
-        p95_ms as "response_due_p95_ms": Option<f64>, "ms", "95th percentile over all operations due";
-        p99_ms as "response_due_p99_ms": Option<f64>, "ms", "99th percentile over all operations due";
-        p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "99.9th percentile over all operations due";
-        max_ms as "response_due_max_ms": Option<f64>, "ms", "maximum over all operations due";
+            "p90 response time over all scheduled operations; if it falls among those without a response, a lower \
+             bound: the deadline, or else the slowest response";
+        p95_ms as "response_due_p95_ms": Option<f64>, "ms", "p95 response time over all scheduled operations";
+        p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time over all scheduled operations";
+        p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "p99.9 response time over all scheduled operations";
+        max_ms as "response_due_max_ms": Option<f64>, "ms", "longest response time over all scheduled operations";
         bound_from as "response_due_bound_from": Option<&'static str>, "text",
-            "first of the response_due columns that is a lower bound, such as p99; null if all are exact";
+            "lowest response_due percentile that is only a lower bound, such as p99; null if all are exact";
     }
 }
 

@@ -16,15 +16,15 @@ table_row! {
     /// The operations that ended in a second. Those of the warm-up, and those that ended after the end of the workload,
     /// are in no second; [`super::summary`] counts every operation.
     pub struct ThroughputRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
-        second: i64, "s", "second s covers operations that finished in [s, s + 1) after time 0";
-        length_s: f64, "s", "1, or less in the last second when the workload ended within it";
+        second: i64, "s", "second in which the operations finished, from the end of the warm-up";
+        length_s: f64, "s", "time that the row covers: 1, or less in the workload's last second";
         ok: u64, "count", "acknowledged operations";
         failed: u64, "count", "operations that were definitely not applied";
         unknown: u64, "count", "operations that may have been applied";
         unsent: u64, "count", "operations that were never sent";
-        ops_per_s: f64, "ops/s", "ok / length_s";
+        ops_per_s: f64, "ops/s", "acknowledged operations per second";
         not_ok_share: Option<f64>, "share",
             "share of the operations finishing in this second that were not acknowledged; null if none finished";
     }
@@ -90,9 +90,9 @@ impl<'a> Parts<'a> {
 table_row! {
     /// The repeats of a label in a second.
     pub struct RepeatsRow {
-        label: String, "text", "the label";
+        label: String, "text", "label name";
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
-        second: f64, "s", "second s covers [s, s + 1) after time 0";
+        second: f64, "s", "start of the one-second interval, from the end of the warm-up";
         runs: u64, "count", "runs that have this second";
         ..columns: [Repeats; "{column}" in ["ops_per_s", "not_ok_share"]];
     }

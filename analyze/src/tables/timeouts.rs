@@ -23,25 +23,24 @@ pub const SAMPLES_NEEDED: [&str; 4] = ["time_ns", "member", "metric", "value"];
 table_row! {
     /// What the runs with the same timeouts and faults show.
     pub struct TimeoutsRow {
-        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
-        fault: String, "text", "the injected faults, such as pause and kill and delay 15ms";
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
+        fault: String, "text", "the injected faults, joined by 'and'";
         election_timeout_ms: u64, "ms", "the members' --election-timeout";
         heartbeat_interval_ms: u64, "ms", "the members' --heartbeat-interval";
         runs: u64, "count", "runs";
-        disturbed: u64, "count",
-            "terms in which a fault disturbed the cluster; several faults in one term count once, because followers keep their \
-             random timeout for a term";
-        needless: u64, "count", "disturbed terms that ended in an election although the leader had not crashed";
+        disturbed: u64, "count", "Raft terms in which at least one fault was injected";
+        needless: u64, "count", "terms with a fault that ended in an election although the leader had not crashed";
         needless_at_least: f64, "share",
-            "lower bound of the probability of a needless election in a disturbed term (Clopper-Pearson, one-sided, \
-             95 %)";
-        needless_at_most: f64, "share", "upper bound of the probability of a needless election in a disturbed term";
+            "lower bound of the probability that a term with a fault ends in a needless election (Clopper-Pearson, \
+             one-sided, 95 %)";
+        needless_at_most: f64, "share",
+            "upper bound of the probability that a term with a fault ends in a needless election";
         deaths: u64, "count", "leaders that were killed";
         failover_s: Option<f64>, "s",
-            "median time from killing the leader until a write sent afterwards is acknowledged; null if there was none";
+            "median time from killing the leader until a write sent afterwards is acknowledged; null if none";
         failover_low_s: Option<f64>, "s",
-            "lower end of the 95 % interval of failover_s; null with fewer than six failovers";
-        failover_high_s: Option<f64>, "s", "upper end of the 95 % interval of failover_s";
+            "lower 95 % confidence limit of failover_s; null with fewer than six failovers";
+        failover_high_s: Option<f64>, "s", "upper 95 % confidence limit of failover_s";
     }
 }
 

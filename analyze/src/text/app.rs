@@ -29,7 +29,7 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
         .table();
     text.note("failed includes slow (succeeded too late); p50 and p99 cover successful requests, max covers all");
-    text.note("inactive, overlap: time with no active copy, or with several; >=: ongoing when the recording ended");
+    text.note("inactive, overlap: time with no active application copy, or several; >=: ongoing at the run's end");
     if rows.iter().any(|row| row.runs > 1) {
         text.note("runs are pooled: counts are totals; inactive and overlap are the longest in any run");
     }

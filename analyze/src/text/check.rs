@@ -24,7 +24,7 @@ pub(crate) fn table(rows: &[CheckRow], wide: bool) -> TextTable {
     let mut text = text.table();
     for row in rows.iter().filter(|row| row.result == Verdict::Violated) {
         text.note(&format!(
-            "{}: check {} found {}; expected: {}",
+            "{}: the \"{}\" check found {}; expected: {}",
             row.run,
             row.check.as_str(),
             counted(row.violations as usize, "violation"),

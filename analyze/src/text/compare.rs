@@ -59,14 +59,17 @@ pub fn overall(compared: &[CompareRow]) -> String {
     let margins = || rows.iter().filter(|row| !row.is_share()).map(|row| row.margin);
     let (least, most) = (margins().fold(f64::MAX, f64::min), margins().fold(1.0, f64::max));
     let margins = match most > least {
-        true => format!("margins {} to {}, widened by the noise floor", words(least), words(most)),
+        true => format!("margins {} to {}, widened to cover normal variation", words(least), words(most)),
         false => format!("margin {}", words(most)),
     };
     match (differing.len(), unclear.len()) {
         _ if all == 0 => "cannot tell: the runs have no comparable phase".to_owned(),
         (0, 0) => format!("agree: all {all} effects match between A and B ({margins}){lost}"),
         (0, count) => {
-            format!("cannot tell: {count} of {all} intervals extend beyond the margin: {}{lost}", listed(unclear))
+            format!(
+                "cannot tell: {count} of {all} comparisons are too uncertain to show whether A and B agree: {}{lost}",
+                listed(unclear)
+            )
         }
         (count, _) => format!("differ: {count} of {all} effects differ between B and A: {}{lost}", listed(differing)),
     }
@@ -114,7 +117,7 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     text.lead(&overall(compared));
     text.lead("");
     text.note("effect: ratio to before the fault, or the absolute value (ops/s, ms) if there is no such phase");
-    text.note("agree, differ: the interval is entirely inside, or entirely outside, 1/margin to margin");
+    text.note("agree, differ: the 95 % interval of B/A is entirely inside, or entirely outside, 1/margin to margin");
     text.note("the intervals come from single runs and exclude run-to-run variation");
     text.note("");
     if differing.is_empty() {

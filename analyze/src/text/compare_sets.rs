@@ -59,7 +59,7 @@ pub fn table(compared: &Compared, runs: (usize, usize), differing: &[Difference]
         differences::lines(differing).iter().for_each(|line| text.note(line));
     }
     if !varying.is_empty() {
-        text.note(&format!("these also vary, but within the sets rather than between them: {}", varying.join(", ")));
+        text.note(&format!("settings that vary within the sets rather than between them: {}", varying.join(", ")));
     }
     text
 }
@@ -119,7 +119,7 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
         text.note("all kinds of operation are combined");
     }
     text.note("effect: ratio to before the fault or to the baselines; for `all` and `during`, the value (ops/s, ms)");
-    text.note("agree: the interval is within the margin; differ: it is outside both the margin and the noise floor");
+    text.note("agree: the interval of B/A is within --margin; differ: outside both --margin and normal variation");
     if rows.iter().any(CompareRow::is_share) {
         text.note("not_ok_share is compared as a difference (B - A), in percentage points");
     }

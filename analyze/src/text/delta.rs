@@ -117,8 +117,8 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
     };
     let floors: Vec<String> = SHOWN.into_iter().filter_map(floor).collect();
     text.note(&match floors.is_empty() {
-        true => "the noise floor is unknown: it needs baselines with the same workload and cluster".to_owned(),
-        false => format!("~: within the noise floor ({})", floors.join(", ")),
+        true => "the noise floor is unknown: measuring normal variation needs matching runs without a fault".to_owned(),
+        false => format!("~: within normal variation ({})", floors.join(", ")),
     });
     let cells = rows.iter().flat_map(|row| SHOWN.iter().filter_map(|(metric, _)| marked_ratio(row, metric)));
     note_marks(text, &cells.collect::<Vec<_>>());
@@ -131,7 +131,9 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
 fn group(row: &DeltaRow, has_sweeps: bool) -> String {
     let group = match row.role {
         Role::Control => "controls (no effect expected)",
-        Role::Baseline => "baselines (middle and last third against the first third; each run against the others)",
+        Role::Baseline => {
+            "baselines (no fault; each run's later thirds are compared with its first, and runs with each other)"
+        }
         Role::Experiment | Role::Capacity => &row.family,
     };
     match row.sweep.as_ref().filter(|_| has_sweeps) {

@@ -45,10 +45,12 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
         .under("recovered")
         .table();
     text.note("after: seconds since the fault was injected; clients affected: most requests to a member were slow");
-    text.note("member noticed: first sign in its log or metrics; >: throughput had not recovered by the run's end");
+    text.note("member noticed: first symptom in its log or metrics; >: throughput not recovered by the run's end");
     let breach_reasons: Vec<&str> = detection.iter().filter_map(|row| row.client_why).collect();
     let recovery_reasons: Vec<&str> = detection.iter().filter_map(|row| row.recovered_why).collect();
-    for (what, mut reasons) in [("no time shown for clients", breach_reasons), ("no recovery time", recovery_reasons)] {
+    for (what, mut reasons) in
+        [("no time under \"clients affected\"", breach_reasons), ("no recovery time", recovery_reasons)]
+    {
         // The table already shows two of the reasons.
         reasons.retain(|reason| *reason != NOT_LOW && *reason != NOT_SEEN);
         reasons.sort_unstable();
@@ -61,8 +63,8 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
     if without > 0 {
         let runs = if without == 1 { "1 run".to_owned() } else { format!("{without} runs") };
         text.note(&format!(
-            "members' logs were not recorded in {runs}; signs there come only from sampled counters, if any, and may \
-             be one scrape late"
+            "members' logs were not recorded in {runs}, so symptoms come only from metrics, if any, and may be one \
+             scrape late"
         ));
     }
     if detection.iter().any(|row| row.factors.fault.is_none()) {

@@ -7,7 +7,8 @@ use crate::tables::recovery::{LabelRecoveryRow, Levels, RecoveryRow, RecoveryTim
 use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
-const NOTE_NO_FAULT: &str = "runs without a fault show only noise; their middle third stands in for the fault";
+const NOTE_NO_FAULT: &str =
+    "runs without a fault show only normal variation; their middle third is treated as the fault";
 
 /// Returns the printed table of runs; all columns with `wide`.
 pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> PolarsResult<TextTable> {
@@ -34,7 +35,7 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
     let text = with_changes(text, &main, |row| row.leader_changes);
     let mut text = with_common(text, times, |row| &row.levels, gap).table();
     notes(&mut text, rule, &main);
-    text.note(">: ongoing when the recording ended; b, d, a: the gap was mostly before, during or after the fault");
+    text.note(">: ongoing when the recording ended; b, d, a: writes stalled mostly before, during, after the fault");
     if recovery.iter().any(|row| row.factors.fault.is_none()) {
         text.note(NOTE_NO_FAULT);
     }
@@ -82,7 +83,7 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
         .right("came back", came_back);
     let mut text = with_common(text, times, |row| &row.levels, |row| row.longest_gap_most_s.map(seconds)).table();
     notes(&mut text, rule, &main);
-    text.note("values are medians over runs (no write: the maximum); >: not recovered when the recording ended");
+    text.note("values are medians over runs (\"no write\" is the maximum); >: not recovered when the recording ended");
     if recovery.iter().any(|row| row.fault.is_none()) {
         text.note(NOTE_NO_FAULT);
     }

@@ -43,7 +43,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     }
     let mut text = text.table();
     text.note("lost: 50 % means half the throughput or twice the latency; w: interval from a single run");
-    text.note("~: within the noise floor; !: clearly less loss than with a milder fault");
+    text.note("~: within normal variation; !: clearly less performance lost than with a milder fault");
     if severity.iter().any(|row| row.is_at_least) {
         text.note(">=: lower bound, because latencies exclude operations that were not acknowledged");
     }
@@ -61,7 +61,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
             row.runs,
         ));
     }
-    text.hint("use --crossings for the danger zone, --wide for all columns, or --format csv for full precision");
+    text.hint("use --crossings for the fault strengths at which harm begins, or --wide for all columns");
     Ok(text)
 }
 
@@ -131,9 +131,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
                 text.note(&words(&row.curve.with_unit(&values.join(", "))));
             }
         };
-        note(&row.reversals, &|at| {
-            format!("! {of}: not monotonic, the loss at {at} is smaller than with a milder fault")
-        });
+        note(&row.reversals, &|at| format!("! {of}: less performance was lost at {at} than with a milder fault"));
         if is_first {
             note(&row.nothing_acknowledged, &|at| {
                 format!("0 {curve}: runs at {at} had no successful operations and are excluded from the curve")
@@ -141,7 +139,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         }
         // Values below the higher threshold only are named there.
         note(&certain.may_lose_more, &|at| {
-            format!(">= {of}: the loss at {at} is only a lower bound and is excluded from the curve")
+            format!(">= {of}: the performance loss at {at} is only a lower bound and is excluded from the curve")
         });
         if is_first {
             note(&row.leader_changed, &|at| {

@@ -25,7 +25,7 @@ pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
         .right("to", |row| wait(row.failover_high_s))
         .under("write stall on failover")
         .table();
-    text.note("disturbed: Raft terms in which a fault hit the cluster; needless: the leader had not crashed");
+    text.note("disturbed: Raft terms in which a fault hit; needless elections: the leader had not crashed");
     text.note("at least, at most: one-sided 95 % bounds (together 90 %); from, to: 95 % interval of the median");
     text
 }

@@ -72,8 +72,8 @@ pub(super) fn resolve(
     if labelled > 0 && !typed.contains(['*', '?']) {
         let runs = if labelled == 1 { "1 run".to_owned() } else { format!("{labelled} runs") };
         messages.note(format!(
-            "{name}: {typed} is ambiguous, using the {}; to select the {runs} with that label in {}, use a \
-             wildcard such as '{}?'",
+            "{name}: '{typed}' is ambiguous, using the {}; to select the {runs} with that label in {}, use a wildcard \
+             such as '{}?'",
             found.name,
             results.display(),
             &typed[..typed.len() - 1]

@@ -49,7 +49,7 @@ pub enum PlotKind {
     Members,
     /// Throughput and backlog around the end of the fault
     Recovery,
-    /// Performance by fault value, with the danger zone
+    /// Performance by fault strength, with the harmful range marked
     Severity,
     /// Slowdown by slow member and client placement
     Placement,
@@ -57,7 +57,7 @@ pub enum PlotKind {
     Timeouts,
     /// Application requests, failovers and exits; one file per run
     App,
-    /// Application failures and downtime by fault value
+    /// Application failures and downtime by fault strength
     AppSeverity,
 }
 

@@ -16,14 +16,15 @@ use crate::tables::table_row::table_row;
 table_row! {
     /// The outcome of the runs with one value of a fault.
     pub(crate) struct AppSeverityRow {
-        curve: u64, "number", "number of the curve, from 0: its runs differ only in the fault strength";
+        curve: u64, "number", "number of the plotted curve, from 0; a curve's runs differ only in fault strength";
         app: String, "text", "name of the application";
-        role: Option<String>, "text", "the application's term for its active copy; null without an election";
-        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        role: Option<String>, "text", "what the application calls its active copy; null if it elects none";
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
         family: String, "text", "the label with the fault strength replaced by #";
         fault_kind: &'static str, "text", "kind of the fault";
         target: String, "text", "the fault's target and the affected traffic";
-        fault_value: Option<f64>, "number", "its size: ms of delay and fsync, Mbit/s of rate, percent of the others; null for the baselines";
+        fault_value: Option<f64>, "number",
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for baselines";
         runs: u64, "count", "number of runs; runs with a fault are included even if the leader changed";
         failed_share: Option<f64>, "share", "requests that failed or were too slow during the fault, mean over the runs; null without requests";
         failed_share_min: Option<f64>, "share", "lowest failed_share of any run";
@@ -33,8 +34,8 @@ table_row! {
             "failovers after the fault started, mean over the runs; null without an election";
         inactive_s: Option<f64>, "s",
             "time with no active copy after the fault started, mean over the runs; null without an election";
-        inactive_min_s: Option<f64>, "s", "shortest inactive time of any run";
-        inactive_max_s: Option<f64>, "s", "longest inactive time of any run";
+        inactive_min_s: Option<f64>, "s", "shortest time with no active copy in any run";
+        inactive_max_s: Option<f64>, "s", "longest time with no active copy in any run";
         inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that the times are lower bounds";
     }
 }

@@ -28,7 +28,7 @@ pub fn notes(analysis: &Analysis) -> Vec<String> {
         }
     }
     if has_unmatched_groups {
-        notes.push("groups without operations in the baselines have no ratios".to_owned());
+        notes.push("a --by group has no ratios if the baseline runs have no operations in that group".to_owned());
     }
     if let [first, others @ ..] = &without_baseline[..] {
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };

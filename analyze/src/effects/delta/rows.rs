@@ -21,30 +21,27 @@ const SIGNIFICANT: f64 = 0.05;
 table_row! {
     /// A comparison of a run or, with its repeats pooled, of a label.
     pub struct DeltaRow {
-        run: Option<String>, "text", "name of the run folder; with --by run only";
+        run: Option<String>, "text", "run folder name; with --by run only";
         label: String, "text", "the runs' label";
         family: String, "text", "the label with the fault strength replaced by #";
-        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
-        repeat: Option<u64>, "number", "number of the repeat, from 1; with --by run only";
-        role: Role, "text", "experiment, baseline or control";
-        fault: Option<String>, "text",
-            "the injected fault, such as delay 20ms or delay 20ms (ramp:5s) and pause; null without a fault";
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
+        repeat: Option<u64>, "number", "repeat number, from 1; with --by run only";
+        role: Role, "text", "experiment, baseline (no fault) or control (no effect expected)";
+        fault: Option<String>, "text", "injected faults, such as 'delay 20ms', joined by 'and'; null without a fault";
         fault_value: Option<f64>, "number",
-            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for kinds without one";
-        etcd: Option<String>, "text", "etcd version and the flags requested for the run; null if unknown";
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if it has none";
+        etcd: Option<String>, "text", "etcd version and requested flags; null if unknown";
         group: Group;
-        kind: String, "text", "kind of operation, as in summary";
+        kind: String, "text", "operation kind, such as put";
         compared: Compared, "text",
-            "during/before, after/before or during/baseline; for a baseline, its thirds are compared, or the run with \
-             other baselines";
+            "phases compared: during/before, after/before or during/baseline; a baseline is split into thirds, or \
+             compared with other baselines";
         runs: u64, "count", "number of repeats pooled; with --by label only";
         runs_ok: u64, "count",
             "repeats with successful operations, from which the latencies are computed; with --by label only";
-        leader_changes: u64, "count", "leader changes after time 0, over all runs of the row";
-        baselines: Option<u64>, "count",
-            "number of baselines compared with; null if a run is compared with itself";
-        interval: Option<IntervalKind>, "text",
-            "interval type: between-run or within-run; null without an interval";
+        leader_changes: u64, "count", "leader changes after the warm-up, over all runs";
+        baselines: Option<u64>, "count", "number of baselines compared with; null if phases of one run are compared";
+        interval: Option<IntervalKind>, "text", "confidence interval type: between-run or within-run; null if none";
         ok: u64, "count", "acknowledged operations during (or after) the fault";
         ok_reference: Option<u64>, "count", "acknowledged operations before the fault, or in the baselines";
         ..effects: [Effect; "{metric}" in METRICS];
@@ -56,31 +53,29 @@ table_row! {
     #[derive(Copy, Default)]
     pub struct Effect {
         value as "{metric}": Option<f64>, "as its name says",
-            "the value during (or after) the fault; geometric mean over repeats";
+            "the metric during (or after) the fault; geometric mean over repeats";
         reference as "{metric}_reference": Option<f64>, "as its name says",
-            "the value before the fault, or in the baselines; geometric mean over runs";
+            "the metric before the fault, or in the baselines; geometric mean over runs";
         difference as "{metric}_difference": Option<f64>, "as its name says",
-            "value minus reference; mean over runs";
+            "the metric's change from its no-fault value; mean over runs";
         difference_low as "{metric}_difference_low": Option<f64>, "as its name says",
-            "lower end of the 95 % interval; null if there is none";
+            "lower 95 % confidence limit of the difference; null if none";
         difference_high as "{metric}_difference_high": Option<f64>, "as its name says",
-            "upper end of the 95 % interval";
+            "upper 95 % confidence limit of the difference";
         ratio as "{metric}_ratio": Option<f64>, "factor",
-            "value / reference, geometric mean over repeats; null if the reference is 0, or if the value is 0 in only \
-             some repeats";
+            "the metric divided by its no-fault value, geometric mean over repeats; null if the divisor is 0, or the \
+             metric is 0 in only some repeats";
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor",
-            "lower end of the ratio's 95 % interval: between repeats, or within the run if there is only one";
-        ratio_high as "{metric}_ratio_high": Option<f64>, "factor",
-            "upper end of the 95 % interval";
+            "lower 95 % confidence limit of the ratio: between repeats, or within the run if there is only one";
+        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         noise as "{metric}_noise": Option<f64>, "factor",
-            "noise floor: the largest ratio (or inverse ratio) in baselines and controls";
-        within_noise as "{metric}_within_noise": Option<bool>, "yes/no",
-            "whether the ratio is within the noise floor";
-        p as "{metric}_p": Option<f64>, "share", "two-sided p value of the t test behind a between-run interval";
+            "normal variation (noise floor): the largest ratio or inverse ratio in baseline and control runs";
+        within_noise as "{metric}_within_noise": Option<bool>, "yes/no", "whether the ratio is within normal variation";
+        p as "{metric}_p": Option<f64>, "share", "two-sided p value of a t test of the ratio over the repeats";
         p_holm as "{metric}_p_holm": Option<f64>, "share",
             "p value after Holm's correction over the sweep's experiments";
         significant as "{metric}_significant": Option<bool>, "yes/no",
-            "whether the corrected p value is below 0.05 and the ratio is outside the noise floor";
+            "whether the corrected p value is below 0.05 and the ratio exceeds normal variation";
     }
 }
 

@@ -25,12 +25,12 @@ fn as_typed<T: ValueEnum>(cell: &Option<T>) -> Option<String> {
 table_row! {
     /// The effect on clients of one placement.
     pub struct Placed {
-        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
         label: Vec<String>, "text", "the runs' labels, comma-separated";
-        role: Role, "text", "experiment or control";
-        fault: String, "text", "the injected fault, such as delay 20ms or delay 20ms (ramp:5s)";
+        role: Role, "text", "experiment, or control (no effect expected)";
+        fault: String, "text", "the injected fault, such as 'delay 20ms'";
         fault_value: Option<f64>, "number",
-            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for kinds without one";
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if it has none";
         target: Target, "text", "the fault's requested target, such as leader";
         scope: Option<Scope>, "text",
             "affected traffic: all, peers or clients; null for non-network faults";
@@ -42,19 +42,19 @@ table_row! {
             "the members that clients send requests to; target if that is the slow member";
         clients_ask: Clients, "text", "whether clients use the slow member, healthy members, or all in turn";
         client_at: ClientPlace, "text", "where clients connect from: own (a separate network), host or a member's name";
-        kind: String, "text", "kind of operation, as in summary";
-        compared: Compared, "text", "during/before (mid) or during/baseline (full)";
+        kind: String, "text", "operation kind, such as put";
+        compared: Compared, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
         runs: u64, "count", "number of repeats pooled; runs with a leader change have separate rows";
         run_names: Vec<String>, "text", "names of the runs, comma-separated";
         leader_changes: u64, "count", "total leader changes in these runs";
-        baselines: Option<u64>, "count",
-            "number of baselines compared with; null if a run is compared with itself";
+        baselines: Option<u64>, "count", "number of baselines compared with; null if phases of one run are compared";
         interval: Option<IntervalKind>, "text",
-            "interval type: between-run, or within-run with a single run or baseline; null without an interval";
+            "confidence interval type: between-run, or within-run with a single run or baseline; null if none";
         ok: u64, "count", "acknowledged operations during the fault";
         not_ok_share: Option<f64>, "share",
-            "share of the operations due during the fault that were not acknowledged; mean over repeats";
-        not_ok_share_reference: Option<f64>, "share", "not_ok_share before the fault, or in the baselines";
+            "share of the scheduled operations during the fault that were not acknowledged; mean over repeats";
+        not_ok_share_reference: Option<f64>, "share",
+            "share of unacknowledged operations before the fault, or in the baselines";
         ..effects: [PlacedEffect; "{metric}" in METRICS];
     }
 }
@@ -64,17 +64,16 @@ table_row! {
     #[derive(Copy, Default)]
     pub struct PlacedEffect {
         value as "{metric}": Option<f64>, "as its name says",
-            "the value during the fault; geometric mean over repeats";
+            "the metric during the fault; geometric mean over repeats";
         reference as "{metric}_reference": Option<f64>, "as its name says",
-            "the value before the fault, or in the baselines";
+            "the metric before the fault, or in the baselines";
         ratio as "{metric}_ratio": Option<f64>, "factor",
-            "geometric mean of the runs' ratios; null if any ratio is missing or 0";
-        ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower end of the 95 % interval";
-        ratio_high as "{metric}_ratio_high": Option<f64>, "factor",
-            "upper end of the 95 % interval";
-        noise as "{metric}_noise": Option<f64>, "factor", "noise floor, as in delta";
-        within_noise as "{metric}_within_noise": Option<bool>, "yes/no",
-            "whether the ratio is within the noise floor";
+            "the metric divided by its no-fault value, geometric mean over runs; null if any is missing or 0";
+        ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
+        ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
+        noise as "{metric}_noise": Option<f64>, "factor",
+            "normal variation: the largest ratio in baseline and control runs";
+        within_noise as "{metric}_within_noise": Option<bool>, "yes/no", "whether the ratio is within normal variation";
     }
 }
 
@@ -84,10 +83,10 @@ table_row! {
     pub struct PlacementRow {
         placed: Placed;
         healthy_attachment: Option<Attachment>, "text",
-            "the healthy members whose clients serve as the reference; set only for clients of the slow member";
+            "for clients of the slow member, the healthy members whose clients they are compared with";
         times_healthy_interval: Option<IntervalKind>, "text",
-            "interval type: between-run, or within-run if either side has a single run or baseline; null without an \
-             interval";
+            "confidence interval type: between-run, or within-run if either side has a single run or baseline; null \
+             if none";
         ..times_healthy: [TimesHealthy; "{metric}" in METRICS];
     }
 }
@@ -97,10 +96,11 @@ table_row! {
     #[derive(Copy, Default)]
     pub struct TimesHealthy {
         times as "{metric}_times_healthy": Option<f64>, "factor",
-            "this row's ratio divided by the ratio for clients of healthy members";
-        low as "{metric}_times_healthy_low": Option<f64>, "factor", "lower end of the 95 % interval";
+            "the metric's ratio for clients of the slow member, divided by the ratio for clients of healthy members";
+        low as "{metric}_times_healthy_low": Option<f64>, "factor",
+            "lower 95 % confidence limit of the slow-to-healthy ratio";
         high as "{metric}_times_healthy_high": Option<f64>, "factor",
-            "upper end of the 95 % interval";
+            "upper 95 % confidence limit of the slow-to-healthy ratio";
     }
 }
 

@@ -48,36 +48,37 @@ table_row! {
     /// Where a curve reaches a threshold.
     pub struct CrossingRow {
         curve: CurveName;
-        threshold_percent: f64, "percent", "degradation threshold: --begins or --certain";
-        threshold_ratio: f64, "factor", "the threshold expressed as a ratio";
+        threshold_percent: f64, "percent", "performance loss threshold, set by --begins or --certain";
+        threshold_ratio: f64, "factor", "the loss threshold as a ratio to the no-fault value";
         crossing: Option<f64>, "fault_unit",
-            "fault strength at which the threshold is reached; null if outside the measured range";
+            "fault strength at which performance loss reaches the threshold; null if outside the tested range";
         crossing_side: Option<Side>, "text",
-            "position of the crossing relative to the measured range: within, milder or beyond";
+            "where the loss threshold is reached, relative to the tested fault strengths: within, milder or beyond";
         crossing_low: Option<f64>, "fault_unit",
-            "mild end of the 95 % interval; null if low_side is not within";
-        low_side: Option<Side>, "text", "position of crossing_low, as in crossing_side; null without an interval";
+            "milder 95 % confidence limit of the strength that reaches the threshold; null if outside the \
+             tested range";
+        low_side: Option<Side>, "text",
+            "crossing_low relative to the tested strengths: within, milder or beyond; null if none";
         crossing_high: Option<f64>, "fault_unit",
-            "severe end of the 95 % interval, or the strength at which no operation succeeds; null if high_side is \
-             not within";
-        high_side: Option<Side>, "text", "position of crossing_high, as in crossing_side";
+            "more severe 95 % confidence limit of the strength that reaches the threshold, or where no operation \
+             succeeds; null if outside the tested range";
+        high_side: Option<Side>, "text", "crossing_high relative to the tested strengths: within, milder or beyond";
         interval: Option<IntervalKind>, "text",
-            "interval type: between-run, or within-run if any strength has a single run or baseline; null without an \
-             interval";
-        values: u64, "count", "number of measured fault strengths on the curve";
-        value_mildest: Option<f64>, "fault_unit", "mildest fault strength on the curve";
-        value_severest: Option<f64>, "fault_unit", "most severe fault strength on the curve";
-        runs: u64, "count", "runs on the curve";
-        reversals: Vec<String>, "text",
-            "comma-separated strengths with a smaller loss than a milder fault; null if there are none";
+            "confidence interval type: between-run, or within-run if any strength has a single run or baseline; null \
+             if none";
+        values: u64, "count", "number of fault strengths used";
+        value_mildest: Option<f64>, "fault_unit", "mildest fault strength used";
+        value_severest: Option<f64>, "fault_unit", "most severe fault strength used";
+        runs: u64, "count", "runs used, over all fault strengths";
+        reversals: Vec<String>, "text", "fault strengths that cost less performance than a milder fault; null if none";
         nothing_acknowledged: Vec<String>, "text",
-            "strengths excluded from the curve because runs had no successful operations; a crossing marked beyond \
-             may be milder than these; null if there are none";
+            "fault strengths excluded because runs had no successful operations; the threshold may be reached before \
+             them; null if none";
         may_lose_more: Vec<String>, "text",
-            "strengths excluded from the curve because their loss is below the threshold but only a lower bound; a \
-             crossing marked beyond may be milder than these; null if there are none";
+            "fault strengths excluded because their performance loss is only a lower bound, below the threshold; it \
+             may be reached before them; null if none";
         leader_changed: Vec<String>, "text",
-            "strengths at which runs with a leader change were excluded from the curve; null if there are none";
+            "fault strengths at which runs with a leader change were excluded; null if none";
     }
 }
 

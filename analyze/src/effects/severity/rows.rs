@@ -11,13 +11,13 @@ use crate::tables::table_row::{TableRow, table_row};
 table_row! {
     /// What the points of a curve have in common.
     pub struct CurveName {
-        sweep: Option<String>, "text", "id of the sweep; null if the run is not part of a sweep";
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
         family: String, "text", "the label with the fault strength replaced by #";
         target: String, "text", "the fault's requested target, such as leader";
         fault_kind: &'static str, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
-        kind: String, "text", "kind of operation, as in summary";
-        compared: Compared, "text", "during/before (mid) or during/baseline (full)";
-        metric: &'static str, "text", "name of the metric, as in delta";
+        kind: String, "text", "operation kind, such as put";
+        compared: Compared, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
+        metric: &'static str, "text", "metric, such as response_p99_ms";
         fault_unit: &'static str, "text", "unit of the fault strength: ms, percent or mbit_per_s";
     }
 }
@@ -27,31 +27,31 @@ table_row! {
     pub struct SeverityRow {
         curve: CurveName;
         fault_value: f64, "fault_unit", "fault strength";
-        runs: u64, "count", "runs at this value; runs with a leader change have separate rows";
+        runs: u64, "count", "runs at this fault strength; those with a leader change have separate rows";
         runs_lost: u64, "count", "runs with no successful operations";
         run_names: Vec<String>, "text", "names of the runs, comma-separated";
         leader_changes: u64, "count", "total leader changes in these runs";
         value: Option<f64>, "as metric", "geometric mean of the metric during the fault";
-        ratio: Option<f64>, "factor", "geometric mean of the runs' ratios; null if any ratio is missing or 0";
+        ratio: Option<f64>, "factor",
+            "the metric divided by its no-fault value, geometric mean over runs; null if any is missing or 0";
         is_at_least: bool, "yes/no",
             "whether the ratio is a lower bound, because latencies exclude unacknowledged operations";
-        ratio_low: Option<f64>, "factor", "lower end of the 95 % interval";
-        ratio_high: Option<f64>, "factor", "upper end of the 95 % interval";
+        ratio_low: Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
+        ratio_high: Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         interval: Option<IntervalKind>, "text",
-            "interval type: between-run, or within-run with a single run or baseline; null without an interval";
+            "confidence interval type: between-run, or within-run with a single run or baseline; null if none";
         degradation_percent: Option<f64>, "percent",
             "performance lost: 1 - ratio for throughput, 1 - 1/ratio for latency";
-        degradation_low_percent: Option<f64>, "percent", "lower end of the 95 % interval";
-        degradation_high_percent: Option<f64>, "percent",
-            "upper end of the 95 % interval";
-        noise: Option<f64>, "factor", "noise floor, as in delta";
-        within_noise: Option<bool>, "yes/no", "whether the ratio is within the noise floor";
+        degradation_low_percent: Option<f64>, "percent", "lower 95 % confidence limit of the performance lost";
+        degradation_high_percent: Option<f64>, "percent", "upper 95 % confidence limit of the performance lost";
+        noise: Option<f64>, "factor", "normal variation: the largest ratio in baseline and control runs";
+        within_noise: Option<bool>, "yes/no", "whether the ratio is within normal variation";
         is_reversal: Option<bool>, "yes/no",
-            "whether the loss is smaller than with a milder fault, beyond both intervals and the noise floor; null if \
-             unknown";
-        reversal_from: Option<f64>, "fault_unit", "strength of the milder fault in a reversal; 0 means no fault";
+            "whether this fault clearly cost less performance than a milder one; null if unknown";
+        reversal_from: Option<f64>, "fault_unit",
+            "strength of a milder fault that cost more performance; 0 means no fault";
         reversal_because: Option<&'static str>, "text",
-            "leader changed, if that happened in runs at either strength of a reversal";
+            "'leader changed' if that may explain why a milder fault cost more performance";
     }
 }
 

@@ -56,7 +56,7 @@ pub(super) fn first(
     facts: &RunInfo,
     until_ns: i64,
 ) -> PolarsResult<Result<Breach, &'static str>> {
-    let Some(window) = facts.phases.window() else { return Ok(Err("no fault was in force")) };
+    let Some(window) = facts.phases.window() else { return Ok(Err("no fault period was recorded")) };
     if window.from_ns <= 0 {
         return Ok(Err("nothing was recorded before the fault"));
     }
@@ -74,7 +74,7 @@ pub(super) fn first(
         match of_group(&group, limit_ns, window.from_ns, until_ns) {
             Some(at_ns) if found.as_ref().is_ok_and(|first| first.at_ns <= at_ns) => {}
             Some(at_ns) => found = Ok(Breach { at_ns, kind: kind.to_owned(), asked, limit_ns }),
-            None => found = found.map_err(|_| "at no time were most operations slow"),
+            None => found = found.map_err(|_| "no sustained slowdown affected most operations"),
         }
     }
     Ok(found)

@@ -126,7 +126,7 @@ fn short_standstills_and_what_was_usual_are_no_breach() {
     let found = detected(&operations(blink), &[], &[], 10 * S);
     assert_eq!(found.client_breach_s, None);
     assert_eq!(found.recovered_why, Some(NOT_LOW));
-    assert_eq!(found.client_why, Some("at no time were most operations slow"));
+    assert_eq!(found.client_why, Some("no sustained slowdown affected most operations"));
     // Half a second of slow operations, as also occurred before the fault.
     let spells = |due_ns: i64, _| if due_ns % (5 * S) >= 4500 * MS { 20 * MS } else { usual(due_ns) };
     let found = detected(&operations(spells), &[], &[], 10 * S);

@@ -15,14 +15,14 @@ const STEPS_PER_BIN: i64 = 2;
 table_row! {
     /// A step of the curve: half a bin, as seen from the fault's end.
     pub struct CurveRow {
-        run: String, "text", "name of the run folder";
+        run: String, "text", "run folder name";
         label: String, "text", "the run's label";
-        since_s: f64, "s", "start of the step, relative to the end of the fault";
-        until_s: f64, "s", "the step's end";
+        since_s: f64, "s", "start of the time step, relative to the end of the fault";
+        until_s: f64, "s", "end of the time step";
         ops_per_s: f64, "ops/s", "operations acknowledged in the step";
         share: f64, "share", "throughput relative to before the fault";
-        is_low: bool, "yes/no", "whether one of the two bins that contain the step is low";
-        under_way: i64, "operations", "operations due but not yet finished at the start of the step";
+        is_low: bool, "yes/no", "whether throughput around this time step is clearly below its pre-fault level";
+        under_way: i64, "operations", "backlog of unfinished operations at the start of the step";
     }
 }
 

@@ -12,7 +12,7 @@ table_row! {
         run: String;
         label: String;
         factors: Factors;
-        kind: String, "text", "kind of operation, as in summary";
+        kind: String, "text", "operation kind, such as put";
         leader_changes: u64;
         dipped: Option<bool>, "yes/no or count",
             "whether throughput dropped after the fault started; for a label, the number of runs in which it did";
@@ -26,11 +26,11 @@ table_row! {
         unavailable_censored: Option<bool>, "yes/no",
             "whether writes were still unavailable when the recording ended; per-run rows only";
         longest_gap_from_s: Option<f64>, "s",
-            "start of the longest gap between writes, relative to time 0; per-run rows only";
+            "start of the longest gap between writes, from the end of the warm-up; per-run rows only";
         longest_gap_phase: Option<&'static str>, "text",
-            "phase that contains most of the longest gap; per-run rows only";
+            "whether the longest gap between writes was mostly before, during or after the fault; per-run rows only";
         longest_gap_censored: Option<bool>, "yes/no",
-            "whether the longest gap lasted to the end of the recording; per-run rows only";
+            "whether the longest gap between writes lasted until the recording ended; per-run rows only";
         slowest_member: Option<String>, "text",
             "member that lagged behind the leader longest after the fault; null if none lagged; per-run rows only";
         why: Option<&'static str>, "text", "why there is no recovery time; per-run rows only";
@@ -66,7 +66,8 @@ table_row! {
         backlog_drained: Pooled;
         member_caught_up: Pooled;
         levels: Levels;
-        longest_gap_most_s: Option<f64>, "s", "the longest gap of all runs; per-label rows only";
+        longest_gap_most_s: Option<f64>, "s",
+            "longest time without an acknowledged write in any repeat; per-label rows only";
     }
 }
 
@@ -77,27 +78,29 @@ table_row! {
         before_ops_per_s: Option<f64>, "ops/s", "throughput before the fault";
         observed_s: Option<f64>, "s", "time recorded after the fault ended";
         ops_lost: Option<f64>, "operations",
-            "shortfall of operations in low bins, from the start of the fault until recovery or the end of the \
+            "operations short of the pre-fault rate while throughput was low, until recovery or the end of the \
              recording";
         ops_caught_up: Option<f64>, "operations",
-            "operations in excess of the pre-fault rate, up to the end of the hold time";
+            "operations in excess of the pre-fault rate, until --hold seconds after recovery";
         ops_missing: Option<f64>, "operations",
-            "net shortfall of operations at the end of the hold time; negative for a surplus";
+            "net operations short of the pre-fault rate, --hold seconds after recovery; negative for a surplus";
         residual_ops_per_s_ratio: Option<f64>, "factor",
-            "throughput after recovery divided by throughput before the fault, using the median bin";
+            "median throughput after recovery divided by throughput before the fault";
         residual_response_p50_ratio: Option<f64>, "factor",
-            "median response time after recovery divided by the median before the fault, over all operations due; \
-             null if it falls among those without a response";
-        residual_response_p99_ratio: Option<f64>, "factor", "like residual_response_p50_ratio, for the 99th percentile";
+            "median response time after recovery divided by the median before the fault, over all scheduled \
+             operations; null if it falls among those without a response";
+        residual_response_p99_ratio: Option<f64>, "factor",
+            "p99 response time after recovery divided by the p99 before the fault";
         backlog_before: Option<f64>, "operations",
-            "operations due but not yet finished before the fault (99th percentile); open loops only";
-        backlog_at_end: Option<f64>, "operations", "operations due but not yet finished when the fault ended";
+            "backlog of unfinished operations before the fault (99th percentile); open loops only";
+        backlog_at_end: Option<f64>, "operations", "backlog of unfinished operations when the fault ended";
         longest_gap_s: Option<f64>, "s", "longest time between acknowledged writes after the fault started";
         under_90_s: Option<f64>, "s",
-            "time in low bins with less than 90 % of the pre-fault throughput, after the fault started";
-        under_50_s: Option<f64>, "s", "like under_90_s, for less than 50 %";
-        under_10_s: Option<f64>, "s", "like under_90_s, for less than 10 %";
-        unavailable_s: Option<f64>, "s", "sum of gaps without an acknowledged write that are longer than a bin";
+            "time below 90 % of the pre-fault throughput after the fault started, ignoring normal variation";
+        under_50_s: Option<f64>, "s", "time below 50 % of the pre-fault throughput";
+        under_10_s: Option<f64>, "s", "time below 10 % of the pre-fault throughput";
+        unavailable_s: Option<f64>, "s",
+            "total time without an acknowledged write, counting gaps over 0.5 s (longer at low rates)";
     }
 }
 
@@ -114,18 +117,20 @@ pub(crate) const TIMES: [&str; 6] = [
 /// What they consist of.
 const TIME_COLUMNS: &[Documented] = documented! {
     "{time}_s", "s",
-        "time from the end of the fault until recovery (see analyze recovery --help); null if censored";
+        "time from the end of the fault until recovery (see analyze recovery --help); null if the recording ended \
+         first";
     "{time}_censored", "yes/no",
         "whether the recording ended before recovery (for a label, in a median run); null if not applicable";
-    "{time}_lower_bound_s", "s", "lower bound of a censored recovery time; for a label, lower bound of the median";
+    "{time}_lower_bound_s", "s",
+        "lower bound of the recovery time (for a label, its median) if the recording ended first";
     "{time}_runs", "count",
         "runs in which recovery could be measured; this and the following columns are in per-label rows only";
     "{time}_seen", "count", "runs in which recovery was observed";
     "{time}_least_s", "s", "shortest recovery time";
-    "{time}_most_s", "s", "longest recovery time; null if any run is censored";
+    "{time}_most_s", "s", "longest recovery time; null if any run ended before recovery";
     "{time}_seen_most_s", "s", "longest observed recovery time";
-    "{time}_low_s", "s", "lower end of the 95 % interval of the median; null with fewer than six runs";
-    "{time}_high_s", "s", "upper end of the 95 % interval of the median; also null if censored";
+    "{time}_low_s", "s", "lower 95 % confidence limit of the median recovery time; null with fewer than six runs";
+    "{time}_high_s", "s", "upper 95 % confidence limit of the median recovery time; null if too few runs recovered";
 };
 
 /// A time over several runs, some of which may have only a lower bound.

@@ -90,7 +90,7 @@ pub(in crate::tables) fn since_injection(
 
 /// The throughput of a healthy closed loop drifts by up to this factor.
 const DRIFT_MAX: f64 = 1.5;
-const NO_FAULT: &str = "no fault was in force";
+const NO_FAULT: &str = "no fault period was recorded";
 const NO_BEFORE: &str = "nothing was acknowledged before the fault";
 
 /// The operations of one kind, each list in ascending order.
@@ -154,7 +154,7 @@ impl RecoveryRow {
             _ if window.from_ns <= 0 => Some("nothing was recorded before the fault"),
             None => Some(NO_BEFORE),
             Some(level) if end_ns - window.to_ns < level.hold_ns() => {
-                Some("the recording after the fault is shorter than the hold time")
+                Some("too little was recorded after the fault (less than --hold)")
             }
             Some(_) => None,
         };

@@ -270,7 +270,7 @@ fn less_after_a_fault_than_must_be_held_has_no_recovery_and_no_bound() {
     let rows = every_5_ms(|due_ns| Some(due_ns + 2 * MS));
     let row = row_of(&rows, Some(28 * S + 100 * MS), true);
     assert_eq!((row.recovery, row.response_p50_recovery, row.response_p99_recovery), (None, None, None));
-    assert_eq!(row.why, Some("the recording after the fault is shorter than the hold time"));
+    assert_eq!(row.why, Some("too little was recorded after the fault (less than --hold)"));
     assert_eq!(exact(row_of(&rows, Some(28 * S), true).recovery), Some(0.0));
 }
 
@@ -290,7 +290,7 @@ fn a_fault_to_the_end_and_none_at_all_have_no_recovery_and_say_why() {
         kinds: Default::default(),
     };
     let none = super::rows(&operations(&rows), &facts, &context, &Rule::default()).expect("rows");
-    assert_eq!(none[0].why, Some("no fault was in force"));
+    assert_eq!(none[0].why, Some("no fault period was recorded"));
     let closed = row_of(&rows, Some(20 * S), false);
     assert_eq!((exact(closed.backlog_drained), closed.backlog_drained.map(|time| time.s().is_none())), (None, None));
 }
