@@ -110,7 +110,7 @@ fn columns_in_every_format() {
     let (code, out, err) = run(&["summary"]);
     assert_eq!((code, err.as_str()), (Some(0), ""));
     assert!(out.contains("\nsummary (analyze summary)\n"), "{out}");
-    assert!(out.contains("\none row per run, kind of operation and phase\n"), "{out}");
+    assert!(out.contains("; one row per run, kind of operation and phase\n"), "{out}");
     assert!(out.contains("{time}_p99_ms") && out.contains("{time}: service, response"), "{out}");
     let (_, out, _) = run(&[]);
     let long: Vec<_> = out.lines().filter(|line| line.chars().count() > 120).collect();

@@ -214,7 +214,7 @@ fn operations_that_a_table_leaves_out_are_not_said_to_be_absent() {
     for kind in ["throughput", "latency", "cdf"] {
         let (code, out, err) = analyze_in(results.path(), &[&["plot", "--kind", kind][..], &condition].concat());
         assert_eq!((code, out.as_str()), (3, ""), "{kind}: {err}");
-        assert!(err.contains("in the kinds and phases"), "{kind}: {err}");
+        assert!(err.contains("operation kinds and phases"), "{kind}: {err}");
     }
 }
 

@@ -74,14 +74,14 @@ fn fsync_cause(results: &Path) -> Value {
 fn disk_rules_respect_histogram_buckets() {
     let results = results_with(scrapes(1, &steady(Some(9 * MS))));
     let dir = results.path();
-    check(dir, "fsync.p99 < 10ms", 5, "cannot tell", "inside the histogram bucket");
+    check(dir, "fsync.p99 < 10ms", 5, "cannot tell", "in the same bucket");
     check(dir, "fsync.p99 <= 16ms", 0, "pass", "");
     check(dir, "fsync.p99 <= 8ms", 4, "fail", "etcd1 was the slowest");
     // The sum shows that the calls are not at the bucket's lower edge.
     check(dir, "during.fsync.p99 <= 8.5ms", 4, "fail", "");
     check(dir, "before.fsync.p99 <= 2ms", 0, "pass", "");
     check(dir, "during.fsync.p99 <= 3 * before", 4, "fail", "");
-    check(dir, "during.fsync.p99 <= 6 * before", 5, "cannot tell", "the limit is 8.9");
+    check(dir, "during.fsync.p99 <= 6 * before", 5, "cannot tell", "anywhere from 8.9");
     check(dir, "during.fsync.p99 <= 11 * before", 0, "pass", "");
     check(dir, "during.fsync.p99 <= 3 * baseline", 5, "cannot tell", "no baseline");
     add_run(dir, "baseline", scrapes(1, &steady(Some(1_500_000))));
@@ -101,7 +101,7 @@ fn stalled_disk_is_raised_and_fails_the_gate() {
         let share = cause["during"].as_f64().expect("a bound") / (duration_ns / MS) as f64;
         assert!((0.99..=1.000_001).contains(&share), "{cause}");
         assert!(analyze_in(results.path(), &["causes"]).1.contains(">= "));
-        check(results.path(), "fsync.p99 < 10ms", 4, "fail", "etcd1 completed too few fsyncs during the fault (1)");
+        check(results.path(), "fsync.p99 < 10ms", 4, "fail", "etcd1 completed too few fsyncs during the fault for a reliable p99 (only 1)");
         check(results.path(), "after.fsync.p99 < 10ms", 0, "pass", "");
     }
 }

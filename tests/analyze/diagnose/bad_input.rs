@@ -125,7 +125,7 @@ fn pages_without_times_are_subtracted_in_either_order() {
     let place = place_with(&[("1", page("a1", "a2", 90_100, 95.0, "")), ("2", page("a1", "a2", 90_000, 90.0, ""))]);
     assert_eq!(answers(place.path(), "1"), ["- none possible"]);
     let evidence = findings(place.path(), "1 2")[0]["evidence"][0]["text"].take();
-    assert_eq!(evidence, "a1 (1), between two pages: 100 WAL syncs took 50 ms on average");
+    assert_eq!(evidence, "a1 (1), between two scrapes: 100 WAL syncs took 50 ms on average");
 }
 
 #[test]

@@ -129,7 +129,7 @@ fn unrecognized_lines_are_reported_and_not_quoted() {
         assert!(!diagnose(place.path(), "log").stdout.contains("s3cret"));
     }
     let finding = findings(&place.path().join("healthy-single-member"), "cp1.log README.md").remove(0);
-    assert_eq!(finding["summary"], "Cannot tell: this input is too little to judge. Not fully understood: README.md");
+    assert_eq!(finding["summary"], "Cannot tell: there is too little input to judge the cluster's health. Not fully understood: README.md");
 }
 
 #[test]

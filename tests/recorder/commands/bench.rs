@@ -382,7 +382,7 @@ fn a_learner_is_named_and_left_out() {
     );
     let tested = home.recorder(&format!("test --endpoints {all}")).expect_code(0);
     assert!(tested.stderr.contains(&format!("{learner}: it is a learner")), "{}", tested.stderr);
-    assert!(tested.stderr.contains("skipping member-failure"), "{}", tested.stderr);
+    assert!(tested.stderr.contains("skipping the member-failure check"), "{}", tested.stderr);
 }
 
 #[test]

@@ -376,7 +376,7 @@ fn a_test_that_is_interrupted_removes_what_it_brought_up() {
     assert!(replicated.is_some_and(|line| line.unwrap().starts_with("ok")));
     signal(under_way.id() as i32, Signal::SIGINT);
     let rest: Vec<_> = lines.map(|line| line.unwrap()).collect();
-    assert!(rest.iter().all(|line| line.starts_with("not made")) && rest.len() == 4, "{rest:?}");
+    assert!(rest.iter().all(|line| line.starts_with("blocked")) && rest.len() == 4, "{rest:?}");
     Finished::from(under_way.wait_with_output().unwrap()).expect_code(130);
     home.assert_nothing_left();
 }
@@ -412,7 +412,7 @@ fn endpoints_are_tested_as_far_as_they_answer() {
     let tested = parsed(&finished);
     assert_eq!(tested["cluster"]["backend"], "endpoints");
     assert_eq!(by_result(&tested)["passed"], CHECKS[..6]);
-    assert!(finished.stderr.contains("skipping member-failure"), "{}", finished.stderr);
+    assert!(finished.stderr.contains("skipping the member-failure check"), "{}", finished.stderr);
     let tested = parsed(&home.recorder(&format!("test --json --kill-member --endpoints {all}")).expect_code(1));
     let failure = check(&tested, "member-failure");
     assert!(failure["detail"].as_str().is_some_and(|detail| detail.contains("omit --kill-member")), "{failure}");
