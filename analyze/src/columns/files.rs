@@ -3,7 +3,7 @@
 use crate::tables::table_row::{Documented, documented};
 
 pub(super) const OPERATIONS: &[Documented] = documented! {
-    "op_id", "number", "sequence number in scheduled order, from 0, without gaps";
+    "op_id", "number", "sequence number, from 0, without gaps";
     "worker", "number",
         "worker that ran the operation; for leases, locks and watches, the number of the lease, candidate or watcher";
     "kind", "text",

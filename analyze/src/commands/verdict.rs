@@ -65,7 +65,7 @@ impl Query for Verdict {
             DocumentedTable::new(
                 "findings",
                 "analyze verdict, etcd or compare with --findings",
-                "whether each measured quantity changed; one row per quantity and run, label or compared pair",
+                "one row per finding: whether a fault changed a quantity, or whether two variants differ in it",
                 &[&finding_rows::FindingRow::describe()],
             ),
         ]

@@ -77,8 +77,8 @@ table_row! {
         p50_ms as "response_due_p50_ms": Option<f64>, "ms",
             "median response time over all scheduled operations; those without a response rank as the slowest";
         p90_ms as "response_due_p90_ms": Option<f64>, "ms",
-            "p90 response time over all scheduled operations; if it falls among those without a response, a lower \
-             bound: the deadline, or else the slowest response";
+            "p90 response time over all scheduled operations. If over 10 % got no response, it is only a lower bound: \
+             the deadline, or the slowest response in runs without one";
         p95_ms as "response_due_p95_ms": Option<f64>, "ms", "p95 response time over all scheduled operations";
         p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time over all scheduled operations";
         p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "p99.9 response time over all scheduled operations";

@@ -44,7 +44,7 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     if rows.len() < delta.len() {
         text.note(&format!("kind of operation: {main}"));
     }
-    text.note("ratio: relative to before the fault or to the baselines; *: significant; not ok: not acknowledged");
+    text.note("ratios are relative to the time without a fault; * marks significant ones; not ok = not acknowledged");
     let lacks_interval = |row: &DeltaRow| {
         let mut shown = SHOWN.iter().map(|(metric, _)| row.effect(metric));
         shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())

@@ -34,7 +34,7 @@ fn render_finding(finding: &Finding) -> String {
     let mut text = format!("{}\n", finding.summary);
     text += &section("When", [finding.time.clone()]);
     text += &section("Evidence", evidence);
-    text += &section("Against", finding.against.clone());
+    text += &section("Less likely", finding.against.clone());
     text += &section("Not known", finding.open.clone());
     text += &section("Next", finding.next_step.lines().map(str::to_owned));
     text + "\n"

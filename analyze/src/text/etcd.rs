@@ -47,7 +47,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
         text.note("");
     }
     text.note("elections: runs with a leader change; failed, p50, p99: during the fault, median over the runs");
-    text.note("back to normal: measured from the end of the fault; >: not recovered when the recording ended");
+    text.note("back to normal: measured from the end of the fault; > means not recovered when the run ended");
     text.hint("use --findings to list all findings for each pair of etcd versions or flag sets");
     let known_faults: PlIndexSet<_> = experiments.iter().flat_map(|experiment| &experiment.known_faults).collect();
     known_faults.iter().for_each(|fault| text.note(&format!("known issue in {fault}")));

@@ -83,7 +83,7 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
         .right("came back", came_back);
     let mut text = with_common(text, times, |row| &row.levels, |row| row.longest_gap_most_s.map(seconds)).table();
     notes(&mut text, rule, &main);
-    text.note("values are medians over runs (\"no write\" is the maximum); >: not recovered when the recording ended");
+    text.note("values are medians over runs (\"no write\" is the maximum); > means not recovered when the run ended");
     if recovery.iter().any(|row| row.fault.is_none()) {
         text.note(NOTE_NO_FAULT);
     }

@@ -42,7 +42,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
         text = text.right("lost", |row| cell(row, lost)).under(&above);
     }
     let mut text = text.table();
-    text.note("lost: 50 % means half the throughput or twice the latency; w: interval from a single run");
+    text.note("50 % lost means half the throughput or twice the latency; w marks an interval from a single run");
     text.note("~: within normal variation; !: clearly less performance lost than with a milder fault");
     if severity.iter().any(|row| row.is_at_least) {
         text.note(">=: lower bound, because latencies exclude operations that were not acknowledged");
@@ -121,7 +121,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         .right("measured", measured)
         .right("runs", |(row, _)| row.runs.to_string())
         .table();
-    text.note("lost: 50 % means half the throughput or twice the latency; w: interval from a single run");
+    text.note("50 % lost means half the throughput or twice the latency; w marks an interval from a single run");
     text.note("at: interpolated fault strength that causes this loss; < and >: outside the measured range");
     for (row, certain) in &rows {
         let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);

@@ -37,7 +37,7 @@ impl Startup {
         tokio::select! {
             biased;
             Ok(failure) = failure.wait_for(Option::is_some) => Err(failure.clone().unwrap_or_default()),
-            () = self.instances.stopping() => Err("the run was stopped".to_owned()),
+            () = self.instances.stopping() => Err("the run was interrupted or failed before the application was ready".to_owned()),
             started = self.start_all(Instant::now() + self.spec.ready_timeout.duration()) => started,
         }
     }

@@ -163,7 +163,7 @@ fn damaged() -> ReadError {
 fn buffer_zip(reader: impl Read) -> Result<Cursor<Vec<u8>>, ReadError> {
     let mut bytes = Vec::new();
     if reader.take(MEMORY_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > MEMORY_BYTES_MAX {
-        return Err(ReadError::File("is a zip archive of more than 128 MiB in a stream; pass it as a file".into()));
+        return Err(ReadError::File("is a nested or piped zip archive over 128 MiB; extract or save it, and pass its path".into()));
     }
     Ok(Cursor::new(bytes))
 }

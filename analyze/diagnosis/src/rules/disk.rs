@@ -143,7 +143,7 @@ fn combine(cluster: &Cluster, span: Span, parts: Vec<Suspicion>) -> Suspicion {
     suspicion.against.push(format!("The disk of a single member: syncs were slow on {members} together."));
     suspicion
         .open
-        .push("Whether the slow members share their storage, or a host that was short of CPU time.".to_owned());
+        .push("Whether the slow members use the same storage, or run on the same overloaded host.".to_owned());
     suspicion.next_step = "See what else uses the storage or the host that these members share.".to_owned();
     suspicion
 }

@@ -178,7 +178,7 @@ fn judge(written: &[Event], seen: &[Batch]) -> Result<(), String> {
         });
     }
     if let Some(missing) = written.get(all.len()) {
-        return Err(format!("saw {} events, but missed the {missing}", all.len()));
+        return Err(format!("saw {} events, but missed the {missing} and any later ones", all.len()));
     }
     if let Some(surplus) = all.get(written.len()) {
         return Err(format!("saw the {surplus} after the last expected event"));

@@ -92,7 +92,7 @@ pub(super) fn print_addresses() -> Result<()> {
              hint: they were left running; remove them with `recorder down`"
         ))
     })?;
-    let cluster = cluster.ok_or_else(|| Error::run("the containers were removed immediately after starting"))?;
+    let cluster = cluster.ok_or_else(|| Error::run("the containers started, but then disappeared\nhint: check `docker events --since 5m` for what removed them"))?;
     terminal::line(format_args!(
         "started a {}-member cluster in containers from image {}",
         cluster.members.len(),

@@ -176,7 +176,7 @@ failures! {
              -in FILE",
     }
     CertificateName {
-        title: "a certificate for another name or address",
+        title: "a certificate that does not match the host name or IP address",
         signatures: ["certificate is valid for", "certificate is not valid for any names", "contain any IP SANs",
                      "does not match any of DNSNames", "relies on legacy Common Name", "certificate authentication failed"],
         remedy: "Issue the certificate for every name and address that the member is reached at or connects from:\n  \
