@@ -58,8 +58,10 @@ pub enum Error {
     #[error("found no etcd logs or metrics: {0}\nhint: pass etcd's log, or a folder written by `recorder collect`")]
     NoInput(String),
     /// The input is of more than one cluster.
-    #[error("{one} and {other} belong to different clusters\n\
-         hint: pass the files of one cluster; `recorder collect --selector` selects one in Prometheus")]
+    #[error(
+        "{one} and {other} belong to different clusters\n\
+         hint: pass the files of one cluster; `recorder collect --selector` selects one in Prometheus"
+    )]
     SeveralClusters {
         /// A source of one cluster.
         one: String,
@@ -67,8 +69,10 @@ pub enum Error {
         other: String,
     },
     /// The input has more members than a cluster can have.
-    #[error("the input has too many members for one cluster ({count}, counting each file that names no member)\n\
-         hint: pass the files of one cluster")]
+    #[error(
+        "the input has too many members for one cluster ({count}, counting each file that names no member)\n\
+         hint: pass the files of one cluster"
+    )]
     TooManyMembers {
         /// Their number.
         count: usize,

@@ -175,7 +175,13 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
         assert!((found - observed).abs() <= 0.02 * observed, "{rule}: {rows:?}");
         assert!(rows[0]["why"].as_str().unwrap_or_default().contains(why), "{rule}: {rows:?}");
     };
-    judged(open.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 runs had not recovered when the recording ended (first: 2027");
+    judged(
+        open.path(),
+        "recovery <= 5s",
+        "cannot tell",
+        3.0,
+        "1 of 3 runs had not recovered when the recording ended (first: 2027",
+    );
     judged(open.path(), "recovery <= 1s", "fail", 3.0, "the limit");
     judged(open.path(), "recovery >= 1s", "pass", 3.0, "");
     // The run with most of it stands for the label, and may have had more.

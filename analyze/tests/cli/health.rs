@@ -101,7 +101,13 @@ fn stalled_disk_is_raised_and_fails_the_gate() {
         let share = cause["during"].as_f64().expect("a bound") / (duration_ns / MS) as f64;
         assert!((0.99..=1.000_001).contains(&share), "{cause}");
         assert!(analyze_in(results.path(), &["causes"]).1.contains(">= "));
-        check(results.path(), "fsync.p99 < 10ms", 4, "fail", "etcd1 completed too few fsyncs during the fault for a reliable p99 (only 1)");
+        check(
+            results.path(),
+            "fsync.p99 < 10ms",
+            4,
+            "fail",
+            "etcd1 completed too few fsyncs during the fault for a reliable p99 (only 1)",
+        );
         check(results.path(), "after.fsync.p99 < 10ms", 0, "pass", "");
     }
 }

@@ -107,7 +107,10 @@ fn a_picture_of_severity() {
         "two curves in three panels, and the legend; nothing was measured below their first values"
     );
     let words = &picture.description;
-    assert!(words.contains("delay, leader, mid, throughput: 5 ms ") && words.contains("50 % of performance lost at "), "{words}");
+    assert!(
+        words.contains("delay, leader, mid, throughput: 5 ms ") && words.contains("50 % of performance lost at "),
+        "{words}"
+    );
     let points = fs::read_to_string(paths[1]).expect("points");
     assert!(points.starts_with("sweep,family,target,fault_kind,kind,compared,metric,fault_value,"), "{points}");
 }

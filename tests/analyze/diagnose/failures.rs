@@ -129,7 +129,10 @@ fn unrecognized_lines_are_reported_and_not_quoted() {
         assert!(!diagnose(place.path(), "log").stdout.contains("s3cret"));
     }
     let finding = findings(&place.path().join("healthy-single-member"), "cp1.log README.md").remove(0);
-    assert_eq!(finding["summary"], "Cannot tell: there is too little input to judge the cluster's health. Not fully understood: README.md");
+    assert_eq!(
+        finding["summary"],
+        "Cannot tell: there is too little input to judge the cluster's health. Not fully understood: README.md"
+    );
 }
 
 #[test]
@@ -201,10 +204,13 @@ fn write_series(place: &Workplace, series: &[(&str, &str, &[u32])]) {
 #[test]
 fn disarmed_alarm_is_reported_with_its_time() {
     let place = Workplace::new();
-    write_series(&place, &[
-        ("etcd_server_has_leader", "", &[1, 1, 1, 1]),
-        ("etcd_debugging_server_alarms", r#",alarm_type="NOSPACE""#, &[0, 1, 1, 0]),
-    ]);
+    write_series(
+        &place,
+        &[
+            ("etcd_server_has_leader", "", &[1, 1, 1, 1]),
+            ("etcd_debugging_server_alarms", r#",alarm_type="NOSPACE""#, &[0, 1, 1, 0]),
+        ],
+    );
     let finding = findings(place.path(), "dump").remove(0);
     insta::assert_snapshot!(finding["time"], @"");
     assert_eq!(finding["evidence"][0]["text"], "The metrics of m1 show the alarm, but not in the latest scrape");
@@ -213,10 +219,29 @@ fn disarmed_alarm_is_reported_with_its_time() {
 #[test]
 fn earlier_finding_does_not_hide_that_a_member_stopped_responding() {
     let place = Workplace::new();
-    write_series(&place, &[
-        ("etcd_server_has_leader", "", &[1, 1, 1, 1]),
-        ("process_start_time_seconds", "", &[1_772_000_000, 1_772_413_210, 1_772_413_210, 1_772_413_210]),
-        ("up", "", &[1, 1, 1, 1, 0, 0]),
-    ]);
+    write_series(
+        &place,
+        &[
+            ("etcd_server_has_leader", "", &[1, 1, 1, 1]),
+            ("process_start_time_seconds", "", &[1_772_000_000, 1_772_413_210, 1_772_413_210, 1_772_413_210]),
+            ("up", "", &[1, 1, 1, 1, 0, 0]),
+        ],
+    );
     assert_eq!(answers(place.path(), "dump"), ["m1 member_unreachable possible", "m1 restart possible"]);
+}
+
+#[test]
+fn surge_of_traffic_without_slow_requests_gets_no_all_clear() {
+    let place = Workplace::new();
+    for (sent, answer) in [(300_000, "- none possible"), (900_000_000, "m1 unknown possible")] {
+        write_series(
+            &place,
+            &[
+                ("etcd_server_has_leader", "", &[1, 1, 1]),
+                ("etcd_server_slow_apply_total", "", &[0, 0, 0]),
+                ("etcd_network_client_grpc_sent_bytes_total", "", &[100_000, 200_000, sent]),
+            ],
+        );
+        assert_eq!(answers(place.path(), "dump"), [answer]);
+    }
 }

@@ -14,7 +14,10 @@ fn other_timeouts_fewer_series_and_two_faults_give_the_injected_causes() {
     assert_eq!(answers(place.path(), "must-gather-pause"), ["etcd1 cpu_or_pause possible"]);
     assert_eq!(answers(place.path(), "two-faults")[..2], ["etcd2 network likely", "etcd1 cpu_or_pause likely"]);
     for log in ["debug-level.log", "lock-wait.log"] {
-        assert_eq!(findings(place.path(), log)[0]["summary"], "Cannot tell: there is too little input to judge the cluster's health");
+        assert_eq!(
+            findings(place.path(), log)[0]["summary"],
+            "Cannot tell: there is too little input to judge the cluster's health"
+        );
     }
 }
 

@@ -129,6 +129,7 @@ fn search_brackets_the_delay_at_which_a_program_times_out() {
     let options = format!("run limit --app ./client {search} --at 1 --for 6 --duration 8 --warm-up 0");
     let stdout = run(&mut place.recorder(&options)).expect_code(0).stdout;
     // A read needs a few round trips, which fit into the timeout easily at 100 ms each, and never at 2.5 s.
-    let bracket = stdout.lines().find_map(|line| line.strip_prefix("an application process exits in most runs between "));
+    let bracket =
+        stdout.lines().find_map(|line| line.strip_prefix("an application process exits in most runs between "));
     assert!(bracket.is_some_and(|bracket| !bracket.starts_with("100ms")), "{stdout}");
 }

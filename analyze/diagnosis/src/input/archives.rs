@@ -79,7 +79,9 @@ impl<'a> Unpacker<'a> {
 
     fn read_stream(&mut self, reader: &mut dyn Read, layers: usize) -> Result<(), ReadError> {
         if layers > LAYERS_MAX {
-            return Err(ReadError::File(format!("has more than {LAYERS_MAX} layers of archives or compression; unpack it first")));
+            return Err(ReadError::File(format!(
+                "has more than {LAYERS_MAX} layers of archives or compression; unpack it first"
+            )));
         }
         let head = read_head(reader)?;
         let mut reader = head.chain(reader);
@@ -163,7 +165,9 @@ fn damaged() -> ReadError {
 fn buffer_zip(reader: impl Read) -> Result<Cursor<Vec<u8>>, ReadError> {
     let mut bytes = Vec::new();
     if reader.take(MEMORY_BYTES_MAX + 1).read_to_end(&mut bytes)? as u64 > MEMORY_BYTES_MAX {
-        return Err(ReadError::File("is a nested or piped zip archive over 128 MiB; extract or save it, and pass its path".into()));
+        return Err(ReadError::File(
+            "is a nested or piped zip archive over 128 MiB; extract or save it, and pass its path".into(),
+        ));
     }
     Ok(Cursor::new(bytes))
 }

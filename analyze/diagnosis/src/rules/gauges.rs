@@ -57,7 +57,8 @@ fn find_alarm(case: &mut Case, member: &Member, alarm: Metric, failure: Failure)
     let latest = member.metrics.values(Metric::HasLeader).last();
     let has_ended = raised.zip(latest).is_some_and(|(raised, latest)| raised.end_ns < latest.span.end_ns);
     let ending = if has_ended { ", but not in the latest scrape" } else { "" };
-    let suspicion = add(case, failure, None, (format!("The metrics of {} show the alarm{ending}", member.label), location));
+    let suspicion =
+        add(case, failure, None, (format!("The metrics of {} show the alarm{ending}", member.label), location));
     suspicion.span = suspicion.span.or(raised);
     suspicion.recurrences.extend(raised);
     suspicion.set_likely(true);

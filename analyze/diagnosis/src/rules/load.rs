@@ -11,6 +11,7 @@ use crate::cluster::Cluster;
 use crate::cluster::member::Member;
 use crate::cluster::series::{Change, within};
 use crate::finding::Cause;
+use crate::input::Location;
 use crate::input::marks::{LARGE_BYTES, Mark};
 use crate::span::{self, Span};
 use crate::words::{bytes, counted, duration};
@@ -21,6 +22,7 @@ const SURGE: f64 = 3.0;
 /// Lower rates are no load for any machine.
 const REQUESTS_PER_S_MIN: f64 = 500.0;
 const BYTES_PER_S_MIN: f64 = 1e6;
+const HEAVY_BYTES_PER_S: f64 = 10e6;
 /// Mean size of responses from which a surge of bytes is one of size, and not of number.
 const MEAN_BYTES_MIN: f64 = 20e3;
 /// The number of earlier intervals that give the rate before.
@@ -110,14 +112,7 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
             .push("Waiting for the leader or a disk: the slow requests spent more time reading keys.".to_owned());
     }
     if has_surge {
-        let Surge { change, before_per_s } = highest(sent);
-        let text = format!(
-            "{} sent {} a second to clients, up from {}",
-            member.label,
-            bytes(change.per_second()),
-            bytes(*before_per_s)
-        );
-        suspicion.evidence.push((text, change.location));
+        suspicion.evidence.push(describe_sent(member, highest(sent)));
     } else {
         suspicion.open.push("Whether these expensive reads are new, or are usually faster.".to_owned());
     }
@@ -130,6 +125,34 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
     suspicion.evidence.extend(slow);
     suspicion.set_likely(has_surge && count(&large) >= REQUESTS_MIN);
     Some(suspicion)
+}
+
+/// Withholds the all-clear after a surge of large responses, which can multiply latencies that stay below 100 ms.
+pub(super) fn find_unjudged_surge(cluster: &Cluster, case: &mut Case) {
+    for member in &cluster.members {
+        let sent = surges(member.metrics.values(Metric::SentBytes), HEAVY_BYTES_PER_S);
+        if case.suspicions.is_empty() && !sent.is_empty() {
+            let surge = highest(&sent);
+            let mut suspicion = Suspicion::new(Some(member.index), Cause::Unknown, Some(surge.change.span), 0.0);
+            suspicion.headline =
+                Some(format!("Cannot tell whether a surge of traffic from {} slowed clients down", member.label));
+            suspicion.evidence.push(describe_sent(member, surge));
+            suspicion.open.push("Shorter delays than 100 ms, which etcd does not count as slow.".to_owned());
+            suspicion.next_step =
+                "Check your clients' latency at that time, and look for large reads or a backup.".to_owned();
+            case.add(suspicion);
+        }
+    }
+}
+
+fn describe_sent(member: &Member, surge: &Surge<'_>) -> (String, Location) {
+    let text = format!(
+        "{} sent {} a second to clients, up from {}",
+        member.label,
+        bytes(surge.change.per_second()),
+        bytes(surge.before_per_s)
+    );
+    (text, surge.change.location)
 }
 
 fn judge_logins(member: &Member, span: Span, logins: &[&Mark]) -> Option<Suspicion> {

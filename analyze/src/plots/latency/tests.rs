@@ -26,7 +26,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
     let (run, label) = ("20270115_080000_x".to_owned(), "x".to_owned());
     let facts = RunInfo { run, label, phases, deadline_ms: 5000.0, members: vec!["etcd0".to_owned()] };
     let table = latency::rows(&operations, &facts, latency::bin_ns(phases.end_ns(), bins(1))).expect("rows");
-    let factors = Factors {
+    let factors = crate::load::Factors {
         is_failed: false,
         has_real_fault: false,
         label: "x".to_owned(),
