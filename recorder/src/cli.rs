@@ -95,6 +95,8 @@ pub enum Command {
     /// leader at INJECT_AT_SECONDS, and removed DURATION_SECONDS later. The run takes INJECT_AT + DURATION + INJECT_AT
     /// seconds, or 120 seconds if that sum is 0.
     #[command(after_long_help = EXIT_CODES)]
+    #[command(override_usage = "recorder slow-leader [OPTIONS] <DELAY_VALUE> <DURATION_SECONDS> <LABEL>
+           <FAULT_TYPE> <INJECT_AT_SECONDS>")]
     SlowLeader(Box<SlowLeaderCommand>),
     /// Record a run with a slow follower, using the older scripts' arguments
     ///
@@ -102,6 +104,8 @@ pub enum Command {
     /// run; by convention, the label ends in `_full` if it starts at 0, and otherwise in `_mid`. The fault targets the
     /// second member, or the third if the second is the leader.
     #[command(after_long_help = EXIT_CODES)]
+    #[command(override_usage = "recorder slow-follower [OPTIONS] <FAULT_VALUE> <DURATION_S> <LABEL>
+           <FAULT_TYPE> <INJECT_AT_S>")]
     SlowFollower(Box<SlowFollowerCommand>),
     /// Record a series of runs to compare faults, workloads or etcd versions
     #[command(after_long_help = sweep::SWEEP_HELP, override_usage = "recorder sweep [OPTIONS] [PLAN.toml | --preset PRESET]")]

@@ -22,6 +22,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 LISTS = ["recorder", "analyze", "columns", "python", "bundle", "json", "tune"]
 PROTOCOL_METHODS = {"__arrow_c_stream__", "__eq__", "__getitem__", "__hash__", "__iter__", "__len__"}
+# Each hidden option accepts one of these.
+SAMPLE_VALUES = ["=1", "", "=put", "=auto", "=1GB"]
 
 # Uses many options, because a manifest omits the keys of unused ones.
 PLAN = """
@@ -114,7 +116,7 @@ def accepts_option(programs: Programs, line: str) -> bool:
     *command, option = line.split()
     if not option.startswith("--"):
         return False
-    for value in [""] if "=" in option else ["=1", "", "=put"]:
+    for value in [""] if "=" in option else SAMPLE_VALUES:
         # Arguments before --help are parsed, and nothing is run. The option may take the first --help as its value.
         process = programs.start(*command, option + value, "--help", "--help", stderr=subprocess.DEVNULL)
         process.communicate()

@@ -17,7 +17,7 @@ pub(crate) struct Columns {
     /// Accepts a command's table or a file in a run folder. By default, all tables are described.
     #[arg(value_name = "TABLE")]
     table: Option<String>,
-    /// Output format
+    /// Output format: table, json, csv, parquet or markdown
     ///
     /// In json, csv and parquet, placeholders in column names are expanded.
     #[arg(long, value_enum, default_value = "table")]

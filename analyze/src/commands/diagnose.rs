@@ -36,7 +36,7 @@ pub(crate) struct Diagnose {
     /// All input must come from the same cluster.
     #[arg(value_name = "PATH", required = true)]
     paths: Vec<PathBuf>,
-    /// Output format
+    /// Output format: text or json
     #[arg(long, value_enum, default_value = "text")]
     format: DiagnosisFormat,
     /// Write to this file instead of standard output

@@ -23,10 +23,10 @@ Paste Mermaid output into a ```mermaid block in Markdown. Render Graphviz output
 
 #[derive(Debug, Args)]
 pub(crate) struct Diagram {
-    /// What to draw
+    /// What to draw: state-machine, log-replication, leader-election or timeline
     #[arg(long = "type", value_name = "TYPE", value_parser = EnumValueParser::<SubjectArg>::new().try_map(subject))]
     subject: Subject,
-    /// Output format
+    /// Output format: mermaid, graphviz, ascii or svg
     ///
     /// Default: svg if --output ends in .svg, otherwise mermaid.
     #[arg(long, value_enum)]

@@ -35,7 +35,9 @@ pub(crate) struct Import {
     /// Folder written by the older scripts, or its parent folder
     #[arg(value_name = "DIR", required = true)]
     folders: Vec<PathBuf>,
-    /// Results folder to import into; created if missing
+    /// Results folder to import into
+    ///
+    /// It is created if it does not exist.
     #[arg(long, value_name = "RESULTS", default_value = run_folder::DEFAULT_RESULTS_DIR)]
     dir: PathBuf,
     #[command(flatten)]

@@ -34,7 +34,7 @@ pub use kinds::{PlotKind, draw};
 pub(crate) struct Plot {
     #[command(flatten)]
     runs: Selection,
-    /// Kind of plot
+    /// Kind of plot: throughput, latency, cdf, delta, members, recovery, ...
     ///
     /// The default is throughput, plus median and p99 latency for runs at a fixed rate.
     #[arg(long, value_enum)]

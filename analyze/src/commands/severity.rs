@@ -32,9 +32,9 @@ floor. `leader changed` is added if that explains it.";
 /// The options of `analyze severity`.
 #[derive(Debug, Args)]
 pub struct Severity {
-    /// Metric to show (repeatable)
+    /// Metrics to show
     ///
-    /// Use the column names of `analyze delta`.
+    /// Use the column names of `analyze delta`. May be repeated.
     #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
     pub metrics: Vec<String>,
     /// Show the fault strengths at which performance degrades
