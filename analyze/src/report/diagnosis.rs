@@ -46,8 +46,8 @@ fn section(finding: &Finding) -> Markup {
             dl .facts {
                 (fact("When", Some(&finding.time).filter(|time| !time.is_empty()).map(|time| html! { (time) })))
                 (fact("Evidence", finding.evidence.iter().map(|one| html! { (one.text) " " code { (one.place()) } })))
-                (fact("Unlikely causes", finding.against.iter().map(|text| html! { (text) })))
-                (fact("Unknown", finding.open.iter().map(|text| html! { (text) })))
+                (fact("Less likely", finding.against.iter().map(|text| html! { (text) })))
+                (fact("Not known", finding.open.iter().map(|text| html! { (text) })))
                 (fact("Next", finding.next_step.lines().map(|line| html! {
                     @if line.starts_with(' ') { code { (line.trim()) } } @else { (line) }
                 })))

@@ -42,7 +42,7 @@ const SECTIONS: &[(&str, &str, &[Topic])] = &[
         "performance",
         "Latency and throughput",
         &[
-            Topic::Open("effects", "Effect of each fault", results::effects),
+            Topic::Open("effects", "Relative change", results::effects),
             Topic::Open("severity", "Effect by fault strength", results::severity),
             Topic::Open("latency", "Latency over time", results::latency),
             Topic::Folded("throughput", "Throughput over time", results::throughput),

@@ -39,7 +39,7 @@ fn a_timeline_is_a_picture_too_and_nothing_else_is() {
     let svg = fs::read_to_string(&file).expect("the picture");
     let document = roxmltree::Document::parse(&svg).expect("well-formed XML");
     let texts: Vec<_> = document.descendants().filter_map(|node| node.text()).map(str::trim).collect();
-    for expected in ["Raft terms: at most one leader per term", "term 3: B leads", "seconds", "election: B, term 3"] {
+    for expected in ["Raft terms: at most one leader per term", "term 3: B leads", "time (s)", "election: B, term 3"] {
         assert!(texts.contains(&expected), "no {expected:?} in {texts:?}");
     }
     let (code, out, _) = diagram(&["--type", "timeline", "--format", "svg"]);

@@ -84,7 +84,8 @@ fn every_section_is_there_in_reading_order() {
     let (_, page, _) = report(results.path(), &["--sweep", "latest"]);
     let tree = parsed(&page);
     let anchors: Vec<&str> = named(&tree, "h2").filter_map(|node| node.attribute("id")).collect();
-    assert_eq!(anchors, ["short", "verdicts", "performance", "recovery", "experiment", "methods"]);
+    // The planted sweep has no plan, which is noted under left-out.
+    assert_eq!(anchors, ["short", "verdicts", "performance", "recovery", "experiment", "left-out", "methods"]);
     let linked: Vec<&str> = named(&tree, "nav")
         .flat_map(|nav| nav.descendants())
         .filter_map(|node| node.attribute("href")?.strip_prefix('#'))

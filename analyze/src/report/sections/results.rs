@@ -51,17 +51,16 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
             @for note in &part.tables.notes { p .aside { (note) } }
         }));
     }
-    let mut table = text::delta::by_label(labels, false)?;
-    part.tables.notes.iter().for_each(|note| table.note(note));
-    runs::saturation_note(part.analysis.listed()).iter().for_each(|note| table.note(note));
+    let table = text::delta::by_label(labels, false)?;
+    let saturation = runs::saturation_note(part.analysis.listed());
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &part.subject())?;
     Ok(Some(html! {
         p {
             "Each ratio is the value during (or after) the fault divided by the value before it, or by the baseline \
-             if the fault lasts the whole run. A ratio of 1 means no effect. Ratios marked ~ are within the noise \
-             floor: runs without a real fault varied as much. Ratios marked * are significant."
+             if the fault lasts the whole run."
         }
-        (numbers.figure(&svg, "Latency and throughput with each fault, relative to no fault; grey bands show normal variation."))
+        (numbers.figure(&svg, "Latency and throughput relative to no fault; grey bands show normal variation."))
+        @for note in part.tables.notes.iter().chain(&saturation) { p .aside { (note) } }
         details { summary { "Table of ratios" } (numbers.table(&table, "Latency and throughput with each fault, relative to no fault, with repeats pooled.")) }
     }))
 }
@@ -120,9 +119,9 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     let by_run = text::recovery::by_run(&rows, false, &rule)?;
     Ok(Some(html! {
         p {
-            "Recovery time runs from the removal of the fault until throughput returns to " (rule.share_percent)
-            " % of its earlier level and stays there for " (rule.hold_s) " s. A time marked > is a lower bound: the \
-             recording ended first. For all columns, see " code { "analyze recovery --help" } "."
+            "How long throughput, latency, the request backlog, writes and lagging members took to return to normal. \
+             Operations lost and made up are relative to the throughput before the fault. For all columns, see "
+            code { "analyze recovery --help" } "."
         }
         (numbers.table(&by_label, "Recovery and availability by label."))
         details .topic { summary { "Recovery of each run" }
@@ -157,7 +156,7 @@ pub(super) fn checks(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
         html! {
             p {
                 @if bad.is_empty() { b { "No check failed" } } @else { b { (counted(bad.len(), "check")) " failed" } }
-                " out of " (checks.len()) " in " (counted(part.runs().count(), "run"))
+            " (" (counted(checks.len(), "check")) " in " (counted(part.runs().count(), "run")) ")"
                 @if undecided > 0 { "; " (undecided) " could not be checked with the recorded data" } "."
             }
             @if !bad.is_empty() { (numbers.table(&text::check::table(&bad, false), "Failed checks.")) }
