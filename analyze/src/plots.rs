@@ -29,6 +29,7 @@ pub(crate) mod timeouts;
 pub(crate) use panels::shared_window;
 
 use findings::text::fault::describe_faults;
+use run_folder::Manifest;
 
 use crate::effects::delta::NOT_OK_SHARE;
 use crate::load::Factors;
@@ -77,13 +78,13 @@ impl<T> PlottedRun<T> {
             let [from, to] = [change.from, change.to].map(|index| manifest.leader_name(index as usize));
             LeaderChange { at_s: seconds(change.time_ns), from, to }
         });
-        let planned_fault = describe_faults(manifest, &[]);
+
         Self {
             run: run.name().to_owned(),
             factors: run.factors.clone(),
             is_baseline: run.is_baseline(),
             fault: runs::fault_in_words(&run.listed),
-            planned_fault: if planned_fault.is_empty() { "no fault".to_owned() } else { planned_fault },
+            planned_fault: planned_fault(manifest),
             workload: runs::workload_in_words(&manifest.spec.workload),
             window_s: run.info.phases.window().map(|window| window.seconds()),
             end_s: seconds(run.info.phases.end_ns()),
@@ -128,6 +129,11 @@ impl<T> PlottedRun<T> {
         }
         words
     }
+}
+
+fn planned_fault(manifest: &Manifest) -> String {
+    let fault = describe_faults(manifest, &[]);
+    if fault.is_empty() { "no fault".to_owned() } else { fault }
 }
 
 /// A label and its runs.
@@ -183,7 +189,7 @@ fn counted_runs<T>(group: &[&PlottedRun<T>]) -> String {
     let runs = counted(group.len(), "run");
     match (group.len(), group.iter().filter(|run| run.has_changes()).count()) {
         (_, 0) => runs,
-        (1, _) => format!("{runs}{DAGGER}"),
+        (1, _) => format!("{runs} {DAGGER}"),
         (_, changed) => format!("{runs} ({changed}{DAGGER})"),
     }
 }

@@ -114,7 +114,7 @@ pub(crate) fn draw_svg(
         for points in distinct(own().map(|(_, points)| points).filter(|points| !points.is_empty())) {
             panel.line(canvas, points, REFERENCE, 1.0, 1.4)?;
         }
-        let (alpha, width) = if group.len() > 1 { (0.7, 0.8) } else { (1.0, 1.5) };
+        let (alpha, width) = if group.len() > 1 { (0.8, 1.1) } else { (1.0, 1.5) };
         let of_phase = |phase: &'static str| {
             let all = own().flat_map(|((run, curves), _)| curves.iter().map(move |curve| (run, curve)));
             all.filter(move |(_, curve)| curve.phase == phase)

@@ -56,7 +56,7 @@ pub(crate) fn draw_svg(
     let heading = add_legend(heading, compared, !overlays.is_empty());
     let top = heading.bottom() + 36.0;
     let (places, bottom) = place_rows(&rows, top, (ROW, GROUP_GAP), |a, b| a.label == b.label);
-    let below = if overlays.is_empty() { 0.0 } else { CDF_HEIGHT + 110.0 };
+    let below = if overlays.is_empty() { 0.0 } else { CDF_HEIGHT + 80.0 };
     let is_within_run = rows.iter().flat_map(|row| &row.effects).any(|effect| effect.is_within_run);
     let caption = format!("{verdict}.{}", if is_within_run { " Hollow ends: interval from a single run." } else { "" });
     heading.draw(bottom + below + 84.0, &caption, |canvas| {

@@ -81,6 +81,7 @@ struct Effect {
     interval: Option<(f64, f64)>,
     is_within_run: bool,
     is_significant: bool,
+    is_lower_bound: bool,
     noise: Option<f64>,
     is_within: bool,
     runs: Vec<f64>,
@@ -112,6 +113,7 @@ impl Effect {
             interval: effect.ratio_interval().map(|(low, high)| (low.log10(), high.log10())),
             is_within_run: row.interval == Some(IntervalKind::WithinRun),
             is_significant: effect.significant == Some(true),
+            is_lower_bound: row.is_at_least(metric),
             noise: effect.noise.map(f64::log10),
             // Baselines are what the floor is made of.
             is_within: effect.within_noise == Some(true) || row.role == Role::Baseline,
@@ -201,6 +203,9 @@ impl<'a> Row<'a> {
             if is_hollow {
                 canvas.dot((axis.at(ratio), y), 2.0, plotters::style::WHITE)?;
             }
+            if effect.is_lower_bound {
+                canvas.text((axis.at(ratio) - 9.0, y - 6.0), Anchor::Middle, NAME, "≥")?;
+            }
             if effect.is_significant {
                 // Behind the interval, on the side away from 1, where there is room.
                 let (low, high) = effect.interval.unwrap_or((ratio, ratio));
@@ -269,5 +274,6 @@ fn add_legend(mut heading: Heading, rows: &[Row<'_>]) -> Heading {
     heading
         .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "within noise")
         .key_if(any_effect(rows, |effect| effect.is_significant), Swatch::Symbol("*", INK), "significant")
+        .key_if(any_effect(rows, |effect| effect.is_lower_bound), Swatch::Symbol("≥", INK), "lower bound")
         .key_if(rows.iter().any(|row| row.first.leader_changes > 0), Swatch::Symbol("†", INK), "leader changed")
 }

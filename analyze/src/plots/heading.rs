@@ -84,7 +84,7 @@ impl Heading {
     /// Names what the runs have in common: label, fault and workload.
     pub(super) fn from_runs<T>(what: &str, runs: &[PlottedRun<T>], description: String) -> Self {
         let label = shared(runs.iter().map(PlottedRun::label));
-        let title = label.map_or(what.to_owned(), |label| format!("{what} of {label}"));
+        let title = label.map_or(what.to_owned(), |label| format!("{what}: {label}"));
         let count = counted(runs.len(), "run");
         let subject = match (runs, shared(runs.iter().map(|run| &run.planned_fault))) {
             ([run], _) => run.fault.clone(),

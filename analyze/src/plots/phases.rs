@@ -8,7 +8,7 @@ use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLI
 use super::heading::{Heading, Swatch};
 use super::panels::{NOTE, Panel, WIDTH, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
-use super::{counted, counts};
+use super::{counted, counts, planned_fault};
 use crate::Result;
 use crate::effects::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
 use crate::load::Factors;
@@ -99,6 +99,7 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
         let is_baseline = of_label.iter().all(|level| level.phase == 0);
         let own = || of_label.iter().filter(|level| is_baseline || level.phase > 0);
         let runs = match own().map(|level| level.runs).max().unwrap_or(0) {
+            0 => return Ok(vec![counted(label.runs, "run")]),
             own if own < label.runs as u64 => format!("{own} of {}", counted(label.runs, "run")),
             _ => counted(label.runs, "run"),
         };
@@ -232,6 +233,5 @@ fn described(of_label: &[Vec<Level>], shown: &[LabelLevels<'_>]) -> String {
 
 fn panel_title<'a>(levels: &LabelLevels<'a>) -> PanelTitle<'a> {
     let factors = levels.factors;
-    let fault = factors.fault.as_deref().unwrap_or("no fault").to_owned();
-    PanelTitle { factors, fault, label: factors.label.clone() }
+    PanelTitle { factors, fault: planned_fault(levels.manifest), label: factors.label.clone() }
 }

@@ -40,8 +40,8 @@ impl<'a> PanelTitle<'a> {
     }
 }
 
-/// Groups the indices of panels: each family of several labels is a section, and all others share the last one.
-fn sections(titles: &[PanelTitle<'_>]) -> Vec<Vec<usize>> {
+/// Orders the panels: each family of several labels stays together, and all other labels come last.
+fn panel_order(titles: &[PanelTitle<'_>]) -> Vec<usize> {
     let mut sections = group_by_key(titles.iter().enumerate().map(|(index, title)| {
         let family = &title.factors.family;
         let relatives = titles.iter().filter(|other| other.factors.family == *family);
@@ -49,7 +49,7 @@ fn sections(titles: &[PanelTitle<'_>]) -> Vec<Vec<usize>> {
         (has_several.then_some(family), index)
     }));
     sections.sort_by_key(|(family, _)| family.is_none());
-    sections.into_iter().map(|(_, indices)| indices).collect()
+    sections.into_iter().flat_map(|(_, indices)| indices).collect()
 }
 
 /// A placed panel.
@@ -61,7 +61,7 @@ struct Cell {
     label: String,
 }
 
-/// The layout of all panels. Each section starts a new row.
+/// The layout of all panels.
 pub(super) struct Sections {
     cells: Vec<Cell>,
     left: f64,
@@ -82,11 +82,10 @@ impl Sections {
         shape: Shape,
         ranges: ((f64, f64), (f64, f64)),
     ) -> Self {
-        let sections = sections(titles);
-        let columns = match (sections.iter().map(Vec::len).max().unwrap_or(1), sections.len()) {
-            (most @ 0..=3, _) => most.max(1),
-            (4, 1) => 2,
-            (5 | 6 | 9, _) => 3,
+        let columns = match titles.len() {
+            count @ 0..=3 => count.max(1),
+            4 => 2,
+            5 | 6 | 9 => 3,
             _ => 4,
         };
         let width = (WIDTH - left - MARGIN - COLUMN_GAP * (columns - 1) as f64) / columns as f64;
@@ -99,7 +98,7 @@ impl Sections {
         let counts_height = if is_crowded { NOTE_LINE } else { 0.0 };
         let mut layout =
             Self { cells: Vec::new(), left, bottom: top, size: (width, height), ranges, title_font, counts_height };
-        for row in sections.iter().flat_map(|section| section.chunks(columns)) {
+        for row in panel_order(titles).chunks(columns) {
             layout.add_row(row, titles);
         }
         layout
@@ -161,7 +160,7 @@ impl Sections {
                     cell.panel.y_title(canvas, y_title)?;
                 }
             }
-            let middle = f64::midpoint(self.left, WIDTH - MARGIN);
+            let middle = f64::midpoint(self.left, self.cells.last().map_or(WIDTH, |cell| cell.panel.right()));
             canvas.text((middle, self.bottom + 12.0), Anchor::Middle, AXIS_TITLE, x_title)
         })
     }

@@ -54,7 +54,7 @@ pub fn draw_svg(
     let has_single = points.iter().any(|point| point.row.runs == 1 && point.interval.is_some());
     let single = if has_single { "; intervals from a single run do not cover variation between runs" } else { "" };
     let heading = heading
-        .context(&format!("{count}{single}; {subject}"))
+        .context(&format!("{count}{single}"))
         .key_if(points.iter().any(|point| point.runs.len() > 1), Swatch::Symbol("•", GREY), "single run")
         .key(Swatch::Line((BLUE, Stroke::Dashed), 1.6), "below the tested range")
         .key_if(panels.iter().any(|panel| !panel.noise.is_empty()), Swatch::Area(FLOOR, 1.0), "within noise")

@@ -5,7 +5,7 @@ mod by_label;
 use plotters::style::RGBColor;
 
 use super::axis::{Tick, linear_ticks, spread};
-use super::canvas::{Anchor, Canvas, FAINT, Font, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, elided, text_width};
+use super::canvas::{Anchor, Canvas, FAINT, Font, GREY, INK, LineStyle, ORDERED, SERIES, Stroke, text_width};
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, MARGIN, NOTE, Panel, WIDTH, common_window, join_notes};
 use super::sections::{PanelTitle, left_of};
@@ -47,7 +47,8 @@ pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], subject: &str) 
     let heading = Heading::from_runs("Throughput", runs, description);
     let most = labels.iter().map(|(_, group)| group.len()).max().unwrap_or(0);
     let is_one = labels.len() == 1 || labels.len() <= SERIES.len() && most < MANY_REPEATS;
-    let picture = if is_one { one_panel } else { by_label::draw_svg };
+    let names_fit = runs.iter().all(|run| text_width(&run.planned_fault, FAULT_NAME) <= CAPTION_WIDTH_MAX);
+    let picture = if is_one && names_fit { one_panel } else { by_label::draw_svg };
     picture(runs, &lines, &across, heading)
 }
 
@@ -158,7 +159,7 @@ fn repeat_keys(heading: Heading, has_band: bool) -> Heading {
 fn line_caption(group: &[&Run]) -> [String; 3] {
     let title = PanelTitle::new(group);
     let [count, _] = counts(group, &counted(group.len(), "run"));
-    [elided(&title.fault, FAULT_NAME, CAPTION_WIDTH_MAX), title.label, count]
+    [title.fault, title.label, count]
 }
 
 fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading) -> Result<String> {

@@ -5,7 +5,7 @@ use plotters::style::RGBColor;
 use super::axis::{extent, linear_ticks};
 use super::canvas::{Anchor, Canvas, Font, INK, SERIES, text_width};
 use super::heading::Heading;
-use super::panels::{LABEL, Labelled, MARGIN, Panel, WIDTH, height_with};
+use super::panels::{LABEL, Labelled, MARGIN, Panel, TICK, WIDTH, height_with};
 use super::{counted, group_by_key, shared};
 use crate::Result;
 use crate::tables::timeouts::TimeoutsRow;
@@ -61,6 +61,9 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
                 &linear_ticks(panel.y.values, 5),
                 Labelled { x: is_last, y: true },
             )?;
+        }
+        if rows.iter().all(|row| row.failover_s.is_none()) {
+            canvas.text(below.at((x.1 / 2.0, 0.6 * most_s)), Anchor::Middle, TICK, "not measured in these runs")?;
         }
         below.x_title(canvas, "election timeout (ms)")?;
         for (at, line) in lines.iter().enumerate() {

@@ -57,7 +57,7 @@ fn run_without_responses_is_all_failures() {
 #[test]
 fn explicit_kind_and_tables_have_only_throughput() {
     let results = at_fixed_rate(&slow_middle());
-    assert_eq!(plot(results.path(), &["plot", "--kind", "throughput"]).0.title, "Throughput of delay20_mid");
+    assert_eq!(plot(results.path(), &["plot", "--kind", "throughput"]).0.title, "Throughput: delay20_mid");
     let [plotted, table] =
         ["plot", "throughput"].map(|command| analyze_in(results.path(), &[command, "--format", "csv"]));
     assert_eq!(plotted, table);

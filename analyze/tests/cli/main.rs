@@ -172,7 +172,7 @@ fn a_plot_with_nothing_but_a_pattern_draws_throughput_and_prints_its_path() {
     assert_eq!(out.trim_end(), path.to_str().expect("a path"));
 
     let picture = Picture::read(&path);
-    assert_eq!(picture.title, "Throughput of delay20_mid");
+    assert_eq!(picture.title, "Throughput: delay20_mid");
     assert!(
         picture
             .description
@@ -249,7 +249,7 @@ fn latency_is_drawn_with_its_outliers_and_the_unanswered() {
     let (code, out, _) = analyze_in(results.path(), &args);
     assert_eq!((code, out.trim_end()), (0, to.to_str().expect("a path")));
     let picture = Picture::read(&to);
-    assert_eq!(picture.title, "Latency of delay20_mid");
+    assert_eq!(picture.title, "Latency: delay20_mid");
     assert!(picture.description.contains("put during: response p50 22.000 ms, p99 22.000 ms, max 22.000 ms."));
     assert!(picture.texts.join(" ").contains("6 operations that failed"), "{:?}", picture.texts);
     for text in ["delay20_mid #1", "delay20_mid #2", "min–max", "p50–p90", "p90–p99", "10"] {
