@@ -385,9 +385,9 @@ fn an_absent_final_state_is_not_checkable_and_says_why() {
     assert!(told(Subject { store: None, ..subject() }).contains("was not recorded"));
     let refused = Store { problem: Some("etcdserver: no leader".to_owned()), ..Store::default() };
     assert!(told(Subject { store: Some(refused), ..subject() }).contains("no leader"));
-    insta::assert_snapshot!(told(Subject { final_keys: None, ..ending(11, &[]) }), @"");
+    insta::assert_snapshot!(told(Subject { final_keys: None, ..ending(11, &[]) }), @"final_state.parquet is missing");
     let cut = Subject { final_keys: Some(Vec::new()), ..ending(11, &[last(0, 11, 11, 1)]) };
-    insta::assert_snapshot!(told(cut), @"");
+    insta::assert_snapshot!(told(cut), @"final_state.parquet has 0 rows, but the manifest lists 1");
 }
 
 #[test]

@@ -205,7 +205,14 @@ mod tests {
             assert_eq!(latency_of(text, false).expect(text).answers, expected, "{text:?}");
         }
         let texts = ["time,took\n1,2\n", "GET /index.html 200\nGET /a 200\n", "2024-08-17 14:15:03 12\n"];
-        insta::assert_snapshot!(texts.map(|text| latency_of(text, false).unwrap_err()).join("\n"), @"");
+        insta::assert_snapshot!(texts.map(|text| latency_of(text, false).unwrap_err()).join("\n"), @r#"
+        latency.log: line 1 is not a recognized header: "time,took"
+        hint: use the header end_ms,latency_ms or start_ms,latency_ms
+        latency.log: line 1 is not a recognized header: "GET /index.html 200"
+        hint: use the header end_ms,latency_ms or start_ms,latency_ms
+        latency.log: line 1 is not a recognized header: "2024-08-17 14:15:03 12"
+        hint: use the header end_ms,latency_ms or start_ms,latency_ms
+        "#);
     }
 
     /// A log of puts, some 25 a second, that take 8.5 ms and more.
@@ -252,11 +259,11 @@ mod tests {
         let header = header.trim_end_matches('`');
         assert_eq!(latency_of(&format!("{header}\n{fast}"), false).unwrap().answers.len(), 100);
         let error = latency_of(&log(|_, took| format!("2147483647,{took}")), true).unwrap_err();
-        insta::assert_snapshot!(error, @"");
+        insta::assert_snapshot!(error, @"latency.log: every line has the same timestamp (2147483647), probably because of an overflow in the program that wrote the file");
         let rounded = log(|_, took| format!("1.72E+12,{took}"));
         let error = latency_of(&rounded, false).unwrap_err();
         assert_eq!(latency_of(&rounded, true).unwrap_err(), error);
-        insta::assert_snapshot!(error, @"");
+        insta::assert_snapshot!(error, @"latency.log: line 1 has a timestamp that was rounded by a spreadsheet (1.72E+12), and no other line is valid");
     }
 
     #[test]
@@ -268,18 +275,21 @@ mod tests {
         let ends: String = rows.iter().map(|(start, took)| format!("{},{took}\n", start + took)).collect();
         let [starts, ends] = [starts, ends].map(|text| latency_of(&text, false).unwrap());
         assert_eq!(starts.answers, ends.answers);
-        insta::assert_snapshot!(starts.notes[0], @"");
+        insta::assert_snapshot!(starts.notes[0], @"latency.log: has no header; assuming the first column is start_ms, because the lines are closer to sorted by timestamp + latency (the end time) than by timestamp");
     }
 
     #[test]
     fn lines_that_cannot_be_read_are_named_or_counted() {
         let text = "end_ms,latency_ms\n100,2\n100,x\n1e5,2\n100\n100,2,3\n300,1\n";
         let error = latency_of(text, false).unwrap_err();
-        insta::assert_snapshot!(error, @"");
+        insta::assert_snapshot!(error, @"
+        latency.log: line 3 has no valid latency (expected milliseconds, such as 2.5)
+        hint: fix the line, or use --lenient to skip invalid lines
+        ");
         let parsed = latency_of(text, true).expect("lenient");
         assert_eq!(parsed.answers.len(), 2);
         assert_eq!(parsed.notes.len(), 1);
-        insta::assert_snapshot!(parsed.notes[0], @"");
+        insta::assert_snapshot!(parsed.notes[0], @"latency.log: skipped 4 lines: line 3 has no valid latency (expected milliseconds, such as 2.5); line 4 has a timestamp that was rounded by a spreadsheet (1e5); line 5 has the wrong number of columns; ...");
     }
 
     #[test]
@@ -287,7 +297,7 @@ mod tests {
         let parsed = latency_of("end_ms,latency_ms\n300,1\n100,2\n300,1\n", false).expect("lines");
         let ends: Vec<_> = parsed.answers.iter().map(|answer| answer.end_ns / NS_PER_MS).collect();
         assert_eq!(ends, [100, 300, 300]);
-        insta::assert_snapshot!(parsed.notes[0], @"");
+        insta::assert_snapshot!(parsed.notes[0], @"latency.log: found duplicate lines (1); each is imported as a separate operation");
     }
 
     #[test]

@@ -329,7 +329,11 @@ mod tests {
         let found =
             pairs("p50_ms=52\nregion=eu-west\nhello\nLatency median (p50)       : 500 ms\nThroughput : 97 ops/sec\n");
         assert_eq!((found.number("p50_ms"), found.number("throughput_ops_per_s")), (Some(52.0), Some(97.0)));
-        insta::assert_snapshot!(found.notes.join("\n"), @"");
+        insta::assert_snapshot!(found.notes.join("\n"), @"
+        metadata.txt: conflicting values for latency median (p50) (52 and 500 ms); using the first
+        metadata.txt: ignored unknown keys: region
+        metadata.txt: line 3 has no key=value pair
+        ");
         assert_eq!(pairs("p50_ms=52.4\np50=52\ninject_at=2.5s\n").notes, [""; 0]);
     }
 

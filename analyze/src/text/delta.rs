@@ -132,7 +132,7 @@ fn group(row: &DeltaRow, has_sweeps: bool) -> String {
     let group = match row.role {
         Role::Control => "controls (no effect expected)",
         Role::Baseline => {
-            "baselines (no fault; each run's later thirds are compared with its first, and runs with each other)"
+            "baselines (no fault; compared within and between runs)"
         }
         Role::Experiment | Role::Capacity => &row.family,
     };

@@ -304,7 +304,10 @@ fn a_file_that_is_there_is_replaced_on_request_only() {
     fs::write(place.path("paper.tar.zst"), "dear to me").expect("a file");
     let (code, _, err) = place.run(&["bundle", "--dir", "results", "-o", "paper.tar.zst"]);
     assert_eq!(code, 2);
-    assert_snapshot!(err, @"");
+    assert_snapshot!(err, @"
+    error: --output paper.tar.zst: the file already exists
+    hint: choose another name, or use --force to overwrite it
+    ");
     assert_eq!(fs::read(place.path("paper.tar.zst")).expect("a file"), b"dear to me");
     place.bundle(&["--force"], "paper.tar.zst");
     let (code, out, _) = place.run(&["bundle", "--verify", "paper.tar.zst"]);
@@ -339,7 +342,10 @@ fn runs_of_a_bundle_have_names() {
     assert!(code == 0 && out.contains("all.tar.zst"), "{code} {out} {err}");
     let (code, _, err) = compare("all.tar.zst:20270115_080000_base", baseline);
     assert_eq!(code, 3);
-    assert_snapshot!(err, @"");
+    assert_snapshot!(err, @"
+    error: 20270115_080000_base is not a run folder or the name of a run in all.tar.zst
+    hint: the closest names are 20270115_080000_baseline, 20270115_080500_delay20_mid
+    ");
     let timeline = |args: &[&str]| place.run(&[&["diagram", "--type", "timeline", "--format", "ascii"], args].concat());
     let of_folder = timeline(&["--dir", "results", "--run", baseline]);
     assert_eq!(of_folder.0, 0, "{}", of_folder.2);
@@ -534,7 +540,10 @@ fn a_bundle_is_not_bundled_again() {
     place.bundle(&[], "good.tar.zst");
     let (code, _, err) = place.run(&["bundle", "--dir", "good.tar.zst", "-o", "again.tar.zst"]);
     assert_eq!(code, 2);
-    assert_snapshot!(err, @"");
+    assert_snapshot!(err, @"
+    error: --dir good.tar.zst is a file, but runs can only be bundled from a folder
+    hint: if it is a bundle, unpack it first with `zstd -d < good.tar.zst | tar x`
+    ");
     let (code, _, err) = place.run(&["summary", "--dir", "none.tar.zst"]);
     assert_eq!(code, 3);
     assert!(err.contains("--dir none.tar.zst: no such folder"), "{err}");

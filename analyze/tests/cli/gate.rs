@@ -56,7 +56,7 @@ fn verdicts_on_planted_runs() {
     check(dir, "during.get.p99 <= 1s", 5, "cannot tell", "no get operations");
     let (code, rows, _) = gate(dir, &["--rule", "during.p99 <= 1s", "--pattern", "baseline"]);
     assert_eq!((code, rows.len()), (5, 1));
-    assert_snapshot!(rows[0]["why"], @"");
+    assert_snapshot!(rows[0]["why"], @r#""no selected run has a fault (control runs, whose faults should have no effect, do not count); selected labels: baseline""#);
 }
 
 #[test]
@@ -218,7 +218,7 @@ fn pooled_repeats_have_the_ratios_and_intervals_of_delta() {
     let (code, rows, err) = gate(results.path(), &[&file]);
     assert_eq!((code, err.as_str(), rows.len()), (5, "", 2), "{rows:?}");
     assert_eq!((rows[0]["verdict"].as_str(), rows[1]["verdict"].as_str()), (Some("pass"), Some("cannot tell")));
-    assert_snapshot!(rows[1]["why"], @"");
+    assert_snapshot!(rows[1]["why"], @r#""the value's 95 % interval extends to both sides of the limit""#);
     assert_eq!((rows[0]["runs"].as_u64(), rows[0]["interval"].as_str()), (Some(3), Some("between-run")));
     assert!(rows[0]["run"].is_null() && rows[0]["label"] == "delay20_mid");
 
@@ -251,7 +251,7 @@ fn pooled_repeats_have_the_ratios_and_intervals_of_delta() {
     found.sort();
     assert_eq!(found, [(Some(1), Some(1)), (Some(2), Some(0))]);
     let alone = rows.iter().find(|row| row["runs"] == 1).expect("a row");
-    assert_snapshot!(alone["why"], @"");
+    assert_snapshot!(alone["why"], @r#""\"sure = true\" needs repeats for a confidence interval, but there is only one run""#);
 }
 
 #[test]
@@ -362,12 +362,24 @@ fn rules_up_to_the_limits_are_accepted_and_more_are_refused() {
     fs::write(&file, &largest).expect("rules");
     let (code, rows, err) = gate(dir.path(), &[path]);
     assert_eq!((code, rows.len()), (0, 1000), "{err}");
-    assert_snapshot!(refusal(dir.path(), &["gate", path, "--rule", "p50 <= 5ms"], 2), @"error: 1001 rules exceed the limit of 1000; give fewer with --rule");
+    assert_snapshot!(refusal(dir.path(), &["gate", path, "--rule", "p50 <= 5ms"], 2), @"
+    error: 1001 rules exceed the limit of 1000
+    hint: remove some from the rules file or from --rule
+    ");
     fs::write(&file, rule.repeat(1001)).expect("rules");
-    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"error: DIR/rules.toml:2002: 1001 rules exceed the limit of 1000; split the file");
+    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"
+    error: DIR/rules.toml:2002: 1001 rules exceed the limit of 1000
+    hint: split the file
+    ");
     fs::write(&file, largest + "#").expect("rules");
-    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"error: DIR/rules.toml: cannot read the rules: larger than the limit of 1 MiB; check the path, or split the file");
-    assert_snapshot!(refusal(dir.path(), &["gate", "/dev/zero"], 2), @"error: /dev/zero: cannot read the rules: larger than the limit of 1 MiB; check the path, or split the file");
+    assert_snapshot!(refusal(dir.path(), &["gate", path], 2), @"
+    error: DIR/rules.toml: cannot read the rules: the file exceeds the size limit of 1 MiB
+    hint: check the path, or split the file
+    ");
+    assert_snapshot!(refusal(dir.path(), &["gate", "/dev/zero"], 2), @"
+    error: /dev/zero: cannot read the rules: the file exceeds the size limit of 1 MiB
+    hint: check the path, or split the file
+    ");
 }
 
 #[test]

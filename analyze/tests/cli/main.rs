@@ -286,7 +286,12 @@ fn wrong_command_lines_end_with_2() {
         assert!(err.starts_with("error: "), "{err}");
     }
     let (_, _, err) = analyze_in(results.path(), &["summary", "--pattern", "loss/20"]);
-    assert_snapshot!(err, @"");
+    assert_snapshot!(err, @"
+    error: invalid value 'loss/20' for '--pattern <GLOB>': labels cannot contain '/'
+    hint: use letters, digits, _ - + = , . and the wildcards * and ?
+
+    For more information, try '--help'.
+    ");
     let help = String::from_utf8(analyze(&["summary", "--help"]).stdout).expect("text");
     assert!(help.contains("Exit codes:"), "{help}");
 }
@@ -360,7 +365,7 @@ fn endless_files_are_refused() {
     let plan = dir.join("plan.toml");
     fs::File::create(&plan).and_then(|file| file.set_len(1 << 32)).expect("a sparse file");
     let err = refusal(dir, &["compare", "baseline", plan.to_str().expect("a path")], 3);
-    assert_snapshot!(err, @"error: DIR/plan.toml: cannot be read: larger than the limit of 16 MiB");
+    assert_snapshot!(err, @"error: cannot read DIR/plan.toml: the file exceeds the size limit of 16 MiB");
     for (path, problem) in [
         (run.latency_log(), "latency.log: a line is too long (4096 bytes"),
         (run.manifest_json(), "manifest.json: cannot read the manifest: the file exceeds the size limit of 64 MiB"),

@@ -102,7 +102,7 @@ fn members_lie_beneath_clients_on_one_axis_of_time() {
     }
     let is_fsync = |hint: &String| hint.starts_with("12 to 13 s\n") && hint.contains("etcd2: 64.00 ms");
     assert!(picture.hints.iter().any(is_fsync), "{:?}", picture.hints);
-    assert_snapshot!(picture.texts.last().expect("a caption"), @"");
+    assert_snapshot!(picture.texts.last().expect("a caption"), @"Gaps in a line: no samples. 6 of 8 metrics were not sampled.");
     let expected = "etcd2 before 1.000 ms, etcd2 during 64.000 ms, etcd2 after 1.000 ms";
     assert!(picture.description.contains(expected), "{}", picture.description);
     assert!(picture.description.contains("Leader changed from etcd1 to etcd2 at 15.1 s."), "{}", picture.description);
@@ -149,7 +149,10 @@ fn a_picture_of_each_run_needs_room_for_all() {
     let args = ["plot", "--kind", "members", "--output", to.to_str().expect("a path")];
     let (code, out, err) = analyze_in(results.path(), &args);
     assert_eq!((code, out.as_str()), (2, ""));
-    assert_snapshot!(err, @"");
+    assert_snapshot!(err, @"
+    error: --output names one file, but --kind members writes one per run and 3 runs match
+    hint: remove --output, or pass a single run folder to --dir
+    ");
     assert!(!to.exists());
 }
 
@@ -228,10 +231,16 @@ fn shares_are_nines_or_even_and_end_where_answers_do() {
     assert!(!linear.has("p99"), "{:?}", linear.texts);
     let (code, _, err) = analyze_in(results.path(), &["plot", "--kind", "latency", "--scale", "nines"]);
     assert_eq!(code, 2);
-    assert_snapshot!(err, @"");
+    assert_snapshot!(err, @"
+    error: --scale only applies to --kind cdf, not latency
+    hint: remove --scale
+    ");
     let (code, _, err) = analyze_in(results.path(), &["plot", "--with-data", "--format", "csv"]);
     assert_eq!(code, 2);
-    assert_snapshot!(err, @"");
+    assert_snapshot!(err, @"
+    error: --with-data only works with --format svg
+    hint: remove --format to get the plot and CSV files
+    ");
 }
 
 #[test]

@@ -158,7 +158,10 @@ fn sweeps_patterns_and_folders_against_each_other() {
     }
     let (code, _, err) = compare(&[FIRST, other.path().to_str().expect("a path")]);
     assert!(code == 3 && err.contains("unfinished") && err.contains("nothing to analyze"), "{err}");
-    assert_snapshot!(refusal(results.path(), &["compare", FIRST], 2), @"");
+    assert_snapshot!(refusal(results.path(), &["compare", FIRST], 2), @"
+    error: nothing to compare sweep 20270115_080000_slow with
+    hint: add a second argument; it is optional only for a run from `recorder reproduce`
+    ");
 }
 
 #[test]
@@ -251,5 +254,8 @@ fn every_name_of_a_sweep_gives_the_same_comparison() {
     assert_eq!((code, err.as_str(), &by_file), (0, "", &out));
     assert_eq!(compare(&[FIRST, "latest"]).1, out);
     fs::write(plan, "seed = 3\n").expect("a plan");
-    assert_snapshot!(refusal(results.path(), &["compare", FIRST, plan], 3), @"");
+    assert_snapshot!(refusal(results.path(), &["compare", FIRST, plan], 3), @"
+    error: no sweep in DIR was recorded from the current contents of DIR/slow.toml
+    hint: pass the sweep's manifest (sweeps/ID.json), or record the sweep with `recorder sweep DIR/slow.toml`
+    ");
 }

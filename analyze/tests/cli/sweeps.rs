@@ -343,10 +343,21 @@ fn a_run_and_the_one_that_it_repeats() {
     assert!(out.starts_with("a,b,kind,compared,metric,effect_a,effect_b,ratio,ratio_low,ratio_high,margin,verdict"));
     assert!(err.starts_with("note: differ: ") && out.contains(",differ"), "{err}");
 
-    assert_snapshot!(refusal(results.path(), &["compare", &repeats[0].name()], 2), @"");
-    assert_snapshot!(refusal(results.path(), &["compare", "delay50"], 3), @"");
+    assert_snapshot!(refusal(results.path(), &["compare", &repeats[0].name()], 2), @"
+    error: nothing to compare 20270115_080100_delay50_full with: it is not a reproduction of another run
+    hint: pass the other run as a second argument
+    ");
+    assert_snapshot!(refusal(results.path(), &["compare", "delay50"], 3), @r#"
+    error: argument A (delay50) matches no run, results folder, sweep or label
+      as a run: delay50 is not a run folder or the name of a run in DIR; the closest names are 20270115_080000_baseline, 20270115_080600_baseline, 20270115_080900_null_mid
+      as a label pattern: --pattern "delay50" matches no label in DIR
+    hint: the closest labels are delay50_mid, delay50_full, delay5_mid, delay10_mid, delay20_mid (13 labels in total; see `analyze list`)
+    "#);
     let (code, _, err) = analyze_in(results.path(), &["compare", a, b, "--margin", "0.5"]);
     assert!(code == 2 && err.contains("--margin"), "{err}");
     fs::remove_dir_all(repeats[0].dir()).expect("gone");
-    assert_snapshot!(refusal(results.path(), &["compare", &repeats[1].name()], 3), @"");
+    assert_snapshot!(refusal(results.path(), &["compare", &repeats[1].name()], 3), @"
+    error: 20270115_082000_delay50_full is a reproduction of 20270115_080100_delay50_full, which is not in the same results folder
+    hint: pass both run folders as arguments, the original first
+    ");
 }

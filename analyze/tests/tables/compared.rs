@@ -83,5 +83,5 @@ fn too_short_or_too_different_to_tell() {
 
     let rows = compare_runs(&side("a", 20, 220, true), &side("b", 20, 0, false), 1.25, |_, _, _| None);
     assert!(rows.is_empty());
-    insta::assert_snapshot!(overall(&rows), @"");
+    insta::assert_snapshot!(overall(&rows), @"cannot tell: the runs have no comparable phase");
 }

@@ -153,7 +153,7 @@ fn a_full_run_is_compared_with_the_geometric_mean_of_its_own_baselines() {
     assert_eq!((cell("baselines"), cell("ok_reference")), (Some(2.0), Some(300.0)));
     let notes = delta::notes(&model(&all(&hidden)));
     assert_eq!(notes.len(), 1, "{notes:?}");
-    insta::assert_snapshot!(notes[0], @"");
+    insta::assert_snapshot!(notes[0], @"ignored 1 baseline in which the leader changed");
 }
 
 #[test]
@@ -209,7 +209,7 @@ fn without_a_baseline_there_are_nulls_and_a_note() {
         assert_eq!(column(&table, name, "during/baseline"), [None], "{name}");
     }
     let notes = delta::notes(&model(&runs));
-    insta::assert_snapshot!(notes[0], @"");
+    insta::assert_snapshot!(notes[0], @"no baseline for 3_delay20_full; record a run without a fault, with the same workload and cluster, in the same sweep (or the same results folder, if there is no sweep)");
     let text = text(&runs);
     assert!(text.contains("noise floor is unknown"), "{text}");
 }

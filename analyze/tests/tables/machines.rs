@@ -70,7 +70,7 @@ fn placements_are_compared_within_machines() {
 #[test]
 fn notes_say_how_much_machines_differ() {
     let differ = |runs: &[RunAnalysis]| delta::notes(&model(runs)).into_iter().find(|note| note.contains("machines"));
-    insta::assert_snapshot!(differ(&runs()).expect("a note"), @"");
+    insta::assert_snapshot!(differ(&runs()).expect("a note"), @"the runs come from 2 machines, whose baselines differ by up to x2.00 in throughput and x2.00 in median response time; effects are computed separately for each machine");
     let mut of_one = runs();
     of_one.retain(|run| run.factors.block.as_ref().is_some_and(|(_, machine)| machine == "b"));
     assert_eq!(differ(&of_one), None);

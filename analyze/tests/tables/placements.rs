@@ -154,7 +154,7 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
 
     let sentences = text::placement::sentences(&table);
     assert_eq!(sentences.len(), 1);
-    insta::assert_snapshot!(sentences[0], @"");
+    insta::assert_snapshot!(sentences[0], @"delay 20ms on the follower, all traffic: for clients connected there, response p50 grew 4.24 times as much as at a healthy follower (0.40..44.4, not significant), p99 4.24 times as much (0.40..44.4, not significant)");
     let text = text::placement::table(&table, false).expect("text").to_string();
     assert!(text.contains("\ndelay 20ms, during/before (") || text.contains("\ndelay 20ms, during/before\n"), "{text}");
     assert!(text.contains("6.00") && text.lines().all(|line| line.chars().count() <= 120), "{text}");
@@ -183,7 +183,7 @@ fn intervals_of_single_runs_are_those_within_them_and_say_so() {
         assert_eq!(numbers(&table, &format!("response_p50_ms_times_healthy{end}")), [Some(expected), None], "{end}");
     }
     let sentences = text::placement::sentences(&table);
-    insta::assert_snapshot!(sentences[0], @"");
+    insta::assert_snapshot!(sentences[0], @"delay 20ms on the follower, all traffic: for clients connected there, response p50 grew 2.00 times as much as at a healthy follower (1.50..3.00), p99 2.00 times as much (1.50..3.00); intervals are from single runs");
     let text = text::placement::table(&table, false).expect("text").to_string();
     assert!(text.contains("(3.00..6.00)") && text.contains("intervals in parentheses"), "{text}");
 

@@ -77,7 +77,7 @@ mod tests {
 
     #[test]
     fn only_denials_by_etcd_are_explained() {
-        insta::assert_snapshot!(Request::Status.explain("etcdserver: permission denied".into()), @"");
+        insta::assert_snapshot!(Request::Status.explain("etcdserver: permission denied".into()), @"reading a member's status needs the root role in etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31, and 3.6.0 to 3.6.11 (etcdserver: permission denied); run `etcdctl user grant-role USER root`, or use another --user");
         for reason in ["permission denied", "open member/snap/db.tmp: permission denied", "no answer within 2 s"] {
             assert_eq!(Request::Maintenance(Maintenance::Defrag).explain(reason.into()), reason);
         }

@@ -265,7 +265,7 @@ mod tests {
         let text = "{endpoint.1} {address.0} {host.1} {client-port}|{endpoints.space}|{addresses.semicolon}";
         let expected = "https://[::1]:2 a:1 ::1 1|https://a:1 https://[::1]:2|a:1;[::1]:2";
         assert_eq!(placeholders("/d").expand(text, 0).unwrap(), expected);
-        insta::assert_snapshot!(placeholders("/d").expand("{endpoint.2}", 0).unwrap_err(), @"");
+        insta::assert_snapshot!(placeholders("/d").expand("{endpoint.2}", 0).unwrap_err(), @"a placeholder refers to member 2, but the members are numbered 0 to 1");
     }
 
     #[test]

@@ -254,6 +254,6 @@ mod tests {
         assert!(check(&elsewhere, true).is_ok());
         let many: Vec<_> = (1..=101).map(|port| format!("127.0.0.1:{port}")).collect();
         let message = check(&endpoints(&many.join(",")), false).expect_err("too many").to_string();
-        insta::assert_snapshot!(message, @"");
+        insta::assert_snapshot!(message, @"--endpoints: at most 100 endpoints are supported");
     }
 }

@@ -322,7 +322,7 @@ pub(crate) mod tests {
         assert_eq!((split.leader.as_deref(), split.raft_term), (Some("etcd1"), Some(3)));
         assert_eq!(split.members[0].raft_lag, Some(0), "no lag is negative");
         let problem = split.members[0].problem_in_short().unwrap_or_default();
-        insta::assert_snapshot!(problem, @"");
+        insta::assert_snapshot!(problem, @"follows a different leader in term 2; the latest term is 3");
         let none = status(first.members[2..].to_vec());
         assert_eq!((none.leader, none.raft_term), (None, None));
     }

@@ -221,7 +221,10 @@ mod tests {
         assert_eq!(judge(&[(200, 200, 200), (3_000, 3_000, 3_000)]), (Some(paused), None));
         let clock = RunClock::starting_in(Duration::ZERO);
         let at_start = Jump { after_monotonic_ns: -clock.from_monotonic_ns(0), ..paused };
-        insta::assert_snapshot!(at_start.in_words(clock), @"");
+        insta::assert_snapshot!(at_start.in_words(clock), @"
+        the recorder stalled for 3.0 s at 0.0 s into the run: it was starved of CPU, or it or the host was suspended
+        hint: run again when the host is idle, and do not suspend the recorder
+        ");
     }
 
     #[test]

@@ -86,7 +86,7 @@ fn one_slow_operation_of_600_000_and_one_without_an_answer_are_seen() {
     assert!(envelope, "the outline of the slowest runs through it");
     text("slowest: 900 ms");
     let caption = document.descendants().rfind(|node| node.has_tag_name("text")).and_then(|node| node.text());
-    insta::assert_snapshot!(caption.expect("a caption").trim(), @"");
+    insta::assert_snapshot!(caption.expect("a caption").trim(), @"599,999 of 600,000 operations acknowledged; 0.5 s bins. Percentiles exclude 1 operation that failed or timed out (×, drawn at the timeout).");
     assert!(svg.contains("put all: response p50 1.000 ms, p99 1.000 ms, max 900.000 ms."));
 }
 

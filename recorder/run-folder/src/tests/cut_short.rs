@@ -48,7 +48,10 @@ fn rows_and_columns_must_be_those_of_the_manifest_and_the_schema() {
     manifest.rows.operations += 1;
     let error = reader::check(&folder, &manifest).unwrap_err();
     let Error::Corrupt { problem, .. } = error else { panic!("{error}") };
-    insta::assert_snapshot!(problem, @"");
+    insta::assert_snapshot!(problem, @"
+    has 856 rows, but the manifest lists 857
+    hint: the file cannot be rebuilt (no recovery journal is left), so record the run again
+    ");
     fs::copy(folder.faults_parquet(), folder.operations_parquet()).unwrap();
     assert!(message_of(&folder).contains("has no column op_id"));
 }

@@ -189,7 +189,7 @@ mod tests {
         let of = |seen: &str, member: &str| (seen.to_owned(), vec![member.to_owned()]);
         assert_eq!(failure("etcd0", |status| status.leader = 0), of("etcd0 has no leader", "etcd0"));
         let (seen, _) = failure("etcd0", |status| (status.leader, status.term) = (12, 5));
-        insta::assert_snapshot!(seen, @"");
+        insta::assert_snapshot!(seen, @"etcd0 reports leader etcd2 in term 5, etcd1 reports leader etcd1 in term 4, etcd2 reports leader etcd1 in term 4");
         let alarm = "memberID:11 alarm:NOSPACE";
         assert_eq!(
             failure("etcd1", |status| status.alarms.push(alarm.into())),

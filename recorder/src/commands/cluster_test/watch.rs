@@ -220,6 +220,16 @@ mod tests {
             see(&[&[&a, &b, &d]]),
             see(&[]),
         ];
-        insta::assert_snapshot!(wrong.map(Result::unwrap_err).join("\n"), @"");
+        insta::assert_snapshot!(wrong.map(Result::unwrap_err).join("\n"), @r#"
+        saw 3 events, but missed the put of d = "v" at revision 5 and any later ones
+        saw the put of d = "v" at revision 5 before the put of b = "v" at revision 3
+        saw the put of d = "v" at revision 5 after the last expected event
+        saw the put of b = "v" at revision 3 twice
+        saw the transaction at revision 3 split across two responses
+        saw the put of c = "v" at revision 3 before the put of b = "v" at revision 3
+        saw the put of x = "v" at revision 4 before the put of d = "v" at revision 5
+        saw the put of d = "v" at revision 5, but missed the put of c = "v" at revision 3
+        saw 0 events, but missed the put of a = "v" at revision 2 and any later ones
+        "#);
     }
 }

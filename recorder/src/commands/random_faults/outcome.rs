@@ -196,7 +196,13 @@ mod tests {
             messages.push(format!("{of_other:?}: {}", reported.problems(9 * S, &names).join("; ")));
             assert!(reported.back_ns(6 * S).is_none() || of_other == [(7 * S, 1)]);
         }
-        insta::assert_snapshot!(messages.join("\n"), @"");
+        insta::assert_snapshot!(messages.join("\n"), @"
+        [(9000000000, -2)]: etcd1 was not responding at the end of the run
+        [(7000000000, 1)]: etcd1 was not responding at the end of the run
+        [(9000000000, -1)]: etcd1 had no leader at the end of the run
+        [(9000000000, 0)]: the members disagreed about the leader at the end of the run
+        []: etcd1 was not responding at the end of the run
+        ");
     }
 
     #[test]

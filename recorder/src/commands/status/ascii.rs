@@ -110,16 +110,45 @@ mod tests {
     #[test]
     fn a_leader_that_is_not_there_is_said() {
         let drawn = drawing(rows().split_off(2));
-        insta::assert_snapshot!(drawn, @"");
+        insta::assert_snapshot!(drawn, @"
+        1970-01-01T00:00:00.000Z  term unknown, no leader, 0 of 1 members responding
+
+          +----------------+
+          | leader unknown |
+          +----------------+
+               |
+               +-- etcd2  unreachable  connection refused
+        ");
         let mut silent = rows();
         silent[0] = MemberStatusRow {
             member_id: silent[0].member_id.clone(),
             ..MemberStatusRow::unreachable("etcd0", "10.77.0.2:2379", "no answer within 2 s".into())
         };
         let drawn = drawing(silent);
-        insta::assert_snapshot!(drawn, @"");
+        insta::assert_snapshot!(drawn, @"
+        1970-01-01T00:00:00.000Z  term 2, leader etcd0 (not responding), 1 of 3 members responding
+
+          +---------------------------------------+
+          | etcd0  LEADER  (no answer within 2 s) |
+          +---------------------------------------+
+               |
+               +-- etcd1  follower     [                    ]  index 1200, lag unknown
+               |
+               +-- etcd2  unreachable  connection refused
+        ");
         let drawn = drawing(rows().split_off(1));
-        insta::assert_snapshot!(drawn, @"");
+        insta::assert_snapshot!(drawn, @"
+        1970-01-01T00:00:00.000Z  term 2, leader member a0, 1 of 2 members responding
+
+          +-------------------+
+          | member a0  LEADER |
+          | not queried       |
+          +-------------------+
+               |
+               +-- etcd1  follower     [                    ]  index 1200, lag unknown
+               |
+               +-- etcd2  unreachable  connection refused
+        ");
     }
 
     #[test]

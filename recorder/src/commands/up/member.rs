@@ -154,6 +154,9 @@ mod tests {
         let unknown = resolve("etcd7", &status).unwrap_err().to_string();
         assert!(unknown.contains("etcd0, etcd1, etcd2") && unknown.contains("etcd7"), "{unknown}");
         status.members[1].condition = Some(Condition::Ended);
-        insta::assert_snapshot!(resolve("leader", &status).unwrap_err(), @"");
+        insta::assert_snapshot!(resolve("leader", &status).unwrap_err(), @"
+        cannot select the leader: the cluster currently has no leader
+        hint: use a member name from `recorder status`
+        ");
     }
 }

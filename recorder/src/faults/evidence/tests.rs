@@ -252,7 +252,7 @@ fn the_mean_loss_of_bursts_is_rounded() {
     let bursts =
         Effect::Gemodel { enter_percent: 5.0, leave_percent: 30.0, bad_loss_percent: 100.0, good_loss_percent: 0.0 };
     let evidence = judged(bursts, &probes(300.0), dropped(7000, 1000)).evidence;
-    insta::assert_snapshot!(evidence, @"");
+    insta::assert_snapshot!(evidence, @"1000 of 7000 packets were dropped: 14.29 % measured (99.9 % interval 11.56 to 17.53 %), 14.29 % requested");
 }
 
 #[test]
@@ -474,7 +474,7 @@ fn standing_round_trips_are_subtracted_link_by_link() {
             }
             judged(DELAY, &all, held(10_100))
         });
-        insta::assert_snapshot!(delayed.evidence, @"");
+        insta::assert_snapshot!(delayed.evidence, @"median TCP connect time was 70.40 ms (60.31 ms without the fault): 10.09 ms added, 10 ms requested; 1000 packets were delayed by 10.10 ms on average (10 ms requested)");
         assert_eq!([delayed.confirmed, unchanged.confirmed], [Some(true), Some(false)]);
     }
 }

@@ -54,7 +54,10 @@ fn each_kind_is_parsed_described_and_documented() {
 fn what_a_mechanism_cannot_do_is_refused_by_name() {
     let duplicate = Effect::Duplicate { duplicate_percent: 5.0 };
     let refused = check_supported(duplicate, Mechanism::Queue).unwrap_err().to_string();
-    insta::assert_snapshot!(refused, @"");
+    insta::assert_snapshot!(refused, @"
+    --mechanism queue does not support duplicate faults
+    hint: use a mechanism that does: netem
+    ");
     assert!(check_supported(Effect::Pause, Mechanism::Netem).is_err());
     assert!(check_supported(Effect::Pause, Mechanism::Signals).is_ok());
 }

@@ -151,7 +151,7 @@ fn a_killed_process_is_seen_to_be_gone() {
     assert!(seen.first_seen_ns.is_some() && seen.times == 1, "{seen:?}");
     assert_eq!(busy.0.wait().unwrap().signal(), Some(9));
     let message = prepare(&busy.injection(Mechanism::Signals, Effect::Kill)).err().unwrap().to_string();
-    insta::assert_snapshot!(message.replace(&busy.0.id().to_string(), "PID"), @"");
+    insta::assert_snapshot!(message.replace(&busy.0.id().to_string(), "PID"), @"n2: process PID has exited");
 }
 
 /// Checks that a busy process is limited to 5 % of a CPU, within the accuracy of the kernel's ticks, and runs freely
@@ -238,7 +238,7 @@ fn what_cannot_be_done_is_refused_by_name() {
     assert!(message.contains("n1 is a container"), "{message}");
     let busy = Busy::start();
     let message = refused(busy.member_process(), Mechanism::Signals, Effect::Partition);
-    insta::assert_snapshot!(message, @"");
+    insta::assert_snapshot!(message, @"--mechanism signals cannot inject a partition fault into n2");
 }
 
 #[test]

@@ -70,7 +70,10 @@ fn ranges_that_cannot_be_name_their_line_and_their_option() {
     });
     insta::assert_snapshot!(errors.join("\n"));
     let problem = refused("[run]\nrate = { from = 1, to = 9, count = 3 }\n[[experiment]]\nlabel = \"d\"\n");
-    insta::assert_snapshot!(problem, @"");
+    insta::assert_snapshot!(problem, @"
+    plan.toml:2: rate cannot be a list or a range in [run]
+    hint: move it to an [[experiment]] block to get one run per value
+    ");
 }
 
 #[test]
@@ -435,5 +438,8 @@ fn every_run_is_made_with_every_etcd() {
     // Flags that the recorder sets, and etcds in two places.
     assert!(refused(&format!("{runs}[[etcd]]\ndata-dir = \"/\"\n")).contains("plan.toml:7: --etcd-flag data-dir"));
     let both = refused(&format!("{runs}etcd = \"3.5\"\n[[etcd]]\netcd = \"3.6\"\n"));
-    insta::assert_snapshot!(both, @"");
+    insta::assert_snapshot!(both, @"
+    plan.toml:6: `etcd` cannot be set here, because the plan has [[etcd]] blocks
+    hint: move the setting to the [[etcd]] blocks
+    ");
 }

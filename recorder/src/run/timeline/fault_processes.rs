@@ -185,6 +185,11 @@ mod tests {
         };
         let sites = [Site::Member(1), Site::Member(0), Site::Router, Site::Host];
         let errors = sites.map(|site| fault_processes.send(site, &Request::KeepAlive).unwrap_err().to_string());
-        insta::assert_snapshot!(errors.join("\n"), @"");
+        insta::assert_snapshot!(errors.join("\n"), @"
+        the fault injector on etcd1 failed: it exited unexpectedly
+        no fault injector is running on etcd0
+        no fault injector is running on the sandbox router
+        no fault injector is running on this host
+        ");
     }
 }
