@@ -169,6 +169,9 @@ mod tests {
         let counts =
             |(folder, manifest): &(RunFolder, Manifest)| !runs.is_second(folder, manifest.sweep.as_ref().unwrap());
         assert_eq!(written.iter().map(counts).collect::<Vec<_>>(), made.map(|run| run.3));
-        assert_eq!(runs.notes().collect::<Vec<_>>(), ["part 1/1 of sweep s was recorded twice: 4 runs are left out to avoid double counting"]);
+        assert_eq!(
+            runs.notes().collect::<Vec<_>>(),
+            ["part 1/1 of sweep s was recorded twice: 4 runs are left out to avoid double counting"]
+        );
     }
 }

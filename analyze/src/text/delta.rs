@@ -131,9 +131,7 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
 fn group(row: &DeltaRow, has_sweeps: bool) -> String {
     let group = match row.role {
         Role::Control => "controls (no effect expected)",
-        Role::Baseline => {
-            "baselines (no fault; compared within and between runs)"
-        }
+        Role::Baseline => "baselines (no fault; compared within and between runs)",
         Role::Experiment | Role::Capacity => &row.family,
     };
     match row.sweep.as_ref().filter(|_| has_sweeps) {
