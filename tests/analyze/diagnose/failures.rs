@@ -227,7 +227,10 @@ fn earlier_finding_does_not_hide_that_a_member_stopped_responding() {
             ("up", "", &[1, 1, 1, 1, 0, 0]),
         ],
     );
-    assert_eq!(answers(place.path(), "dump")[..2], ["m1 member_unreachable possible", "m1 restart possible"]);
+    assert_eq!(
+        answers(place.path(), "dump"),
+        ["m1 member_unreachable possible", "m1 restart possible", "- unknown possible"]
+    );
 }
 
 #[test]
