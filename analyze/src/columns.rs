@@ -56,7 +56,7 @@ pub(crate) fn other_tables() -> Vec<DocumentedTable> {
             "one row per column of a table",
             &[&ColumnRow::describe()]),
         DocumentedTable::new("groups", "analyze summary, throughput, cdf or delta with --by",
-            "the columns that --by adds to a command's table; columns of the factors table can also be keys",
+            "the columns that --by adds to a command's table; --by also accepts columns of the factors table",
             &[grouped::COLUMNS]),
         DocumentedTable::new("operations", "operations.parquet of a run folder",
             "one row per scheduled operation, including failed, timed-out and unsent ones",

@@ -7,8 +7,8 @@ pub(super) const OPERATIONS: &[Documented] = documented! {
     "worker", "number",
         "worker that ran the operation; for leases, locks and watches, the number of the lease, candidate or watcher";
     "kind", "text",
-        "put, get, get_serializable, txn (compare-and-swap), delete, list; outside the request mix: lease (a \
-         renewal), lock (a change of holder), watch (an event), put_attempt etc. (one of several attempts)";
+        "put, get, get_serializable, txn (compare-and-swap), delete or list. Other rows are lease (a renewal), lock \
+         (a change of holder), watch (an event) or single attempts such as put_attempt";
     "intended_ns", "ns",
         "when the operation was scheduled to start, from the end of the warm-up; negative in the warm-up";
     "start_ns", "ns", "when the request was sent; null if it never was";
@@ -72,11 +72,11 @@ pub(super) const FAULTS: &[Documented] = documented! {
     "etcd_rtt_during_us", "us", "smoothed round-trip time of the member's connections at the end of the fault";
     "bytes_matched", "bytes", "bytes matched by the fault's packet filter, including headers and probes";
     "packets_matched", "count", "packets matched by the fault's packet filter";
-    "packets_received", "count", "packets that reached the recorder's packet queue, or that netem passed on or dropped";
+    "packets_received", "count", "packets handled by the injector (the recorder's queue or netem)";
     "packets_dropped", "count", "packets that the fault dropped on purpose";
     "packets_overflowed", "count", "packets dropped because the fault's queue overflowed, which fails the run";
     "bytes_passed", "bytes", "bytes that the netem qdisc passed on";
-    "backlog_max", "count", "most packets seen queued in netem, or in the recorder under a rate limit";
+    "backlog_max", "count", "peak length of the packet queue, for netem or a rate limit";
     "hold_mean_us", "us", "mean delay that the recorder added to a packet or fsync call";
     "hold_max_us", "us", "longest delay of a packet or fsync call";
     "loss_low_percent", "percent", "lower end of the 99.9 % Wilson interval of the drop probability";
@@ -88,8 +88,8 @@ pub(super) const FAULTS: &[Documented] = documented! {
         "time the member was paused or throttled (throttled time is summed over CPUs), for pause and cpu faults";
     "answered_ns", "ns", "when a killed member responded again";
     "clock_error_us", "us",
-        "maximum error of applied_ns and cleared_ns if measured on another host's clock; operations this close to \
-         either are in no fault phase";
+        "maximum error of applied_ns and cleared_ns if another host's clock was used. Operations within this margin \
+         belong to no fault phase";
 };
 
 pub(super) const SAMPLES: &[Documented] = documented! {

@@ -28,12 +28,12 @@ table_row! {
             "number of additional repeats that may give a conclusive answer; null if they would not help or are not \
              needed";
         margin: Option<f64>, "number",
-            "if the answer is \"unchanged\", the largest change that cannot be ruled out: a factor if there is a \
-             ratio, otherwise a difference in the row's unit";
+            "for an \"unchanged\" answer, the largest change that cannot be ruled out. It is a factor in rows with a \
+             ratio, otherwise a difference";
         unit: &'static str, "text", "unit of the values: count, share, ms, ops/s or cores";
         value: Option<f64>, "number",
-            "the measured quantity over all runs: geometric mean for latency and throughput, overall share for \
-             shares, otherwise the mean; null if not measured";
+            "mean of the quantity over all runs (geometric for latency and throughput). Shares are pooled. Null if \
+             not measured";
         value_low: Option<f64>, "number", "lower bound of the value's 95 % interval; latency and throughput only";
         value_high: Option<f64>, "number", "upper bound of the value's 95 % interval";
         value_min: Option<f64>, "number", "lowest value of the measured quantity in any run";

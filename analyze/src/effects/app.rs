@@ -28,24 +28,25 @@ table_row! {
             "application requests (probes and reported operations); null in rows for programs and events";
         failed: Option<u64>, "count", "requests that failed or were too slow";
         too_slow: Option<u64>, "count",
-            "requests that count as failed only because they exceeded the application's too-slow limit";
+            "requests that failed only by exceeding the application's too-slow limit";
         interrupted: Option<u64>, "count", "requests whose outcome is unknown because the run was interrupted";
         failed_share: Option<f64>, "share", "failed / requests";
         p50_ms: Option<f64>, "ms", "median latency of successful requests, including those that were too slow";
         p99_ms: Option<f64>, "ms", "99th percentile latency of successful requests";
         max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
-        exits: Option<u64>, "count", "program exits; null in a named row with none";
-        restarts: Option<u64>, "count", "program restarts; null in a named row with none";
+        exits: Option<u64>, "count", "program exits; rows with a name show null instead of 0";
+        restarts: Option<u64>, "count", "program restarts; rows with a name show null instead of 0";
         events: Option<u64>, "count",
-            "log lines that matched an event pattern; null in a named row with none, or without patterns or output";
+            "log lines that matched an event pattern; null if not measured. Rows with a name show null instead of 0";
         failovers: Option<u64>, "count",
-            "times that one application copy took over from another; null in a named row with none, or without an \
-             election";
+            "failovers between application copies; null without leader election. Rows with a name show null instead \
+             of 0";
         inactive_s: Option<f64>, "s",
-            "time with no active application copy (longest of the runs); null in named rows, or without an election";
+            "time with no active application copy, in the worst run; only in the overall row of an application that \
+             elects a leader";
         inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that inactive_s is a lower bound";
         overlap_s: Option<f64>, "s",
-            "time in which several application copies claimed to be active (longest of the runs)";
+            "time in which several application copies claimed to be active, in the worst run";
         overlap_censored: Option<bool>, "yes/no",
             "whether several copies were active when a recording ended, so that overlap_s is a lower bound";
     }

@@ -159,8 +159,7 @@ table_row! {
         sweeps_b: Option<String>, "text", "comma-separated ids of the sweeps in B; null if none";
         kind: String, "text", "operation kind, such as put";
         compared: &'static str, "text",
-            "phases compared: during/before, after/before or during/baseline; during or all if the row has absolute \
-             values";
+            "phases compared, such as during/before; a single phase if the row has absolute values";
         metric: &'static str, "text", "metric, such as response_p99_ms";
         runs_a: u64, "count", "runs in set A; those with a leader change have separate rows";
         runs_b: u64, "count", "runs in set B";
@@ -169,11 +168,11 @@ table_row! {
         leader_changes_a: u64, "count", "leader changes over all runs of A";
         leader_changes_b: u64, "count", "leader changes over all runs of B";
         effect_a: Option<f64>, "number",
-            "the metric in set A (geometric mean of its runs): a ratio to no fault, or an absolute value; latencies \
-             exclude runs with no successful operations; throughput is 0 if no run had any, and null if only some did";
+            "geometric mean of the metric in set A, absolute or relative to its no-fault value. Latencies skip runs \
+             in which nothing succeeded. Throughput is null if such runs are mixed with others";
         effect_a_low: Option<f64>, "number", "lower 95 % confidence limit of effect_a; null if none";
         effect_a_high: Option<f64>, "number", "upper 95 % confidence limit of effect_a";
-        effect_b: Option<f64>, "number", "the metric in B: a ratio to no fault, or an absolute value";
+        effect_b: Option<f64>, "number", "the metric in B, absolute or relative to its no-fault value";
         effect_b_low: Option<f64>, "number", "lower 95 % confidence limit of effect_b";
         effect_b_high: Option<f64>, "number", "upper 95 % confidence limit of effect_b";
         difference: Option<f64>, "number", "effect_b - effect_a";
@@ -191,7 +190,7 @@ table_row! {
         verdict: Verdict, "text",
             "whether A and B match: agree, differ (beyond both --margin and normal variation) or cannot tell";
         because: Option<String>, "text",
-            "explains a verdict caused by normal variation or by runs with no successful operations; otherwise null";
+            "reason for the verdict in two special cases: normal variation, or runs in which nothing succeeded";
     }
 }
 
@@ -199,10 +198,10 @@ pub(crate) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "a", "text", "name of the first run's folder";
     "b", "text", "name of the second run's folder";
     "kind", "text", "operation kind, such as put";
-    "compared", "text", "phases compared: during/before or after/before; during or all if the row has absolute values";
+    "compared", "text", "phases compared, such as during/before; a single phase if the row has absolute values";
     "metric", "text", "ops_per_s, response_p50_ms or response_p99_ms";
-    "effect_a", "number", "the metric in run A: a ratio to before the fault, or an absolute value";
-    "effect_b", "number", "the metric in B: a ratio to no fault, or an absolute value";
+    "effect_a", "number", "the metric in A, absolute or relative to its no-fault value";
+    "effect_b", "number", "the metric in B, absolute or relative to its no-fault value";
     "ratio", "factor", "effect_b / effect_a";
     "ratio_low", "factor", "lower end of the ratio's 95 % within-run interval (block bootstrap)";
     "ratio_high", "factor", "upper 95 % confidence limit of the ratio; null if a phase is shorter than three seconds";

@@ -92,8 +92,8 @@ factors! {
     "duration_ms" ("duration"), "ms", "planned duration of the workload", Spec("/workload/duration_ms");
     "operations", "count", "planned number of operations", Spec("/workload/operations");
     "pacing", "text",
-        "how requests are scheduled: closed (each after the previous response), or on a timetable (even, constant or \
-         poisson)", Spec("/workload/pacing");
+        "request pacing: closed (each after the previous response), or open loop (even, constant or poisson)",
+        Spec("/workload/pacing");
     "rate_per_s" ("rate"), "ops/s", "operations scheduled per second in an open loop", Spec("/workload/rate_per_s");
     "load_percent" ("load"), "percent",
         "load as a percentage of the cluster's measured maximum throughput", Spec("/workload/load/percent");

@@ -16,8 +16,7 @@ pub(super) fn rewrite(select: &mut Select) -> PolarsResult<()> {
             Right(constraint) | RightOuter(constraint) | FullOuter(constraint) => {
                 polars_ensure!(
                     !uses_merged_key(&written, constraint)?,
-                    SQLInterface: "a RIGHT or FULL JOIN cannot be NATURAL, or combine USING with SELECT *, an unqualified join \
-                         column or another join\n\
+                    SQLInterface: "NATURAL and USING are not supported in this RIGHT or FULL JOIN\n\
                          hint: write ON a.run = b.run, and select COALESCE(a.run, b.run)"
                 );
                 can_filter_later = false;

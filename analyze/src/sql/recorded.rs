@@ -20,8 +20,8 @@ pub const OPERATIONS: &[Documented] = documented! {
     "run", "text", "in SQL only: name of the run folder";
     "label", "text", "in SQL only: the run's label";
     "phase", "text",
-        "in SQL only: when the operation was scheduled: warm_up; before, during or after the fault; edge (around its \
-         start or end); \"all\" in a run without a fault";
+        "in SQL only: phase at the scheduled start: warm_up, before, during, after or edge (near the fault's start or \
+         end). Runs without a fault use \"all\"";
     "second", "s",
         "in SQL only: second in which the operation finished, counted from the end of the warm-up; null if it was \
          scheduled in the warm-up or finished after the workload";
@@ -31,8 +31,8 @@ pub const OPERATIONS: &[Documented] = documented! {
     "service_ms", "ms", "in SQL only: service time (from sending the request to its end); null for unsent operations";
     "member_name", "text", "in SQL only: name of the member that the request was sent to (endpoint); null if unknown";
     "role", "text",
-        "in SQL only: the member's state, such as \"slow leader\" or \"healthy follower\"; slow means that a fault in \
-         the run affected it; the role is as of the operation's scheduled start, and omitted if unknown";
+        "in SQL only: the member's role when the operation was scheduled, such as \"slow leader\" or \"healthy \
+         follower\". \"slow\" means that a fault hit the member at some point in the run";
 };
 
 /// The derived columns of `samples`.

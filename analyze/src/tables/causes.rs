@@ -114,17 +114,17 @@ table_row! {
         label: String;
         member: Option<String>, "text", "the member's name; null for the cluster as a whole and for the host";
         member_role: Option<&'static str>, "text",
-            "target if the fault hit the member, leader if it was the leader at injection, otherwise follower";
+            "'target' if the fault hit the member, otherwise its role at injection: leader or follower";
         seen_from: Option<String>, "text", "where a TCP connect time was measured from";
         is_faulted: Option<bool>, "yes/no", "whether the fault hit the member or link that this row measures";
         metric: &'static str, "text", "name of the sampled metric, ending in its unit, such as wal_fsync_p99_ms";
         before: Option<f64>, "number", "value before the fault, in the metric's unit; null without enough samples";
         during: Option<f64>, "number",
-            "value during the fault; a lower bound for a stalled disk, whose few calls are counted in a wal_fsyncs or \
-             backend_commits row";
+            "value during the fault. If the disk stalled, it is a lower bound, and an extra row counts the fsyncs or \
+             commits";
         after: Option<f64>, "number", "the metric's value after the fault";
         all: Option<f64>, "number", "value over the whole run, excluding the warm-up";
-        least: f64, "number", "smallest increase of the metric that can count as raised";
+        least: f64, "number", "minimum increase for the metric to be judged 'raised'";
         factors: Factors;
         leader_changes: u64;
         compared: &'static str, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
@@ -133,8 +133,7 @@ table_row! {
         noise: Option<f64>, "factor",
             "normal variation: the largest ratio in baseline and control runs; null without any";
         judged: Option<Judgement>, "text",
-            "raised if the metric clearly rose during the fault, otherwise normal; null if the data is missing or \
-             inconclusive";
+            "'raised' if the metric clearly rose during the fault, otherwise 'normal'; null if unknown";
     }
 }
 

@@ -76,11 +76,11 @@ table_row! {
         factors: Factors;
         leader_changes: u64;
         injection_s: Option<f64>, "s",
-            "when the fault was injected, from the end of the warm-up; without a fault, one third into the run";
+            "injection time, from the end of the warm-up. Runs without a fault use a third of their duration";
         fault_s: Option<f64>, "s", "how long the fault lasted";
         client_breach_s: Option<f64>, "s",
-            "time from injection until most operations of one kind sent to one member were slow; null if they never \
-             were";
+            "time from injection until most operations were slow (checked per member and operation kind); null if \
+             never";
         client_kind: Option<String>, "text", "kind of operation that became slow first";
         client_member: Option<String>, "text", "member that the slow operations were sent to; null if unknown";
         client_limit_ms: Option<f64>, "ms",
@@ -114,8 +114,7 @@ table_row! {
     /// When a member first showed a sign.
     pub struct FirstSign {
         s as "first_{sign}_s": Option<f64>, "s",
-            "time from injection until a member logged or counted this symptom more often per second than before; \
-             null if none did";
+            "time from injection until this symptom became more frequent in a member's log or metrics; null if never";
     }
 }
 

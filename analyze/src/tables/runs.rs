@@ -22,10 +22,10 @@ table_row! {
         run: String, "text", "run folder name, which identifies the run";
         label: String, "text", "the run's label, shared by its repeats";
         status: Status, "text", "running, finished, or failed followed by the reason";
-        started: Option<String>, "UTC", "wall-clock time at the end of the warm-up; null if never reached";
+        started: Option<String>, "UTC", "wall-clock time when the warm-up ended; null if it never did";
         duration_s: Option<f64>, "s", "length of the workload, excluding the warm-up; null if it never ended";
         fault: Option<String>, "text",
-            "the first fault, such as 'delay 20ms (ramp:5s)', and how many more there are; null without one";
+            "the first fault, such as 'delay 20ms (ramp:5s)', and the number of other faults; null if none";
         fault_kind: Option<&'static str>, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
         fault_delay_ms: Option<f64>, "ms", "requested delay, for delay, reorder and fsync faults";
         fault_loss_percent: Option<f64>, "percent", "requested packet loss; the long-run average if loss is bursty";
@@ -238,7 +238,7 @@ pub fn machines_note<'a>(runs: impl Iterator<Item = &'a Manifest>) -> Option<Str
     let counts = machines.iter().map(|(machine, &runs)| format!("{machine} in {}", counted(runs, "run")));
     (machines.len() > 1).then(|| {
         format!(
-            "the runs were recorded on different machines with separate clocks, which alone can cause differences: {}",
+            "the runs were recorded on different machines, which alone can cause differences: {}",
             counts.collect::<Vec<_>>().join("; ")
         )
     })

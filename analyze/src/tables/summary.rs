@@ -30,22 +30,22 @@ table_row! {
         run: String, "text", "run folder name";
         label: String, "text", "the run's label, shared by its repeats";
         kind: String, "text",
-            "put, get, get_serializable, txn, delete or list; all is their total, unless exactly one of them occurs; \
-             not in the total: lease (renewals; failed means lost), lock (time with no holder; failed means lost), \
-             watch (event delay), put_attempt etc. (single attempts)";
+            "operation kind, such as put. 'all' is the total of a mixed workload. It excludes lease (renewals), lock \
+             (time with no holder), watch (event delay) and single attempts such as put_attempt. A lost lease or lock \
+             counts as failed";
         phase: Phase, "text",
             "warm_up; before, during or after the fault; edge (too close to the fault's start or end); or all \
              (everything but the warm-up)";
         length_s: Option<f64>, "s",
-            "length of the phase; time close to the fault's start and end counts under the phase edge; null if unknown";
+            "length of the phase; null if unknown. Time near the fault's start or end belongs to phase 'edge'";
         count: u64, "count", "scheduled operations: ok + failed + unknown + unsent";
         ok: u64, "count", "acknowledged operations";
         failed: u64, "count", "operations that were definitely not applied";
         unknown: u64, "count", "operations that may have been applied";
         unsent: u64, "count", "operations that were never sent";
         in_flight: Option<u64>, "count",
-            "operations still in flight when their phase ended; those from phase 'before' count under 'edge'; null \
-             for 'edge'";
+            "operations in flight when their phase ended; null for 'edge'. Operations in flight when the fault starts \
+             belong to 'edge'";
         ops_per_s: Option<f64>, "ops/s",
             "acknowledged operations per second, by scheduled start; null for phase 'edge'";
         intervals: PhaseIntervals;

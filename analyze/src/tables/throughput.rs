@@ -93,7 +93,7 @@ table_row! {
         label: String, "text", "label name";
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
         second: f64, "s", "start of the one-second interval, from the end of the warm-up";
-        runs: u64, "count", "runs that have this second";
+        runs: u64, "count", "runs that cover this second";
         ..columns: [Repeats; "{column}" in ["ops_per_s", "not_ok_share"]];
     }
 }

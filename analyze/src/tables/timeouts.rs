@@ -29,12 +29,12 @@ table_row! {
         heartbeat_interval_ms: u64, "ms", "the members' --heartbeat-interval";
         runs: u64, "count", "runs";
         disturbed: u64, "count", "Raft terms in which at least one fault was injected";
-        needless: u64, "count", "terms with a fault that ended in an election although the leader had not crashed";
+        needless: u64, "count", "Raft terms in which an election followed a fault although the leader had not crashed";
         needless_at_least: f64, "share",
-            "lower bound of the probability that a term with a fault ends in a needless election (Clopper-Pearson, \
-             one-sided, 95 %)";
+            "lower bound of the chance that a needless election follows a fault, per Raft term (one-sided 95 % \
+             Clopper-Pearson)";
         needless_at_most: f64, "share",
-            "upper bound of the probability that a term with a fault ends in a needless election";
+            "upper bound of the chance that a needless election follows a fault, per Raft term";
         deaths: u64, "count", "leaders that were killed";
         failover_s: Option<f64>, "s",
             "median time from killing the leader until a write sent afterwards is acknowledged; null if none";

@@ -100,7 +100,7 @@ const EFFECT_COLUMNS: &[Documented] = documented! {
     "{effect}_ratio_high", "factor",
         "upper bound of the 95 % interval of the throughput or latency ratio (with fault / without)";
     "{effect}_within_noise", "yes/no",
-        "whether the change in throughput or latency is within the variation seen in runs without a real fault";
+        "whether the change in throughput or latency is within normal variation";
     "{effect}_significant", "yes/no",
         "whether the change in throughput or latency is statistically significant, as in `analyze delta`; null if not \
          tested";

@@ -35,8 +35,7 @@ table_row! {
         kind: Option<String>, "text",
             "operation kind (put, get, ...) that the row covers: \"all\", or the only kind in the workload";
         compared: Option<Compared>, "text",
-            "what is compared, such as the time during the fault with the time before it or with baseline runs; null \
-             if there is nothing to compare with";
+            "phases compared, such as during/before or during/baseline; null if there is nothing to compare with";
         runs: u64, "count", "number of runs in the row; for a sweep, only experiments (no baselines or controls)";
         throughput: Effect;
         response_p50: Effect;
@@ -51,16 +50,16 @@ table_row! {
         not_ok_p: Option<f64>, "number",
             "p-value for an increase in the share of unacknowledged operations (one-sided Fisher's exact test)";
         has_effect: Option<bool>, "yes/no",
-            "whether harm was found, or throughput or a latency changed more than in runs without a real fault \
-             (lacking those: by over 1 % across its whole 95 % interval); false does not mean unchanged, see \
-             --findings; null if such runs are needed to decide";
+            "whether the fault caused harm or changed performance beyond normal variation. If normal variation is \
+             unknown, a change clearly over 1 % counts. Null if undecided. False does not prove that nothing changed \
+             (see --findings)";
         baselines: Option<u64>, "count",
             "number of baseline (fault-free) runs used for comparison; null if phases of the same run are compared";
         clients: Option<String>, "text", "which members the clients were connected to";
         leader_changes: u64;
         leaderless_s: Option<f64>, "s",
-            "total time during which no majority of members reported a leader (late responses do not count); for \
-             several runs, the highest total";
+            "total time in which no majority of members reported a leader, in the worst run. Slow status responses do \
+             not count as leaderless";
         fsync_raised: u64, "count", "runs with elevated fsync latency";
         fsync_judged: u64, "count", "runs in which fsync latency could be evaluated";
         recovery: Option<Pooled>;

@@ -26,8 +26,7 @@ table_row! {
         significant: u64, "count",
             "experiments in the sweep with a statistically significant change in throughput or latency";
         not_comparable: u64, "count",
-            "labels that cannot be evaluated because there is no fault-free data to compare with, or to estimate \
-             normal variation from";
+            "labels that cannot be evaluated for lack of fault-free data";
         worst: Option<String>, "text",
             "the experiment label with the most harmful finding; null if no harm was found";
         worst_response_p99_ratio: Option<f64>, "factor",
@@ -121,8 +120,8 @@ fn headline(first: Option<&Verdict>, experiments: u64) -> String {
             )
         }
         Some(_) => format!(
-            "No harm was found in any of the {experiments} experiments; see their verdicts for what cannot be ruled \
-             out."
+            "No harm was found in any of the {experiments} experiments. Their verdicts show which effects cannot be \
+             ruled out."
         ),
     }
 }

@@ -29,11 +29,11 @@ table_row! {
         failed_share: Option<f64>, "share", "requests that failed or were too slow during the fault, mean over the runs; null without requests";
         failed_share_min: Option<f64>, "share", "lowest failed_share of any run";
         failed_share_max: Option<f64>, "share", "highest failed_share of any run";
-        exits: f64, "number", "program exits after the fault started, mean over the runs";
+        exits: f64, "number", "mean program exits per run after the fault started";
         failovers: Option<f64>, "number",
-            "failovers after the fault started, mean over the runs; null without an election";
+            "mean failovers per run after the fault started; null if the application elects no leader";
         inactive_s: Option<f64>, "s",
-            "time with no active copy after the fault started, mean over the runs; null without an election";
+            "mean time with no active copy after the fault started; null if the application elects no leader";
         inactive_min_s: Option<f64>, "s", "shortest time with no active copy in any run";
         inactive_max_s: Option<f64>, "s", "longest time with no active copy in any run";
         inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that the times are lower bounds";

@@ -34,8 +34,8 @@ table_row! {
         group: Group;
         kind: String, "text", "operation kind, such as put";
         compared: Compared, "text",
-            "phases compared: during/before, after/before or during/baseline; a baseline is split into thirds, or \
-             compared with other baselines";
+            "phases compared: during/before, after/before or during/baseline. In a run without a fault, each phase is \
+             a third of the run";
         runs: u64, "count", "number of repeats pooled; with --by label only";
         runs_ok: u64, "count",
             "repeats with successful operations, from which the latencies are computed; with --by label only";
@@ -63,13 +63,12 @@ table_row! {
         difference_high as "{metric}_difference_high": Option<f64>, "as its name says",
             "upper 95 % confidence limit of the difference";
         ratio as "{metric}_ratio": Option<f64>, "factor",
-            "the metric divided by its no-fault value, geometric mean over repeats; null if the divisor is 0, or the \
-             metric is 0 in only some repeats";
+            "the metric divided by its no-fault value (geometric mean over repeats); null if zeros make it undefined";
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor",
             "lower 95 % confidence limit of the ratio: between repeats, or within the run if there is only one";
         ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         noise as "{metric}_noise": Option<f64>, "factor",
-            "normal variation (noise floor): the largest ratio or inverse ratio in baseline and control runs";
+            "normal variation: the largest change, up or down, in baseline and control runs";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no", "whether the ratio is within normal variation";
         p as "{metric}_p": Option<f64>, "share", "two-sided p value of a t test of the ratio over the repeats";
         p_holm as "{metric}_p_holm": Option<f64>, "share",

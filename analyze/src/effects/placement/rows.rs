@@ -39,7 +39,7 @@ table_row! {
         direction: Option<Direction>, "text",
             "egress, ingress or both, seen from the target; null for non-network faults";
         attachment: Attachment, "text",
-            "the members that clients send requests to; target if that is the slow member";
+            "the members that clients send requests to; 'target' means the slow member";
         clients_ask: Clients, "text", "whether clients use the slow member, healthy members, or all in turn";
         client_at: ClientPlace, "text", "where clients connect from: own (a separate network), host or a member's name";
         kind: String, "text", "operation kind, such as put";
@@ -83,7 +83,7 @@ table_row! {
     pub struct PlacementRow {
         placed: Placed;
         healthy_attachment: Option<Attachment>, "text",
-            "for clients of the slow member, the healthy members whose clients they are compared with";
+            "the healthy members used for comparison; only in rows for clients of the slow member";
         times_healthy_interval: Option<IntervalKind>, "text",
             "confidence interval type: between-run, or within-run if either side has a single run or baseline; null \
              if none";
@@ -96,7 +96,8 @@ table_row! {
     #[derive(Copy, Default)]
     pub struct TimesHealthy {
         times as "{metric}_times_healthy": Option<f64>, "factor",
-            "the metric's ratio for clients of the slow member, divided by the ratio for clients of healthy members";
+            "the fault's effect (ratio) on clients of the slow member, divided by its effect on clients of healthy \
+             members";
         low as "{metric}_times_healthy_low": Option<f64>, "factor",
             "lower 95 % confidence limit of the slow-to-healthy ratio";
         high as "{metric}_times_healthy_high": Option<f64>, "factor",

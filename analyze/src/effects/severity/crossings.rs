@@ -53,15 +53,14 @@ table_row! {
         crossing: Option<f64>, "fault_unit",
             "fault strength at which performance loss reaches the threshold; null if outside the tested range";
         crossing_side: Option<Side>, "text",
-            "where the loss threshold is reached, relative to the tested fault strengths: within, milder or beyond";
+            "where performance loss reaches the threshold: 'within' the tested fault strengths, 'milder' or 'beyond'";
         crossing_low: Option<f64>, "fault_unit",
-            "milder 95 % confidence limit of the strength that reaches the threshold; null if outside the \
-             tested range";
+            "mild end of the 95 % interval of the fault strength in 'crossing'; null if outside the tested range";
         low_side: Option<Side>, "text",
             "crossing_low relative to the tested strengths: within, milder or beyond; null if none";
         crossing_high: Option<f64>, "fault_unit",
-            "more severe 95 % confidence limit of the strength that reaches the threshold, or where no operation \
-             succeeds; null if outside the tested range";
+            "severe end of the 95 % interval of 'crossing'. If it is beyond the tested range, this is the fault \
+             strength at which nothing succeeded, or null";
         high_side: Option<Side>, "text", "crossing_high relative to the tested strengths: within, milder or beyond";
         interval: Option<IntervalKind>, "text",
             "confidence interval type: between-run, or within-run if any strength has a single run or baseline; null \
@@ -72,11 +71,11 @@ table_row! {
         runs: u64, "count", "runs used, over all fault strengths";
         reversals: Vec<String>, "text", "fault strengths that cost less performance than a milder fault; null if none";
         nothing_acknowledged: Vec<String>, "text",
-            "fault strengths excluded because runs had no successful operations; the threshold may be reached before \
-             them; null if none";
+            "fault strengths excluded because no operation succeeded. A milder fault may already reach the loss \
+             threshold";
         may_lose_more: Vec<String>, "text",
-            "fault strengths excluded because their performance loss is only a lower bound, below the threshold; it \
-             may be reached before them; null if none";
+            "fault strengths excluded because their performance loss may be underestimated. A milder fault may \
+             already reach the loss threshold";
         leader_changed: Vec<String>, "text",
             "fault strengths at which runs with a leader change were excluded; null if none";
     }

@@ -78,17 +78,18 @@ table_row! {
         before_ops_per_s: Option<f64>, "ops/s", "throughput before the fault";
         observed_s: Option<f64>, "s", "time recorded after the fault ended";
         ops_lost: Option<f64>, "operations",
-            "operations short of the pre-fault rate while throughput was low, until recovery or the end of the \
-             recording";
+            "shortfall in operations compared with the pre-fault rate, summed over periods of low throughput until \
+             recovery";
         ops_caught_up: Option<f64>, "operations",
             "operations in excess of the pre-fault rate, until --hold seconds after recovery";
         ops_missing: Option<f64>, "operations",
-            "net operations short of the pre-fault rate, --hold seconds after recovery; negative for a surplus";
+            "net shortfall in operations compared with the pre-fault rate, --hold seconds after recovery; negative \
+             for a surplus";
         residual_ops_per_s_ratio: Option<f64>, "factor",
             "median throughput after recovery divided by throughput before the fault";
         residual_response_p50_ratio: Option<f64>, "factor",
-            "median response time after recovery divided by the median before the fault, over all scheduled \
-             operations; null if it falls among those without a response";
+            "median response time after recovery divided by the median before the fault; null if most operations got \
+             no response";
         residual_response_p99_ratio: Option<f64>, "factor",
             "p99 response time after recovery divided by the p99 before the fault";
         backlog_before: Option<f64>, "operations",
@@ -100,7 +101,7 @@ table_row! {
         under_50_s: Option<f64>, "s", "time below 50 % of the pre-fault throughput";
         under_10_s: Option<f64>, "s", "time below 10 % of the pre-fault throughput";
         unavailable_s: Option<f64>, "s",
-            "total time without an acknowledged write, counting gaps over 0.5 s (longer at low rates)";
+            "total length of gaps over 0.5 s between acknowledged writes. The 0.5 s limit rises at low request rates";
     }
 }
 
@@ -120,9 +121,9 @@ const TIME_COLUMNS: &[Documented] = documented! {
         "time from the end of the fault until recovery (see analyze recovery --help); null if the recording ended \
          first";
     "{time}_censored", "yes/no",
-        "whether the recording ended before recovery (for a label, in a median run); null if not applicable";
+        "whether the recording ended before recovery; a label uses its median run; null if not applicable";
     "{time}_lower_bound_s", "s",
-        "lower bound of the recovery time (for a label, its median) if the recording ended first";
+        "lower bound of the recovery time if the recording ended first; a label uses the median";
     "{time}_runs", "count",
         "runs in which recovery could be measured; this and the following columns are in per-label rows only";
     "{time}_seen", "count", "runs in which recovery was observed";

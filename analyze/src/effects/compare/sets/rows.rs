@@ -90,7 +90,7 @@ fn verdict((a, b): (&Effects, &Effects), row: &CompareRow) -> (Verdict, Option<S
     let beyond_noise = Verdict::of_ratio(interval, row.noise.unwrap_or(1.0).max(row.margin));
     match (Verdict::of_ratio(interval, row.margin), beyond_noise) {
         (Verdict::Agree, _) => (Verdict::Agree, None),
-        (_, Verdict::Agree) => (Verdict::CannotTell, Some("within the noise floor".to_owned())),
+        (_, Verdict::Agree) => (Verdict::CannotTell, Some("within normal variation".to_owned())),
         (_, other) => (other, None),
     }
 }
