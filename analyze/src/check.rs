@@ -142,12 +142,12 @@ impl Check {
             }
             Self::MembersAgree => "all members have the same data at the final revision",
             Self::RevisionGrowth => {
-                "the revision grew by at least the number of acknowledged writes, and at most the number that may \
-                 have been applied"
+                "the revision grew enough to cover all acknowledged writes, but no more than the writes sent can \
+                 explain"
             }
             Self::RaftCounters => {
-                "each member's raft index grew by at least the number of acknowledged writes, and at most the number \
-                 that may have been applied"
+                "each member's raft index grew enough to cover all acknowledged writes, but no more than the writes \
+                 sent can explain"
             }
             Self::LittlesLaw => {
                 "the recording agrees with etcd's metrics: in each phase, writes in flight = raft entries per second \

@@ -106,6 +106,6 @@ pub(super) fn members(history: &History) -> Finding {
             Finding::not_checkable(Check::MemberOrder, "no response has the id of a known member")
         }
         _ if history.entries.iter().any(|entry| entry.kind == Kind::GetSerializable) => finding,
-        _ => finding.with("the run has no serializable reads; real_time_order already covers the other operations"),
+        _ => finding.with("the run has no serializable reads; the real_time_order check covers the other operations"),
     }
 }

@@ -189,7 +189,7 @@ fn members_agree(subject: &Subject) -> Finding {
     if store.members.is_empty() {
         return match (&store.problem, &subject.other_writers) {
             (None, Some(_)) if store.revision_after.is_some() => {
-                Finding::not_applicable(check, "data hashes are not requested from an external cluster")
+                Finding::not_applicable(check, "the recorder does not request data hashes from an external cluster")
             }
             _ => Finding::not_checkable(
                 check,

@@ -12,16 +12,16 @@ use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 `from` is the value before the fault, or in the baselines if the fault lasts the whole run. `to` is the value during \
-or after the fault. `noise` is the largest ratio seen in baselines and controls.
+or after the fault. `noise` is the normal variation: the largest ratio seen in baselines and controls.
 
-A metric is `raised` if it at least doubled, its ratio exceeds the noise, and the increase exceeds a minimum (the \
-column `least` in --format csv). For a disk without a fault, the minimum is 10 ms for fsync and 25 ms for commits, \
-which are etcd's limits for a healthy disk.
+A metric is `raised` if it at least doubled, its ratio exceeds normal variation, and the increase exceeds a minimum \
+(the column `least` in --format csv). For a disk without a fault, the minimum is 10 ms for fsync and 25 ms for \
+commits, which are etcd's limits for a healthy disk.
 
 Percentiles of fsync, backend commit and peer round-trip time are interpolated from etcd's histograms, whose buckets \
-double in size, so differences within a bucket are only estimates. A disk counts as stalled if it completes fewer than \
-20 calls during the fault. Its slowest call is then shown as a lower bound (>=), which is either raised or not judged. \
-A call still in progress when the fault ends counts as during the fault.";
+double in size, so differences within a bucket are only estimates. A disk counts as stalled if it completes fewer \
+than 20 calls during the fault. Its slowest call is then shown as a lower bound (>=). A lower bound can show that a \
+metric is raised, but not that it is normal. A call still in progress when the fault ends counts as during the fault.";
 
 /// The options of `analyze causes`.
 #[derive(Debug, Default, Args)]

@@ -47,15 +47,16 @@ The verdict depends on the 95 % interval of B/A, and does not affect the exit co
   differ       the interval is entirely outside that range
   cannot tell  neither
 
-For two runs, the margin is widened to the noise floor if that is larger. The intervals come from a block bootstrap \
+For two runs, the margin is widened if necessary to cover normal variation. The intervals come from a block bootstrap \
 within each run, and exclude run-to-run variation.
 
-For two sets, labels are matched by name. If the sets share no label, they are matched by fault strength if each set \
-is one family, or directly if each set has one label. Intervals use Welch's t on the logarithms, over the runs of both \
-sets. A label with a single run uses its within-run interval, marked `w`. A ratio outside the margin but within the \
-noise floor is `cannot tell`. Runs with a leader change are compared only with each other. Runs are also matched by \
-workload, cluster and fault if both sets have such runs. If no run of one set had a successful operation but the other \
-set's runs did, the verdict is `differ`; if only some runs had none, it is `cannot tell`.";
+For two sets, labels are matched by name. Sets with no label in common are matched by fault strength, provided that \
+the labels in each set differ only in strength. Sets with one label each are compared directly. Intervals use Welch's \
+t on the logarithms, over the runs of both sets. A label with a single run uses its within-run interval, marked `w`. \
+A ratio outside the margin but within normal variation is `cannot tell`. Runs with a leader change are compared only \
+with each other. Runs are also matched by workload, cluster and fault if both sets have such runs. If operations \
+succeeded in only one set, the verdict is `differ`. If only some runs of a set had no successful operation, it is \
+`cannot tell`.";
 
 #[derive(Debug, Args)]
 pub(crate) struct CompareArgs {
@@ -298,8 +299,8 @@ fn nothing_in_common(a: &Set, b: &Set) -> String {
     };
     format!(
         "A and B have no comparable runs: A ({}) has {}; B ({}) has {}\n\
-         hint: select runs with the same labels or fault strengths; mid-run faults are compared only with each other, \
-         as are runs with a leader change",
+         hint: select runs with the same labels or fault strengths; they must also match in fault timing (mid-run or \
+         whole run) and in whether the leader changed",
         a.name,
         labels(a),
         b.name,

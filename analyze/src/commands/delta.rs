@@ -19,7 +19,7 @@ Repeats of a label are pooled: the ratio is their geometric mean, with a 95 % t 
 baselines, Welch's interval is used, which includes their variation. Runs with a leader change are pooled separately. \
 A single run gets a within-run interval from a block bootstrap, shown in parentheses; another run may fall outside it.
 
-The noise floor is the largest ratio among runs that should show no effect: controls, baselines compared with each \
+Normal variation is the largest ratio among runs that should show no effect: controls, baselines compared with each \
 other, and the thirds of each baseline.
 
 Each row is a label, or a run with --by run. Other --by keys split the rows into groups, and each group is compared \
@@ -28,8 +28,8 @@ with the same group before the fault or in the baselines.
 Columns and marks:
   not ok  share of the scheduled operations that were not acknowledged
   ldr     number of leader changes
-  ~       within the noise floor
-  *       significant: outside the noise floor, and p < 0.05 after Holm's correction
+  ~       within normal variation
+  *       significant: beyond normal variation, and p < 0.05 after Holm's correction
           over the sweep's experiments";
 
 /// The options of `analyze delta`.
@@ -51,7 +51,8 @@ impl Query for Delta {
             DocumentedTable::new(
                 "delta",
                 "analyze delta",
-                "how faults changed throughput and latency; one row per label (or run), operation kind and phase pair",
+                "how faults changed throughput and latency; one row per label (or run), operation kind and comparison \
+                 (such as during/before)",
                 &[&delta::DeltaRow::describe()],
             )
             .with(&[("{metric}", &delta::METRICS)]),

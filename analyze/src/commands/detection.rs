@@ -11,15 +11,15 @@ use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
-All times are measured from the injection of the fault. Clients count as affected once more than half of the \
-operations of one kind sent to one member fail or are slower than their p95 before the fault. This must last at least \
-0.3 s, and longer than it ever did before the fault. A member has noticed the fault once a warning sign appears in its \
-log or /metrics counters more often in one second than in any second before the fault. Both searches stop 1 s after \
-the fault ends. `recovered` is when throughput returned to its earlier level.
+All times are measured from the injection of the fault. Clients count as affected when most requests of one kind to \
+one member fail or are slow (above their p95 before the fault). This must last at least 0.3 s, and longer \
+than it ever did before the fault. A member has noticed the fault when a symptom in its log or /metrics counters \
+exceeds its highest per-second rate before the fault. Both searches stop 1 s after the fault ends. `recovered` is \
+when throughput returned to its earlier level.
 
-Signs in logs use the timestamps of the log lines. Counters are read once per second by default, so their signs may be \
-up to a second late. Logs are not recorded for external clusters. Runs without a fault are evaluated as if they had \
-one in their middle third, so anything detected in them is a false alarm.";
+Symptoms in logs use the timestamps of the log lines. Counters are read once per second by default, so their symptoms \
+may be up to a second late. Logs are not recorded for external clusters. Runs without a fault are evaluated as if \
+they had one in their middle third, so anything detected in them is a false alarm.";
 
 /// The options of `analyze detection`.
 #[derive(Debug, Default, Args)]

@@ -38,7 +38,7 @@ impl Query for Etcd {
             DocumentedTable::new(
                 "etcd",
                 "analyze etcd",
-                "how etcd versions or flag sets cope with a fault; one row per fault and version or flag set",
+                "how etcd versions or flag sets cope with a fault; one row per fault and etcd variant",
                 &[&EtcdRow::describe()],
             )
             .with(&[("{time}", &["recovery", "member_caught_up"])]),
@@ -50,7 +50,8 @@ impl Query for Etcd {
         let experiments = etcd::experiments(&analysis)?;
         if experiments.is_empty() {
             return Err(Error::nothing(
-                "nothing to compare: found no runs with a fault that differ only in etcd's version or flags\n\
+                "nothing to compare: no fault was recorded with several etcd versions or flag sets under otherwise \
+                 identical settings\n\
                  hint: run `recorder sweep --preset versions`, or a plan with several variants in an [[etcd]] block",
             ));
         }

@@ -163,7 +163,7 @@ impl Query for Gate {
         vec![DocumentedTable::new(
             "gate",
             "analyze gate",
-            "whether each rule passed; one row per rule and run, or per rule and label",
+            "whether each rule passed; one row per rule and run (or label, if repeats are pooled)",
             &[&GateRow::describe()],
         )]
     }

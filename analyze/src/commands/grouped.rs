@@ -45,10 +45,8 @@ pub(super) fn load_effects(
 ) -> Result<(Analysis, Vec<Run>)> {
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
     if grouping.condition.as_ref().and_then(Condition::for_operations).is_some_and(|terms| terms.has_factors()) {
-        messages.note(
-            "the filter mixes run settings with operation columns; each baseline run is filtered by its own settings, \
-             not those of the run it is compared with",
-        );
+        messages
+            .note("the filter uses run settings, so it may select different operations in a run and in its baselines");
     }
     let needs = if grouped::delta::is_default(&grouping) {
         Needs::new(Need::EFFECTS)
@@ -75,7 +73,9 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
     }
     if grouping.has("role") && !is_empty {
         notes.push(
-            "role: slow = targeted by a fault; leader, follower = role at the operation's scheduled start".to_owned(),
+            "\"slow\" members are the fault's targets; leader and follower roles are as of each operation's scheduled \
+             start"
+                .to_owned(),
         );
     }
     if pools_repeats && grouping.has("member") && !grouping.has("role") && targets_differ(runs) {

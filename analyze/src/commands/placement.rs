@@ -35,8 +35,8 @@ pub struct Placements {
 }
 
 /// Error message when no run can be placed.
-pub(super) const NOTHING: &str = "no placements to compare: no selected run has a single injected fault \
-    with a known target and client position\n\
+pub(super) const NOTHING: &str = "no placements to compare: this needs runs with exactly one fault, a known target \
+     and a known client position\n\
      hint: check the runs with `analyze list`, or record some with `recorder sweep --preset placement`";
 
 impl Query for Placements {
@@ -46,7 +46,7 @@ impl Query for Placements {
                 "placement",
                 "analyze placement",
                 "how a fault's impact depends on where clients connect; one row per fault, target, affected traffic, \
-                 client position, operation kind and phase pair (such as during/before)",
+                 client position, operation kind and comparison (such as during/before)",
                 &[&PlacementRow::describe()],
             )
             .with(&[("{metric}", &placement::METRICS)]),

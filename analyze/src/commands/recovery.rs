@@ -38,7 +38,7 @@ the columns `_censored` and `_lower_bound_s`. A label shows medians over its run
 even number). Runs that did not recover rank last; if a middle run is one of them, the median is a lower bound.
 
 A fault that lasts to the end of the run has no recovery time. Runs without a fault are evaluated as if they had one \
-in their middle third, so they show only noise.";
+in their middle third, so they show only normal variation.";
 
 /// The options of `analyze recovery`.
 #[derive(Debug, Default, Args)]
@@ -103,8 +103,8 @@ impl Query for Recovery {
             DocumentedTable::new(
                 "recovery",
                 "analyze recovery",
-                "how fast the cluster recovered from the fault; one row per label (or run) and operation kind; a \
-                 label has medians over its runs, and runs that did not recover rank last",
+                "how fast the cluster recovered from the fault; one row per label (or run) and operation kind. Labels \
+                 show medians, counting runs that did not recover as the slowest",
                 &[&RecoveryRow::describe(), &LabelRecoveryRow::describe()],
             )
             .with(&[("{time}", &recovery::TIMES)]),

@@ -26,8 +26,8 @@ is shown with < or >, never extrapolated. Its 95 % interval contains every stren
 cannot distinguish the loss from the threshold. A strength with a single run uses its within-run interval (block \
 bootstrap), marked `w`.
 
-A point is marked `!` if it loses less than a milder fault does, and their intervals are further apart than the noise \
-floor. `leader changed` is added if that explains it.";
+A point is marked `!` if a milder fault did more harm, and the gap between their intervals exceeds normal variation. \
+`leader changed` is added if that explains it.";
 
 /// The options of `analyze severity`.
 #[derive(Debug, Args)]
@@ -68,15 +68,15 @@ impl Query for Severity {
             DocumentedTable::new(
                 "severity",
                 "analyze severity",
-                "performance lost at each fault strength; one row per fault, target, operation kind, phase pair, \
-                 metric and strength",
+                "performance lost at each fault strength; one row per fault, target, operation kind, comparison (such \
+                 as during/before), metric and strength",
                 &[&severity::SeverityRow::describe()],
             ),
             DocumentedTable::new(
                 "crossings",
                 "analyze severity --crossings",
                 "the fault strength that causes a given performance loss; one row per fault, target, operation kind, \
-                 phase pair, metric and loss threshold",
+                 comparison (such as during/before), metric and loss threshold",
                 &[&CrossingRow::describe()],
             ),
         ]

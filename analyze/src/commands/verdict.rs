@@ -17,11 +17,11 @@ The headline names the fault and the worst findings during and after it: incorre
 recover, lost locks and leases, failed requests, higher tail latency, higher median latency. Each line below it is one \
 finding, compared with the value before the fault, or with the baselines if the fault lasts the whole run.
 
-Latency or throughput counts as changed if it moved by more than both x1.25 and the noise floor, with p < 0.01 over \
-the repeats, or if every single run shows a large effect. It counts as unchanged only if its entire 95 % interval is \
-within x1.25. Otherwise the line reads `cannot tell` and gives the reason. Each interval refers to the number before \
-it. For details on incorrect responses, recovery and disks, use `analyze check`, `analyze recovery` and `analyze \
-causes`.";
+Latency or throughput counts as changed if it moved by more than x1.25 and beyond normal variation, with p < 0.01 \
+over the repeats. A large effect in every run also counts as a change. A value counts as unchanged only if its entire \
+95 % interval is within x1.25. Otherwise the line reads `cannot tell` and gives the reason. Each interval refers to \
+the number before it. For details on incorrect responses, recovery and disks, use `analyze check`, `analyze recovery` \
+and `analyze causes`.";
 
 /// The options of `analyze verdict`.
 #[derive(Debug, Default, Args)]

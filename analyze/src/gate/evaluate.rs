@@ -67,8 +67,8 @@ table_row! {
         kind: Option<&'static str>, "text", "operation kind that the rule applies to; null for all kinds combined";
         phase: &'static str, "text", "phase that the rule applies to: before, during or after the fault, or all";
         observed: Option<f64>, "number",
-            "the observed value, in the row's unit; over repeats, the geometric mean (counts: the mean; shares: \
-             pooled over all operations; cluster health: the worst run)";
+            "the observed value, in the row's unit. Repeats are combined by geometric mean, except that counts are \
+             averaged, shares are pooled, and cluster health uses the worst run";
         observed_is_bound: Option<bool>, "yes/no", "whether the observed value is only a lower bound";
         observed_low: Option<f64>, "number",
             "lower bound of the observed value's 95 % interval; null if there is no interval";
@@ -82,8 +82,8 @@ table_row! {
         limit_factor: Option<f64>, "factor",
             "multiplier of a relative limit, such as 3 in \"3 * before\"; null for an absolute limit";
         limit_of: Option<Reference>, "text",
-            "what a relative limit multiplies: the value in a phase (before, during, after, all) or in the baseline \
-             runs (baseline)";
+            "what the limit is relative to: a phase (before, during, after or all), or \"baseline\" for the baseline \
+             runs";
         unit: Unit, "text", "unit of the observed value and the limit: ms, s, ops/s, share, operations or events";
         sure: bool, "yes/no", "whether the whole confidence interval must satisfy the limit";
         verdict: Verdict, "text", "result of the rule: \"pass\", \"fail\" or \"cannot tell\"";
@@ -259,7 +259,7 @@ fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<
     let unsampled = group.iter().find(|run| run.gaps.unsampled.overlaps(0, run.info.phases.end_ns()));
     if let Some(run) = unsampled.filter(|run| group.len() > 1 && !run.has_leader_change()) {
         return Some(format!(
-            "{} has gaps in its metrics, so averaging the repeats could hide an election",
+            "{} has gaps in its metrics that could hide an election, so the repeats cannot be pooled",
             run.name()
         ));
     }

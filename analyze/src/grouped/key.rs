@@ -19,7 +19,7 @@ pub const COLUMNS: &[Documented] = documented! {
     "outcome", "text", "ok, failed, unknown or unsent";
     "error", "text", "why the operation was not acknowledged; null on success";
     "worker", "number", "worker that sent the request";
-    "runs", "count", "number of runs pooled; replaces run and label when grouping by a run setting but not by run";
+    "runs", "count", "number of runs pooled; replaces the run and label columns when pooling by a setting";
 };
 
 /// A property of single operations.

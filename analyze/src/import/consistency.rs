@@ -79,7 +79,7 @@ pub(super) fn cross_check(
                 && (said - value).abs() > slack + share * value
             {
                 notes.push(format!(
-                    "{name}: {key} is {said}, but {} according to latency.log; using latency.log",
+                    "{name}: {key} is {said}, but latency.log gives {}; using the value from latency.log",
                     (value * 10.0).round() / 10.0
                 ));
             }

@@ -28,8 +28,8 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .right("inactive", |row| duration(row.inactive_s, row.inactive_censored))
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
         .table();
-    text.note("failed includes slow (succeeded too late); p50 and p99 cover successful requests, max covers all");
-    text.note("inactive, overlap: time with no active application copy, or several; >=: ongoing at the run's end");
+    text.note("slow requests also count as failed; p50 and p99 cover only successful requests");
+    text.note("inactive: no application copy was active; overlap: several were; >= means ongoing when the run ended");
     if rows.iter().any(|row| row.runs > 1) {
         text.note("runs are pooled: counts are totals; inactive and overlap are the longest in any run");
     }

@@ -44,8 +44,7 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
     let hidden = causes.len() - shown.len();
     text.note("from: before the fault (or the baselines, for a whole-run fault); to: during or after the fault");
     text.note(&format!(
-        "raised: at least x{RATIO_LEAST}, not negligible, and above the noise (largest ratio in baselines and \
-         controls)"
+        "raised: grew at least x{RATIO_LEAST}, by a meaningful amount, and beyond normal variation (the noise column)"
     ));
     text.note(&format!("rows hidden because they are normal or lack data: {hidden}"));
     text.hint("use --wide or --format csv for all rows");

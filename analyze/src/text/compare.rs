@@ -117,7 +117,7 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     text.lead(&overall(compared));
     text.lead("");
     text.note("effect: ratio to before the fault, or the absolute value (ops/s, ms) if there is no such phase");
-    text.note("runs agree if the whole 95 % interval of B/A is within the margin, and differ if it is all outside");
+    text.note("agree: the 95 % interval of B/A is entirely within the margin; differ: it is entirely outside");
     text.note("the intervals come from single runs and exclude run-to-run variation");
     text.note("");
     if differing.is_empty() {

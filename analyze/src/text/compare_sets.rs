@@ -118,7 +118,7 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
     if rows.len() < compared.rows.len() {
         text.note("all kinds of operation are combined");
     }
-    text.note("effect: ratio to before the fault or to the baselines; for `all` and `during`, the value (ops/s, ms)");
+    text.note("effect: ratio to the value without the fault (rows marked `all` or `during` show ops/s or ms)");
     text.note("agree: the interval of B/A is within --margin; differ: outside both --margin and normal variation");
     if rows.iter().any(CompareRow::is_share) {
         text.note("not_ok_share is compared as a difference (B - A), in percentage points");

@@ -50,7 +50,7 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
         shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
     };
     if has_intervals && has(&lacks_interval) {
-        text.note("-: no interval (too few successful operations, too short a phase, or baseline against baseline)");
+        text.note("a dash means no interval: there is too little data, or the row compares baselines with each other");
     }
     for row in rows.iter().filter(|row| (1..row.runs).contains(&row.runs_ok)) {
         text.note(&format!(
@@ -117,7 +117,7 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
     };
     let floors: Vec<String> = SHOWN.into_iter().filter_map(floor).collect();
     text.note(&match floors.is_empty() {
-        true => "the noise floor is unknown: measuring normal variation needs matching runs without a fault".to_owned(),
+        true => "normal variation is unknown; to measure it, record matching runs without a fault".to_owned(),
         false => format!("~: within normal variation ({})", floors.join(", ")),
     });
     let cells = rows.iter().flat_map(|row| SHOWN.iter().filter_map(|(metric, _)| marked_ratio(row, metric)));

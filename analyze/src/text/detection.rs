@@ -63,8 +63,7 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
     if without > 0 {
         let runs = if without == 1 { "1 run".to_owned() } else { format!("{without} runs") };
         text.note(&format!(
-            "members' logs were not recorded in {runs}, so symptoms come only from metrics, if any, and may be one \
-             scrape late"
+            "members' logs were not recorded in {runs}, so any symptoms come from metrics and may be one scrape late"
         ));
     }
     if detection.iter().any(|row| row.factors.fault.is_none()) {

@@ -46,7 +46,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
         variants::lines(&experiment.pairs).iter().for_each(|line| text.note(line));
         text.note("");
     }
-    text.note("elections: runs with a leader change; failed, p50, p99: during the fault, median over the runs");
+    text.note("elections counts runs with a leader change; failed, p50 and p99 cover the fault (median of the runs)");
     text.note("back to normal: measured from the end of the fault; > means not recovered when the run ended");
     text.hint("use --findings to list all findings for each pair of etcd versions or flag sets");
     let known_faults: PlIndexSet<_> = experiments.iter().flat_map(|experiment| &experiment.known_faults).collect();

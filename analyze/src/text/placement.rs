@@ -63,7 +63,7 @@ fn main_kind(placements: &[PlacementRow]) -> &str {
 }
 
 fn notes(text: &mut TextTable, rows: &[&Placed]) {
-    text.note("ms: during the fault; ratio: relative to before it, or to baselines with the same client position");
+    text.note("latencies are measured during the fault; ratios compare with the same clients without the fault");
     let has = |is: &dyn Fn(&Placed) -> bool| rows.iter().any(|row| is(row));
     if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
         text.note(delta::NOTE_WITHIN_RUN);

@@ -35,7 +35,7 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
     let text = with_changes(text, &main, |row| row.leader_changes);
     let mut text = with_common(text, times, |row| &row.levels, gap).table();
     notes(&mut text, rule, &main);
-    text.note(">: ongoing when the recording ended; b, d, a: writes stalled mostly before, during, after the fault");
+    text.note("> means ongoing when the run ended; writes stalled mostly (b)efore, (d)uring or (a)fter the fault");
     if recovery.iter().any(|row| row.factors.fault.is_none()) {
         text.note(NOTE_NO_FAULT);
     }
@@ -43,7 +43,7 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
     reasons.sort_unstable();
     reasons.dedup();
     if !reasons.is_empty() {
-        text.note(&format!("-: no recovery time because {}", reasons.join("; ")));
+        text.note(&format!("no recovery time because {}", reasons.join("; ")));
     }
     Ok(text)
 }

@@ -43,7 +43,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     }
     let mut text = text.table();
     text.note("50 % lost means half the throughput or twice the latency; w marks an interval from a single run");
-    text.note("~: within normal variation; !: clearly less performance lost than with a milder fault");
+    text.note("~ means within normal variation; ! means that a milder fault did clearly more harm");
     if severity.iter().any(|row| row.is_at_least) {
         text.note(">=: lower bound, because latencies exclude operations that were not acknowledged");
     }
@@ -122,7 +122,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         .right("runs", |(row, _)| row.runs.to_string())
         .table();
     text.note("50 % lost means half the throughput or twice the latency; w marks an interval from a single run");
-    text.note("at: interpolated fault strength that causes this loss; < and >: outside the measured range");
+    text.note("at: interpolated fault strength that causes this loss; < or > means outside the tested range");
     for (row, certain) in &rows {
         let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);
         let of = format!("{curve}, {}", heading_of(row.curve.metric));

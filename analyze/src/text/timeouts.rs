@@ -25,7 +25,9 @@ pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
         .right("to", |row| wait(row.failover_high_s))
         .under("write stall on failover")
         .table();
-    text.note("disturbed: Raft terms in which a fault hit; needless elections: the leader had not crashed");
-    text.note("at least, at most: one-sided 95 % bounds (together 90 %); from, to: 95 % interval of the median");
+    text.note("\"disturbed\" counts Raft terms with a fault; an election is needless if the leader had not crashed");
+    text.note(
+        "\"at least\" and \"at most\" are one-sided 95 % bounds; \"from\" and \"to\" give the median's 95 % interval",
+    );
     text
 }
