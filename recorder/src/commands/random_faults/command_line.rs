@@ -77,8 +77,12 @@ fn place_words(places: &Places) -> Vec<String> {
     option("etcd", places.etcd.program.as_ref().map(|path| path.display().to_string()));
     option("etcd-version", places.etcd.version.clone());
     places.etcd.flags.iter().for_each(|flag| option("etcd-flag", Some(flag.clone())));
+    option("image", places.etcd.image.clone());
     option("data-dir", places.data_dir.as_ref().map(|path| path.display().to_string()));
     option("cluster", (places.cluster == ClusterKind::Sandbox).then(|| "sandbox".to_owned()));
+    words.extend(places.etcd.is_tls.then(|| "--tls".to_owned()));
+    words.extend(places.etcd.has_users.then(|| "--users".to_owned()));
+    words.extend(places.keep_raw.then(|| "--keep-raw".to_owned()));
     words
 }
 
@@ -109,4 +113,21 @@ fn options(fault: &FaultSpec) -> Vec<(&'static str, String)> {
         add("shape", &fault.shape.to_string());
     }
     options
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::Parser;
+
+    use super::*;
+    use crate::cli::{Cli, Command};
+
+    #[test]
+    fn repeat_command_keeps_cluster_and_output_options() {
+        let options = "--dir results --etcd 3.6 --etcd-version 3.6.5 --etcd-flag election-timeout=2s --image etcd \
+                       --data-dir data --cluster sandbox --tls --users --keep-raw";
+        let cli = Cli::parse_from(["recorder", "torture"].into_iter().chain(options.split(' ')));
+        let Command::Torture(args) = cli.command else { panic!("expected the torture command") };
+        assert_eq!(place_words(&args.places).join(" "), options);
+    }
 }
