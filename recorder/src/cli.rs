@@ -62,7 +62,7 @@ pub struct Cli {
 /// `recorder hosts`.
 #[derive(Debug, Subcommand)]
 pub enum HostsCommand {
-    /// Remove copied binaries and leftovers of killed recorders from hosts
+    /// Remove the binaries copied to SSH hosts, and anything that a killed recorder left there
     Clean {
         /// SSH hosts, separated by commas
         #[arg(value_name = "HOST", required = true, value_delimiter = ',', value_parser = host_name)]

@@ -324,12 +324,9 @@ fn check_without_fault(options: &RunOptions) -> Result<(), OptionError> {
         );
     }
     if options.target != Target::Follower && shared.attach == Some(Attachment::Target) {
-        return Err(OptionError::new(
-            "--attach",
-            "would connect to the default follower, because --target is ignored in a run without a fault",
-        )
-        .value(Attachment::Target)
-        .hint("choose the member directly, for example --attach leader or --attach etcd2"));
+        return Err(OptionError::new("--attach", "cannot follow --target, which is ignored in a run without a fault")
+            .value(Attachment::Target)
+            .hint("choose the member directly, for example --attach leader or --attach etcd2"));
     }
     if !options.also.is_empty() {
         return Err(OptionError::new("--also", "requires --fault")

@@ -21,8 +21,8 @@ options! {
         pub zones: Vec<Zone>,
         /// Round-trip time between members, such as 2ms
         ///
-        /// A plain time applies to members that do not share a zone. A value such as 'east-west=60ms' applies between
-        /// two zones, members or the clients. Repeat the option or separate values with ';'.
+        /// A plain time applies to members that do not share a zone. To set one link, name its ends, as in
+        /// 'east-west=60ms'. Each end is a zone, a member or 'clients'. Repeat the option or separate values with ';'.
         #[arg(long, value_name = "[A-B=]TIME", value_delimiter = ';', value_parser = Latency::from_text, help_heading = "Cluster environment")]
         pub rtt: Vec<Latency>,
         /// Random variation of --rtt, plus or minus

@@ -119,7 +119,7 @@ impl FaultArgs {
         {
             OptionError::new(option, format!("only applies to network faults, not to {kind}"))
         } else if !has_strength && !self.shape.is_step() {
-            OptionError::invalid(&shape, format!("{kind} has no strength to vary over time"))
+            OptionError::invalid(&shape, format!("cannot be used with {kind}, which has no adjustable strength"))
         } else if matches!(effect, Effect::Partition | Effect::Pause) && matches!(self.shape, Shape::Ramp { .. }) {
             OptionError::invalid(&shape, format!("a {kind} fault is either on or off, so it cannot ramp up"))
                 .hint("use a shape such as pulse:1s/4s to turn it on and off")

@@ -20,7 +20,7 @@ pub struct Places {
     /// Results folder
     #[arg(long, value_name = "DIR", default_value = DEFAULT_RESULTS_DIR, help_heading = "Output")]
     pub dir: PathBuf,
-    /// Save member logs, and full metrics pages every 5 s, in the run's raw/ folder for `analyze diagnose`
+    /// Save member logs and /metrics output (scraped every 5 s) in the run's raw/ folder, for `analyze diagnose`
     #[arg(long, help_heading = "Output")]
     pub keep_raw: bool,
     /// The etcd of a cluster that is made.
@@ -123,8 +123,8 @@ impl Places {
 /// Backends in `--cluster`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ClusterKind {
-    /// Running etcd containers if there are any, otherwise a temporary sandbox; on a terminal, asks before using
-    /// containers, and stops if other clients use them
+    /// Running etcd containers if there are any, otherwise a temporary sandbox. On a terminal, the recorder asks before
+    /// using containers. It stops if other clients use them
     Auto,
     /// Containers on this machine, even if other clients use them; starts new ones if none are running
     Docker,

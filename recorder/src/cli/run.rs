@@ -61,10 +61,10 @@ options! {
         pub fault: FaultKind,
         /// Fault strength: a time (20ms), or for loss and cpu a percentage
         ///
-        /// delay and fsync take a time with a unit (100ms); loss, duplicate, corrupt and cpu a percentage (20%); rate a
-        /// bit rate (1mbit); gemodel (bursty loss) the probabilities that a burst starts and ends (1%,10%), in netem's
-        /// format P,R[,1-H[,1-K]]; reorder a percentage and a time (25%,10ms). partition, pause and kill take no value.
-        /// 0 means no fault.
+        /// delay and fsync take a time (100ms). loss, duplicate, corrupt and cpu take a percentage (20%). rate takes a
+        /// bit rate (1mbit). reorder takes a percentage and a time (25%,10ms). gemodel (bursty loss) takes the
+        /// probabilities that a burst starts and ends (1%,10%), in netem's format P,R[,1-H[,1-K]]. partition, pause and
+        /// kill take no value. 0 means no fault.
         #[arg(long, value_name = "VALUE", help_heading = "Fault")]
         pub value: Option<Amount>,
         /// When the fault starts, in seconds or with a unit [default: 0]
@@ -121,10 +121,10 @@ options! {
         /// Runs per fault value with --find; use 3 or more to distinguish an effect from noise [default: 3]
         #[arg(long, value_name = "N", requires = "find", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Search")]
         pub repeat: Option<u32>,
-        /// Stop --find when the bounds of its remaining range differ by no more than this; at least 1% [default: 10%]
+        /// Stop --find once it has narrowed the fault value to within this percentage; at least 1% [default: 10%]
         #[arg(long, value_name = "PERCENT", requires = "find", help_heading = "Search")]
         pub tolerance: Option<Percent>,
-        /// Imitate a real cluster, given the output of `recorder collect` or other input for `analyze diagnose`
+        /// Imitate a real cluster, based on its metrics and logs (such as the output of `recorder collect`)
         ///
         /// Sets and prints the cluster and workload options that you did not specify. May be repeated.
         #[arg(long, value_name = "PATH", help_heading = "Cluster environment")]
@@ -240,9 +240,9 @@ options! {
         pub attach: Option<Attachment>,
         /// Where the clients connect from
         ///
-        /// 'host' is the machine that runs the containers; 'own' is a dedicated container or namespace; 'target' (the
-        /// member with the fault) or a member's name is that member's network. With --hosts, name a host. [default:
-        /// own; for containers: host, if the kernel has netem]
+        /// 'host' is the machine that runs the containers. 'own' is a dedicated container or namespace. A member's name
+        /// selects that member's network, and 'target' selects the fault target's network. With --hosts, name a host.
+        /// [default: own; for containers: host, if the kernel has netem]
         #[arg(long, value_name = "PLACE", value_parser = ClientPlace::from_text, help_heading = "Workload")]
         pub client_at: Option<ClientPlace>,
         /// Maximum requests in flight [default: 16; with --rate: 512]

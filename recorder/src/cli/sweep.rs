@@ -41,8 +41,10 @@ pub struct SweepCommand {
     /// Each repeat uses a new random order. With --until, this is the maximum, and defaults to 30.
     #[arg(long, value_name = "N")]
     pub repeat: Option<u32>,
-    /// Repeat the runs at least 5 times, until the 95 % interval of each fault's effect is this narrow, as in 'p99
-    /// ±10%'; also accepts p50, p90, p99.9 and throughput
+    /// Add repeats until results are this precise, as in 'p99 ±10%'
+    ///
+    /// The precision applies to the 95 % confidence interval of each fault's effect. The metric can be p50, p90, p99,
+    /// p99.9 or throughput. At least 5 repeats are recorded.
     #[arg(long, value_name = "AIM")]
     pub until: Option<String>,
     /// Length of each run; overrides the plan
@@ -111,7 +113,7 @@ pub enum Preset {
     SlowFollowerStudy,
     /// Like slow-follower-study, with a slow leader and clients in a separate network
     SlowLeaderStudy,
-    /// One delay with different targets, affected traffic and client locations: 18 runs, plus controls and baselines
+    /// A fixed delay, varying the target, affected traffic and client location: 18 runs, plus controls and baselines
     Placement,
     /// A follower that pauses for 10 s, with etcd 3.5, 3.6 and 3.7, which must be installed: 3 runs
     Versions,
@@ -120,6 +122,6 @@ pub enum Preset {
     /// The etcd experiment from "One-Size-Fits-None" (NSDI 2025), with different client locations: 78 runs, plus
     /// controls and baselines
     Paper,
-    /// A follower with a delay and two levels of loss, a baseline and two controls: under two minutes
+    /// One delay and two packet loss rates on a follower, plus a baseline and two controls: under two minutes
     Quick,
 }

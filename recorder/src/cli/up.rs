@@ -122,7 +122,7 @@ pub enum FaultsAction {
         #[arg(long, value_parser = ClusterParser::<KeptKind>::of_kinds(), default_value = "auto")]
         cluster: KeptKind,
     },
-    /// Remove the faults left by a recorder
+    /// Remove the faults that an earlier run left behind
     Clear {
         /// Running cluster to use: auto, sandbox or docker
         ///

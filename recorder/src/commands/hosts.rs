@@ -56,7 +56,7 @@ fn print(host: &Host, etcd: &str) {
             if host.facts.is_root {
                 "root"
             } else {
-                "not root and no passwordless sudo, so network faults are unavailable"
+                "network faults are unavailable: they need root or passwordless sudo"
             }
             .into(),
         ),

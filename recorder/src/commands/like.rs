@@ -298,8 +298,10 @@ impl Imitation {
     fn set_rate(&mut self, per_s: f64) -> f64 {
         let cpus = std::thread::available_parallelism().map_or(1, usize::from);
         if per_s < RATE_PER_S_MIN {
-            self.differences
-                .push(format!("the request rate was raised because {per_s:.1} requests/s is too low to measure"));
+            self.differences.push(format!(
+                "this run uses a higher request rate, because your cluster's {per_s:.1} requests/s is too low to \
+                     measure"
+            ));
         } else if per_s > RATE_PER_CPU * cpus as f64 {
             self.differences.push(format!(
                 "this machine's {cpus} CPUs may not sustain {per_s:.0} requests/s (use --load to scale the rate)"

@@ -62,7 +62,8 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
         if typed.print.is_some() {
             return Err(OptionError::invalid(
                 "--print",
-                "cannot split a sweep that uses remote hosts, because its parts would share them concurrently",
+                "cannot split a sweep that uses remote hosts, because all parts would use the same hosts at the same \
+                 time",
             )
             .hint("remove the hosts from the command line and the plan")
             .into());

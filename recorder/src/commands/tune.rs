@@ -175,8 +175,8 @@ impl Tuning<'_> {
         let compared = others(self.plan, first).map(|other| run_time(self.plan, other, self.plan.rounds_max()));
         let expected = rounds_time(self.plan, first, self.rounds) + compared.iter().sum::<Duration>();
         terminal::line(format_args!(
-            "tune {}: {}; testing each election timeout up to {} times with {}; takes about {} if a {} ms election \
-             timeout is enough, at most {}",
+            "tune {}: {}\ntesting each election timeout up to {} times with {}\nthis takes about {} if a {} ms \
+             election timeout is enough; the time limit is {}",
             self.sweep.id(),
             about.join(", "),
             self.rounds,

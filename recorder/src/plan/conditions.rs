@@ -150,11 +150,8 @@ fn check_all_apply(conditions: &Conditions, names: &Names<'_>) -> Result<(), Opt
             (None, 1) => {
                 "a single-member cluster has no peer links; set the client link instead, for example clients-etcd0=2ms"
             }
-            (None, _) => {
-                "remove it: a time without a prefix such as 'east-west=' only applies to links between zones that \
-                 have no --rtt of their own"
-            }
-            (Some(_), _) => "list each pair only once, and make sure that it covers two different hosts",
+            (None, _) => "remove it, or name the link that it is for, as in east-west=60ms",
+            (Some(_), _) => "check that this link is listed only once, and that it connects two different hosts",
         };
         return Err(OptionError::new("--rtt", "does not apply to any link").value(round_trip).hint(hint));
     }

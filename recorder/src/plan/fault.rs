@@ -79,7 +79,7 @@ pub(super) fn check_disturbance(fault: &FaultSpec, nodes: u8) -> Result<(), Opti
             ("the fault needs a duration", "add `for=`, for example 'pause for=1s'")
         }
         FaultSpec { follow_leader: true, .. } => (
-            "follow-leader is not supported, because the target is selected again for each repetition",
+            "follow-leader is not supported, because the target is selected again each time the fault is injected",
             "remove `follow-leader`",
         ),
         _ => return Ok(()),

@@ -167,8 +167,8 @@ fn bounds(options: &RunOptions) -> Result<(Quantity, Quantity), OptionError> {
     }
     if options.fault == FaultKind::Fsync && (one.is_zero() || other.is_zero()) {
         return Err(wrong(
-            "both bounds must be greater than 0, because a run with no delay lacks the overhead of intercepting \
-             fsync, so it is not comparable with the others",
+            "both bounds must be greater than 0, because a delay of 0 turns off fsync interception, which would skew \
+             the comparison",
         ));
     }
     if one.size() == other.size() {

@@ -35,9 +35,11 @@ pub fn check(spec: &RunSpec) -> Result<()> {
             (1, Effect::Maintain { task: Maintenance::Replace }) => {
                 ("--do", "cannot replace the only member, because its data would be lost")
             }
-            (1, effect) if effect.is_on_packets() && is_in_member => {
-                ("--client-at", "a network fault cannot affect clients that run in the network of the only member")
-            }
+            (1, effect) if effect.is_on_packets() && is_in_member => (
+                "--client-at",
+                "a network fault would have no effect, because the clients share the only member's network \
+                     namespace",
+            ),
             (2, _) if fault.peer == Some(Peer::OtherFollower) => {
                 ("--peer", "a two-member cluster has only one follower")
             }

@@ -76,8 +76,8 @@ fn note_on_listeners(endpoints: &[Endpoint]) -> Option<String> {
     let names: Vec<_> = endpoints.iter().filter(is_listener).map(|endpoint| endpoint.name.as_str()).collect();
     (!names.is_empty()).then(|| {
         format!(
-            "{}: forwarded to the running sandbox through a proxy, which adds latency; omit --endpoints to benchmark \
-             the members directly",
+            "requests to {} reach the sandbox through a proxy, which adds latency; omit --endpoints to benchmark the \
+             members directly",
             names.join(", ")
         )
     })

@@ -165,7 +165,7 @@ impl Report {
         let problem = |(kind, report): (BenchKind, &KindReport)| {
             let (kind, results) = (kind.as_str(), &report.results);
             (results.successes == 0).then(|| match results.failures {
-                0 => format!("no {kind} request was scheduled during the benchmark"),
+                0 => format!("the benchmark ended before it sent any {kind} request"),
                 _ => format!("no {kind} request succeeded (errors: {})", counts(&results.failures_by_error)),
             })
         };

@@ -143,7 +143,11 @@ impl TestedCluster {
         up::bring_up(&up, SESSION)?;
         let kind = kept_kind(Some(cluster));
         let found = up::status(kind).and_then(|status| {
-            let status = status.ok_or_else(|| Error::run("the cluster exited immediately after starting"))?;
+            let status = status.ok_or_else(|| {
+                Error::run(
+                    "the cluster exited immediately after starting\nhint: run `recorder doctor` to check this machine",
+                )
+            })?;
             terminal::line(&status.about);
             Self::running(status)
         });

@@ -101,7 +101,7 @@ fn judge(reader: &str, written: &Written, shown: &Shown, read: Read) -> Answered
         written,
         shown,
         "a serializable",
-        "; the previous value is only allowed while the member is behind that revision",
+        " (a member may return the previous value only until it reaches that revision)",
     ))
 }
 

@@ -29,7 +29,8 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         check_revocation(context, third, first)
     )?;
     Ok(format!(
-        "a key expired after its {} TTL plus {}; keep-alives preserved a key for {}; revoking a lease deleted its key",
+        "a key with a {} TTL expired {} after the TTL ran out; keep-alives preserved a key for {}; revoking a lease \
+         deleted its key",
         in_words(ttl),
         in_words(late),
         in_words(kept)

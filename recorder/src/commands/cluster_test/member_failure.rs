@@ -63,7 +63,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     wait_for_revision(members, before, RECOVERY_TIMEOUT).await?;
     if let Err(CheckError::Failed(failure)) = compare_content(members, before).await {
         return not_made(format!(
-            "no member was killed, because the members' data already differs and recovery could not be verified ({})",
+            "the members' data already differs, so the test did not kill the leader ({})",
             failure.seen
         ));
     }

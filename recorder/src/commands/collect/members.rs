@@ -72,7 +72,7 @@ pub(super) async fn collect(args: &CollectCommand) -> Result<()> {
 
 fn count_samples(args: &CollectCommand) -> Result<u64, OptionError> {
     if args.interval.0 < INTERVAL_MIN_MS {
-        return Err(OptionError::new("--interval", "is so short that sampling would put load on the cluster")
+        return Err(OptionError::new("--interval", "is too short: scraping this often would put load on the cluster")
             .hint("use 1s or more"));
     }
     match args.duration.0 / args.interval.0 + 1 {

@@ -34,7 +34,7 @@ impl Measured {
         let run = RunSummary::read(folder, &manifest)?;
         let (Some(before), Some(during)) = (run.phase(Phase::Before), run.phase(Phase::During)) else {
             return Err(Error::run(format!(
-                "{}: the run needs measurements from both before and during the fault",
+                "{}: cannot compare performance before and during the fault, because one of these phases has no data",
                 folder.name()
             )));
         };

@@ -141,10 +141,9 @@ fn between(plan: &SearchPlan, bracket: Bracket, stop: Stop, at: impl Fn(Quantity
     let Bracket { mild, severe } = bracket;
     let (happens, at_bounds) = (plan.aim.happens(), format!("{}, {}", at(mild), at(severe)));
     let why = match stop {
-        Stop::Narrow => format!(
-            "the search stopped because these fault values are within the {:.0} % tolerance",
-            plan.tolerance * 100.0
-        ),
+        Stop::Narrow => {
+            format!("the search stopped because this range is within --tolerance ({:.0} %)", plan.tolerance * 100.0)
+        }
         Stop::Indivisible => "the range cannot be narrowed further".to_owned(),
         Stop::Noise(middle) => {
             return format!(

@@ -84,3 +84,26 @@ impl Whole {
         Ok(lock)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn recorded_preset_is_reused_if_only_comments_differ() {
+        let dir = tempfile::tempdir().unwrap();
+        let results = dir.path();
+        let recorded = "# Old comment.\nrepeat = 2\n";
+        let reworded = "# New comment.\n\nrepeat = 2  # Twice.\n";
+        let changed = "# Old comment.\nrepeat = 3\n";
+        assert_eq!(preset_as_recorded(results, reworded.to_owned()).unwrap(), reworded);
+
+        let name = Label::new("quick").unwrap();
+        let sweep =
+            SweepManifest { plan: recorded.to_owned(), ..SweepManifest::new(results, name, chrono::Utc::now()) };
+        std::fs::create_dir_all(SweepManifest::folder(results)).unwrap();
+        sweep.write_once(results, Part { number: 1, of: 2 }).unwrap();
+        assert_eq!(preset_as_recorded(results, reworded.to_owned()).unwrap(), recorded);
+        assert_eq!(preset_as_recorded(results, changed.to_owned()).unwrap(), changed);
+    }
+}

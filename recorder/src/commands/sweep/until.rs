@@ -104,7 +104,7 @@ impl Until {
         let (most, first) = (self.most(sweep.repeat), sweep.repeat);
         let mut text = format!(
             "starting with {first} repeats, then adding more until each experiment's effect on {} is measured to \
-             within {}; at most {most} repeats, about {}",
+             within {}\nthe limit is {most} repeats, which would take about {}",
             self.precision.measure.name(),
             self.precision,
             time(most, repeat_ms)
@@ -171,7 +171,7 @@ impl Until {
             let is_enough = needed.is_some_and(|needed| needed <= most);
             let limit = if is_enough { String::new() } else { format!("; the limit is {most} repeats") };
             terminal::line(format_args!(
-                "after {made} repeats, the effect on {name} is least precise for {}; {more}{limit}",
+                "after {made} repeats, the least precise {name} result is {}; the sweep {more}{limit}",
                 shown[0]
             ));
             return true;
@@ -181,8 +181,8 @@ impl Until {
             None => "\nhint: use a longer --duration or a looser --until".to_owned(),
         };
         terminal::line(format_args!(
-            "reached the limit of {made} repeats before the effect on {name} was measured to within {precision}: {}; \
-             {more}{advice}",
+            "reached the limit of {made} repeats before the effect on {name} was measured to within {precision}: {}\n\
+             the sweep {more}{advice}",
             shown.join(", ")
         ));
         false

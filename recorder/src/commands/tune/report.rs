@@ -97,9 +97,9 @@ pub(super) fn line(tried: &Tried) -> String {
     let row = Row::of(tried);
     let Timeouts { election_ms, heartbeat_ms } = tried.timeouts;
     format!(
-        "election timeout {election_ms} ms, heartbeat {heartbeat_ms} ms: elections caused by the --survive faults: {} \
-         rounds",
-        row.count()
+        "election timeout {election_ms} ms, heartbeat {heartbeat_ms} ms: the --survive faults caused an election in \
+         {} of {} rounds",
+        row.needless, row.rounds
     )
 }
 

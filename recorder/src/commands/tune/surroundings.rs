@@ -161,7 +161,7 @@ async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[
     let problems = metrics::problems(&scrapes);
     if !problems.is_empty() {
         let consequence = if problems.len() < scrapes.len() {
-            "the slowest disk or link may be missed"
+            "the trials may underestimate disk or network latency"
         } else {
             "disk and network latency are measured from this machine instead"
         };

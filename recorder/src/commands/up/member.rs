@@ -60,7 +60,7 @@ pub(in crate::commands) fn act(typed: KeptKind, action: MemberAction, member: &s
         if typed == KeptKind::Auto && action != MemberAction::Resume {
             if !consent::may_use_containers(Intent::Act(&format!("{action} {member}")))? {
                 return Err(Error::environment(
-                    "the running containers were not changed, because you did not confirm the action\n\
+                    "cancelled: changing the running containers requires confirmation\n\
                      hint: use --cluster docker to act on them, or start a sandbox with `recorder up`",
                 ));
             }
@@ -113,7 +113,11 @@ fn wait_until_back(cluster: KeptKind, member: &str) -> Result<MemberStatusRow> {
     loop {
         let status = super::status(cluster)?.ok_or_else(nothing_up)?;
         let row = status.members.into_iter().find(|row| row.member == member);
-        let row = row.ok_or_else(|| Error::run(format!("{member} is no longer a member of the cluster")))?;
+        let row = row.ok_or_else(|| {
+            Error::run(format!(
+                "{member} is no longer a member of the cluster\nhint: list the members with `recorder status`"
+            ))
+        })?;
         if row.answers() && row.leader_id.is_some() {
             return Ok(row);
         }

@@ -217,7 +217,7 @@ fn connect() -> Result<Option<Connection>> {
 fn find_responsive() -> Result<Found> {
     match find()? {
         Found::Unresponsive(_) => Err(Error::environment(
-            "the cluster is starting or stopping, or was started by another version of the recorder\n\
+            "cannot reach the sandbox: it may be starting or stopping, or it may belong to another recorder version\n\
              hint: try again, or stop it with `recorder down`",
         )),
         found => Ok(found),
@@ -320,7 +320,9 @@ fn signal(folder: &StateFolder, signal: Signal) {
 /// Prints the addresses of the cluster that was just started.
 pub(super) fn print_addresses() -> Result<()> {
     let state = StateFolder::open()?.and_then(|folder| folder.state());
-    let state = state.ok_or_else(|| Error::run("the sandbox exited immediately after starting"))?;
+    let state = state.ok_or_else(|| {
+        Error::run("the sandbox exited immediately after starting\nhint: run `recorder doctor` to check this machine")
+    })?;
     terminal::line(format_args!("{state}; stop it with `recorder down`"));
     for Listener { member, address } in &state.members {
         terminal::data(format_args!("{member}  {}://{address}", scheme(&state.flags, TLS)));

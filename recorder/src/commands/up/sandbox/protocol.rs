@@ -80,7 +80,7 @@ pub(super) fn ask<T: DeserializeOwned>(daemon: &Connection, request: &Request) -
         Err(error) if error.kind() == io::ErrorKind::TimedOut => format!("timed out after {} s", timeout.as_secs()),
         Err(error) => error.to_string(),
     };
-    Err(Error::run(format!("the sandbox daemon is not responding: {why}\nhint: `recorder down` can still stop it")))
+    Err(Error::run(format!("the sandbox daemon is not responding: {why}\nhint: stop it with `recorder down`")))
 }
 
 /// Sends the answer to a command's request.

@@ -136,7 +136,9 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
     // These errors are worded for runs, and offer to recover results that do not exist here.
     ended.map_err(|error| match error {
         Error::Interrupted(_) => Error::Interrupted("aborted; the cluster was not started".into()),
-        Error::Run(_) => Error::run("the sandbox was killed"),
+        Error::Run(_) => Error::run(
+            "the sandbox was killed by a signal\nhint: check `dmesg` for an out-of-memory kill, then try again",
+        ),
         other => other,
     })
 }
@@ -196,7 +198,10 @@ fn wait_until_ready(daemon: Pid, mut starter: UnixStream) -> Result<u8> {
             // The daemon must not end before it is ready, so code 0 is a failure too.
             Ok(WaitStatus::Exited(_, 0)) => Ok(exit_code::RUN_FAILED),
             Ok(WaitStatus::Exited(_, code)) => Ok(u8::try_from(code).unwrap_or(exit_code::RUN_FAILED)),
-            Ok(status) => Err(Error::run(format!("the sandbox daemon was killed during startup ({status:?})"))),
+            Ok(status) => Err(Error::run(format!(
+                "the sandbox daemon was killed during startup ({status:?})\n\
+                 hint: check `dmesg` for an out-of-memory kill, then try again"
+            ))),
             Err(errno) => Err(failed("waiting for the daemon", errno)),
         };
     }
