@@ -88,7 +88,8 @@ pub fn try_here(mechanism: Mechanism) -> Result<()> {
         Mechanism::Signals | Mechanism::Request => Ok(()),
         Mechanism::Seccomp => seccomp::try_here(),
         Mechanism::Engine => Err(Error::environment(
-            "--mechanism engine only works on containers, but these members are plain processes",
+            "--mechanism engine only works on containers, but these members are plain processes\n\
+             hint: omit --mechanism",
         )),
     }
 }

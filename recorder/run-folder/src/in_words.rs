@@ -28,11 +28,11 @@ pub fn imitation_caveat(workload: &WorkloadSpec) -> Option<&'static str> {
                  patroni to run Patroni itself",
         ),
         Some(LockKind::Kubernetes) => Some(
-            "with external etcd, real Kubernetes controllers lose their lock more often than these clients; use --app \
-             kubernetes-external to run them",
+            "with external etcd, real Kubernetes controllers lose their lock more often than the simulated ones; use \
+             --app kubernetes-external to run real controllers",
         ),
         _ if has_node_leases || workload.watch_kind == WatchKind::Kubernetes => Some(
-            "covers only a Kubernetes API server's load on etcd, not its cache and timeouts; use --app kubernetes to \
+            "they reproduce a Kubernetes API server's load, but not its cache or timeouts; use --app kubernetes to \
              run a real one",
         ),
         _ => None,

@@ -93,7 +93,7 @@ fn rebuild(folder: &RunFolder, manifest: &mut Manifest, journal: Option<&File>, 
     };
     let mut reason = match &manifest.status {
         Status::Failed { reason, .. } => format!("{}; {operations}", crate::message::one_line(reason)),
-        _ => format!("the recorder was killed; {operations}, at most the last second is missing"),
+        _ => format!("the recorder was killed; {operations} (at most the last second is missing)"),
     };
     if found.dropped_bytes > 0 {
         reason += &format!("; discarded {} bytes of partly written rows", found.dropped_bytes);

@@ -248,7 +248,7 @@ impl SweepManifest {
             if from.is_dir() && attempt.status != Status::Running {
                 fs::create_dir_all(&aside).map_err(Error::io(&aside, "cannot create the folder"))?;
                 fs::rename(&from, &to)
-                    .map_err(Error::io(&from, "cannot move the earlier attempt at this run aside"))?;
+                    .map_err(Error::io(&from, "cannot move the folder of this run's previous attempt"))?;
             }
         }
         Ok(())

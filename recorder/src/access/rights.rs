@@ -42,7 +42,7 @@ impl Request<'_> {
                 "reading a member's status",
                 " in etcd 3.4.42 and later 3.4 releases, 3.5.28 to 3.5.31, and 3.6.0 to 3.6.11",
             ),
-            Self::Hash => ("comparing the members' data (use '--skip replication' to omit this check)", ""),
+            Self::Hash => ("the replication check (which '--skip replication' disables)", ""),
             Self::Maintenance(Maintenance::Compact) => (
                 "compaction needs read permission on the key prefix laggard/ and also",
                 " since etcd 3.4.42, 3.5.28 and 3.6.9",

@@ -44,7 +44,7 @@ pub enum Protocol {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum TlsProblem {
     /// The member closed the connection before TLS began, which may be temporary.
-    #[error("the member closed the connection; it is down, or does not use TLS and needs an http:// address")]
+    #[error("the member closed the connection: it is down or does not use TLS (try an http:// address)")]
     Closed,
     /// The member expects TLS, and the client sent plain text.
     #[error(

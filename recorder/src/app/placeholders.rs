@@ -79,8 +79,8 @@ fn parse(text: &str) -> Result<Vec<Piece<'_>>, String> {
                 let names = Variable::VARIANTS.join(", ");
                 format!(
                     "unknown placeholder {braces}\n\
-                     hint: use one of {names}, port.NAME, or a form such as endpoint.0 or endpoints.space; write \
-                     {{{braces}}} for literal braces"
+                     hint: valid names include {names}, port.NAME, endpoint.0 and endpoints.space\n\
+                     hint: write {{{braces}}} for literal braces"
                 )
             })?,
         });

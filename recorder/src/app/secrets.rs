@@ -97,8 +97,8 @@ pub(super) fn lookup(name: &str) -> Result<String, String> {
     NAMED.get(name).cloned().ok_or_else(|| {
         format!(
             "no usable value for the placeholder {{secret.{name}}}\n\
-             hint: set the environment variable {name} to at least {BYTES_MIN} characters; its name must end in one \
-             of {}",
+             hint: set the environment variable {name} to a value of at least {BYTES_MIN} characters\n\
+             hint: the variable's name must end in one of {}",
             SUFFIXES.join(", ")
         )
     })

@@ -60,7 +60,7 @@ pub fn opt_in(may_ask: bool) -> Result<OptIn> {
         if let Some(mut prompt) = Prompt::open().filter(|_| may_ask) {
             let question = format!(
                 "Found etcd running in containers: {description}\n{LOAD_WARNING}\n  y: use these containers \
-                 (--cluster docker)\n  n: use a sandbox (--cluster sandbox); the default after {} s\nUse the \
+                 (--cluster docker)\n  n: use a sandbox (--cluster sandbox), chosen automatically after {} s\nUse the \
                  containers?",
                 ANSWER_TIMEOUT.as_secs()
             );
@@ -89,7 +89,7 @@ fn ask(mut prompt: Prompt, intent: Intent<'_>, containers: &str) -> Result<bool>
     };
     let question = format!(
         "Found etcd running in containers that Laggard did not start: {containers}\n{action}\n  y: use these \
-         containers (--cluster docker); the default after {} s\n  n: {alternative}\nUse the containers?",
+         containers (--cluster docker), chosen automatically after {} s\n  n: {alternative}\nUse the containers?",
         ANSWER_TIMEOUT.as_secs()
     );
     Ok(prompt.confirm(&question, ANSWER_TIMEOUT)?.unwrap_or(true))

@@ -297,7 +297,7 @@ impl Platform for Containers {
             Site::Client => self.client.as_ref().ok_or_else(|| Error::run("the clients do not run in a container"))?,
             Site::Router => {
                 return Err(Error::run(
-                    "network faults cannot be injected at a router, because only sandbox clusters have one",
+                    "this network fault is not supported for containers\nhint: use --cluster sandbox",
                 ));
             }
             Site::Disk(_) => {
@@ -391,7 +391,7 @@ pub fn check_size(members: usize, nodes: u8) -> Result<()> {
         true => Ok(()),
         false => Err(Error::usage(format!(
             "--nodes: the running cluster has {members} members, not {nodes}\n\
-             hint: omit --nodes (in a plan, `nodes` under [run]), stop that cluster, or use --cluster sandbox"
+             hint: omit --nodes (or `nodes` in the plan), or use --cluster sandbox to start a separate cluster"
         ))),
     }
 }

@@ -81,7 +81,9 @@ impl Cluster {
             return Ok(Err(format!("{name} was already the leader")));
         }
         if leader >= self.members.len() {
-            return Ok(Err("only the leader can transfer leadership, and it is not among the endpoints".into()));
+            return Ok(Err(
+                "cannot transfer leadership, because the current leader is not listed in --endpoints".into()
+            ));
         }
         let id = self.members[member].id.get();
         let asked = ask(&self.members[leader], async move |client: Client| {

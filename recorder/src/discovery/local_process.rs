@@ -15,7 +15,8 @@ use crate::system::is_own_address;
 
 /// The end of the path of the database that every member keeps open, and no gateway or proxy has.
 const DATABASE: &str = "member/snap/db";
-const NO_PROCESS: &str = "cannot inject a fault: no process on this machine is listening on this address";
+const NO_PROCESS: &str = "cannot inject a fault: no process on this machine is listening on this address\n\
+     hint: run the recorder on the member's host";
 const OTHER_USER: &str =
     "the process listening on this address belongs to another user\nhint: run the recorder as that user or as root";
 

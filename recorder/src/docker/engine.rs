@@ -255,7 +255,9 @@ mod tests {
         assert_eq!(context(folder, None).unwrap(), named("rootless"));
         assert_eq!(context(folder, Some("far".into())).unwrap(), named("far"));
         assert_eq!(context(folder, Some("default".into())).unwrap(), None);
-        assert!(matches!(context(folder, Some("gone".into())), Err(Error::Environment(_))));
+        let error = context(folder, Some("gone".into())).unwrap_err();
+        assert!(matches!(error, Error::Environment(_)), "{error}");
+        assert!(error.to_string().starts_with("cannot find Docker context gone in "), "{error}");
         write("config.json", "{");
         assert_eq!(context(folder, None).unwrap(), None);
     }

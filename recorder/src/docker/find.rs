@@ -252,7 +252,7 @@ fn check_complete(names: &Naming, listed: &[Listed]) -> Result<()> {
     }
     let there: Vec<_> = listed.iter().map(|member| member.name.as_str()).collect();
     Err(Error::environment(format!(
-        "the cluster's containers are incomplete: found {}, but not {}\n\
+        "some of the cluster's containers are missing: found {}, but not {}\n\
          hint: remove the remaining containers (run {}), or use --cluster sandbox",
         there.join(", "),
         missing.join(", "),

@@ -160,7 +160,8 @@ impl Creation<'_> {
         found.ok_or_else(|| {
             let names = &spec.naming;
             Error::environment(format!(
-                "the containers {names} were removed while the cluster was starting\nhint: try again"
+                "another process removed or replaced the containers {names} while the cluster was starting\n\
+                 hint: try again"
             ))
         })
     }

@@ -57,13 +57,14 @@ impl Quota {
         match self {
             Self::Known(bytes) => {
                 format!(
-                    "the recorder limits it to {} because etcd rejects all writes once it exceeds its quota of {}",
+                    "the recorder allows at most {}, because etcd rejects all writes once a database exceeds its \
+                     quota of {}",
                     bytes_in_words(usable(bytes)),
                     bytes_in_words(bytes)
                 )
             }
             _ => format!(
-                "the recorder limits it to {} because its quota is unknown",
+                "the recorder allows at most {}, because etcd's storage quota is unknown",
                 bytes_in_words(self.allowed_bytes())
             ),
         }

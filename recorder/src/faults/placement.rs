@@ -22,8 +22,8 @@ pub enum Site {
 }
 
 const UNREACHABLE_CLIENT: &str = "without netem, a fault cannot affect packets sent to clients on the host\n\
-     hint: use --scope peers or --direction ingress, or run the clients in a container with --client-at own (not \
-     available with --hosts)";
+     hint: use --scope peers or --direction ingress\n\
+     hint: alternatively, run the clients in a container with --client-at own (not available with --hosts)";
 const SEVERAL_RATES: &str = "--mechanism queue cannot limit a member's total outgoing bandwidth in this cluster: \
      each receiver would get the full rate\n\
      hint: limit one link (--peer), client traffic (--scope clients), or incoming traffic (--direction ingress)";

@@ -45,7 +45,7 @@ pub fn serve() -> Result<u8> {
     let mut input = BufReader::new(File::from(input.map_err(|error| no_input(&error.to_string()))?));
     let asked = next_line(&mut input).and_then(|line| serde_json::from_value(line.message?).ok());
     let (_lock, data) =
-        match begin(&asked.ok_or_else(|| no_input("no valid request received from the controlling recorder"))?) {
+        match begin(&asked.ok_or_else(|| no_input("expected a request from the recorder that connects over SSH"))?) {
             Ok(begun) => begun,
             Err(error) => {
                 send(0, &Answer::<()>::Err(error.to_string()));

@@ -166,7 +166,8 @@ impl Ssh {
         let (folder, data, machine, user, connection) = (next(), next(), next(), next(), next());
         if machine != std::env::consts::ARCH {
             return Err(self.failed(&format!(
-                "cannot run this recorder on the host: its architecture is {machine}, not {}",
+                "cannot run this recorder on the host: its architecture is {machine}, not {}\n\
+                 hint: use hosts with the same architecture as this machine",
                 std::env::consts::ARCH
             )));
         }

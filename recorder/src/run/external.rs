@@ -213,7 +213,7 @@ fn check_fault(fault: &FaultSpec) -> Result<()> {
              hint: use --scope clients to cut off only the clients, or use --fault pause",
         ),
         _ if is_between_members && fault.direction != Direction::Egress => refused(
-            "when external members share a host, only their outgoing peer traffic can be targeted\n\
+            "cannot target the incoming peer traffic of external members that share a host\n\
              hint: add --direction egress or --scope clients",
         ),
         _ if is_between_members

@@ -59,7 +59,12 @@ impl Scenario<'_> {
         if self.cluster.platform.may_be_degraded() {
             return Ok(leader.ok().flatten());
         }
-        leader?.map(Some).ok_or_else(|| Error::run("the cluster lost its leader before the run started"))
+        leader?.map(Some).ok_or_else(|| {
+            Error::run(
+                "the cluster lost its leader before the run started\n\
+                 hint: check that the cluster is healthy, then try again",
+            )
+        })
     }
 
     /// Connects the clients, writes what the workload needs, and notes the store's revision after that.

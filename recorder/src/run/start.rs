@@ -193,10 +193,12 @@ async fn client_member(spec: &RunSpec, cluster: &Cluster) -> Result<Option<usize
     Ok(match &spec.workload.client_at {
         ClientPlace::Member(name) => names.iter().position(|known| known == name),
         ClientPlace::Target => {
-            let leader = cluster
-                .leader()
-                .await?
-                .ok_or_else(|| Error::run("the cluster lost its leader before the run started"))?;
+            let leader = cluster.leader().await?.ok_or_else(|| {
+                Error::run(
+                    "the cluster lost its leader before the run started\n\
+                     hint: check that the cluster is healthy, then try again",
+                )
+            })?;
             first_targets(spec, &names, leader).first().copied()
         }
         ClientPlace::Auto | ClientPlace::Own | ClientPlace::Host => None,

@@ -126,9 +126,9 @@ impl Jump {
             );
         }
         format!(
-            "the recorder stalled for {for_s:.1} s at {at_s:.1} s into the run: it was starved of CPU, or it or the \
-             host was suspended\n\
-             hint: run again when the host is idle, and do not suspend the recorder"
+            "the recorder stalled for {for_s:.1} s at {at_s:.1} s into the run, because it was suspended or starved \
+             of CPU\n\
+             hint: run again when the host is idle, and do not suspend the recorder or the host"
         )
     }
 }
@@ -222,8 +222,8 @@ mod tests {
         let clock = RunClock::starting_in(Duration::ZERO);
         let at_start = Jump { after_monotonic_ns: -clock.from_monotonic_ns(0), ..paused };
         insta::assert_snapshot!(at_start.in_words(clock), @"
-        the recorder stalled for 3.0 s at 0.0 s into the run: it was starved of CPU, or it or the host was suspended
-        hint: run again when the host is idle, and do not suspend the recorder
+        the recorder stalled for 3.0 s at 0.0 s into the run, because it was suspended or starved of CPU
+        hint: run again when the host is idle, and do not suspend the recorder or the host
         ");
     }
 

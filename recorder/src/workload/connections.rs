@@ -110,8 +110,8 @@ pub(super) fn keepalive_warning(spec: &WorkloadSpec) -> Option<String> {
     );
     if keepalive_ms < ETCD_KEEPALIVE_MIN_MS {
         warning.push_str(
-            "; by default, etcd also closes connections that ping more often than every 5s (grpc-keepalive-min-time), \
-             which causes disconnections without any fault",
+            "; etcd may also disconnect clients that ping more often than every 5s (its default \
+             grpc-keepalive-min-time)",
         );
     }
     Some(warning + "; use --keepalive 10s to behave like etcdctl")

@@ -43,8 +43,12 @@ impl Workload for Watchers {
             return Ok(None);
         }
         let revision = revision(setup.spec, setup.cluster).await?;
-        let revision =
-            revision.ok_or_else(|| Error::run("--watchers: cannot read the current revision from any member"))?;
+        let revision = revision.ok_or_else(|| {
+            Error::run(
+                "--watchers: cannot read the current revision from any member\n\
+                 hint: check that the cluster is healthy, then try again",
+            )
+        })?;
         let kind = match setup.spec.workload.watch_kind {
             WatchKind::Etcd => ClientKind::Plain,
             WatchKind::Kubernetes => ClientKind::ApiServerWatch,

@@ -108,8 +108,7 @@ impl Head {
         let lost = |problem| Err(Error::corrupt(folder.operations_journal(), problem));
         match tail.base {
             Some(base) if base > self.rows => lost(format!(
-                "the run cannot be recovered because operations are missing: the recovery journal starts after {base} \
-                 operations, but only {} were saved before it",
+                "the run cannot be recovered: of its first {base} operations, only {} were saved",
                 self.rows
             )),
             // The journal is emptied only after a checkpoint, and only a row group makes a table longer than its start.

@@ -218,9 +218,9 @@ fn rows_that_are_missing_are_never_passed_over() {
     let older = Killed::after(GROUP_ROWS);
     let gap = Killed::after(2 * GROUP_ROWS + 5);
     fs::copy(older.folder.operations_checkpoint(), gap.folder.operations_checkpoint()).unwrap();
-    insta::assert_snapshot!(gap.problem(), @"RUN/operations.journal: the run cannot be recovered because operations are missing: the recovery journal starts after 20000 operations, but only 10000 were saved before it");
+    insta::assert_snapshot!(gap.problem(), @"RUN/operations.journal: the run cannot be recovered: of its first 20000 operations, only 10000 were saved");
     fs::remove_file(gap.folder.operations_checkpoint()).unwrap();
-    insta::assert_snapshot!(gap.problem(), @"RUN/operations.journal: the run cannot be recovered because operations are missing: the recovery journal starts after 20000 operations, but only 0 were saved before it");
+    insta::assert_snapshot!(gap.problem(), @"RUN/operations.journal: the run cannot be recovered: of its first 20000 operations, only 0 were saved");
     fs::write(gap.folder.operations_journal(), "").unwrap();
     assert!(gap.problem().contains("is empty and the checkpoint is missing"));
 

@@ -92,7 +92,7 @@ pub(super) async fn expect(
         // The socket's folder is writable for a group, so another process could have connected.
         if engine.state(&sidecar.id).await?.pid != Some(process) {
             return Err(Error::run(format!(
-                "process {process} connected as the recorder's agent for {name}, but the recorder did not start it"
+                "an unknown process ({process}) connected to the recorder, claiming to be its agent for {name}"
             )));
         }
         agents.push(agent);

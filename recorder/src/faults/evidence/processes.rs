@@ -85,7 +85,7 @@ pub(super) fn pause(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<S
     // Between pulses it may use every CPU.
     let is_idle = seen.mean_strength() < 1.0 || event.cpu_used_percent.is_none_or(|percent| percent <= IDLE_PERCENT);
     let is_still = still_ms >= STILL_SHARE_MIN * asked_ms && process.times > 0;
-    require(is_still && is_idle, text, "the member was not seen to stay paused")
+    require(is_still && is_idle, text, "the recorder could not confirm that the member stayed paused")
 }
 
 /// Passes when the process was observed to be gone.
@@ -99,7 +99,7 @@ pub(super) fn kill(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
     };
     match process.first_seen_ns {
         Some(_) => Ok(format!("the process exited when killed; {back}")),
-        None => Err(format!("the process was not seen to exit after SIGKILL; {back}")),
+        None => Err(format!("the recorder could not confirm that the process exited after SIGKILL; {back}")),
     }
 }
 
@@ -118,7 +118,7 @@ pub(super) fn cpu(event: &mut FaultEvent, cpu_percent: f64, seen: &Measurements<
     let most = cpu_percent * LIMIT_SHARE_MAX + LIMIT_SLACK_PERCENT;
     // Below full strength it may use more.
     let is_kept = seen.mean_strength() < 1.0 || event.cpu_used_percent.is_some_and(|percent| percent <= most);
-    require(is_kept, text, "the member was not seen to stay within its CPU limit")
+    require(is_kept, text, "the recorder could not confirm that the member stayed within its CPU limit")
 }
 
 /// Passes when calls were held for the requested time.

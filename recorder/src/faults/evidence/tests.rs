@@ -422,6 +422,7 @@ fn what_only_probes_felt_is_not_confirmed_whatever_it_is() {
         assert_eq!(confirmed, Some(true), "{effect}: {evidence}");
         let (confirmed, evidence) = met(0);
         assert_eq!(confirmed, Some(false), "{effect}: {evidence}");
+        assert!(evidence.contains("test connections but missed etcd's traffic"), "{evidence}");
         assert!(evidence.contains("10.9.9.9:40000"), "{evidence}");
     }
     let (confirmed, evidence) = judged(Effect::Partition, 0.0, cut_off);
@@ -474,7 +475,7 @@ fn standing_round_trips_are_subtracted_link_by_link() {
             }
             judged(DELAY, &all, held(10_100))
         });
-        assert!(delayed.evidence.contains("10.09 ms added"), "{}", delayed.evidence);
+        assert!(delayed.evidence.contains("10.09 ms added, 10 ms requested"), "{}", delayed.evidence);
         assert_eq!([delayed.confirmed, unchanged.confirmed], [Some(true), Some(false)]);
     }
 }

@@ -49,8 +49,7 @@ pub(super) fn judge(
         Ok(readings) => readings,
         Err(error) => {
             return Ok(format!(
-                "; an optional check that etcd's own traffic was affected was skipped (cannot list etcd's \
-                 connections: {error})"
+                "; the effect on etcd's own traffic was not checked (cannot list etcd's connections: {error})"
             ));
         }
     };

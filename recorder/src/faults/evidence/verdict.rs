@@ -82,8 +82,8 @@ pub(super) fn delay(
         // The kernel does not report hold times.
         if is_netem(counters) {
             return Err(format!(
-                "{held}, but their delay is unknown: netem does not report it, and the fault was too short or too \
-                 small to show in TCP connect times; make the fault last longer, or use --mechanism queue"
+                "{held}, but the fault was too short or too small to measure their delay; make the fault last longer, \
+                 or use --mechanism queue"
             ));
         }
         return Ok(format!(
@@ -124,7 +124,7 @@ fn changing_delay(
     let (shape, asked_us) = (seen.asked.shape, peak_us * seen.delays_per_connect());
     let mut problems = Vec::new();
     let mut text = format!(
-        "the delay varied ({shape}) with an expected peak of {:.2} ms ({} ms requested)",
+        "with shape {shape}, the delay was expected to reach {:.2} ms of the requested {} ms",
         ms(peak_us),
         ms(delay_us)
     );
@@ -224,7 +224,7 @@ pub(super) fn pass(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
         "{held} packets passed through the fault injector in {mean_us:.1} us on average{}",
         connecting(event, links)
     );
-    require(mean_us <= NOISE_US, text, "this control should add no delay, but did")
+    require(mean_us <= NOISE_US, text, "the fault injector delayed packets that it should only have passed through")
 }
 
 /// The rules must have matched packets, and the shaper must have received none.
@@ -233,7 +233,7 @@ pub(super) fn null(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
     match (counters.matched, counters.received) {
         (0, _) => Err("no packets crossed the targeted link".to_owned()),
         (matched, 0) => Ok(format!(
-            "{matched} packets were counted and passed through unchanged, as intended for this control{}",
+            "{matched} packets were counted and passed through unchanged, as intended for a dummy fault{}",
             connecting(event, links)
         )),
         (matched, received) => Err(format!(
@@ -289,7 +289,7 @@ pub(super) fn loss(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<St
         // Packets arrive at another pace while they are lost, so the expected share does not follow from the share of
         // time.
         let text = format!(
-            "{text} at full strength; the fault varied ({}) and reached {:.0} % of full strength",
+            "{text} at full strength; with shape {}, the fault peaked at {:.0} % of full strength",
             seen.asked.shape,
             seen.peak() * 100.0
         );

@@ -101,9 +101,12 @@ fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
         [enter, leave, bad_loss, good_loss] => (enter, leave, bad_loss, good_loss),
         _ => {
             return Err(ValueError::new(format!(
-                "expected 2 to 4 percentages for bursty loss, such as '1%,10%', not {text:?}: the chance per packet \
-                 that a burst starts, the chance that it ends, and optionally the loss during and between bursts"
-            )));
+                "expected 2 to 4 percentages for bursty loss, such as '1%,10%', not {text:?}"
+            ))
+            .hint(
+                "the first two are the probabilities per packet that a burst starts and ends; the optional third \
+                 and fourth are the loss rates during and between bursts",
+            ));
         }
     };
     if enter_percent <= 0.0 || leave_percent <= 0.0 {
@@ -127,7 +130,7 @@ fn parse_reorder(text: &str) -> Result<Effect, ValueError> {
     let reorder_percent = Amount::from(share.trim()).percent()?;
     let delay_us = Amount::from(time.trim()).time_us()?;
     if delay_us == 0 || reorder_percent >= 100.0 {
-        return Err(ValueError::new("reorder needs a delay above 0 and a share below 100%"));
+        return Err(ValueError::new("reorder needs a delay above 0 and a percentage below 100%"));
     }
     Ok(Effect::Reorder { reorder_percent, delay_us })
 }

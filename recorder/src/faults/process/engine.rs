@@ -141,7 +141,7 @@ fn settle(mark: Mark, contents: &MarkContents, undone: Result<Option<Undone>>) -
             Change::Limited(_) => "CPU-limited",
         };
         Error::environment(format!(
-            "{}: cannot remove the fault recorded in this file, so container {} ({}) may still be {state}: {error}\n\
+            "cannot remove the fault recorded in {}, so container {} ({}) may still be {state}: {error}\n\
              hint: remove this file if that container or the Docker engine at {} no longer exists",
             mark.path().display(),
             contents.container,

@@ -67,8 +67,7 @@ pub(super) async fn execute(
             run.release(number);
             if done.is_empty() {
                 return Err(Error::run(
-                    "the fault was not injected: its scheduled end passed while the recorder was identifying the \
-                     target member, or waiting for an earlier fault on it to end\n\
+                    "the fault was not injected: it was scheduled to end before the recorder was ready to start it\n\
                      hint: make the fault last longer, or leave more time between faults",
                 ));
             }
@@ -100,8 +99,7 @@ pub(super) async fn execute(
             if moves > 1 && is_short && event.confirmed == Some(false) {
                 event.confirmed = None;
                 event.evidence = format!(
-                    "the fault follows the leader and stayed on this member too briefly to be confirmed, which is \
-                         not an error; inconclusive result: {}",
+                    "this member was the leader too briefly to confirm the fault (not an error): {}",
                     event.evidence
                 );
             }
@@ -198,7 +196,7 @@ async fn with_used_member(fault: &FaultSpec, context: &Context<'_>, injected: &m
     if used.is_one_of_several {
         injected
             .warnings
-            .push(format!("'--target used' selected {name}, the busiest of the members that the application uses"));
+            .push(format!("the application uses several members, so '--target used' selected the busiest one, {name}"));
     }
     Ok(FaultSpec { target: Target::Member(name), ..fault.clone() })
 }
@@ -219,15 +217,15 @@ fn attach_clients(
         let name = &names[member];
         if fault.scope == Scope::Clients {
             return Err(Error::run(format!(
-                "cannot inject a fault between the clients and {name}, because the clients run inside {name}'s \
-                 network\n\
+                "cannot inject a fault between the clients and {name}, because the clients share {name}'s network \
+                 namespace\n\
                  hint: use a different --client-at, --target or --scope"
             )));
         }
         if fault.effect != Effect::Null {
             injected.warnings.push(format!(
-                "the clients run inside the network of the fault target {name}, so the fault affects their requests \
-                 to the other members, but not their requests to {name}"
+                "the clients share {name}'s network namespace, so the fault on {name} affects their requests to every \
+                 member except {name}"
             ));
         }
     }
@@ -242,7 +240,9 @@ fn attach_clients(
         ));
     } else if !follows && is_hit && touches_clients(fault) {
         injected.warnings.push(
-            "the clients are connected to the member with the fault, although '--attach target' was not used".into(),
+            "the clients are connected to the member with the fault; use --attach to choose another member if this is \
+             not intended"
+                .into(),
         );
     }
     Ok(())

@@ -203,6 +203,7 @@ mod tests {
         std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o777)).unwrap();
         let error = Mark::left(folder.path()).unwrap_err();
         assert!(matches!(error, Error::Environment(_)), "{error}");
+        assert!(error.to_string().contains("that you own and that other users cannot access"), "{error}");
         assert!(error.to_string().contains(&folder.path().display().to_string()), "{error}");
     }
 }
