@@ -21,7 +21,7 @@ const LISTENS_EVERY: Duration = Duration::from_millis(20);
 ///
 /// # Errors
 /// Errors of the work; `laggard.errors.InternalError` when it panics; exceptions of signal handlers, such as
-/// `KeyboardInterrupt`.
+/// `KeyboardInterrupt`; `laggard.errors.LaggardError` when no thread can be started.
 pub(crate) fn apart<T: Send + 'static, E: Into<Failure> + Send + 'static>(
     py: Python<'_>,
     work: impl FnOnce() -> Result<T, E> + Send + 'static,
@@ -38,7 +38,13 @@ pub(crate) fn apart<T: Send + 'static, E: Into<Failure> + Send + 'static>(
         // If the caller has returned already, the result is dropped here.
         let _ = done.send(result);
     });
-    thread.map_err(|error| errors::internal(py, &format!("cannot start a worker thread: {error}")))?;
+    thread.map_err(|error| {
+        let message = format!(
+            "cannot start a worker thread: {error}\n\
+             hint: free some memory, or raise the thread limit (`ulimit -u`, or the container's PID limit)"
+        );
+        errors::named(py, "LaggardError", message)
+    })?;
     loop {
         let received = py.detach(|| result.lock().unwrap_or_else(PoisonError::into_inner).recv_timeout(LISTENS_EVERY));
         match received {

@@ -63,8 +63,8 @@ fn describe_times(cluster: &Cluster) -> Vec<String> {
     }
     if cluster.is_coarse {
         notes.push(
-            "There are so many warnings that their exact order was not kept, so causes are rated \"possible\" at \
-             most. Diagnose a shorter period."
+            "The logs have too many warnings to track their exact order, so causes are rated \"possible\" at most. \
+             Diagnose a shorter period."
                 .to_owned(),
         );
     }

@@ -140,7 +140,7 @@ pub(crate) fn from_suspicions(cluster: &Cluster, mut suspicions: Vec<Suspicion>,
         let others = Some(unread.count())
             .filter(|count| *count > 0)
             .map(|count| format!(" and {}", counted(count, "other file")));
-        findings[0].summary += &format!(". Not fully understood: {}{}", file.path, others.unwrap_or_default());
+        findings[0].summary += &format!(". Could not fully parse {}{}", file.path, others.unwrap_or_default());
     }
     findings
 }

@@ -155,7 +155,7 @@ enum ReadError {
 
 impl From<io::Error> for ReadError {
     fn from(error: io::Error) -> Self {
-        Self::File(format!("cannot be read to its end: {error}"))
+        Self::File(format!("could only be read in part: {error}"))
     }
 }
 

@@ -70,7 +70,7 @@ pub enum Error {
     },
     /// The input has more members than a cluster can have.
     #[error(
-        "the input has too many members for one cluster ({count}, counting each file that names no member)\n\
+        "the input has too many members for one cluster ({count}; each file without a member name counts as one)\n\
          hint: pass the files of one cluster"
     )]
     TooManyMembers {

@@ -126,10 +126,11 @@ fn next_step(cause: Cause) -> String {
             "On that host, look for throttling (nr_throttled in the cgroup's cpu.stat), steal time and swapping (vmstat 5), \
              and for snapshots or migrations of the virtual machine."
         }
-        Cause::Overload => "Find the clients that sent more than before, and limit their rate. etcd's request stats name their addresses.",
-        Cause::ExpensiveRequests => "Find the client in the log lines listed above, and make it read in pages, or watch instead of listing.",
+        Cause::Overload => "Rate-limit the clients whose traffic rose. Their addresses are in etcd's \"request stats\" log lines.",
+        Cause::ExpensiveRequests => "Find the client in the log lines listed above, and make it paginate its reads, or watch instead of \
+             listing.",
         Cause::Defragmentation => {
-            "Keep clients away from a member while it is defragmented, and move the leadership to another member first."
+            "Before you defragment a member, move its clients and the leadership to other members."
         }
         Cause::Compaction => "Compact more often, so that each compaction has less to do, or lower etcd's compaction batch limit.",
         Cause::Failure(failure) => failure.remedy(),

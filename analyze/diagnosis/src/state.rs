@@ -38,7 +38,7 @@ fn last_state(cluster: &Cluster, member: &Member) -> &'static str {
     let by_peers: [(&[EventKind], &str); 4] = [
         (&[EventKind::PeerConnected], RUNNING),
         (&REFUSALS, "refusing connections"),
-        (&[EventKind::PeerUnhealthy], "not reached by its peers"),
+        (&[EventKind::PeerUnhealthy], "unreachable from its peers"),
         (&[EventKind::PeerRemoved], "removed"),
     ];
     for (kinds, state) in by_peers {

@@ -1,13 +1,15 @@
-//! Decides for each quantity whether it changed, did not change, or cannot be told.
+//! Each quantity is reported as changed, unchanged, or cannot tell.
 //!
 //! A latency or a throughput *changed* if it differs from its reference by more than a factor of 1.25 and by more than
-//! the noise floor, and a t test over the repeats has p < 0.01. The level is stricter than the usual 0.05
-//! because several quantities are tested at once. It also changed if every run by itself shows a large effect: for the
-//! tail a factor of 6 in one run, 3 in two, and 2 in three or more; for the median and throughput 2.5, 2 and 1.5. A
-//! single run that is compared with itself also shows a change if its own interval lies wholly beyond the margin.
+//! normal variation, and a t test over the repeats has p < 0.01. The level is stricter than the usual 0.05
+//! because several quantities are tested at once. It also changed if every run by itself shows a large effect. For tail
+//! latency, that means a factor of 6 with one run, 3 with two runs, and 2 with three or more. For the median and
+//! throughput, the factors are 2.5, 2 and 1.5.
 //!
-//! It is *unchanged* only if the whole 95 % interval of the ratio lies within the margin. Everything else *cannot be
-//! told*.
+//! A single run that is compared with itself also shows a change if its own interval lies wholly beyond the margin.
+//!
+//! It is *unchanged* only if the whole 95 % interval of the ratio lies within the margin. Otherwise the result is
+//! *cannot tell*.
 //!
 //! Lost leases and locks, elections and times without service are counted, not estimated, so a fault's finding states
 //! them as they were. Between two variants they differ only if three or more runs of each show it, because such events

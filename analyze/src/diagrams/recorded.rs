@@ -137,9 +137,9 @@ impl Recorded {
                 *number += 1;
                 format!("Election {number}: {old}, then {}", self.leader_and_term(&new))
             }
-            (Outcome::FoundAgain, _) => format!("No election: {old} was lost, then recognized as leader again"),
+            (Outcome::FoundAgain, _) => format!("No election: {old} lost its majority, then regained it"),
             _ if change.old.is_none() => "No leader during the whole run".to_owned(),
-            _ => format!("{old} was lost, and no new leader was seen before the run ended"),
+            _ => format!("{old} lost its majority, and no new leader was seen before the run ended"),
         }
     }
 

@@ -213,7 +213,7 @@ fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) ->
     let margin = if compared.iter().any(|row| row.label_a.is_some()) {
         "counts as equal"
     } else {
-        "counts as equal (with noise)"
+        "counts as equal (allowing for normal variation)"
     };
     heading = heading
         .key(Swatch::Line((GREY, Stroke::Solid), 1.6), "95 % interval")

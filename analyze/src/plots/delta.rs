@@ -272,7 +272,7 @@ fn add_legend(mut heading: Heading, rows: &[Row<'_>]) -> Heading {
         heading = heading.key_if(is_drawn, Swatch::Symbol(if is_hollow { "○" } else { "●" }, colour), name);
     }
     heading
-        .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "within noise")
+        .key_if(any_effect(rows, |effect| effect.noise.is_some()), Swatch::Area(FLOOR, 1.0), "normal variation")
         .key_if(any_effect(rows, |effect| effect.is_significant), Swatch::Symbol("*", INK), "significant")
         .key_if(any_effect(rows, |effect| effect.is_lower_bound), Swatch::Symbol("≥", INK), "lower bound")
         .key_if(rows.iter().any(|row| row.first.leader_changes > 0), Swatch::Symbol("†", INK), "leader changed")

@@ -19,8 +19,8 @@ const SECOND: i64 = 1_000_000_000;
 /// Distances between ticks, in seconds.
 const TICK_STEPS: [i64; 16] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1_800, 3_600, 10_800, 21_600, 86_400, 604_800];
 const TICKS_MAX: i64 = 9;
-const NOTES: &str = "Bar height: duration (log scale, 1 ms to 10 s). Pale bars: duration unknown. Events outside the covered time are \
-     unknown.";
+const NOTES: &str = "Bar height: duration (log scale, 1 ms to 10 s). Pale bars: duration unknown. Periods without logs or metrics may \
+     hide events.";
 
 pub(crate) fn draw(diagnosis: &Diagnosis) -> Result<String> {
     let first = &diagnosis.findings[0];

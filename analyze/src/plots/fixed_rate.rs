@@ -68,7 +68,7 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     let layout = Sections::new(&titles, (left, heading.bottom()), Shape::Square, (time_range, latency_range));
 
     let notes = join_notes([
-        Some("Response times exclude failed requests. Response times and failures are plotted at the scheduled time."),
+        Some("Response times exclude failed requests. Each request is plotted at its scheduled start time."),
         (groups.len() < runs.len()).then_some("One line per run."),
     ]);
     layout.draw(&heading, ("time (s)", None), &notes, |canvas, index, area, labelled| {

@@ -194,7 +194,7 @@ fn notes(grids: &[Grid<'_>]) -> String {
     };
     join_notes([
         Some(intervals),
-        any(|cell, metric| cell.effect(metric).within_noise == Some(true)).then_some("~\u{a0}Within noise."),
+        any(|cell, metric| cell.effect(metric).within_noise == Some(true)).then_some("~\u{a0}Within normal variation."),
         any(Placed::is_at_least).then_some("≥\u{a0}Lower bound (requests failed)."),
         any(|cell, metric| !cell.is_supported(metric)).then_some("?\u{a0}Too few samples."),
         has(|cell| cell.leader_changes > 0).then_some("†\u{a0}Leader changed."),

@@ -57,7 +57,7 @@ pub fn draw_svg(
         .context(&format!("{count}{single}"))
         .key_if(points.iter().any(|point| point.runs.len() > 1), Swatch::Symbol("•", GREY), "single run")
         .key(Swatch::Line((BLUE, Stroke::Dashed), 1.6), "below the tested range")
-        .key_if(panels.iter().any(|panel| !panel.noise.is_empty()), Swatch::Area(FLOOR, 1.0), "within noise")
+        .key_if(panels.iter().any(|panel| !panel.noise.is_empty()), Swatch::Area(FLOOR, 1.0), "normal variation")
         .key_if(points.iter().any(|point| point.row.is_at_least), Swatch::Symbol("≥", INK), "lower bound")
         .key_if(
             points.iter().any(|point| point.row.leader_changes > 0),

@@ -67,19 +67,18 @@ const WORDS: &[(&str, &str)] = &[
          interval is based on one run, and does not predict the next.",
     ),
     (
-        "noise floor",
-        "The largest change, as a ratio, seen in runs without a real fault. Smaller effects may be noise; they are \
-         grey and marked ~.",
+        "normal variation (noise)",
+        "The largest change, as a ratio, seen in runs without a real fault. Smaller effects may be due to chance. \
+         They are grey and marked ~.",
     ),
     (
         "significant",
-        "An effect larger than the variation of runs without a real fault, with p < 0.05 after correction for \
-         multiple tests. Marked *.",
+        "An effect larger than normal variation, with p < 0.05 after correction for multiple tests. Marked *.",
     ),
     (
         "guard band, edge",
-        "A short period around the start and end of a fault, in which it is unknown whether an operation was \
-         affected. Such operations are counted in a separate phase, edge.",
+        "A short period around the start and end of a fault. Operations in it may or may not have been affected, so \
+         they are counted in a separate phase called “edge”.",
     ),
     (
         "censored",

@@ -22,7 +22,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
         include_str!("../../stats/src/sorted.rs"),
         &["pub fn censored_quantile("],
     ),
-    ("Effects, their intervals, and the noise floor", include_str!("../effects/delta.rs"), &[]),
+    ("Effects, their intervals, and normal variation", include_str!("../effects/delta.rs"), &[]),
     ("Intervals between runs: Student's t", INTERVALS, &["pub fn student("]),
     ("Intervals against baselines: Welch's t", INTERVALS, &["pub fn welch("]),
     ("Multiple tests: Holm's correction", INTERVALS, &["pub fn holm("]),

@@ -162,7 +162,7 @@ class Run(Tables):
         return self._recorded("samples", columns, rows)
 
     def app(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
-        """One row for each request to the run's application, and for each exit, restart, event and change of the active copy.
+        """The application's history. Each row is a request, an exit, a restart, a logged event or a change of the active copy.
 
         For a summary by phase as in `analyze app`, use :meth:`app_summary`.
 

@@ -114,7 +114,9 @@ class Tables:
         return _table("cdf", _core.cdf(self._selected(), _keys(by), where))
 
     def delta(self, by: _Keys = "label", *, where: str | None = None) -> Table:
-        """Effects of faults: differences and ratios relative to the time before the fault or to baselines, with 95 % intervals.
+        """How much each fault changed latency and throughput, with 95 % intervals.
+
+        The reference is the time before the fault, or the baseline runs if the fault lasts the whole run.
 
         Args:
             by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` keeps runs separate (within-run block bootstrap,
@@ -165,7 +167,7 @@ class Tables:
         begins: float = 10.0,
         certain: float = 50.0,
     ) -> Table:
-        """Performance loss at each fault strength; with ``crossings``, the strengths at which the loss reaches the thresholds.
+        """Performance loss at each fault strength.
 
         Args:
             metric: ``ops_per_s``, or a latency such as ``response_p99_ms``. Default: throughput, p50 and p99 of response time.
@@ -193,8 +195,8 @@ class Tables:
         return _table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings)))
 
     def detection(self) -> Table:
-        """Detection times: seconds from fault injection until clients slowed down, a member showed the first symptom, an
-        election started, and throughput recovered.
+        """Seconds from fault injection to each of four events: clients slow down, a member reports a problem, an election
+        starts, and throughput recovers.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -203,7 +205,7 @@ class Tables:
         return _table("detection", _core.detection(self._selected()))
 
     def placement(self) -> Table:
-        """Effect of a slow member on clients, by the location of the fault and of the clients: one row per placement.
+        """How the effect of a fault depends on which member is slow and which member the clients connect to.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
@@ -313,7 +315,7 @@ class Tables:
         Args:
             kind: ``throughput``, ``latency``, ``cdf``, ``delta``, ``phases``, ``recovery``, ``severity``, ``placement``,
                 ``timeouts``, ``app-severity``, or ``members`` or ``app``, which need a single run.
-                By default throughput, and for runs at a fixed rate also their median and p99 latency.
+                The default plot shows throughput. For fixed-rate runs, it also shows median and p99 latency.
             scale: For a ``cdf``: ``"nines"`` (90 %, 99 % and 99.9 % evenly spaced) or ``"linear"``.
             by, where: As in :meth:`summary`, with a line for each group; for ``throughput``, ``latency``, ``cdf`` and ``delta``.
 

@@ -107,7 +107,7 @@ fn report_absence(cluster: &Cluster, member: &Member, span: Span, case: &mut Cas
     let cause = if is_restart { Cause::Restart } else { Cause::Failure(Failure::MemberDown) };
     let mut suspicion = Suspicion::new(Some(member.index), cause, Some(span), span.seconds());
     suspicion.set_likely(is_orderly || !is_restart && count(&refusals) > 1);
-    suspicion.evidence.extend(stop.map(|mark| (format!("{label} was told to shut down"), mark.location)));
+    suspicion.evidence.extend(stop.map(|mark| (format!("{label} received a shutdown signal"), mark.location)));
     suspicion.evidence.extend(handover.map(|mark| (format!("{label} handed over the leadership"), mark.location)));
     for (peer, marks) in crate::by_key(refusals.iter().map(|mark| (mark.owner, *mark))) {
         let text = format!(
@@ -120,17 +120,20 @@ fn report_absence(cluster: &Cluster, member: &Member, span: Span, case: &mut Cas
     suspicion.evidence.extend(back.map(|location| (format!("{label} was running again afterwards"), location)));
     let away = duration(span.seconds());
     suspicion.headline = Some(match (is_restart, back.is_some()) {
-        (true, true) if is_orderly => format!("{label} was restarted in an orderly way, and was away for {away}"),
+        (true, true) if is_orderly => format!("{label} was restarted gracefully, and was down for {away}"),
         (true, true) if !member.has_log() && restart.is_none() => {
             format!("{label} refused connections for {away}, as in a restart")
         }
-        (true, true) => format!("{label} restarted, and this input shows no orderly shutdown"),
-        (true, false) => format!("{label} was shut down in an orderly way, and this input shows no later start"),
+        (true, true) => format!("{label} restarted, and this input shows no graceful shutdown"),
+        (true, false) => format!("{label} was shut down gracefully, and this input shows no later start"),
         (false, true) => format!("{label} was not running or not listening for {away}"),
-        (false, false) => format!("{label} was not running or not listening, and this input does not show its return"),
+        (false, false) => {
+            format!("{label} was not running or not listening, and this input does not show it coming back")
+        }
     });
     if !is_orderly && member.log.covered.iter().all(|covered| covered.start_ns >= span.start_ns) {
-        suspicion.next_step += &format!("\nAdd the log of {label} from before that time; kubectl logs has --previous.");
+        suspicion.next_step +=
+            &format!("\nAdd the log of {label} from before that time (in Kubernetes, use kubectl logs --previous).");
     }
     case.add_outage(suspicion);
 }
@@ -212,7 +215,7 @@ pub(super) fn find_leader_changes(cluster: &Cluster, case: &mut Case) {
         let mut suspicion = Suspicion::new(None, Cause::Failure(Failure::LeaderChanges), Some(span), span.seconds());
         let text = format!("{} saw {}", cluster.members[marks[0].owner].label, counted(count(&marks), "new leader"));
         suspicion.evidence.push((text, marks[0].location));
-        suspicion.open.push("Why the leaders lost their followers.".to_owned());
+        suspicion.open.push("Why the leader kept changing.".to_owned());
         case.suspicions.push(suspicion);
     }
 }

@@ -78,11 +78,9 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
             suspicion.evidence.extend(describe(member, &idle));
             suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
             suspicion.against.push(
-                "The network: nearly all reads are slow on a member that is cut off, but many on this one were \
-                     not."
-                    .to_owned(),
+                "The network: a partition would slow nearly all reads on this member, but many were fast.".to_owned(),
             );
-            suspicion.against.push("Its disk: slow disk writes do not explain the time without commits.".to_owned());
+            suspicion.against.push("Its disk: slow disk writes do not explain why it stopped committing.".to_owned());
             suspicion.open.push(
                 "Whether the member was really paused: the only evidence is that it stopped committing.".to_owned(),
             );

@@ -201,7 +201,9 @@ fn add(cluster: &Cluster, case: &mut Case, failure: Failure, member: Option<usiz
                 .evidence
                 .extend(disarmed.first().map(|mark| ("An alarm was disarmed afterwards".to_owned(), mark.location)));
         }
-        _ if is_about_callers => suspicion.open.push("Whether the rejected connections matter to you.".to_owned()),
+        _ if is_about_callers => {
+            suspicion.open.push("Whether the rejected connections came from legitimate clients.".to_owned())
+        }
         _ => {}
     }
     if has_exited && let Some(member) = member.map(|member| &cluster.members[member]) {

@@ -42,7 +42,7 @@ pub(super) fn find(cluster: &Cluster, case: &mut Case) {
             describe_silence(member).or_else(|| describe_lost_peer(cluster, case, member)).filter(|_| !is_explained)
         {
             let suspicion = add(case, Failure::MemberUnreachable, Some(member.index), evidence);
-            suspicion.open.push("Whether it is down, cut off, without a leader, or no longer a member.".to_owned());
+            suspicion.open.push("Whether the member is down, is cut off, has no leader, or was removed.".to_owned());
             if !member.has_log() {
                 suspicion.next_step += &format!("\n{GET_LOG}");
             }
@@ -116,7 +116,7 @@ fn find_quota(cluster: &Cluster, case: &mut Case) {
             add(case, Failure::QuotaReached, None, (text, size.location)).set_likely(true);
         } else {
             add(case, Failure::QuotaNearlyReached, None, (text, size.location)).open =
-                vec!["Whether a write has been refused already. etcdctl alarm list shows that.".to_owned()];
+                vec!["Whether etcd is already rejecting writes. Check with `etcdctl alarm list`.".to_owned()];
         }
     }
 }

@@ -118,9 +118,7 @@ pub(super) fn request_missing_input(cluster: &Cluster) -> String {
         ));
     }
     if steps.is_empty() {
-        steps.push(
-            "Look at the CPU time and the network of the members' and the clients' hosts at that time.".to_owned(),
-        );
+        steps.push("Check CPU and network usage at that time, on both the etcd hosts and the client hosts.".to_owned());
     }
     steps.join("\n")
 }

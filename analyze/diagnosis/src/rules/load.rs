@@ -107,9 +107,9 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
             format!("{} spent most of their time reading keys", counted(count(&working), "request")),
             worst.location,
         ));
-        suspicion
-            .against
-            .push("Waiting for the leader or a disk: the slow requests spent more time reading keys.".to_owned());
+        suspicion.against.push(
+            "Waiting for the leader or a disk: the slow requests spent more time reading keys than waiting.".to_owned(),
+        );
     }
     if has_surge {
         suspicion.evidence.push(describe_sent(member, highest(sent)));
@@ -137,7 +137,9 @@ pub(super) fn find_unjudged_surge(cluster: &Cluster, case: &mut Case) {
             suspicion.headline =
                 Some(format!("Cannot tell whether a surge of traffic from {} slowed clients down", member.label));
             suspicion.evidence.push(describe_sent(member, surge));
-            suspicion.open.push("Shorter delays than 100 ms, which etcd does not count as slow.".to_owned());
+            suspicion
+                .open
+                .push("Whether there were delays under 100 ms, which etcd does not count as slow.".to_owned());
             suspicion.next_step =
                 "Check your clients' latency at that time, and look for large reads or a backup.".to_owned();
             case.add(suspicion);
@@ -255,7 +257,9 @@ pub(super) fn find_overload(cluster: &Cluster, case: &mut Case) {
             && cluster.others(member).all(|other| other.metrics.increase(Metric::Puts, span).is_none());
         suspicion.set_likely(!slow.is_empty() && pending.is_some() && !may_be_backlog);
         if may_be_backlog {
-            suspicion.open.push(format!("Whether {} was catching up: the others' metrics are missing.", member.label));
+            suspicion
+                .open
+                .push(format!("Whether {} was catching up: the other members' metrics are missing.", member.label));
         }
         if slow.is_empty() {
             suspicion.open.push("Whether clients noticed: no request was counted as slower than 100 ms.".to_owned());

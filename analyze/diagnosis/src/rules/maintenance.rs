@@ -83,7 +83,7 @@ pub(super) fn find_defragmentations(cluster: &Cluster, case: &mut Case) {
             if harmful.is_empty() {
                 suspicion
                     .open
-                    .push("Whether a client was waiting: no slow request of this member is in the input.".to_owned());
+                    .push("Whether clients were affected: the input shows no slow requests on this member.".to_owned());
             } else {
                 suspicion.set_likely(true);
                 suspicion.against.push(

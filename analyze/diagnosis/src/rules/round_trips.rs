@@ -223,7 +223,7 @@ fn judge(cluster: &Cluster, links: &Links, span: Span, pattern: Pattern) -> Opti
             suspicion.next_step = "Ping the members from each other, and look at the load of their hosts.".to_owned();
             suspicion
                 .open
-                .push("Which member is at fault. A busy host that they share would look the same.".to_owned());
+                .push("Which member is at fault. The members could also be sharing an overloaded host.".to_owned());
         }
         _ => return None,
     }

@@ -204,7 +204,7 @@ fn other_symptoms(member: &Member, span: Span) -> Vec<(String, Location)> {
     let logged: [(&[EventKind], &str); 9] = [
         (&[EventKind::RequestFailed], "failed health check or internal request"),
         (&[EventKind::LateHeartbeat], "late heartbeat"),
-        (&[EventKind::ReadIndexLate, EventKind::ReadIndexTrace], "late read confirmation"),
+        (&[EventKind::ReadIndexLate, EventKind::ReadIndexTrace], "slow ReadIndex response"),
         (&[EventKind::ClockDrift], "clock drift warning"),
         (&[EventKind::Snapshot], "snapshot message"),
         (&[EventKind::Election], "election attempt"),
@@ -251,5 +251,5 @@ pub(super) fn describe_waiting(cluster: &Cluster, span: Span) -> Option<String> 
     let largest = cluster.marks(&[EventKind::SlowRead], span).iter().map(|mark| mark.bytes).max()?;
     let has_work = cluster.marks(&[EventKind::RequestTrace], span).iter().any(|mark| mark.step == Some(Step::Values));
     ((1..LARGE_BYTES / 10).contains(&largest) && !has_work)
-        .then(|| format!("Large reads: the slow reads with a logged size returned at most {}.", bytes(largest as f64)))
+        .then(|| format!("Large reads: the largest logged response to a slow read was only {}.", bytes(largest as f64)))
 }

@@ -72,7 +72,7 @@ fn judge_disk(member: &Member, totals: &Totals) -> Option<Suspicion> {
     let mut text = format!("{}, {}: {}", member.label, period(totals), disk::describe(&syncs, "WAL sync"));
     if let Some((_, p99_s)) = syncs.quantile_bucket(0.99).filter(|(_, p99_s)| *p99_s <= SLOW_MEAN_S) {
         text += &format!(
-            ". The p99 of at most {} hides these stalls, which are long enough to delay heartbeats",
+            ". These stalls can delay heartbeats, but are too rare to show in the p99 (at most {})",
             duration(p99_s)
         );
     }
@@ -149,7 +149,8 @@ pub(super) fn describe_lost_contact(cluster: &Cluster, member: &Member) -> Optio
     let (own, location) = changes(member)?;
     let others = cluster.others(member).filter_map(changes).map(|(count, _)| count).collect_vec();
     let text = format!(
-        "{} counted {own} changes of leader and the others {}, so in most cases it only lost contact with the leader",
+        "{} counted {own} leader changes, but its peers counted {}. In most cases, it had only lost contact with the \
+         leader",
         member.label,
         others.iter().join(" and ")
     );

@@ -114,9 +114,7 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, complaints: &[Complaint
             stall.location,
         ));
         suspicion.against.push(
-            "The network or the disk alone: the network does not slow local writes, and a disk breaks no \
-                 connections."
-                .to_owned(),
+            "The network or the disk alone: neither explains both slow local writes and lost connections.".to_owned(),
         );
     } else if let Some(line) = member.log.line_within(silence).or(repeated_election) {
         let place = format!("{}:{}", cluster.path(line.location), line.location.line);
@@ -193,7 +191,7 @@ pub(super) fn find_leaderless(cluster: &Cluster, case: &mut Case) {
                 let mut suspicion = Suspicion::new(Some(member.index), Cause::Network, Some(span), span.seconds());
                 suspicion.evidence.push((
                     format!(
-                        "{} heard from no leader, and started {}",
+                        "{} lost contact with the leader, and started {}",
                         member.label,
                         counted(count(&elections), "election")
                     ),

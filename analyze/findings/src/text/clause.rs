@@ -47,7 +47,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         }
         Quantity::LeaderChanges => format!("the leader changed {}{when}{runs}", times(events)),
         Quantity::Reelections => format!(
-            "the leader had to be elected again{}{when}{runs}",
+            "the leader had to be re-elected{}{when}{runs}",
             if events > 1 { format!(" {}", times(events)) } else { String::new() }
         ),
         Quantity::Leaderless => format!("no majority reported a leader for {longest}{when}"),

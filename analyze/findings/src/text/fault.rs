@@ -48,7 +48,7 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
         Effect::Duplicate { .. } => format!("{severity} % of packets duplicated on {place}"),
         Effect::Corrupt { .. } => format!("{severity} % of packets corrupted on {place}"),
         Effect::Reorder { delay_us, .. } => {
-            format!("{severity} % of packets overtaking {} of delay on {place}", time(delay_us))
+            format!("{severity} % of packets reordered (the rest delayed by {}) on {place}", time(delay_us))
         }
         Effect::Partition if traffic.is_some() => format!("{place} blocked{length}"),
         Effect::Partition => format!("{target} cut off{length}"),
@@ -58,8 +58,8 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
         Effect::Fsync { delay_us, jitter_us, .. } => {
             format!("{} of fsync delay on {target}", delay(delay_us, jitter_us))
         }
-        Effect::Pass => format!("an idle shaper on {place}"),
-        Effect::Null => format!("a null fault on {place}"),
+        Effect::Pass => format!("a pass-through fault (packets unchanged) on {place}"),
+        Effect::Null => format!("a no-op fault on {place}"),
         Effect::Maintain { task } => describe_task(task, &target),
     };
     match fault.shape {

@@ -48,7 +48,7 @@ fn app_sentences(findings: &[Finding], subject: Subject<'_>, setting: &str) -> V
         sentences.push(format!("{}.", capitalized(&app::survival(&leading))));
     }
     if leading.iter().any(|finding| finding.quantity == Quantity::AppEvents && finding.level.is_none()) {
-        sentences.push("Events were not measured, because a program printed nothing.".to_owned());
+        sentences.push("Log events could not be counted, because an application process printed nothing.".to_owned());
     }
     sentences.extend(etcd_sentences(&others, subject, "at etcd itself"));
     sentences
@@ -165,7 +165,7 @@ fn no_harm(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String 
             findings.iter().any(|finding| finding.quantity == Quantity::MedianAfter && finding.ratio.is_some());
         let after = if has_after { " No harm was found afterwards." } else { "" };
         return format!(
-            "{}, latency is unknown: no request is known to fall into that time.{after}",
+            "{}, latency is unknown: no request could be assigned to that period.{after}",
             capitalized(setting)
         );
     };

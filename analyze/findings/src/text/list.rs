@@ -179,10 +179,10 @@ pub(super) fn doubt(finding: &Finding) -> String {
     match (doubt, more_repeats) {
         (Doubt::NotMeasured, _) => "not measured in every run".to_owned(),
         (Doubt::LowerBound, _) if matches!(finding.quantity.measure(), Quantity::Recovery | Quantity::CatchUp) => {
-            "too little was recorded after the fault".to_owned()
+            "the recording ended too soon after the fault".to_owned()
         }
         (_, Some(more)) => format!("{}; {} may settle it", doubt.as_str(), counted(more.into(), "more repeat")),
-        (Doubt::RunsVary | Doubt::TooFewRuns, None) => "the change is too close to the margin".to_owned(),
+        (Doubt::RunsVary | Doubt::TooFewRuns, None) => "the difference is too close to the threshold".to_owned(),
         (_, None) => doubt.as_str().to_owned(),
     }
 }
@@ -200,7 +200,7 @@ fn notes_of(finding: &Finding) -> [Option<&'static str>; 2] {
     let is_cut_off = finding.quantity.quantile().is_some() && finding.level.as_ref().is_some_and(Level::is_lower_bound);
     [
         is_cut_off
-            .then_some("\"at least\" marks a lower bound: failed requests are counted with the time until they failed"),
+            .then_some("\"at least\" marks a lower bound: a failed request's latency is the time until it failed"),
         (finding.answer.certainty() == Some(Certainty::WithinRun))
             .then_some("an interval from a single run describes only that run; a repeat may fall outside it"),
     ]

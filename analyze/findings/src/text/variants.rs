@@ -44,7 +44,7 @@ pub fn variants_headline(pairs: &[Variants]) -> String {
     if let Some((pair, finding)) = suspect {
         let difference = format!("{} {}", finding.quantity.title(), sizes(finding));
         sentences.push(format!(
-            "Not settled whether {} is worse than {}: {difference} ({}).",
+            "Cannot tell whether {} is worse than {}: {difference} ({}).",
             pair.name,
             pair.other,
             doubt(finding)

@@ -52,8 +52,8 @@ impl Recorded {
         let mut notes = self.notes();
         notes.push(format!("Workload: {}.", self.workload));
         notes.push(
-            "Lag is how far a member's commit index was behind the leader's at the same moment (interpolated), in \
-             entries and in time."
+            "Lag is how far a member's commit index was behind the leader's. It is interpolated between samples, and \
+             shown in entries and in milliseconds."
                 .to_owned(),
         );
         Drawing {

@@ -23,8 +23,9 @@ const AXIS_WIDTH: f64 = 44.0;
 const TITLE_HEIGHT: f64 = 2.0 * NOTE_LINE;
 const FOOT_HEIGHT: f64 = 44.0;
 const NAME: Font = Font::new(12.0, INK);
-const NOTES: &str = "Mean and range of runs. Requests are counted during the fault, other outcomes until the run ends.";
-const CENSORED_NOTE: &str = "≥ Lower bound: still inactive when a run ended.";
+const NOTES: &str =
+    "Mean and range of runs. Requests cover the fault period. Other outcomes also cover the time after it.";
+const CENSORED_NOTE: &str = "≥ Lower bound: the application was still inactive when a run ended.";
 
 /// The rows of one fault and target.
 type Curve<'a> = &'a [AppSeverityRow];

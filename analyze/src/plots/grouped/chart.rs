@@ -61,9 +61,11 @@ impl Chart {
 
     pub(super) fn note(self) -> &'static str {
         match self {
-            Self::Latency => "Acknowledged operations only. In bins with fewer than 100, p99 is the maximum.",
+            Self::Latency => {
+                "Acknowledged operations only. In bins with fewer than 100 operations, p99 is the maximum."
+            }
             Self::Throughput => "An incomplete last second is omitted.",
-            Self::Cdf(_) => "A line ends where the remaining operations failed, timed out or are too few.",
+            Self::Cdf(_) => "Lines stop early if operations failed or there are too few samples.",
         }
     }
 

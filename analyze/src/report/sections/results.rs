@@ -45,10 +45,12 @@ fn has_faults(part: &Part) -> bool {
 pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let labels = &part.tables.effects;
     if labels.is_empty() {
-        return Ok(has_faults(part).then(|| html! {
-            p { "The faults' effects were not measured: that needs operations during the fault, and a baseline or a \
-                 period before the fault." }
-            @for note in &part.tables.notes { p .aside { (note) } }
+        return Ok(has_faults(part).then(|| {
+            html! {
+                p { "The faults' effects were not measured. Either no operations ran during the fault, or there is no \
+                     fault-free period or baseline run to compare with." }
+                @for note in &part.tables.notes { p .aside { (note) } }
+            }
         }));
     }
     let table = text::delta::by_label(labels, false)?;
@@ -56,8 +58,8 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &part.subject())?;
     Ok(Some(html! {
         p {
-            "Each ratio is the value during (or after) the fault divided by the value before it, or by the baseline \
-             if the fault lasts the whole run."
+            "Each ratio is the value during (or after) the fault divided by the value before it. If the fault lasts \
+             the whole run, the baseline runs are the reference."
         }
         (numbers.figure(&svg, "Latency and throughput relative to no fault; grey bands show normal variation."))
         @for note in part.tables.notes.iter().chain(&saturation) { p .aside { (note) } }
@@ -97,8 +99,8 @@ pub(super) fn detection(part: &Part, numbers: &Numbers) -> Result<Option<Markup>
     Ok((has_faults(part) && !detected.is_empty()).then(|| {
         html! {
             p {
-                "Time from fault injection until clients slowed down, a member's log or counters showed a problem, an \
-                 election started, and throughput recovered."
+                "Time from fault injection to each of four events: clients slow down, a member reports a problem, an \
+                 election starts, and throughput recovers."
             }
             (numbers.table(&by_run, "Time from fault injection to each symptom, by run."))
         }
@@ -120,7 +122,8 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     Ok(Some(html! {
         p {
             "How long throughput, latency, the request backlog, writes and lagging members took to return to normal. \
-             Operations lost and made up are relative to the throughput before the fault. For all columns, see "
+             Lost operations are the shortfall from the throughput before the fault. A later surplus counts as made \
+             up. For all columns, see "
             code { "analyze recovery --help" } "."
         }
         (numbers.table(&by_label, "Recovery and availability by label."))

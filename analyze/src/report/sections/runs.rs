@@ -23,9 +23,9 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let details = part.runs().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
     Ok(Some(html! {
         p {
-            "Times are seconds since the end of the warm-up. Latencies are in milliseconds and cover acknowledged \
-             operations, unless the column covers all scheduled operations. There, >= marks a lower bound, because \
-             some operations got no response."
+            "Times are seconds since the end of the warm-up. Latencies are in milliseconds. They cover only \
+             acknowledged operations unless stated otherwise. A value marked >= is a lower bound, because some \
+             operations got no response."
         }
         (numbers.table(&table, "Fault, target and the fault's measured start and end, for each run."))
         div .runs { @for run in details { (run) } }

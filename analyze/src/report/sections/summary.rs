@@ -135,7 +135,8 @@ fn table(part: &Part, verdicts: &[&Verdict]) -> TextTable {
         })
         .count("runs", |verdict| Some(verdict.row.runs))
         .table();
-    table.note("times: acknowledged requests, geometric mean of runs; failed: unacknowledged during the fault");
+    table.note("times cover acknowledged requests, and are geometric means over the runs");
+    table.note("\"failed\" is the share of requests during the fault that were not acknowledged");
     table
 }
 

@@ -32,7 +32,7 @@ macro_rules! failures {
 }
 
 const REPLACE_MEMBER: &str = "\
-Back up through a healthy member, and stop the broken one. Keep its data folder under another name, and add it again:
+Take a snapshot from a healthy member. Stop the broken member, rename its data folder, and add the member again:
   etcdctl --endpoints HEALTHY snapshot save backup.db
   mv DATA_DIR DATA_DIR.old
   etcdctl --endpoints HEALTHY member remove ID
@@ -62,8 +62,8 @@ failures! {
     DiskError {
         title: "a failing or read-only disk",
         signatures: ["input/output error", "read-only file system", "structure needs cleaning", "stale NFS file handle"],
-        remedy: "Look for errors of the device in dmesg, and check how the data folder is mounted. Copy the folder \
-                 before you repair the file system.",
+        remedy: "Look for disk errors in dmesg, and check how the data folder is mounted. Copy the folder before you \
+             repair the file system.",
     }
     OutOfMemory {
         title: "a lack of memory",
@@ -80,8 +80,8 @@ failures! {
     Permissions {
         title: "missing file permissions",
         signatures: ["permission denied", "desired file permission", "error listing data dir", "cannot access data directory"],
-        remedy: "The log line listed above names the path. Make etcd's user own the data folder, with mode 700, and let \
-             it read its certificates. With SELinux, check the labels too.",
+        remedy: "The log line listed above names the path. The etcd user must own the data folder (mode 700) and be able \
+             to read the certificates. With SELinux, check the labels too.",
     }
     DataLocked {
         title: "a data folder that is locked or slow to open",
@@ -129,8 +129,9 @@ failures! {
     MemberRemoved {
         title: "a removal from the cluster",
         signatures: ["permanently removed from the cluster", "used by this member must be removed"],
-        remedy: "If the member was removed by mistake, rename its data folder, add the member again, and start it with \
-             the settings that this prints:\n  etcdctl --endpoints HEALTHY member add NAME --peer-urls PEER_URL",
+        remedy: "If the member was removed by mistake, rename its data folder. Then run this command, and start the \
+             member with the settings that it prints:\n  etcdctl --endpoints HEALTHY member add NAME --peer-urls \
+             PEER_URL",
     }
     MembershipMismatch {
         title: "settings or data that do not match the member list",
@@ -171,9 +172,9 @@ failures! {
     CertificateExpired {
         title: "a certificate that has expired or is not yet valid",
         signatures: ["certificate has expired or is not yet valid", "tls: expired certificate"],
-        remedy: "Check the hosts' clocks, and the dates of the certificate and its authority. Renew it (with kubeadm: \
-             kubeadm certs renew all), and restart the member or client that uses it:\n  openssl x509 -noout -dates \
-             -in FILE",
+        remedy: "Check the hosts' clocks, and the validity dates of the certificate and its CA. Renew the certificate \
+             (with kubeadm: kubeadm certs renew all), and restart the member or client that uses it:\n  openssl x509 \
+             -noout -dates -in FILE",
     }
     CertificateName {
         title: "a certificate that does not match the host name or IP address",
@@ -222,8 +223,8 @@ failures! {
         title: "no leader, for lack of a quorum",
         signatures: ["etcdserver: no leader", "; no leader", "RAFT NO LEADER"],
         remedy: "Back up the data folders. Then start the missing members, or open their peer port: a majority elects a \
-                 leader automatically. If a majority is lost for good, use etcdutl snapshot restore. Do not restore \
-                 while those members can return, since it loses later writes.",
+             leader automatically. If a majority is lost for good, use etcdutl snapshot restore. A restore loses all \
+             writes since the backup, so use it only if those members cannot be recovered.",
     }
     MemberDown {
         title: "a member that is not running",
@@ -240,7 +241,7 @@ failures! {
         title: "an unstable leader",
         signatures: [],
         remedy: "Check the members' disk sync times and network round trips. --election-timeout should be at least ten \
-             round trips.",
+             times the round-trip time.",
     }
     ClockDrift {
         title: "clocks that differ",
