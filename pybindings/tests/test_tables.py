@@ -197,7 +197,7 @@ def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
 def test_versions_of_etcd_are_compared_where_only_they_differ(generate, tmp_path: Path, analyze) -> None:
     generate(tmp_path, "--sweep", "20270115_080000_slow", "--only", "delay5_mid", "--repeats", "2")
     made = sorted(tmp_path.glob("*_delay5_mid/manifest.json"))
-    with pytest.raises(errors.NoRunsError, match="differ only in etcd"):
+    with pytest.raises(errors.NoRunsError, match="no fault was recorded with several etcd versions"):
         laggard.open(tmp_path).etcd()
     manifest = json.loads(made[1].read_text())
     manifest["cluster"]["etcd_version"] = "3.7.4"

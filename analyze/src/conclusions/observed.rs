@@ -242,7 +242,7 @@ mod tests {
         assert!(never.starts_with("3.7.2 is worse than 3.7.4: member not recovered 3 of 3 runs against 0"), "{never}");
         let once = headline([Exactly(6.0), Exactly(5.9), Longer(29.0)]);
         assert!(
-            once.contains("Not settled whether 3.7.2 is worse than 3.7.4: member not recovered 1 of 3 runs"),
+            once.contains("Cannot tell whether 3.7.2 is worse than 3.7.4: member not recovered 1 of 3 runs"),
             "{once}"
         );
     }

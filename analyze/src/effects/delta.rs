@@ -18,9 +18,9 @@
 //! correction over all metrics would be too strict: the metrics describe the same operations, and with six hundred
 //! tests, three repeats (two degrees of freedom) could not reach significance.
 //!
-//! The *noise floor* is the largest ratio among single runs that should show no effect: controls, the thirds of each
+//! *Normal variation* is the largest ratio among single runs that should show no effect: controls, the thirds of each
 //! baseline (for ratios within a run), and baselines compared with each other (for ratios between runs). It is not an
-//! interval, and tends to be smaller when there are fewer such runs. An effect within the noise floor is never called
+//! interval, and tends to be smaller when there are fewer such runs. An effect within normal variation is never called
 //! significant, whatever its p value: repeats can establish a small difference, but not that the fault caused it. The
 //! same applies to changes of up to 1 %, and to throughput changes of up to two operations per run, which depend on
 //! exactly where a phase ends.

@@ -103,12 +103,14 @@ pub(super) fn find(selection: &Selection, loaded: &[RunAnalysis], messages: &mut
         run.is_selected = run.label.as_ref().is_none_or(|label| selection.has_label(label))
             && (is_named || is_implied(run, &selected, &excluded));
     }
-    let count = missing.iter().filter(|run| run.is_selected && run.name.is_none()).count();
-    if count > 0 {
-        messages.note(format!(
-            "the results are missing {}; use `recorder sweep PLAN --resume` to complete the sweep",
-            counted(count, "planned run")
-        ));
+    for id in sweeps {
+        let runs = Vec::from_iter(missing.iter().filter(|run| run.is_selected && run.sweep.as_ref() == Some(id)));
+        if runs.iter().any(|run| run.name.is_none()) {
+            messages.note(format!(
+                "sweep {id} is missing {}; use `recorder sweep PLAN --resume` to complete it",
+                counted(runs.len(), "run")
+            ));
+        }
     }
     Ok(missing)
 }

@@ -211,7 +211,7 @@ fn without_a_baseline_there_are_nulls_and_a_note() {
     let notes = delta::notes(&model(&runs));
     insta::assert_snapshot!(notes[0], @"no baseline for 3_delay20_full; record a run without a fault, with the same workload and cluster, in the same sweep (or the same results folder, if there is no sweep)");
     let text = text(&runs);
-    assert!(text.contains("noise floor is unknown"), "{text}");
+    assert!(text.contains("normal variation is unknown"), "{text}");
 }
 
 #[test]

@@ -246,7 +246,7 @@ fn a_noise_floor_makes_nothing_agree() {
     let because = |compared: &Compared| compared.rows.iter().filter_map(|row| row.because.clone()).collect::<Vec<_>>();
     let compared = compare(&with_floor(200), &with_floor(400));
     assert_eq!(verdicts(&compared), ["delay10_mid between-run cannot tell"]);
-    assert!(because(&compared).iter().all(|why| why == "within the noise floor"), "{:?}", because(&compared));
+    assert!(because(&compared).iter().all(|why| why == "within normal variation"), "{:?}", because(&compared));
     assert!(compared.rows[1].noise > Some(3.9) && compared.rows[1].margin == 1.25);
     // What is within the margin agrees, floor or not; what is far outside of both differs.
     assert_eq!(verdicts(&compare(&with_floor(200), &with_floor(200))), ["delay10_mid between-run agree"]);

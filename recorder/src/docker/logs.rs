@@ -53,7 +53,7 @@ pub fn quoted(text: &str) -> String {
         return String::new();
     }
     if let Some(reason) = etcd_flags::refusal(text) {
-        return format!("; its log says: {reason}");
+        return format!("; etcd logged: {reason}");
     }
     let cause = exit_cause(&lines).map(|failure| format!("; the cause is {}", failure.title())).unwrap_or_default();
     format!("{cause}; its log ends with:{}", log_tail::quote(&lines))
@@ -80,7 +80,7 @@ mod tests {
         assert_eq!(quoted(fatal), format!("; the cause is damaged or missing data; its log ends with:\n  {fatal}"));
         assert_eq!(
             quoted("flag provided but not defined: -x\nUsage:\n  a\n"),
-            "; its log says: flag provided but not defined: -x"
+            "; etcd logged: flag provided but not defined: -x"
         );
         assert_eq!(quoted("0\na\nb\n\nc\nd\ne\n"), "; its log ends with:\n  a\n  b\n  c\n  d\n  e");
     }

@@ -52,7 +52,7 @@ impl Estimate {
 
 impl std::fmt::Display for Estimate {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let filling = if self.omits_filling { " plus database fill time" } else { "" };
+        let filling = if self.omits_filling { ", plus time to fill the database" } else { "" };
         write!(f, "{}{filling}", units::in_words(self.ms / 1000))
     }
 }
@@ -86,7 +86,8 @@ impl SweepProgress {
 
     fn outlook_with(self, left: Estimate) -> String {
         let failed = if self.failed > 0 { format!(", {} failed", self.failed) } else { String::new() };
-        format!("{left} left{failed}")
+        let at_least = if left.omits_filling { "at least " } else { "" };
+        format!("{at_least}{} left{failed}", units::in_words(left.ms / 1000))
     }
 
     /// Shows on a terminal that the run is being prepared, until [`clear_line`] is called.
@@ -221,5 +222,19 @@ fn show_line(line: &str) {
 pub fn clear_line() {
     if std::io::stderr().is_terminal() {
         show_line("");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn time_left_is_a_lower_bound_until_filling_is_measured() {
+        let left = Estimate { ms: 7_000, omits_filling: true };
+        let progress = SweepProgress { number: 1, total: 2, failed: 0, left, after: left };
+        assert_eq!(left.to_string(), "7 s, plus time to fill the database");
+        assert_eq!(progress.outlook(), "at least 7 s left");
+        assert_eq!(progress.outlook_with(Estimate::from_ms(7_000)), "7 s left");
     }
 }

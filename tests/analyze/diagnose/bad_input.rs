@@ -64,7 +64,7 @@ fn cut_gzip_file_is_read_up_to_the_cut_and_named() {
     let packed = fs::read(place.path().join("log.gz")).unwrap();
     fs::write(place.path().join("log.gz"), &packed[..packed.len() / 2]).unwrap();
     assert_eq!(answers(place.path(), "log.gz"), [DISK]);
-    assert!(diagnose(place.path(), "log.gz").stdout.contains("log.gz cannot be read to its end"));
+    assert!(diagnose(place.path(), "log.gz").stdout.contains("log.gz could only be read in part"));
 }
 
 #[test]

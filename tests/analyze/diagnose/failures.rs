@@ -63,7 +63,7 @@ const REPORTS: [(&str, &str, &str); 25] = [
     ("no-quorum/timeout.log", "quorum_lost", "(192.0.2.3) did not respond"),
     ("quota/cp1.log", "quota_reached", "alarm disarm"),
     ("quota/cp1.metrics", "quota_reached", "a quota of 2.1 GB; 400.0 MB are in use"),
-    ("rolling-restart", "restart", "cp3 was restarted in an orderly way, and was away for 60 s"),
+    ("rolling-restart", "restart", "cp3 was restarted gracefully, and was down for 60 s"),
     ("status-and-clients/alarm_list.json", "quota_reached", "journalctl"),
     ("status-and-clients/apiserver.log", "unknown", "\"etcdserver: request timed out\""),
     ("status-and-clients/status.txt", "quorum_lost", "192.0.2.3:2379: not responding"),
@@ -131,7 +131,7 @@ fn unrecognized_lines_are_reported_and_not_quoted() {
     let finding = findings(&place.path().join("healthy-single-member"), "cp1.log README.md").remove(0);
     assert_eq!(
         finding["summary"],
-        "Cannot tell: there is too little input to judge the cluster's health. Not fully understood: README.md"
+        "Cannot tell: there is too little input to judge the cluster's health. Could not fully parse README.md"
     );
 }
 

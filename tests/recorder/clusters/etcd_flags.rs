@@ -119,8 +119,8 @@ fn an_installed_etcd_that_does_not_work_is_named() {
 #[test]
 fn the_reason_is_found_in_a_members_log() {
     for (flag, reason) in [
-        ("--quota-backend-bytes=8G", "its log says: invalid value \"8G\" for flag -quota-backend-bytes"),
-        ("--heartbeat-interval=1000", "its log says: --election-timeout[1000ms] should be at least"),
+        ("--quota-backend-bytes=8G", "etcd logged: invalid value \"8G\" for flag -quota-backend-bytes"),
+        ("--heartbeat-interval=1000", "etcd logged: --election-timeout[1000ms] should be at least"),
     ] {
         let place = Workplace::new();
         let script = format!("#!/bin/sh\n[ $1 = --version ] || set -- \"$@\" {flag}\nexec etcd \"$@\"\n");

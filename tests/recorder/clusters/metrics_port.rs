@@ -70,7 +70,7 @@ fn protects_a_small_quota(program: &str, is_in_status: bool) {
     let load = "--rate 100 --duration 4 --value-size 100000";
 
     let refused = home.recorder(&format!("bench {endpoints} {load}")).expect_code(2);
-    let reason = if is_in_status { "its quota of 16.8 MB" } else { "its quota is unknown" };
+    let reason = if is_in_status { "its quota of 16.8 MB" } else { "because etcd's storage quota is unknown" };
     assert!(refused.stderr.contains(reason), "{}", refused.stderr);
     for next_step in [&format!("--metrics-endpoints {metrics}"), "--quota 16MiB"] {
         let refused = home.recorder(&format!("bench {endpoints} {load} {next_step}")).expect_code(2);

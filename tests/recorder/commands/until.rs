@@ -31,7 +31,13 @@ fn a_sweep_goes_on_until_its_intervals_are_those_asked_for() {
     // No number of repeats gives this.
     let wide = sweep("--until p50±0.01% --repeat 6 --reuse-cluster --seed 3").expect_code(4);
     assert_nothing_left(place.path());
-    for part in ["starting with 5 repeats", "at most 6", "after 5 repeats", "for null_", "18 of 18 runs finished"] {
+    for part in [
+        "starting with 5 repeats",
+        "limit is 6 repeats, which",
+        "after 5 repeats",
+        "result is null_",
+        "18 of 18 runs finished",
+    ] {
         assert!(wide.stderr.contains(part), "no {part:?} in {}", wide.stderr);
     }
     let found = widths(&place, "response_p50_ms");

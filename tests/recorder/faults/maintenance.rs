@@ -120,7 +120,7 @@ fn a_sweep_fills_its_database_once() {
     let swept = run(&mut home.command("sweep care.toml --repeat 2 --cluster sandbox")).expect_code(0);
     assert_eq!(swept.stderr.matches("filling the database").count(), 1, "{}", swept.stderr);
     // The second run takes 4.5 s and an assumed 2.5 s to start, however long the first one spent filling.
-    assert!(swept.stderr.contains("(7 s plus database fill time left)"), "{}", swept.stderr);
+    assert!(swept.stderr.contains("(at least 7 s left)"), "{}", swept.stderr);
     for folder in RunFolder::list(&home.place.results()).unwrap() {
         let sizes = Recorded::of(folder).samples(metric::DB_SIZE_BYTES, 0);
         assert!(sizes[0].value > 15e6, "{:?}", sizes[0]);

@@ -79,7 +79,7 @@ fn a_kept_cluster_is_shown_used_and_ended() {
                    --rate 200 --mechanism queue --client-at etcd1 --target etcd1";
     let made = recorder(&place, options).expect_code(0);
     assert!(made.stderr.contains("using the containers etcd0, etcd1, etcd2"), "{}", made.stderr);
-    assert!(made.stderr.contains("inside the network of the fault target etcd1"), "{}", made.stderr);
+    assert!(made.stderr.contains("share etcd1's network namespace, so the fault on etcd1"), "{}", made.stderr);
     let recorded = Recorded::only_one_in(&place.results());
     assert!(recorded.manifest.cluster.adopted);
     assert_eq!(recorded.manifest.spec.workload.client_at, ClientPlace::Member("etcd1".into()));
