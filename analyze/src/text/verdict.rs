@@ -1,5 +1,7 @@
 //! Prints verdicts.
 
+use std::iter;
+
 use findings::text::notes;
 
 use crate::conclusions::verdict::{SweepVerdictRow, Verdict};
@@ -9,14 +11,20 @@ const LINE_CHARS_MAX: usize = 116;
 
 /// Returns the headline of each run or label, followed by its findings.
 pub(crate) fn table(verdicts: &[Verdict]) -> TextTable {
+    let title_chars =
+        verdicts.iter().flat_map(|verdict| &verdict.lines).map(|(title, _)| title.len()).max().unwrap_or(0);
     let mut lines = Vec::new();
     for verdict in verdicts {
         let heading = [vec![verdict.title()], wrapped(verdict.headline(), LINE_CHARS_MAX)].concat().join("\n");
-        lines.extend(verdict.lines.iter().map(|(title, text)| (heading.clone(), title, text)));
+        for (title, text) in &verdict.lines {
+            let titles = iter::once(*title).chain(iter::repeat(""));
+            let rows = titles.zip(wrapped(text, LINE_CHARS_MAX - title_chars));
+            lines.extend(rows.map(|(title, text)| (heading.clone(), title, text)));
+        }
     }
     let mut text = TextTable::of_groups(&lines, |(heading, ..)| heading.clone())
         .text("", |(_, title, _)| format!("  {title}"))
-        .text("", |(.., text)| (*text).clone())
+        .text("", |(.., text)| text.clone())
         .table();
     notes(verdicts.iter().flat_map(|verdict| &verdict.findings)).into_iter().for_each(|note| text.note(note));
     text.hint("use --findings to list all findings, or --format json or csv for the numbers");
