@@ -269,7 +269,7 @@ pub(crate) fn apply(cluster: &Cluster) -> Vec<Suspicion> {
     symptoms::find_unexplained(cluster, &mut case);
     failures::find_unrecognized(cluster, &mut case);
     failures::find_client_errors(cluster, &mut case);
-    load::find_unjudged_surge(cluster, &mut case);
+    load::find_heavy_traffic(cluster, &mut case);
     if case.suspicions.is_empty() {
         case.add(health::describe(cluster));
     }

@@ -234,15 +234,19 @@ fn earlier_finding_does_not_hide_that_a_member_stopped_responding() {
 }
 
 #[test]
-fn surge_of_traffic_without_slow_requests_gets_no_all_clear() {
+fn heavy_traffic_without_slow_requests_gets_no_all_clear() {
     let place = Workplace::new();
-    for (sent, answer) in [(300_000, "- none possible"), (900_000_000, "m1 unknown possible")] {
+    for (sent, answer) in [
+        ([100_000, 200_000, 300_000], "- none possible"),
+        ([100_000, 200_000, 900_000_000], "m1 unknown possible"),
+        ([0, 900_000_000, 1_800_000_000], "m1 unknown possible"),
+    ] {
         write_series(
             &place,
             &[
                 ("etcd_server_has_leader", "", &[1, 1, 1]),
                 ("etcd_server_slow_apply_total", "", &[0, 0, 0]),
-                ("etcd_network_client_grpc_sent_bytes_total", "", &[100_000, 200_000, sent]),
+                ("etcd_network_client_grpc_sent_bytes_total", "", &sent),
             ],
         );
         assert_eq!(answers(place.path(), "dump"), [answer]);

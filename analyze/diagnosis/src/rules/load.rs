@@ -127,24 +127,23 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
     Some(suspicion)
 }
 
-/// Withholds the all-clear after a surge of large responses, which can multiply latencies that stay below 100 ms.
-pub(super) fn find_unjudged_surge(cluster: &Cluster, case: &mut Case) {
-    for member in &cluster.members {
-        let sent = surges(member.metrics.values(Metric::SentBytes), HEAVY_BYTES_PER_S);
-        if case.suspicions.is_empty() && !sent.is_empty() {
-            let surge = highest(&sent);
-            let mut suspicion = Suspicion::new(Some(member.index), Cause::Unknown, Some(surge.change.span), 0.0);
-            suspicion.headline =
-                Some(format!("Cannot tell whether a surge of traffic from {} slowed clients down", member.label));
-            suspicion.evidence.push(describe_sent(member, surge));
-            suspicion
-                .open
-                .push("Whether there were delays under 100 ms, which etcd does not count as slow.".to_owned());
-            suspicion.next_step =
-                "Check your clients' latency at that time, and look for large reads or a backup.".to_owned();
-            case.add(suspicion);
-        }
-    }
+/// Withholds the all-clear under heavy traffic, which can multiply latencies that stay below 100 ms. It need not be a
+/// surge, because the scrapes may have started in the middle of it.
+pub(super) fn find_heavy_traffic(cluster: &Cluster, case: &mut Case) {
+    let heaviest = cluster
+        .members
+        .iter()
+        .flat_map(|member| member.metrics.values(Metric::SentBytes).iter().map(move |sent| (member, sent)))
+        .filter(|(_, sent)| sent.per_second() >= HEAVY_BYTES_PER_S)
+        .max_by(|(_, one), (_, other)| one.per_second().total_cmp(&other.per_second()));
+    let Some((member, sent)) = heaviest.filter(|_| case.suspicions.is_empty()) else { return };
+    let mut suspicion = Suspicion::new(Some(member.index), Cause::Unknown, Some(sent.span), 0.0);
+    suspicion.headline = Some(format!("Cannot tell whether heavy traffic from {} slowed clients down", member.label));
+    let evidence = format!("{} sent {} a second to clients", member.label, bytes(sent.per_second()));
+    suspicion.evidence.push((evidence, sent.location));
+    suspicion.open.push("Whether there were delays under 100 ms, which etcd does not count as slow.".to_owned());
+    suspicion.next_step = "Check your clients' latency at that time, and look for large reads or a backup.".to_owned();
+    case.add(suspicion);
 }
 
 fn describe_sent(member: &Member, surge: &Surge<'_>) -> (String, Location) {
