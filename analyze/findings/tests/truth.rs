@@ -2,7 +2,7 @@
 
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
 use findings::summary::{Summarizer, Timing};
-use findings::text::{Subject, Variants, fault_headline, variants_headline};
+use findings::text::{Subject, Variants, describe, fault_headline, variants_headline};
 use findings::{
     Answer, Certainty, Doubt, Finding, MARGIN, Observation, Observations, PhaseLevels, Quantity, Reference, assess,
     compare,
@@ -438,4 +438,16 @@ fn a_stall_in_a_baseline_does_not_hide_a_large_effect() {
     });
     let findings = assess(&during, Reference::Paired(&before), |_| Some(80.0));
     assert!(fault_headline(&findings, SUBJECT).starts_with("Possible harm with a slow member: the slowest 1 %"));
+}
+
+#[test]
+fn only_a_failed_recovery_is_described_as_one() {
+    for quantity in [Quantity::ClientsNotRecovered, Quantity::MemberNotRecovered] {
+        for (failures, expected) in [(0.0, "none"), (1.0, "not within the 5.0 s recorded after the fault")] {
+            let mut during = Observations::default();
+            during.set(quantity, Some(Observation { recorded_ms: Some(5e3), ..Observation::new(failures) }));
+            let findings = assess(&[during], Reference::Paired(&[Observations::default()]), |_| None);
+            assert_eq!(describe(&findings[0]), expected);
+        }
+    }
 }

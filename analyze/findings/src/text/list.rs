@@ -105,7 +105,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
     let size = numbers::level(quantity, level);
     let highest = numbers::value(quantity.unit(), level.range().1);
     match quantity {
-        Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered => {
+        Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered if level.events() > 0 => {
             let member = level.member().map_or(String::new(), |member| format!("{member}, "));
             format!(
                 "{member}not within the {} recorded after the fault{}",
