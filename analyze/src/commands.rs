@@ -94,7 +94,7 @@ pub(crate) enum Command {
     /// Compare two runs or two sets of runs
     #[command(after_long_help = with_exit_codes(compare::HELP))]
     Compare(compare::CompareArgs),
-    /// Find which member makes a cluster slow, and why, from logs and metrics
+    /// Find which member is slow or broken, and why, from logs and metrics
     #[command(after_long_help = diagnose::HELP)]
     Diagnose(diagnose::Diagnose),
     /// Plot runs as an SVG file, and print its path

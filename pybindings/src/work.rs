@@ -20,8 +20,8 @@ const LISTENS_EVERY: Duration = Duration::from_millis(20);
 /// at once, and the work stops a moment later.
 ///
 /// # Errors
-/// Errors of the work; `laggard.errors.InternalError` when it panics; exceptions of signal handlers, such as
-/// `KeyboardInterrupt`; `laggard.errors.LaggardError` when no thread can be started.
+/// Errors of the work; `laggard.errors.InternalError` when it panics or cannot start; exceptions of signal
+/// handlers, such as `KeyboardInterrupt`.
 pub(crate) fn apart<T: Send + 'static, E: Into<Failure> + Send + 'static>(
     py: Python<'_>,
     work: impl FnOnce() -> Result<T, E> + Send + 'static,
@@ -43,7 +43,7 @@ pub(crate) fn apart<T: Send + 'static, E: Into<Failure> + Send + 'static>(
             "cannot start a worker thread: {error}\n\
              hint: free some memory, or raise the thread limit (`ulimit -u`, or the container's PID limit)"
         );
-        errors::named(py, "LaggardError", message)
+        errors::named(py, "InternalError", message)
     })?;
     loop {
         let received = py.detach(|| result.lock().unwrap_or_else(PoisonError::into_inner).recv_timeout(LISTENS_EVERY));

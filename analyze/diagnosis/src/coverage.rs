@@ -28,7 +28,7 @@ pub(crate) fn notes(cluster: &Cluster) -> Vec<String> {
     let unidentified = cluster.members.iter().filter(|member| member.id.is_none() && !member.is_mixed());
     let unidentified = cluster.labels(unidentified.map(|member| member.index));
     if !unidentified.is_empty() && cluster.members.iter().any(|member| member.id.is_some() && !member.has_log()) {
-        notes.push(format!("The member id of {unidentified} is unknown, so a member may be listed twice."));
+        notes.push(format!("The id of {unidentified} is unknown, so a member may be listed twice."));
     }
     notes.extend(used.iter().filter_map(|file| Some(format!("{} {}.", file.path, file.problem.as_ref()?))));
     notes.extend(describe_skipped(cluster).map(|skipped| format!("Skipped: {skipped}.")));

@@ -76,7 +76,7 @@ pub struct Gate {
     /// Rules file; required unless --rule is used
     #[arg(value_name = "RULES.toml")]
     pub file: Option<PathBuf>,
-    /// Rule to check, such as 'put.p99_ms <= 50' (repeatable)
+    /// Rule to check, such as 'put.p99 <= 50ms' (repeatable)
     ///
     /// Can be used with or without a rules file.
     #[arg(long = "rule", value_name = "RULE")]

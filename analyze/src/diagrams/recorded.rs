@@ -93,7 +93,7 @@ impl Recorded {
 
     /// Sentences that every drawing has.
     fn notes(&self) -> Vec<String> {
-        let mut notes = vec![format!("Times are seconds since the end of the warm-up. Fault: {}.", self.fault)];
+        let mut notes = vec![format!("Times are seconds since the end of the warm-up. Recorded with {}.", self.fault)];
         match self.leadership.recorded_ns {
             None => notes.push("No member was sampled, so leaders and terms are unknown.".to_owned()),
             Some(_) => notes.push(SAMPLED.to_owned()),

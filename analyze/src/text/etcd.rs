@@ -32,7 +32,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
         .number("p50, ms", |(_, row)| row.response_p50_ms)
         .number("p99, ms", |(_, row)| row.response_p99_ms)
         .number("no write, s", |(_, row)| row.longest_gap_s)
-        .right("clients", |(_, row)| in_words(row.recovery.median))
+        .right("throughput", |(_, row)| in_words(row.recovery.median))
         .under("back to normal after, s")
         .right("members", |(_, row)| in_words(row.member_caught_up.median))
         .under("back to normal after, s")
@@ -48,6 +48,11 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     }
     text.note("elections counts runs with a leader change; failed, p50 and p99 cover the fault (median of the runs)");
     text.note("back to normal: measured from the end of the fault; > means not recovered when the run ended");
+    if rows.iter().any(|(_, row)| row.sweep.is_none()) {
+        text.note(
+            "these runs are not from one sweep, so a change in the host's speed can look like a difference in etcd",
+        );
+    }
     text.hint("use --findings to list all findings for each pair of etcd versions or flag sets");
     let known_faults: PlIndexSet<_> = experiments.iter().flat_map(|experiment| &experiment.known_faults).collect();
     known_faults.iter().for_each(|fault| text.note(&format!("known issue in {fault}")));

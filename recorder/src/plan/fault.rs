@@ -136,7 +136,7 @@ fn check_window(
         }
     }
     if fault.effect.is_burst() && fault.for_ms.is_none() {
-        return Err(OptionError::new(lasting, "is required for a read-burst or write-burst")
+        return Err(OptionError::invalid(lasting, "a read-burst or write-burst needs a duration")
             .hint("set how long the burst lasts, for example 10s"));
     }
     let Some(for_ms) = fault.for_ms else { return Ok(()) };

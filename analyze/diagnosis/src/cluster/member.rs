@@ -82,7 +82,7 @@ impl Member {
             (None, Some(id), Some(address)) => format!("{id} ({address})"),
             (None, Some(id), None) if path.is_empty() => id.clone(),
             (None, Some(id), None) => format!("{id} ({path})"),
-            (None, None, None) => format!("the member of {path}"),
+            (None, None, None) => format!("an unnamed member ({path})"),
         };
         Self { name: name.or(hexadecimal).or(address), label, id, ..Self::default() }
     }

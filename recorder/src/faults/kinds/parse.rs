@@ -66,8 +66,7 @@ impl Strength<'_> {
     /// Parses the value, and suggests `example` if it is missing.
     fn parse<T>(&self, example: &str, parse: impl Fn(&Amount) -> Result<T, ValueError>) -> Result<T, OptionError> {
         let Some(value) = self.value else {
-            return Err(OptionError::new(self.name, "is missing")
-                .hint(format!("specify the strength of the fault, for example {example}")));
+            return Err(OptionError::new(self.name, "is missing").hint(format!("add a value such as {example}")));
         };
         parse(value).map_err(|error| error.for_option(self.name))
     }

@@ -42,12 +42,12 @@ Do not do this if the other members have no leader, or if only this member has t
 copy all data folders, and restore the latest backup with etcdutl snapshot restore, which loses later writes.";
 
 const FREE_QUOTA: &str = "\
-Back up, then compact the history, defragment, and disarm the alarm:
+Back up, compact (unless clients need old revisions), defragment, and disarm the alarm:
   etcdctl snapshot save backup.db
   etcdctl compact --physical \"$(etcdctl endpoint status -w json | jq '.[0].Status.header.revision')\"
   etcdctl defrag --cluster --command-timeout 5m
   etcdctl alarm disarm
-Each member stalls while it is defragmented. Do not compact if clients need old revisions. If the database stays large, \
+Each member stalls while it is defragmented. If the database stays large, \
 delete keys or raise --quota-backend-bytes. --auto-compaction-retention keeps the history short.";
 
 const READ_ITS_LOG: &str = "Check on its host why it exited: systemctl status etcd, kubectl describe pod, dmesg.";
