@@ -21,6 +21,12 @@ fn other_timeouts_fewer_series_and_two_faults_give_the_injected_causes() {
     }
 }
 
+#[test]
+fn commit_that_waits_for_the_disk_during_a_scrape_is_not_a_pause() {
+    let place = unpack("monitoring");
+    assert_eq!(answers(place.path(), "disk-stalls-at-scrape"), ["etcd1 disk likely"]);
+}
+
 /// Returns the first answer for a log that has a line every 20 s, with its number in place of `#`.
 fn answer_for_repeated(fields: &str, count: usize) -> String {
     let place = Workplace::new();

@@ -65,12 +65,19 @@ fn has_waiting_reads(member: &Member, idle: &Change<f64>) -> bool {
     reads_per_s < 1.0 || slow.is_none_or(|slow| slow.value >= 0.75 * reads_per_s * idle.value)
 }
 
+/// Includes the next interval, which counts the commit that was still waiting for the disk at the scrape.
+fn has_slow_syncs(member: &Member, span: Span) -> bool {
+    let syncs = within(member.metrics.histograms(Metric::WalSync), Span::new(span.start_ns + 1, span.end_ns + 1));
+    syncs.iter().any(|change| change.value.mean() >= Some(disk::SLOW_MEAN_S))
+}
+
 pub(super) fn find(cluster: &Cluster, case: &mut Case) {
     for member in &cluster.members {
         let mut idle = member.metrics.covered.map_or(Vec::new(), |covered| idle_times(cluster, member, covered));
         idle.retain(|change| {
-            let sync_s = disk::mean_sync_s(member, change.span);
-            sync_s < Some(disk::SLOW_MEAN_S) && !case.is_attributed(change.span) && !has_waiting_reads(member, change)
+            !has_slow_syncs(member, change.span)
+                && !case.is_attributed(change.span)
+                && !has_waiting_reads(member, change)
         });
         for (span, idle) in span::group(idle, |change| change.span, EPISODE_GAP_NS) {
             let seconds = idle.iter().map(|change| change.value).sum();
