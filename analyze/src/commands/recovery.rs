@@ -15,9 +15,10 @@ pub(super) const HELP: &str = "\
 Recovery times are measured from the end of the fault until:
   ops/s     throughput stays at --share of its earlier level for the --hold time, allowing for
             normal variation (three standard deviations of the half-second bins before the fault)
-  p50, p99  response time stays within x1.5 of its usual value before the fault, ignoring
-            earlier stalls and later spikes; if it is low, p50 may rise by up to 3 ms or x2,
-            and p99 by 20 ms
+  p50       the median is back within x1.5 of its usual value before the fault
+            (within 3 ms if that was under 6 ms, and within x2 if it was under 3 ms)
+  p99       the p99 is back within x1.5 of its usual value, or within 20 ms if that is more;
+            a later short spike does not undo the recovery of p50 or p99
   backlog   about as few operations are waiting as before the fault (open loops only)
   write     a write sent after the fault is first acknowledged
   members   no member lags behind the leader

@@ -34,13 +34,13 @@ table_row! {
         p50_ms: Option<f64>, "ms", "median latency of successful requests, including those that were too slow";
         p99_ms: Option<f64>, "ms", "99th percentile latency of successful requests";
         max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
-        exits: Option<u64>, "count", "program exits; rows with a name show null instead of 0";
-        restarts: Option<u64>, "count", "program restarts; rows with a name show null instead of 0";
+        exits: Option<u64>, "count", "program exits; null instead of 0 in per-program rows";
+        restarts: Option<u64>, "count", "program restarts; null instead of 0 in per-program rows";
         events: Option<u64>, "count",
-            "log lines that matched an event pattern; null if not measured. Rows with a name show null instead of 0";
+            "number of log lines that matched an event pattern; null if not measured, and instead of 0 in per-event \
+             rows";
         failovers: Option<u64>, "count",
-            "failovers between application copies; null without leader election. Rows with a name show null instead \
-             of 0";
+            "failovers between application copies; null without leader election, and instead of 0 in per-program rows";
         inactive_s: Option<f64>, "s",
             "time with no active application copy, in the worst run; only in the overall row of an application that \
              elects a leader";

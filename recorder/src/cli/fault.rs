@@ -188,8 +188,21 @@ pub fn parse_disturbance(text: &str) -> Result<FaultSpec, ValueError> {
     parse_fault(text, Target::Leader).map_err(|error| with_example(error, "pause for=1s"))
 }
 
+/// The message quotes the whole argument already, so a cause that is a sentence needs no `value:` in front.
+fn without_value_name(error: OptionError) -> ValueError {
+    if error.option == "value" && error.has_colon {
+        ValueError { cause: error.cause, hint: error.hint }
+    } else {
+        error.into()
+    }
+}
+
 fn with_example(error: ValueError, example: &str) -> ValueError {
-    if error.hint.is_some() { error } else { error.hint(format!("a valid example is '{example}'")) }
+    if error.hint.is_some() {
+        error
+    } else {
+        error.hint(format!("the format is KIND [VALUE] [SETTING=VALUE ...], as in '{example}'"))
+    }
 }
 
 /// Parses `KIND [VALUE] [OPTION=VALUE ...]`.
@@ -208,7 +221,7 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueErr
         mechanism: None,
         shape: Shape::Step,
         follow_leader: false,
-        value_name: "the value",
+        value_name: "value",
         prefix: "",
     };
     let mut at = Millis(0);
@@ -244,7 +257,10 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueErr
             }
         }
     }
-    let fault = args.spec()?.ok_or_else(|| ValueError::new("a fault with this value would have no effect"))?;
+    let fault = args
+        .spec()
+        .map_err(without_value_name)?
+        .ok_or_else(|| ValueError::new("a fault with this value would have no effect"))?;
     Ok(FaultSpec { at_ms: at.0, for_ms: lasting.map(|lasting| lasting.0), ..fault })
 }
 

@@ -95,7 +95,7 @@ impl UserChannel {
             // An error means that the request was cancelled.
             let _ = sender.send(token);
         });
-        receiver.await.map_err(|_| Status::cancelled("the login was cancelled"))?
+        receiver.await.map_err(|_| Status::cancelled("the recorder's login task stopped before etcd responded"))?
     }
 
     async fn log_in(&self) -> Result<Option<HeaderValue>, BoxError> {

@@ -79,7 +79,7 @@ impl UnaryClient {
     pub async fn etcd_client_with(&self, options: ConnectOptions) -> error::Result<Client> {
         let channel = self.of_user.clone().map_or_else(|| self.channel.clone().boxed(), UserChannel::boxed);
         let client = Client::from_channel(channel, Some(options)).await;
-        client.map_err(|error| Error::run(format!("cannot create an etcd client: {error}")))
+        client.map_err(|error| Error::run(format!("internal error in the etcd client library: {error}")))
     }
 
     /// Sends a request and returns its answer, which may have up to `bytes_max` bytes.

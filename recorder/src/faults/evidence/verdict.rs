@@ -395,8 +395,8 @@ fn reorder_by_probes(
     let held = links.during.iter().filter(|connect_us| is_held(**connect_us)).count();
     event.confirmed_ns = links.first_during(is_held);
     let text = format!(
-        "{held} of {tried} TCP connects showed the {} ms delay; {} packets went through netem, which does not report \
-         how many it delayed",
+        "reordering delayed {held} of {tried} TCP connects by {} ms and let the others overtake; {} packets went \
+         through netem, which does not report how many it delayed",
         delay_us / 1000.0,
         seen.counters.received
     );

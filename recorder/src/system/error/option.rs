@@ -47,7 +47,7 @@ pub struct OptionError {
     /// What to do instead.
     pub hint: Option<String>,
     /// Whether the cause is a sentence of its own, which follows a colon.
-    has_colon: bool,
+    pub has_colon: bool,
 }
 
 impl OptionError {
