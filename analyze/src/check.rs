@@ -1,5 +1,4 @@
-//! Checks one run's recorded operations: whether the cluster's answers are linearizable, and whether the recording is
-//! complete.
+//! Each run is checked for whether the cluster's answers are linearizable and whether the recording is complete.
 //!
 //! etcd promises that operations "occur in a total order, consistent with real-time order", and it returns that order
 //! with each answer: the revision (etcd API guarantees, <https://etcd.io/docs/v3.5/learning/api_guarantees/>). A
@@ -8,16 +7,17 @@
 //! Here the order is known and only has to be verified, which takes as long as sorting:
 //!
 //! - Operations sorted by revision, each write before the reads of its revision, are a history that a single store
-//!   could have produced: each read and each comparison saw the latest write of its key ([`keys`]), each write has its
-//!   own revision ([`run`]), and every value that was seen had been written ([`keys`] again).
-//! - That order is consistent with real time: an operation that ended before another one began has no higher revision
-//!   ([`order`]).
+//!   could have produced: each read and each comparison saw the latest write of its key, each write has its own
+//!   revision, and every value that was seen had been written.
+//! - That order is consistent with real time: an operation that ended before another one began has no higher revision.
 //!
 //! Together, the two mean that all acknowledged linearizable operations are linearizable, with the revisions as
 //! witness. When one of them is violated, a search for another order would not help: the revision is what etcd
 //! promised.
 //!
-//! The checks read no files.
+//! # Details
+//!
+//! [`keys`] and [`run`] check the history, and [`order`] checks real time. The checks read no files.
 
 mod concurrency;
 pub(crate) mod counters;

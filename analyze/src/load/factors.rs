@@ -34,10 +34,10 @@ pub struct Factors {
     /// The repeat and the machine, in a sweep whose parts were made separately: only baselines of the same block are
     /// references, because machines differ.
     pub block: Option<(u32, String)>,
-    /// Runs with the same text here can be compared: the same sweep (or none), workload, cluster and etcd version.
-    /// Clients at the target count as clients at that member, so that runs without a fault can match them.
+    /// Runs are comparable if they share a sweep (or have none), workload, cluster and etcd version. Clients at the
+    /// fault's target count as clients at that member, so that runs without a fault can match them.
     pub cohort: String,
-    /// Runs with the same text here are repeats of each other: the same cohort, label and fault.
+    /// Comparable runs with the same label and faults are repeats of each other.
     pub condition: String,
 }
 

@@ -91,23 +91,31 @@ pub fn mean(values: &[f64]) -> f64 {
     values.iter().sum::<f64>() / values.len() as f64
 }
 
-/// Returns the mean of one value per run, which are assumed to be normally distributed (Student, "The probable error of
-/// a mean", Biometrika 6(1), 1908). `None` with fewer than two values.
+/// The interval of a mean uses one value per run and assumes a normal distribution (Student, "The probable error of a
+/// mean", Biometrika 6(1), 1908). It needs at least two runs.
 pub fn student(values: &[f64]) -> Option<Tested> {
     let Spread { variance, freedom } = Spread::of(values)?;
     Tested::new(mean(values), variance.sqrt(), freedom)
 }
 
-/// Returns the mean of `changed` minus that of `reference`, for independent runs whose variances may differ: the
-/// degrees of freedom are those of B. L. Welch, "The generalization of 'Student's' problem when several different
-/// population variances are involved", Biometrika 34(1-2), 1947. `None` with fewer than two values on a side.
+/// Welch's interval compares the means of two independent groups of runs whose variances may differ (B. L. Welch, "The
+/// generalization of 'Student's' problem when several different population variances are involved", Biometrika 34(1-2),
+/// 1947). It needs at least two runs in each group.
+///
+/// # Details
+///
+/// The difference is `changed` minus `reference`.
 pub fn welch(changed: &[f64], reference: &[f64]) -> Option<Tested> {
     Tested::from_spreads(mean(changed) - mean(reference), &[Spread::of(changed)?, Spread::of(reference)?])
 }
 
-/// Returns p values corrected for multiple tests, so that with 95 % probability none of those below 0.05 is a false
-/// positive: S. Holm, "A simple sequentially rejective multiple test procedure", Scandinavian Journal of Statistics
-/// 6(2), 1979. The order is that of `p`; missing p values stay missing and do not count as tests.
+/// The p values are corrected so that, with at least 95 % probability, none below 0.05 is a false positive (S. Holm, "A
+/// simple sequentially rejective multiple test procedure", Scandinavian Journal of Statistics 6(2), 1979). Missing p
+/// values do not count as tests.
+///
+/// # Details
+///
+/// The result has the same order and gaps as `p`.
 pub fn holm(p: &[Option<f64>]) -> Vec<Option<f64>> {
     let mut order: Vec<(usize, f64)> = p.iter().enumerate().filter_map(|(at, p)| Some((at, (*p)?))).collect();
     order.sort_by(|a, b| a.1.total_cmp(&b.1));
@@ -173,9 +181,9 @@ impl Bounded {
         Self { value, interval: reach.map(|(below, above)| (value - below, value + above)) }
     }
 
-    /// Returns the difference to an independent number. The distances from the numbers to the ends of their intervals
-    /// are added in quadrature, separately for each side (G. Y. Zou and A. Donner, "Construction of confidence limits
-    /// about effect measures", Statistics in Medicine 27(10), 2008), so that skewed intervals stay skewed.
+    /// For a difference of independent estimates, the distances from each to the ends of its interval are added in
+    /// quadrature, separately for each side (G. Y. Zou and A. Donner, "Construction of confidence limits about effect
+    /// measures", Statistics in Medicine 27(10), 2008), so that skewed intervals stay skewed.
     pub fn less(self, other: Self) -> Self {
         let reach = self.reach().zip(other.reach());
         // `hypot` would make programs built on current systems require glibc 2.35.

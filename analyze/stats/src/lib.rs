@@ -3,8 +3,8 @@
 //! Percentiles are *nearest-rank*: the smallest value v such that at least the share q of all values is no larger than
 //! v, which is the value at rank ceil(q n) of n sorted ones. This is the inverse of the empirical distribution function
 //! (definition 1 in R. J. Hyndman and Y. Fan, "Sample Quantiles in Statistical Packages", The American Statistician
-//! 50(4), 1996). The result is always a measured value, and equals that of polars' `QuantileMethod::Equiprobable` and
-//! numpy's `method="inverted_cdf"`.
+//! 50(4), 1996). The result is always a measured value, and matches polars' `QuantileMethod::Equiprobable` and numpy's
+//! `method="inverted_cdf"`.
 
 use statrs::distribution::{Beta, ContinuousCDF, DiscreteCDF, Hypergeometric};
 

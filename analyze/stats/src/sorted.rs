@@ -176,8 +176,12 @@ impl Sorted {
         nearest_rank(self.count, q).and_then(|rank| self.at(rank))
     }
 
-    /// Quantile `q` over `due` operations, where these are the response times of those that were answered. The others are
-    /// right-censored: they rank above every answered one, whenever they were given up.
+    /// Response-time percentiles cover all operations that were due. Unanswered operations are right-censored: they
+    /// rank above every answered one, however early they were given up.
+    ///
+    /// # Details
+    ///
+    /// `self` holds the response times of the answered operations; `due` counts the unanswered ones too.
     pub fn censored_quantile(&self, due: usize, q: f64) -> Option<Censored> {
         nearest_rank(due, q).map(|rank| self.at(rank).map_or(Censored::AtLeastDeadline, Censored::Exact))
     }

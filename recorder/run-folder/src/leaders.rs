@@ -18,13 +18,16 @@ pub fn outside_name(index: usize, members: usize) -> String {
     format!("outside member {}", index.saturating_sub(members).saturating_add(1))
 }
 
-/// Returns the leader changes in the samples of the metric [`crate::sample::metric::LEADER`].
+/// Leader changes are found by sampling which leader each member reports.
 ///
-/// A sample is its time, the member, and the leader that it reports (-1 for none); they may have any order. A leader
-/// counts once more than half of the `members` report it in their latest sample, so that a single member with an
-/// outdated view, such as a partitioned former leader, causes no change. Losing the leader and returning to the same one
-/// is no change either. Changes before time 0 are not returned. For a subset of a cluster, `members` is
-/// [`crate::manifest::Cluster::deciding_members`].
+/// A leader counts once more than half of the members report it in their latest sample, so that a single member with an
+/// outdated view, such as a partitioned former leader, causes no change. Losing the leader and returning to the same
+/// one is no change either. Changes before the end of the warm-up are left out.
+///
+/// # Details
+///
+/// Samples of [`crate::sample::metric::LEADER`] are (time, member, leader or -1), in any order. For a subset of a
+/// cluster, `members` is [`crate::manifest::Cluster::deciding_members`].
 pub fn changes(mut samples: Vec<(i64, i8, i64)>, members: usize) -> Vec<LeaderChange> {
     samples.sort_unstable();
     let mut seen = BTreeMap::new();

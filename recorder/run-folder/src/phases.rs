@@ -1,16 +1,16 @@
-//! Derives a run's phases: which part of the experiment each operation belongs to.
+//! A phase is the part of a run that an operation belongs to.
 //!
-//! Phases are derived from the measured edges of the fault and never stored, so that a better rule can be applied to an
-//! old recording. An operation belongs to the phase of its *intended* start: the time at which it was due decides what
-//! it was exposed to, not the time at which it could be sent.
+//! Phases are computed from the fault's measured start and end, its *edges*. An operation belongs to the phase of its
+//! *intended* start: the time at which it was due decides what it was exposed to, not the time at which it could be
+//! sent.
 //!
-//! Two kinds of operations near the measured edges belong to neither side, but to [`Phase::Edge`]:
+//! Two kinds of operations near an edge belong to neither side:
 //!
-//! - Operations due within a *guard band* around an edge. A rule takes effect at some time between the moment at which
-//!   it was requested and the moment at which the fault process had installed (or removed) it, so that the conditions
-//!   of an operation due between the two are unknown. The band covers that time and another [`GUARD_NS`] on both sides;
-//!   at the end of a netem delay also the time for which netem still holds packets, see [`FaultEvent::mechanism`]; and
-//!   where another host measured the edge, the error of its clock on both sides.
+//! - Operations due within a *guard band* around an edge. A fault starts (or ends) at some time between the request to
+//!   install (or remove) it and that request's completion, so the conditions of an operation due in between are
+//!   unknown. The band covers that time and another [`GUARD_NS`] on both sides; at the end of a netem delay also the
+//!   time for which netem still holds packets; and where another host measured the edge, the error of its clock on both
+//!   sides.
 //! - Operations due before the fault and still in flight when the band begins: their latency is a mixture of both. With
 //!   sixteen workers in a closed loop, the beginning of a fault catches sixteen operations. Among 800 operations before
 //!   the fault, these alone would be the slowest 2 %, which would determine the p99. Leaving them out removes a few of
@@ -19,6 +19,11 @@
 //!
 //! Operations due during the fault and still in flight when it ends stay in `during`: they are the slowest, and without
 //! them the fault would look harmless. `analyze summary` counts them in `in_flight`.
+//!
+//! # Details
+//!
+//! Phases are never stored, so that a better rule can be applied to an old recording. Operations on neither side are in
+//! [`Phase::Edge`]. For netem, see [`FaultEvent::mechanism`].
 
 use crate::FaultEvent;
 
@@ -116,16 +121,18 @@ pub struct Phases {
 }
 
 impl Phases {
-    /// Derives the phases of a run from its faults, the length of its warm-up, and the end of its workload in
-    /// nanoseconds after time 0.
+    /// The fault's window lasts from when the first fault took effect until the last was removed.
     ///
-    /// Several fault rows (one fault on several members, several faults, a fault that follows the leader) give one
-    /// window, from the first that was in force to the last that was removed, so that `before` and `after` are free of
-    /// all faults. Only the faults that were scheduled to begin first have a guard band at the beginning, and only
-    /// those scheduled to end last have one at the end; other edges lie within `during`. A row that was never in force
-    /// is ignored. A fault scheduled at time 0 leaves no `before`, and one scheduled to last to the end of the workload
-    /// leaves no `after`: otherwise the milliseconds that the edge itself took would be a phase of a handful of
-    /// operations. Such an edge has no guard band either.
+    /// So `before` and `after` are free of faults, even with several faults, several targets, or a fault that follows
+    /// the leader. Only the faults scheduled to begin first have a guard band at the beginning, and only those
+    /// scheduled to end last have one at the end; other edges lie within `during`. A fault that never took effect is
+    /// ignored. A fault scheduled to begin as the warm-up ends leaves no `before`, and one scheduled to last to the end
+    /// of the workload leaves no `after`: otherwise the milliseconds that the edge itself took would be a phase of a
+    /// handful of operations. Such an edge has no guard band either.
+    ///
+    /// # Details
+    ///
+    /// `workload_end_ns` counts from time 0.
     pub fn derive(faults: &[FaultEvent], warm_up_ms: u64, workload_end_ns: i64) -> Self {
         let warm_up_ns = i64::try_from(warm_up_ms).unwrap_or(i64::MAX).saturating_mul(NS_PER_MS);
         let end_ns = workload_end_ns.max(0);

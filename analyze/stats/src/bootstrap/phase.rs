@@ -1,11 +1,13 @@
-//! Computes the intervals of all numbers of a phase from the same draws, fast enough for every run of a sweep.
+//! All intervals of a phase come from the same bootstrap draws.
 //!
-//! A draw is a list of blocks, and its counts are sums over these blocks. Counts are therefore stored as cumulative
-//! sums from the beginning of the phase, so that a block costs one subtraction, however many operations it contains.
-//! Quantiles use one row of cumulative sums for each value, which counts the operations up to this value; a binary
-//! search finds the row with the wanted rank. The values are the bins of a histogram that are less than 0.1 % wide,
-//! which rounds the drawn quantiles by much less than the width of any interval. Measured quantiles are not computed
-//! here and stay exact.
+//! Percentiles of the draws are rounded by less than 0.1 %, much less than the width of any interval. Measured
+//! percentiles stay exact.
+//!
+//! # Details
+//!
+//! A draw is a list of blocks. Counts are stored as cumulative sums from the beginning of the phase, so that a block
+//! costs one subtraction. Quantiles use one row of cumulative sums for each bin of a histogram, which counts the
+//! operations up to this bin; a binary search finds the row with the wanted rank.
 
 use super::{BLOCK_CELLS, BLOCKS_MIN, CELL_NS, DRAWS, Random, interval, nearest_rank};
 use crate::QUANTILES;
