@@ -145,7 +145,7 @@ fn run_workload(options: &RunOptions) -> Result<WorkloadSpec, OptionError> {
         (None, None) => Pacing::Closed,
         (None, Some(_)) => Pacing::Constant,
         (Some(Pacing::Constant | Pacing::Poisson), None) => {
-            return Err(OptionError::new("--pacing", "constant or poisson requires --rate or --load"));
+            return Err(OptionError::new("--pacing", "requires --rate or --load when set to constant or poisson"));
         }
         (Some(Pacing::Closed | Pacing::Even), Some(option)) => {
             return Err(OptionError::new(option, "can only be used with --pacing constant or poisson"));
@@ -202,9 +202,8 @@ fn check_rate(rate: f64, duration_ms: Option<u64>) -> Result<(), OptionError> {
         return Err(OptionError::new("--rate", cause));
     }
     if duration_ms.is_some_and(|duration_ms| rate * (duration_ms as f64) < 1000.0) {
-        return Err(
-            OptionError::new("--rate", "× --duration is less than one operation").hint("increase --rate or --duration")
-        );
+        return Err(OptionError::new("--rate", "is too low to send even one operation within --duration")
+            .hint("increase --rate or --duration"));
     }
     Ok(())
 }
@@ -324,7 +323,7 @@ fn check_without_fault(options: &RunOptions) -> Result<(), OptionError> {
         );
     }
     if options.target != Target::Follower && shared.attach == Some(Attachment::Target) {
-        return Err(OptionError::new("--attach", "cannot follow --target, which is ignored in a run without a fault")
+        return Err(OptionError::new("--attach", "requires a fault, because --target is ignored without one")
             .value(Attachment::Target)
             .hint("choose the member directly, for example --attach leader or --attach etcd2"));
     }

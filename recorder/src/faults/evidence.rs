@@ -142,7 +142,9 @@ fn judge_effect(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<Strin
         Effect::Kill => processes::kill(event, seen),
         Effect::Cpu { cpu_percent } => processes::cpu(event, cpu_percent, seen),
         Effect::Fsync { delay_us, jitter_us, .. } => processes::fsync(event, delay_us as f64, jitter_us as f64, seen),
-        Effect::Maintain { .. } => Err("maintenance tasks are confirmed by their result, not by measurements".into()),
+        Effect::Maintain { .. } => {
+            Err("internal error: a maintenance task was checked as if it were an injected fault".into())
+        }
     }
 }
 

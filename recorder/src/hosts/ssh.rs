@@ -184,7 +184,7 @@ impl Ssh {
         let address = self.address.or_else(|| reached.parse().ok()).ok_or_else(|| {
             let host = &self.host;
             self.failed(&format!(
-                "SSH connects to {reached:?}, but members need an IPv4 address\n\
+                "the host's SSH address is {reached:?}, but members need an IPv4 address\n\
                  hint: add the address in --hosts, as in {host}=192.0.2.7"
             ))
         })?;

@@ -177,7 +177,10 @@ impl Length {
                 let operations = operations.unwrap_or(DEFAULT_OPERATIONS);
                 let seconds = operations as f64 / rate;
                 if seconds * 1000.0 > TIME_MS_MAX as f64 {
-                    return Err(OptionError::new("--operations", "at this --rate would take more than 24 hours"));
+                    return Err(OptionError::new(
+                        "--operations",
+                        "is too high for this --rate: the benchmark would take more than 24 hours",
+                    ));
                 }
                 let duration_ms = Some(((seconds * 1000.0).round() as u64).max(1));
                 let expected = Some(operations as f64);
@@ -207,8 +210,8 @@ impl Length {
         }
         let fitting = room / (WRITING_KINDS * operation_bytes);
         let cause = format!(
-            "× --value-size is too large: the benchmark would write {:.1} GB, but etcd's default storage quota is \
-             {:.1} GB",
+            "is too high for this --value-size: the benchmark would write {:.1} GB, which does not fit safely in \
+             etcd's default storage quota of {:.1} GB",
             written / 1e9,
             quota::DEFAULT_QUOTA_BYTES as f64 / 1e9
         );

@@ -150,7 +150,7 @@ fn check_all_apply(conditions: &Conditions, names: &Names<'_>) -> Result<(), Opt
             (None, 1) => {
                 "a single-member cluster has no peer links; set the client link instead, for example clients-etcd0=2ms"
             }
-            (None, _) => "remove it, or name the link that it is for, as in east-west=60ms",
+            (None, _) => "remove it, or specify which link it applies to, as in etcd0-etcd1=60ms",
             (Some(_), _) => "check that this link is listed only once, and that it connects two different hosts",
         };
         return Err(OptionError::new("--rtt", "does not apply to any link").value(round_trip).hint(hint));
@@ -190,9 +190,9 @@ pub fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), OptionError> 
         return Ok(());
     };
     let cause = format!("must be less than the election timeout ({})", us_as_typed(timeout_us));
-    Err(OptionError::new(option, cause).value(us_as_typed(time_us)).hint(format!(
-        "lower it, or use --etcd-flag {ELECTION_TIMEOUT_FLAG}=TIME to raise the timeout to ten times this value"
-    )))
+    Err(OptionError::new(option, cause)
+        .value(us_as_typed(time_us))
+        .hint(format!("lower it, or set --etcd-flag {ELECTION_TIMEOUT_FLAG}=TIME to at least ten times this latency")))
 }
 
 /// Returns the places for runs on these clusters: with a sandbox if any has conditions.
@@ -250,7 +250,7 @@ pub(super) fn with_zones(
             return Err(needs_one_member(target_option, name, "a maintenance task", &members));
         }
         if members.len() > 1 && fault.peer == Some(Peer::OtherFollower) {
-            return Err(needs_one_member(target_option, name, "a fault on the link to the other follower", &members));
+            return Err(needs_one_member(target_option, name, "a fault on the link between two followers", &members));
         }
         if let Some(peer) = fault.peer.as_ref().filter(|peer| peer.names().iter().any(|end| members.contains(end))) {
             return Err(OptionError::new(peer_option, format!("is inside the target zone {name}"))

@@ -258,7 +258,11 @@ impl Source<'_> {
 
     fn common(&self, value: &Spanned<DeValue<'_>>) -> Result<Vec<Factor>> {
         let DeValue::Table(table) = value.get_ref() else {
-            return Err(self.error(value.span(), "[run] must be a table of `recorder run` options"));
+            return Err(self.error(
+                value.span(),
+                "[run] must be a table of `recorder run` options\n\
+                 hint: write [run] in single brackets, followed by lines such as duration = \"30s\"",
+            ));
         };
         let known: Vec<&str> = RunOptions::keys().iter().copied().chain([WINDOW]).collect();
         let mut common = Vec::new();

@@ -37,8 +37,8 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
     }
     if typed.etcd.is_tls || typed.etcd.has_users {
         return Err(Error::usage(
-            "--tls and --users cannot be used with --cluster docker here, because existing volumes may hold data \
-             created with other settings\n\
+            "this command does not support --tls or --users with --cluster docker, because existing volumes may hold \
+             data created with other settings\n\
              hint: use --cluster sandbox",
         ));
     }

@@ -61,7 +61,7 @@ pub(in crate::commands) fn act(typed: KeptKind, action: MemberAction, member: &s
             if !consent::may_use_containers(Intent::Act(&format!("{action} {member}")))? {
                 return Err(Error::environment(
                     "cancelled: changing the running containers requires confirmation\n\
-                     hint: use --cluster docker to act on them, or start a sandbox with `recorder up`",
+                     hint: use --cluster docker to skip the confirmation, or start a sandbox with `recorder up`",
                 ));
             }
             containers::refuse_if_in_use()?;

@@ -78,7 +78,7 @@ pub(super) fn pause(event: &mut FaultEvent, seen: &Measurements<'_>) -> Result<S
     let process = process_counters(event, seen)?;
     let (still_ms, asked_ms) = (process.held_still_ns as f64 / 1e6, seen.window_ms() * seen.mean_strength());
     let text = format!(
-        "the process was paused for {still_ms:.0} ms of the expected {asked_ms:.0} ms (pauses: {}); {}",
+        "the process was paused for {still_ms:.0} ms ({asked_ms:.0} ms expected, pause count: {}); {}",
         process.times,
         used(event)
     );
@@ -132,7 +132,7 @@ pub(super) fn fsync(
     event.calls_held = Some(counters.held as i64);
     if counters.held == 0 {
         return Err(format!(
-            "none of {} fsync calls was delayed for the full time; make the fault last longer than the delay",
+            "no fsync call was delayed for the full time ({} intercepted); make the fault last longer than the delay",
             counters.received
         ));
     }

@@ -39,7 +39,7 @@ pub(super) const PEAK_SHARE_MIN: f64 = 0.9;
 const UNTOUCHED_CONNECT_US: f64 = 900_000.0;
 /// TCP detects at least this share of the affected packets.
 const NOTICED_SHARE_MIN: f64 = 0.1;
-const LOSS_DIFFERS: &str = "the measured packet loss differs from the requested one";
+const LOSS_DIFFERS: &str = "the measured packet loss differs from the requested rate";
 
 /// Hold times are judged first, if the mechanism reports them, because they are many and exact. Where the delay exceeds
 /// the noise, the probes must agree, since they do not depend on the mechanism.
@@ -82,12 +82,12 @@ pub(super) fn delay(
         // The kernel does not report hold times.
         if is_netem(counters) {
             return Err(format!(
-                "{held}, but the fault was too short or too small to measure their delay; make the fault last longer, \
-                 or use --mechanism queue"
+                "{held}, but the fault was too brief or too mild to measure the delay; make the fault last longer, or \
+                 use --mechanism queue"
             ));
         }
         return Ok(format!(
-            "{held}, which confirms the fault; it was too short or too small to also show in TCP connect times"
+            "{held}, which confirms the fault (it was too brief or too mild to show in TCP connect times)"
         ));
     };
     let achieved_us = during_us - base_us;
@@ -123,11 +123,8 @@ fn changing_delay(
     let peak_us = delay_us * seen.peak();
     let (shape, asked_us) = (seen.asked.shape, peak_us * seen.delays_per_connect());
     let mut problems = Vec::new();
-    let mut text = format!(
-        "with shape {shape}, the delay was expected to reach {:.2} ms of the requested {} ms",
-        ms(peak_us),
-        ms(delay_us)
-    );
+    let mut text =
+        format!("a {} ms delay with shape {shape} was requested (expected peak: {:.2} ms)", ms(delay_us), ms(peak_us));
     match (event.hold_mean_us, event.hold_max_us) {
         (Some(mean_us), Some(max_us)) => {
             text += &format!(
@@ -161,8 +158,7 @@ fn changing_delay(
         }
     } else if is_netem(seen.counters) {
         problems.push(
-            "the fault was too short or too small to show in TCP connect times, and netem does not report actual \
-             delays",
+            "the fault was too brief or too mild to show in TCP connect times, and netem does not report actual delays",
         );
     }
     if problems.is_empty() { Ok(text) } else { Err(format!("{}: {text}", problems.join(", "))) }
@@ -376,7 +372,7 @@ pub(super) fn reorder(
     let asked = reorder_percent / 100.0;
     let early = counters.let_go_early as f64 / counters.received as f64;
     let is_as_asked = low - early - 1e-9 <= asked && asked <= high + 1e-9;
-    require(is_as_asked, text, "the share of reordered packets differs from the requested one")
+    require(is_as_asked, text, "the reordering rate differs from the requested rate")
 }
 
 /// netem reports neither how many packets it held nor for how long, so this uses connect attempts, which take the delay
@@ -395,14 +391,14 @@ fn reorder_by_probes(
     let held = links.during.iter().filter(|connect_us| is_held(**connect_us)).count();
     event.confirmed_ns = links.first_during(is_held);
     let text = format!(
-        "reordering delayed {held} of {tried} TCP connects by {} ms and let the others overtake; {} packets went \
-         through netem, which does not report how many it delayed",
+        "{held} of {tried} TCP connects were delayed by {} ms (netem reorders by delaying some packets and sending \
+         the rest immediately); {} packets went through netem",
         delay_us / 1000.0,
         seen.counters.received
     );
     if tried < PROBES_MIN || delay_us < NOISE_US {
         return Err(format!(
-            "{text}; the fault was too short or too small to confirm, so make it last longer, or use --mechanism queue"
+            "{text}; the fault was too brief or too mild to confirm, so make it last longer, or use --mechanism queue"
         ));
     }
     if seen.asked.shape != Shape::Step {
@@ -410,7 +406,10 @@ fn reorder_by_probes(
     }
     let asked = 1.0 - (reorder_percent / 100.0).powf(seen.delays_per_connect());
     let (low, high) = wilson(held as f64, tried as f64, Z_JUDGED);
-    let text = format!("{text}; expected {:.0} % of connects to be delayed", asked * 100.0);
+    let text = format!(
+        "{text}; at {reorder_percent} % reordering, about {:.0} % of connects should be delayed",
+        asked * 100.0
+    );
     require((low - 1e-9..=high + 1e-9).contains(&asked), text, "test connections did not show the requested reordering")
 }
 

@@ -111,7 +111,7 @@ impl Groups {
         let Some(hierarchy) = &self.0 else { return Ok(Vec::new()) };
         let folders = hierarchy.folders_named(group::PREFIX);
         all_done(folders.iter().map(|folder| {
-            let line = || format!("CPU limit of control group {}", folder.display());
+            let line = || format!("CPU limit of cgroup {}", folder.display());
             Group::clear(hierarchy, folder).map(|is_cleared| is_cleared.then(line))
         }))
     }

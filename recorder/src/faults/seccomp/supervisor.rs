@@ -150,7 +150,9 @@ impl Supervisor {
             (Request::Inject(Injection { id, .. }), Some(_)) => {
                 self.reports.push(Report::Failed {
                     id: Some(id),
-                    message: "another fsync fault is already active on this member".into(),
+                    message: "another fsync fault is already active on this member\n\
+                         hint: schedule the faults one after the other, or use different targets"
+                        .into(),
                 });
             }
             (Request::Inject(injection), none) => *none = Some(Fault::new(injection, now_ns)),
