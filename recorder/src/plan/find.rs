@@ -137,7 +137,7 @@ pub(super) fn refuse_range(options: &RunOptions) -> Result<(), OptionError> {
         Some(value) if value.as_str().contains(TO) => {
             Err(OptionError::new("--value", "is a range, which requires --find")
                 .value(value)
-                .hint("add a search goal such as --find 50%, or use a single value"))
+                .hint("use a single value, or add --find 50% to search for the value that halves throughput"))
         }
         _ => Ok(()),
     }

@@ -56,8 +56,9 @@ fn lock_spec(candidates: u32, lock: Lock) -> Result<LockSpec, OptionError> {
     // As etcd's client, which counts from the last answer.
     let give_up = lock.give_up.unwrap_or(Millis(lock.ttl.0 - renew_ms));
     if !(1..lock.ttl.0).contains(&give_up.0) {
-        return Err(OptionError::new("give-up", format!("{give_up} is out of range"))
-            .hint("use a value greater than 0 and less than ttl"));
+        return Err(OptionError::new("give-up", format!("{give_up} is out of range")).hint(format!(
+            "use a value greater than 0 and less than the lock's ttl ({ttl_s}s), or raise ttl= in --lock"
+        )));
     }
     Ok(LockSpec { candidates, kind: lock.kind, ttl_s, renew_ms, give_up_ms: give_up.0 })
 }
@@ -85,7 +86,7 @@ fn renew_ms([option, ttl]: [&str; 2], renew: Option<Millis>, ttl_s: u32) -> Resu
     // As etcd's client.
     let renew = renew.unwrap_or(Millis(ttl_ms / 3));
     if !(1..ttl_ms).contains(&renew.0) {
-        let hint = format!("use a value greater than 0 and less than {ttl}");
+        let hint = format!("use a value greater than 0 and less than {ttl} (currently {ttl_s}s)");
         return Err(OptionError::new(option, format!("{renew} is out of range")).hint(hint));
     }
     Ok(renew.0)

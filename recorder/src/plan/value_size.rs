@@ -39,7 +39,10 @@ pub(super) fn check_concurrency(value_bytes: u32, concurrency: u32) -> Result<()
     if u64::from(concurrency) <= fitting {
         return Ok(());
     }
-    let cause = format!("× --value-size would need more than {} of memory", bytes_in_words(IN_FLIGHT_BYTES_MAX));
+    let cause = format!(
+        "is too high for this --value-size: the requests in flight would need more than {} of memory",
+        bytes_in_words(IN_FLIGHT_BYTES_MAX)
+    );
     Err(OptionError::new("--concurrency", cause).hint(format!("use --concurrency {fitting} or less")))
 }
 
@@ -77,6 +80,6 @@ pub fn check_request_limit(spec: &RunSpec) -> Result<()> {
     // A transaction has its key three times.
     let needed = value_bytes + 3 * u64::from(workload.key_bytes) + ENVELOPE_BYTES;
     let cause = format!("{value_bytes} is too large for etcd's max-request-bytes ({limit})");
-    let hint = format!("lower it, or use --etcd-flag max-request-bytes={}MiB", needed.div_ceil(1 << 20));
+    let hint = format!("lower --value-size, or use --etcd-flag max-request-bytes={}MiB", needed.div_ceil(1 << 20));
     Err(OptionError::new("--value-size", cause).hint(hint).into())
 }

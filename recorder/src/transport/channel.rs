@@ -168,7 +168,9 @@ impl Channel {
         while let Some(data) = poll_fn(|cx| poll_data(&mut payload, cx)).await {
             whole.extend_from_slice(&data?);
             if whole.len() > bytes_max {
-                return Err(Status::out_of_range(format!("the response is larger than {bytes_max} bytes")));
+                return Err(Status::out_of_range(format!(
+                    "the response exceeds the recorder's size limit of {bytes_max} bytes"
+                )));
             }
         }
         // An answer without a payload may have its status in the headers.

@@ -198,7 +198,7 @@ impl RunningRequests {
                         self.context.sink.note_error(&format!("a request failed with an unrecognized error: {error}"))
                     }
                     ErrorKind::Refused => {
-                        self.context.sink.note_error(&format!("a request was rejected: {}{advice}", reason(&error)));
+                        self.context.sink.note_error(&format!("a request failed: {}{advice}", reason(&error)));
                     }
                     _ => {}
                 }

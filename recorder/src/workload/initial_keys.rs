@@ -45,7 +45,10 @@ pub(super) async fn take(workload: Arc<Requests>, members: Vec<KvClient>) -> Vec
     match fill(workload, asked, lacking).await {
         (filled, _) if filled == all => Vec::new(),
         (filled, problem) => {
-            vec![format!("cannot initialize {} keys before the run ({problem})", all - filled)]
+            vec![format!(
+                "cannot create {} of the test keys before the run ({problem}), so some reads may return no value",
+                all - filled
+            )]
         }
     }
 }

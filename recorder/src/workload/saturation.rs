@@ -23,7 +23,7 @@ const OWN_LAG_P99_US_MAX: f64 = 20_000.0;
 pub fn reason(busy_percent: Option<f64>, own_lag_p99_us: Option<f64>) -> Option<String> {
     let busy = busy_percent.filter(|percent| *percent >= BUSY_PERCENT_MAX).map(|percent| {
         format!(
-            "the client threads were running or waiting for a CPU {percent:.0} % of the time (threshold \
+            "the load generator's threads were busy or waiting for a CPU {percent:.0} % of the time (threshold \
              {BUSY_PERCENT_MAX} %)"
         )
     });

@@ -27,7 +27,10 @@ pub(super) fn fill(
         let Some(setting) = settings.iter().find(|setting| setting.key == number_key.unwrap_or(name)) else {
             return Err(file.error(
                 template.line,
-                format!("label uses the placeholder {{{name}}}, but this block does not set that option"),
+                format!(
+                    "label uses the placeholder {{{name}}}, but this block does not set that option\n\
+                     hint: set the option, or remove the placeholder"
+                ),
             ));
         };
         let text = shown(file, setting);

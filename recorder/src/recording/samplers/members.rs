@@ -164,8 +164,8 @@ impl MemberSampler {
         let mut warnings = coverage.failures.clone();
         warnings.extend(coverage.redirected.iter().map(|(endpoint, responder)| {
             format!(
-                "{1} responded on {0}'s endpoint during the run, so the recording shows {0} as unresponsive for that \
-                 time",
+                "requests to {0}'s endpoint were answered by {1} during the run, so the recording shows {0} as \
+                 unresponsive for that time",
                 names[*endpoint],
                 member_name(names, *responder)
             )

@@ -99,7 +99,7 @@ pub(super) async fn execute(
             if moves > 1 && is_short && event.confirmed == Some(false) {
                 event.confirmed = None;
                 event.evidence = format!(
-                    "this member was the leader too briefly to confirm the fault (not an error): {}",
+                    "leadership moved away from this member before the fault could be confirmed (not an error): {}",
                     event.evidence
                 );
             }
@@ -109,7 +109,7 @@ pub(super) async fn execute(
     }
     if moves > 1 {
         let changes = findings::text::numbers::counted(moves as u64 - 1, "leader change");
-        injected.warnings.push(format!("the fault followed the leader through {changes}"));
+        injected.warnings.push(format!("the fault was moved to each new leader ({changes})"));
     }
     match reason {
         HealReason::Asked => Ok(()),
@@ -173,7 +173,10 @@ pub(super) async fn choose_targets<'a>(
                         "cannot inject the fault, because the leader is not listed in --endpoints\n\
                          hint: list all members in --endpoints"
                     }
-                    None => "cannot select the fault target, because the cluster has no leader",
+                    None => {
+                        "cannot select the fault target, because the cluster has no leader\n\
+                         hint: select members by name instead of by role"
+                    }
                 }));
             }
             None => tokio::time::sleep(LEADER_POLL).await,

@@ -50,14 +50,14 @@ Back up, compact (unless clients need old revisions), defragment, and disarm the
 Each member stalls while it is defragmented. If the database stays large, \
 delete keys or raise --quota-backend-bytes. --auto-compaction-retention keeps the history short.";
 
-const READ_ITS_LOG: &str = "Check on its host why it exited: systemctl status etcd, kubectl describe pod, dmesg.";
+const READ_ITS_LOG: &str = "Find out why the member exited: systemctl status etcd, kubectl describe pod, dmesg.";
 
 failures! {
     DiskFull {
         title: "a full disk",
         signatures: ["no space left on device", "disk quota exceeded", "not enough space on the disk"],
-        remedy: "Free space on the volume of the data folder, or enlarge it (df -h, df -i), and start the member. Do not \
-                 delete files in member/wal or member/snap.",
+        remedy: "Free up space on the data volume (df -h, df -i) or expand it, then start the member. Do not delete \
+             files in member/wal or member/snap.",
     }
     DiskError {
         title: "a failing or read-only disk",
@@ -66,13 +66,13 @@ failures! {
              repair the file system.",
     }
     OutOfMemory {
-        title: "a lack of memory",
+        title: "insufficient memory",
         signatures: ["out of memory", "Out of memory", "cannot allocate memory", "oom-kill"],
         remedy: "Raise the member's memory limit, and look for large reads and many watchers. A lower --snapshot-count \
                  keeps fewer entries in memory.",
     }
     FileLimit {
-        title: "a lack of file descriptors",
+        title: "file descriptor exhaustion",
         signatures: ["too many open files", "file descriptors are used", "file descriptor limit is used",
                      "of etcd process is too low"],
         remedy: "Raise the limit (LimitNOFILE in systemd, or ulimit -n), and see who holds the connections: ss -tnp.",
@@ -80,14 +80,14 @@ failures! {
     Permissions {
         title: "missing file permissions",
         signatures: ["permission denied", "desired file permission", "error listing data dir", "cannot access data directory"],
-        remedy: "The log line listed above names the path. The etcd user must own the data folder (mode 700) and be able \
-             to read the certificates. With SELinux, check the labels too.",
+        remedy: "The log line listed above names the path. The etcd user must own the data folder (mode 700) and be \
+             able to read the certificates. With SELinux, check the labels too.",
     }
     DataLocked {
-        title: "a data folder that is locked or slow to open",
+        title: "a locked or slow-to-open data folder",
         signatures: ["flocked by another process", "holds the file lock", "file already locked"],
-        remedy: "See whether another process uses the data folder: fuser -v DATA_DIR/member/snap/db. If none does, wait: \
-                 a large database can take minutes to open.",
+        remedy: "See whether another process uses the data folder: fuser -v DATA_DIR/member/snap/db. If none does, \
+                 wait: a large database can take minutes to open.",
     }
     DamagedData {
         title: "damaged or missing data",
@@ -109,11 +109,11 @@ failures! {
         remedy: REPLACE_MEMBER,
     }
     InconsistentData {
-        title: "data that differs between members",
+        title: "inconsistent data",
         signatures: ["CORRUPT", "corrupt cluster", "hash mismatch", "found different hash", "hashes must match",
                      "found data inconsistency", "checkInitialHashKV failed", "mismatched hashes", "'s hash "],
         remedy: "Back up every member's data folder. Then find the member whose hash differs at the same revision:\n  \
-                 etcdctl endpoint hashkv --cluster -w table\nReplace it (etcdctl member remove, an empty data folder, \
+                 etcdctl endpoint hashkv --cluster -w table\nReplace it (etcdctl member remove, empty its data folder, \
                  etcdctl member add), and run etcdctl alarm disarm. Do not do this unless a majority agrees on the hash.",
     }
     QuotaReached {
@@ -122,39 +122,39 @@ failures! {
         remedy: FREE_QUOTA,
     }
     ClusterIdMismatch {
-        title: "a cluster id mismatch",
+        title: "a cluster ID mismatch",
         signatures: ["cluster ID mismatch"],
         remedy: REPLACE_MEMBER,
     }
     MemberRemoved {
-        title: "a removal from the cluster",
+        title: "revoked cluster membership",
         signatures: ["permanently removed from the cluster", "used by this member must be removed"],
         remedy: "If the member was removed by mistake, rename its data folder. Then run this command, and start the \
              member with the settings that it prints:\n  etcdctl --endpoints HEALTHY member add NAME --peer-urls \
              PEER_URL",
     }
     MembershipMismatch {
-        title: "settings or data that do not match the member list",
+        title: "a cluster membership mismatch",
         signatures: ["member count is unequal", "error validating peerURLs", "has already been bootstrapped",
                      "streaming request; ID mismatch", "ignored (ID mismatch", "message to mismatch member",
                      "failed to find local ID", "duplicated name", "previously registered with discovery",
                      "discovery token was already used", "two members with the given name"],
-        remedy: "Compare --name, --initial-advertise-peer-urls and --initial-cluster with etcdctl member list. A member \
-                 without data must be added as a new one, and start with --initial-cluster-state existing.",
+        remedy: "Compare --name, --initial-advertise-peer-urls and --initial-cluster with etcdctl member list. A \
+                 member without data must be added as a new member and started with --initial-cluster-state existing.",
     }
     VersionMismatch {
         title: "an incompatible version",
         signatures: ["invalid downgrade", "cannot be downgraded", "version incompatib", "member is not compatible",
                      "incompatible with current running cluster", "illegal v2store content", "Failed to validate schema",
                      "disallowed custom content in v2store"],
-        remedy: "Start the version that last ran on this data. Upgrade by one minor version at a time, as etcd's upgrade \
-                 guide describes, and downgrade only with etcdctl downgrade.",
+        remedy: "Start the version that last ran on this data. Upgrade by one minor version at a time, as etcd's \
+                 upgrade guide describes, and downgrade only with etcdctl downgrade.",
     }
     ListenAddress {
-        title: "an address that etcd cannot listen on",
+        title: "an unusable listen address",
         signatures: ["address already in use", "bind: cannot assign requested address", "expected IP in URL for binding"],
-        remedy: "Check that the host has the addresses of --listen-peer-urls and --listen-client-urls (ip address), and \
-                 that no other process uses the ports (ss -ltnp).",
+        remedy: "Check that the addresses in --listen-peer-urls and --listen-client-urls belong to the host (ip \
+             address), and that no other process uses the ports (ss -ltnp).",
     }
     Configuration {
         title: "a configuration error",
@@ -166,31 +166,31 @@ failures! {
             ".pem: no such file", ".key: no such file", "private key does not match", "problem loading JWT options",
             "unsupported platform without", "Refusing to run etcd on unsupported", "could not get certs",
         ],
-        remedy: "The log line listed above names the setting. Check the flags, the ETCD_ variables and the configuration \
-             file against etcd --help of this version.",
+        remedy: "The log line listed above names the setting. Check the flags, the ETCD_ variables and the \
+             configuration file against etcd --help for this version.",
     }
     CertificateExpired {
-        title: "a certificate that has expired or is not yet valid",
+        title: "an expired or not-yet-valid certificate",
         signatures: ["certificate has expired or is not yet valid", "tls: expired certificate"],
         remedy: "Check the hosts' clocks, and the validity dates of the certificate and its CA. Renew the certificate \
              (with kubeadm: kubeadm certs renew all), and restart the member or client that uses it:\n  openssl x509 \
              -noout -dates -in FILE",
     }
     CertificateName {
-        title: "a certificate that does not match the host name or IP address",
+        title: "a certificate with the wrong host name or IP address",
         signatures: ["certificate is valid for", "certificate is not valid for any names", "contain any IP SANs",
                      "does not match any of DNSNames", "relies on legacy Common Name", "certificate authentication failed"],
-        remedy: "Issue the certificate for every name and address that the member is reached at or connects from:\n  \
-                 openssl x509 -noout -ext subjectAltName -in FILE",
+        remedy: "Reissue the certificate with every name and IP address that the member uses. To list the current \
+             ones:\n  openssl x509 -noout -ext subjectAltName -in FILE",
     }
     CertificateAuthority {
-        title: "a certificate from an authority that is not trusted",
+        title: "a certificate from an untrusted CA",
         signatures: ["signed by unknown authority", "unknown certificate authority"],
-        remedy: "Check the certificate against the other side's --peer-trusted-ca-file, --trusted-ca-file or --cacert:\n  \
-                 openssl verify -CAfile CA_FILE FILE",
+        remedy: "Check the certificate against the other side's --peer-trusted-ca-file, --trusted-ca-file or --cacert:\n \
+                  openssl verify -CAfile CA_FILE FILE",
     }
     TlsSettings {
-        title: "TLS settings that do not match",
+        title: "mismatched TLS settings",
         signatures: ["does not look like a TLS handshake", "HTTP response to HTTPS client", "oversized record received",
                      "didn't provide a certificate", "tls: certificate required", "incompatible key usage",
                      "no cipher suite supported", "offered only unsupported versions"],
@@ -200,11 +200,11 @@ failures! {
     CertificateRejected {
         title: "a rejected certificate",
         signatures: ["tls: bad certificate", "tls: unknown certificate", "x509: "],
-        remedy: "The side that rejected the certificate logs why. Check the certificate's dates, names and authority:\n  \
-             openssl x509 -noout -dates -issuer -ext subjectAltName -in FILE",
+        remedy: "The side that rejected the certificate logs why. Check the certificate's dates, names and authority:\n \
+              openssl x509 -noout -dates -issuer -ext subjectAltName -in FILE",
     }
     Crash {
-        title: "a crash or a kill",
+        title: "a crashed or killed process",
         signatures: ["code=killed, status=9", "code=dumped", "status=1/FAILURE", "status=2/INVALID"],
         remedy: READ_ITS_LOG,
     }
@@ -214,28 +214,29 @@ failures! {
         remedy: READ_ITS_LOG,
     }
     NameResolution {
-        title: "a host name that does not resolve",
+        title: "a DNS lookup failure",
         signatures: ["no such host", "server misbehaving", "failed to resolve", "could not resolve host"],
         remedy: "On the host that logged the error, check that the name resolves: getent hosts NAME. In Kubernetes, a \
              pod's name resolves only once the pod is ready, unless its service sets publishNotReadyAddresses.",
     }
     QuorumLost {
-        title: "no leader, for lack of a quorum",
+        title: "loss of quorum (no leader)",
         signatures: ["etcdserver: no leader", "; no leader", "RAFT NO LEADER"],
-        remedy: "Back up the data folders. Then start the missing members, or open their peer port: a majority elects a \
-             leader automatically. If a majority is lost for good, use etcdutl snapshot restore. A restore loses all \
+        remedy: "Back up the data folders. Then start the missing members, or open their peer port: a majority elects \
+             a leader automatically. If a majority is lost for good, use etcdutl snapshot restore. A restore loses all \
              writes since the backup, so use it only if those members cannot be recovered.",
     }
     MemberDown {
         title: "a member that is not running",
         signatures: ["connection refused"],
-        remedy: "Check on its host why it is not running or not listening (systemctl status etcd, kubectl describe pod), \
-                 and start it.",
+        remedy: "Find out why the member is not running or not listening (systemctl status etcd, kubectl describe \
+             pod), then start it.",
     }
     MemberUnreachable {
-        title: "a member that does not respond",
+        title: "an unresponsive member",
         signatures: ["no route to host", "network is unreachable", "cannot fetch cluster info from peer urls"],
-        remedy: "Check that its host is up, that etcd runs, and that no firewall blocks its ports: nc -vz HOST 2379 2380.",
+        remedy: "Check that the member's host is up, etcd is running, and no firewall blocks its ports: nc -vz HOST \
+             2379 2380.",
     }
     LeaderChanges {
         title: "an unstable leader",
@@ -244,7 +245,7 @@ failures! {
              times the round-trip time.",
     }
     ClockDrift {
-        title: "clocks that differ",
+        title: "clock skew",
         signatures: ["high clock drift", "clock difference against peer"],
         remedy: "Check the time synchronization of both hosts: timedatectl, chronyc tracking.",
     }
