@@ -12,7 +12,7 @@ use crate::system::units::{Micros, Millis};
 
 pub(super) const TUNE_HELP: &str = "\
 Each trial starts a sandbox with the given network and disk latency. In each round of a trial, the recorder injects \
-the faults of --survive, then kills the leader to measure how long clients wait. An election timeout passes if these \
+the --survive faults, then kills the leader to measure how long clients wait. An election timeout passes if these \
 faults cause no election in 30 rounds. To plot the trials, run `analyze plot --kind timeouts --sweep latest`.
 
 Exit codes:

@@ -167,7 +167,7 @@ pub struct ExecCommand {
     /// If several Docker clusters are running, select one with docker:NAME.
     #[arg(long, value_parser = ClusterParser::<KeptKind>::of_kinds(), default_value = "auto")]
     pub cluster: KeptKind,
-    /// Network to run in: client, or a member name
+    /// Network namespace to run in: client, or a member name
     #[arg(long, value_name = "PLACE", default_value = "client")]
     pub at: String,
     /// The program and its arguments

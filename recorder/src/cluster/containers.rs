@@ -294,7 +294,9 @@ impl Platform for Containers {
         let agent = match site {
             Site::Host => return FaultProcess::start(|_| {}),
             Site::Member(member) => &self.members[member],
-            Site::Client => self.client.as_ref().ok_or_else(|| Error::run("the clients do not run in a container"))?,
+            Site::Client => self.client.as_ref().ok_or_else(|| {
+                Error::run("cannot inject a fault into the clients' network, because they do not run in a container")
+            })?,
             Site::Router => {
                 return Err(Error::run(
                     "this network fault is not supported for containers\nhint: use --cluster sandbox",
@@ -328,7 +330,9 @@ impl Platform for Containers {
 
     fn act(&self, _member: usize, _action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
         // A restarted container has a new network namespace, without the recorder's agent.
-        Box::pin(async { Err(Error::run("members in containers can only be controlled through the Docker engine")) })
+        Box::pin(async {
+            Err(Error::run("cannot stop or restart a member in a container during a run\nhint: use --cluster sandbox"))
+        })
     }
 
     fn check(&self) -> BoxFuture<'_, Result<()>> {

@@ -61,8 +61,10 @@ impl Platform for Endpoints {
     }
 
     fn process(&self, member: usize) -> Result<ProcessKind> {
-        let process =
-            self.processes.get(member).ok_or_else(|| Error::run("the process IDs of the members are unknown"))?;
+        let process = self
+            .processes
+            .get(member)
+            .ok_or_else(|| Error::run("cannot inject this fault, because the members' process IDs are unknown"))?;
         Ok(ProcessKind::ProcessOfOthers(process.id))
     }
 

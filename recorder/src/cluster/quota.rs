@@ -56,7 +56,7 @@ impl QuotaWatch {
             }
             if db_size(&status) + bytes_to_write > member.quota.allowed_bytes() {
                 return Err(Error::usage(format!(
-                    "{options}: puts and transactions would write {}, but the database of {} already holds {}; {}\n\
+                    "{options}: puts and transactions would write {}, but the database on {} is already {}; {}\n\
                      hint: reduce the amount of data written, or {}",
                     bytes_in_words(bytes_to_write),
                     member.name,
@@ -109,7 +109,7 @@ impl WatchedMember {
         }
         (db_size(status) > self.quota.allowed_bytes()).then(|| {
             let size = bytes_in_words(db_size(status));
-            let problem = format!("the database of {} holds {size}; {}", self.name, self.quota.reason());
+            let problem = format!("the database on {} has reached {size}; {}", self.name, self.quota.reason());
             Shortage { problem, next_step: self.quota.next_step() }
         })
     }

@@ -49,8 +49,8 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
     let cluster = TestedCluster::find(typed)?;
     if !cluster.is_ours && !typed.kill_member && !skipped.contains(&CheckName::MemberFailure) {
         terminal::line(
-            "note: skipping the member-failure check, which kills the leader, because the recorder did not create \
-             this cluster; use --kill-member to run it",
+            "note: skipping the member-failure check, which kills the leader; allow it with --kill-member (local \
+             containers only)",
         );
         skipped.push(CheckName::MemberFailure);
     }

@@ -62,7 +62,7 @@ pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     };
     print("cgroups", &cgroups);
     let seccomp = match tried(seccomp::try_here)? {
-        Ok(()) => Finding::Yes("user notification works, so disk delays can be injected".into()),
+        Ok(()) => Finding::Yes("available, so disk delays can be injected".into()),
         Err(error) => Finding::Missing(error),
     };
     print("seccomp", &seccomp);
@@ -140,7 +140,7 @@ fn examine_inside() -> u8 {
     let (netem, queue) = (faults::try_here(Mechanism::Netem), faults::try_here(Mechanism::Queue));
     let finding = |own: &Result<()>, works: &str, other: &Result<()>, instead: &str| match (own, other) {
         (Ok(()), _) => Finding::Yes(works.to_owned()),
-        (Err(error), Ok(())) => Finding::Missing(format!("{instead} will be used instead: {error}")),
+        (Err(error), Ok(())) => Finding::Missing(format!("unavailable, so {instead} will be used instead: {error}")),
         (Err(error), Err(_)) => Finding::Needed(error.to_string()),
     };
     let works = "the kernel can delay and drop packets";

@@ -85,9 +85,9 @@ impl Imitation {
         let renamed = names.filter(|(index, name)| **name != member_name(index));
         let lines = [
             ("--like sets", if self.options.is_empty() { "nothing".to_owned() } else { self.options.join(" ") }),
-            ("  members", renamed.map(|(index, name)| format!("{} stands for {name}", member_name(index))).join(", ")),
-            ("  unknown for your cluster", self.unknown.join("; ")),
-            ("  differs from your cluster", self.differences.join("; ")),
+            ("  members", renamed.map(|(index, name)| format!("{} represents {name}", member_name(index))).join(", ")),
+            ("  could not be determined from your data", self.unknown.join("; ")),
+            ("  differences from your cluster", self.differences.join("; ")),
         ];
         lines.into_iter().filter(|(_, text)| !text.is_empty()).map(|(label, text)| format!("{label}: {text}")).collect()
     }
@@ -149,7 +149,8 @@ impl Imitation {
         }
         self.set_database(shared);
         self.set_load(options, is_same_size);
-        self.unknown.push("client network latency and value sizes".to_owned());
+        self.unknown
+            .push("the clients' network latency and value sizes (defaults apply unless you set them)".to_owned());
         Ok(())
     }
 
@@ -189,7 +190,7 @@ impl Imitation {
         conditions.rtt = self.set_latencies("rtt", "round-trip times", links.collect(), is_same_size);
         if !conditions.rtt.is_empty() && self.description.has_peer_tls != Some(false) {
             self.unknown.push(
-                "whether TLS handshakes at startup inflated the round-trip times (check with ping and set --rtt)"
+                "the exact round-trip times (TLS handshakes may inflate them, so check with ping and set --rtt)"
                     .to_owned(),
             );
         }
@@ -303,9 +304,8 @@ impl Imitation {
                      measure"
             ));
         } else if per_s > RATE_PER_CPU * cpus as f64 {
-            self.differences.push(format!(
-                "this machine's {cpus} CPUs may not sustain {per_s:.0} requests/s (use --load to scale the rate)"
-            ));
+            self.differences
+                .push(format!("this machine's {cpus} CPUs may not sustain {per_s:.0} requests/s (set a lower --rate)"));
         }
         let rate = per_s.max(RATE_PER_S_MIN).round();
         self.add("rate", rate);

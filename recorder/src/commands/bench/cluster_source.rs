@@ -88,7 +88,7 @@ fn check_options(typed: &BenchCommand, status: &ClusterStatus) -> Result<()> {
     let members = status.members.len();
     if let Some(nodes) = typed.nodes.filter(|nodes| usize::from(*nodes) != members) {
         return Err(Error::usage(format!(
-            "--nodes {nodes} does not match the running cluster, which has --nodes {members}\n\
+            "--nodes {nodes} does not match the running {members}-member cluster\n\
              hint: omit --nodes, or stop the cluster with `recorder down`"
         )));
     }

@@ -45,7 +45,7 @@ fn cluster(report: &Report) -> String {
 fn workload(report: &Report) -> String {
     let workload = &report.workload;
     let amount = match (workload.operations, workload.duration_s) {
-        (Some(operations), Some(seconds)) => format!("{operations} operations per workload in at most {seconds} s"),
+        (Some(operations), Some(seconds)) => format!("{operations} operations per workload (time limit {seconds} s)"),
         (Some(operations), None) => format!("{operations} operations per workload"),
         (None, seconds) => format!("{} s per workload", seconds.unwrap_or(0.0)),
     };

@@ -29,8 +29,8 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         check_revocation(context, third, first)
     )?;
     Ok(format!(
-        "a key with a {} TTL expired {} after the TTL ran out; keep-alives preserved a key for {}; revoking a lease \
-         deleted its key",
+        "a key was deleted after its {} lease expired ({} later); keep-alives preserved a key for {}; revoking a \
+         lease deleted its key",
         in_words(ttl),
         in_words(late),
         in_words(kept)
@@ -73,7 +73,7 @@ async fn check_expiry(context: &CheckContext<'_>, member: &Member, reader: &Memb
     if !known.keys().iter().any(|its| its.as_slice() == key.as_bytes()) || known.ttl() > ttl.as_secs() as i64 {
         return Err(CheckError::at(
             &reader.name,
-            format!("the lease has a TTL of at most {} and key {key} attached", in_words(ttl)),
+            format!("the lease has a TTL of at most {}, and key {key} is attached to it", in_words(ttl)),
             format_args!("TTL {} s, {} keys attached", known.ttl(), known.keys().len()),
         ));
     }

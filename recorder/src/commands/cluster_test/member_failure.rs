@@ -52,7 +52,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
     let known = members[0].member_list().await?;
     if known.len() != members.len() {
         return not_made(format!(
-            "it is unsafe to kill a member: {} lists {} members ({}), but the test can reach {}",
+            "it is unsafe to kill a member: {} lists {} members ({}), but the test is connected to {}",
             members[0].name,
             known.len(),
             names(&known),

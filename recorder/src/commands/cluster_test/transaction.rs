@@ -98,7 +98,8 @@ async fn check_successful_comparison(context: &CheckContext<'_>) -> Answered<()>
             if before > 0 {
                 let reader = &reader.name;
                 return failed(format!(
-                    "{before} keys already existed at the previous revision, according to a read from {reader}"
+                    "{before} of the keys already existed one revision before the transaction, according to a read \
+                     from {reader}"
                 ));
             }
         }

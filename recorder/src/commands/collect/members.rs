@@ -79,7 +79,7 @@ fn count_samples(args: &CollectCommand) -> Result<u64, OptionError> {
         1 => Err(OptionError::new("--duration", "is shorter than --interval")
             .hint("raise --duration or lower --interval to get at least two samples")),
         samples if samples > SAMPLES_MAX => {
-            Err(OptionError::new("--duration", format!("needs more than {SAMPLES_MAX} samples"))
+            Err(OptionError::new("--duration", format!("would exceed the limit of {SAMPLES_MAX} samples"))
                 .hint("raise --interval"))
         }
         samples => Ok(samples),

@@ -107,7 +107,7 @@ fn unproven(manifest: &Manifest, events: &[FaultEvent]) -> Vec<String> {
         } else if own().any(|event| event.cleared_ns.is_none()) {
             problem("was not removed");
         } else if own().any(|event| event.clear_confirmed_ns.is_none() && Some(event.asked_ns) == last_ns) {
-            problem("could not be confirmed as removed");
+            problem("may have stayed active: its removal could not be confirmed");
         }
     }
     problems

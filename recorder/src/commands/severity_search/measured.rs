@@ -57,7 +57,13 @@ impl Measured {
                     before.inactive_ns.max(overlap_ns).unwrap_or(0) == 0
                 });
                 let happened = app.and_then(|app| harm.happened(&app.since_fault(), &app.totals(Phase::During)));
-                let unknown = || Error::run(format!("{}: the run does not show whether {harm}", folder.name()));
+                let unknown = || {
+                    Error::run(format!(
+                        "{}: cannot tell whether {harm}: data is missing, or the application was unhealthy before the \
+                     fault",
+                        folder.name()
+                    ))
+                };
                 f64::from(happened.ok_or_else(unknown)?)
             }
             SearchTarget::ResponseTime { quantile, .. } => {

@@ -147,8 +147,8 @@ fn between(plan: &SearchPlan, bracket: Bracket, stop: Stop, at: impl Fn(Quantity
         Stop::Indivisible => "the range cannot be narrowed further".to_owned(),
         Stop::Noise(middle) => {
             return format!(
-                "{happens} near {middle}, between {mild} and {severe}: {at_bounds}\n{} is within noise of the target \
-                 {}; raise --repeat or --duration to narrow the range",
+                "{happens} near {middle}, between {mild} and {severe}: {at_bounds}\n{} is indistinguishable from the \
+                 target {}; raise --repeat or --duration to narrow the range",
                 at(middle),
                 plan.aim.level()
             );
@@ -164,7 +164,7 @@ pub(super) fn surprise(aim: SearchTarget, search: &Search, surprise: &Surprise) 
         None => value.to_string(),
     };
     let doubt = match surprise.is_certain {
-        true => "; several fault values may meet the --find goal",
+        true => "; the --find threshold may be crossed more than once",
         false => ", which may be noise",
     };
     format!(

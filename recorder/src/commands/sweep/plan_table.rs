@@ -31,7 +31,7 @@ pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {
     let unknown = left.iter().filter(|run| run.spec.planned_ms().is_none()).count();
     text += &format!("\n{} runs to record, about {total}", left.len());
     if unknown > 0 {
-        text += &format!(" (this estimate omits the {unknown} with no fixed duration)");
+        text += &format!(" (not counting {unknown} whose duration is unknown)");
     }
     text += &format!("\nseed {}: use --seed {} to reproduce this run order", sweep.seed, sweep.seed);
     text

@@ -52,7 +52,7 @@ pub(super) fn find(typed: &TuneCommand, like: Option<&Description>) -> Result<Fo
         (None, Some(seen), _) => (seen.rtt_us, seen.rtt_source),
         (None, None, Some(rtt_us)) => (rtt_us, FROM_PROBES),
         (None, None, None) => {
-            return Err(OptionError::new("--like", "data contains no peer round-trip times")
+            return Err(OptionError::new("--like", "found no peer round-trip times in the given files")
                 .hint("set the round-trip time with --rtt")
                 .into());
         }
