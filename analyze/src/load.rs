@@ -353,7 +353,7 @@ const PARTS_AHEAD: usize = 4;
 /// Runs a decoder that panics on some kinds of damage, and converts the panic to an error.
 fn undamaged<T>(path: &Path, read: impl FnOnce() -> Result<T>) -> Result<T> {
     catch_unwind(AssertUnwindSafe(read))
-        .unwrap_or_else(|_| Err(Error::unreadable(path)("is damaged: it cannot be decoded")))
+        .unwrap_or_else(|_| Err(Error::unreadable(path)("the file is damaged and cannot be decoded")))
 }
 
 /// Limit on the memory: a run is held as a whole while it is processed.

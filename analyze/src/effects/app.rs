@@ -22,8 +22,8 @@ table_row! {
         leader_changes: u64;
         app: String, "text", "name of the application";
         runs: u64, "count", "number of runs in the row; counts are summed over them";
-        name: Option<String>, "text", "a probe, operation, program or event; null for the whole application";
-        phase: &'static str, "text", "before, during or after the fault; all in a run without a fault";
+        name: Option<String>, "text", "probe, operation, program or event name; null for the whole application";
+        phase: &'static str, "text", "before, during or after the fault; 'all' for fault-free runs";
         requests: Option<u64>, "count",
             "application requests (probes and reported operations); null in rows for programs and events";
         failed: Option<u64>, "count", "requests that failed or were too slow";
@@ -34,21 +34,21 @@ table_row! {
         p50_ms: Option<f64>, "ms", "median latency of successful requests, including those that were too slow";
         p99_ms: Option<f64>, "ms", "99th percentile latency of successful requests";
         max_ms: Option<f64>, "ms", "longest latency of any request, whatever its outcome";
-        exits: Option<u64>, "count", "program exits; null instead of 0 in per-program rows";
-        restarts: Option<u64>, "count", "program restarts; null instead of 0 in per-program rows";
+        exits: Option<u64>, "count", "program exits; in per-program rows, null means 0";
+        restarts: Option<u64>, "count", "program restarts; in per-program rows, null means 0";
         events: Option<u64>, "count",
-            "number of log lines that matched an event pattern; null if not measured, and instead of 0 in per-event \
-             rows";
+            "application log lines matching an event pattern; null if not measured. In per-event rows, null means 0";
         failovers: Option<u64>, "count",
-            "failovers between application copies; null without leader election, and instead of 0 in per-program rows";
+            "failovers between application instances; null without leader election. In per-program rows, null means 0";
         inactive_s: Option<f64>, "s",
-            "time with no active application copy, in the worst run; only in the overall row of an application that \
-             elects a leader";
-        inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that inactive_s is a lower bound";
+            "time with no active application instance, in the worst run; only in whole-application rows, for \
+             applications with leader election";
+        inactive_censored: Option<bool>, "yes/no",
+            "whether no application instance was active when recording ended, making inactive_s a lower bound";
         overlap_s: Option<f64>, "s",
-            "time in which several application copies claimed to be active, in the worst run";
+            "time during which several application instances claimed to be active, in the worst run";
         overlap_censored: Option<bool>, "yes/no",
-            "whether several copies were active when a recording ended, so that overlap_s is a lower bound";
+            "whether several application instances were active when recording ended, making overlap_s a lower bound";
     }
 }
 

@@ -154,23 +154,23 @@ table_row! {
         a: String, "text", "set A: a run, results folder, sweep, or labels";
         b: String, "text", "set B, which is compared with set A";
         label_a: Option<String>, "text", "label of the runs in set A";
-        label_b: Option<String>, "text", "label in set B that is matched with set A's label";
-        sweeps_a: Option<String>, "text", "comma-separated ids of the sweeps in A; null if none";
-        sweeps_b: Option<String>, "text", "comma-separated ids of the sweeps in B; null if none";
+        label_b: Option<String>, "text", "label of the matching runs in set B";
+        sweeps_a: Option<String>, "text", "comma-separated sweep ids in set A, if any";
+        sweeps_b: Option<String>, "text", "comma-separated sweep ids in set B, if any";
         kind: String, "text", "operation kind, such as put";
         compared: &'static str, "text",
             "phases compared, such as during/before; a single phase if the row has absolute values";
         metric: &'static str, "text", "metric, such as response_p99_ms";
         runs_a: u64, "count", "runs in set A; those with a leader change have separate rows";
         runs_b: u64, "count", "runs in set B";
-        lost_a: u64, "count", "runs of A with no successful operations";
-        lost_b: u64, "count", "runs of B with no successful operations";
-        leader_changes_a: u64, "count", "leader changes over all runs of A";
-        leader_changes_b: u64, "count", "leader changes over all runs of B";
+        lost_a: u64, "count", "runs in set A with no successful operations";
+        lost_b: u64, "count", "runs in set B with no successful operations";
+        leader_changes_a: u64, "count", "total leader changes in set A";
+        leader_changes_b: u64, "count", "total leader changes in set B";
         effect_a: Option<f64>, "number",
-            "geometric mean of the metric in set A, absolute or relative to its no-fault value. Latencies skip runs \
-             in which nothing succeeded. Throughput is null if such runs are mixed with others";
-        effect_a_low: Option<f64>, "number", "lower 95 % confidence limit of effect_a; null if none";
+            "geometric mean of the metric in set A, absolute or relative to its no-fault value. Latencies exclude \
+             runs where every operation failed; throughput is null if only some runs failed completely";
+        effect_a_low: Option<f64>, "number", "lower 95 % confidence limit of effect_a, if available";
         effect_a_high: Option<f64>, "number", "upper 95 % confidence limit of effect_a";
         effect_b: Option<f64>, "number", "the metric in B, absolute or relative to its no-fault value";
         effect_b_low: Option<f64>, "number", "lower 95 % confidence limit of effect_b";
@@ -183,14 +183,15 @@ table_row! {
         ratio_low: Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
         ratio_high: Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         interval: Option<IntervalKind>, "text",
-            "confidence interval type: between-run, or within-run if either side has a single run; null if none";
-        margin: f64, "number", "largest ratio that counts as equal (--margin); for not_ok_share, a difference of 0.01";
+            "confidence interval type, if any: between-run, or within-run if A or B has only one run";
+        margin: f64, "number",
+            "largest B/A ratio treated as no change (--margin); for not_ok_share, a difference of 0.01";
         noise: Option<f64>, "factor",
-            "normal variation: the largest ratio in either set's baseline and control runs; null if unknown";
+            "normal variation: the largest ratio in either set without a real fault; null if unknown";
         verdict: Verdict, "text",
             "whether A and B match: agree, differ (beyond both --margin and normal variation) or cannot tell";
         because: Option<String>, "text",
-            "reason for the verdict in two special cases: normal variation, or runs in which nothing succeeded";
+            "reason for the verdict, if the difference is within normal variation or a run's operations all failed";
     }
 }
 
@@ -205,7 +206,7 @@ pub(crate) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "ratio", "factor", "effect_b / effect_a";
     "ratio_low", "factor", "lower end of the ratio's 95 % within-run interval (block bootstrap)";
     "ratio_high", "factor", "upper 95 % confidence limit of the ratio; null if a phase is shorter than three seconds";
-    "margin", "factor", "largest ratio that counts as equal: --margin, or normal variation if larger";
+    "margin", "factor", "largest B/A ratio treated as no change: --margin, or normal variation if larger";
     "verdict", "text", "whether the two runs match: agree, differ or cannot tell";
 };
 

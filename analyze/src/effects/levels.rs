@@ -32,7 +32,7 @@ table_row! {
 table_row! {
     /// A quantile of a phase of the repeats of a label.
     pub struct LevelRow {
-        label: String, "text", "the label; repeats share it";
+        label: String, "text", "run label, shared by repeats";
         kind: String, "text", "operation kind, such as put";
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
         phase: &'static str, "text", "before, during or after the fault; baseline for entire runs without a fault";
@@ -40,8 +40,8 @@ table_row! {
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
         runs: u64, "count", "runs whose phase has enough operations for the quantile";
         ok: u64, "count", "acknowledged operations in the phase in all runs";
-        value_ms: Option<f64>, "ms", "latency at the quantile, geometric mean over the runs; null without runs";
-        low_ms: Option<f64>, "ms", "lower 95 % confidence limit of the latency across runs; null with fewer than two";
+        value_ms: Option<f64>, "ms", "latency at the quantile, geometric mean over runs; null with too few operations";
+        low_ms: Option<f64>, "ms", "lower 95 % confidence limit of the latency; null with fewer than two runs";
         high_ms: Option<f64>, "ms", "upper 95 % confidence limit of the latency";
     }
 }

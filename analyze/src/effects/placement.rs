@@ -62,7 +62,7 @@ impl Placement {
         let manifest = &run.manifest;
         let Some(fault) = manifest.spec.fault.clone() else { return Ok(None) };
         if !manifest.knows("spec.fault.target") || !manifest.knows("spec.workload.attachment") {
-            return Err("its fault target or client position is unknown");
+            return Err("its fault target or the member its clients used is unknown");
         }
         if !manifest.spec.also.is_empty() {
             return Err("it has more than one fault");

@@ -206,9 +206,7 @@ fn no_run(rule: &Rule, analysis: &Analysis) -> String {
         false => format!("selected labels: {}{more}", labels.join(", ")),
     };
     match rule.runs.is_empty() {
-        true => format!(
-            "no selected run has a fault (control runs, whose faults should have no effect, do not count); {there}"
-        ),
+        true => format!("no selected run has a fault that is expected to have an effect; {there}"),
         false => {
             let patterns: Vec<&str> = rule.runs.iter().map(|pattern| pattern.as_str()).collect();
             format!("no selected run has a label that matches runs = {}; {there}", patterns.join(", "))
@@ -324,9 +322,10 @@ impl Pooled {
             Verdict::CannotTell if low < high || limit.0 < limit.1 => {
                 (Verdict::CannotTell, Some(format!("{}, so only a lower bound is known", self.why_inexact)))
             }
-            Verdict::CannotTell => {
-                (Verdict::CannotTell, Some("the value's 95 % interval extends to both sides of the limit".to_owned()))
-            }
+            Verdict::CannotTell => (
+                Verdict::CannotTell,
+                Some("the limit is inside the measured value's 95 % confidence interval".to_owned()),
+            ),
         };
         let (observed_low, observed_high) = interval.unzip();
         GateRow {

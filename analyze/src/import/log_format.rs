@@ -368,7 +368,7 @@ impl Form {
         self.is_end = is_end;
         let what = if is_end { "end_ms" } else { "start_ms" };
         let why = if told.is_none() && !is_end {
-            ", because the lines are closer to sorted by timestamp + latency (the end time) than by timestamp"
+            ", because the lines appear to be ordered by timestamp + latency (the end time)"
         } else {
             ""
         };

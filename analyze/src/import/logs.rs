@@ -275,7 +275,7 @@ mod tests {
         let ends: String = rows.iter().map(|(start, took)| format!("{},{took}\n", start + took)).collect();
         let [starts, ends] = [starts, ends].map(|text| latency_of(&text, false).unwrap());
         assert_eq!(starts.answers, ends.answers);
-        insta::assert_snapshot!(starts.notes[0], @"latency.log: has no header; assuming the first column is start_ms, because the lines are closer to sorted by timestamp + latency (the end time) than by timestamp");
+        insta::assert_snapshot!(starts.notes[0], @"latency.log: has no header; assuming the first column is start_ms, because the lines appear to be ordered by timestamp + latency (the end time)");
     }
 
     #[test]

@@ -53,7 +53,7 @@ fn unsampled_note(runs: &[Run]) -> Option<String> {
     let count = runs.iter().filter(|run| run.listed.manifest.spec.workload.sample_interval().is_none()).count();
     (count > 0).then(|| {
         format!(
-            "member sampling was off in {}: elections, disks and logs were not measured, even if a column shows 0",
+            "metrics collection was off in {}: elections, disks and logs were not measured, even if a column shows 0",
             counted(count, "run")
         )
     })

@@ -242,7 +242,7 @@ fn caption(rows: &[Row<'_>]) -> String {
         any_effect(rows, |effect| effect.runs.len() > 1).then_some("Large dots: geometric mean; small dots: runs."),
         any_effect(rows, |effect| effect.interval.is_some()).then_some("Lines: 95 % confidence interval."),
         any_effect(rows, |effect| effect.interval.is_some() && effect.is_within_run)
-            .then_some("Dashed: from a single run, so repeats may vary more."),
+            .then_some("Dashed: interval from one run; repeats may vary more."),
     ])
 }
 

@@ -33,7 +33,7 @@ pub(crate) fn draw(diagnosis: &Diagnosis) -> Result<String> {
     let heading = heading.key(Swatch::Line((GREY, Stroke::Solid), 1.2), "time covered by logs or metrics").key_if(
         first.cause != Cause::None && !first.episodes.is_empty(),
         Swatch::FAULT,
-        "periods of the main finding",
+        "when the main problem occurred",
     );
     let top = heading.bottom() + LANE_GAP;
     let bottom = top + timeline.lanes.iter().map(lane_height).sum::<f64>();

@@ -42,8 +42,8 @@ pub(crate) fn bin_ns(longest_run_ns: i64) -> i64 {
 pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     let descriptions: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!(
-        "Plot of response time and throughput over time for {subject}. Throughput of each run follows; operations \
-         right at the start or end of a fault count only in the total. {}",
+        "Plot of response time and throughput over time for {subject}. In the following throughput figures, \
+         operations at the very start or end of a fault count only toward the total. {}",
         descriptions.join(" ")
     );
     let has_failures = runs.iter().flat_map(|run| &run.table.latency).any(|bin| bin.not_ok > 0);

@@ -268,6 +268,6 @@ fn caption(runs: &[RecoveredRun], is_cut: bool) -> String {
         cut.as_deref(),
         runs.iter()
             .any(|run| run.factors.fault.is_none())
-            .then_some("Baselines have no fault; their middle third is shaded for comparison."),
+            .then_some("In fault-free runs, the middle third is shaded for comparison."),
     ])
 }

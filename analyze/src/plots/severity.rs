@@ -20,8 +20,8 @@ use panel::{FLOOR, NAMES, PLOT_HEIGHT, STRIP, Y_LABELS};
 
 const WIDTH: f64 = 1080.0;
 
-const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zone: between the two performance loss thresholds. \
-     Arrows: beyond the plotted or tested range.";
+const CAPTION: &str = "Geometric means with 95 % confidence intervals. Danger zone: fault strengths between the \
+                       two performance loss thresholds. Arrows: out of range.";
 
 /// Draws [`crate::effects::severity::rows`] and [`crate::effects::severity::crossings::rows`] as SVG; the ratios of
 /// single runs, from [`crate::effects::delta::by_run`], stand behind as faint dots. Of several kinds of operation only
@@ -62,12 +62,12 @@ pub fn draw_svg(
         .key_if(
             points.iter().any(|point| point.row.leader_changes > 0),
             Swatch::Symbol("*", INK),
-            "leader changed (not on the line)",
+            "leader changed (excluded from curve)",
         )
         .key_if(
             curves().any(|curve| curve.silent().next().is_some()),
             Swatch::Symbol("†", INK),
-            "all requests of a run failed",
+            "all requests failed in a run",
         );
     let row_height = |kind: &&str| {
         let of_kind = panels.iter().filter(|panel| panel.of.fault_kind == *kind);

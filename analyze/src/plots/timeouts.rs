@@ -15,8 +15,8 @@ const LEFT: f64 = 74.0;
 /// Between the panels, for a title.
 const GAP: f64 = 46.0;
 const NAME: Font = Font::new(12.0, INK);
-const NOTES: &str = "An election is needless if the leader had not died. Error bars: 90 % confidence interval (top), \
-                     95 % (bottom).";
+const NOTES: &str =
+    "Needless elections: the leader was still running. Error bars: 90 % confidence interval (top), 95 % (bottom).";
 
 /// A value with the ends of its bar.
 type Mark = (f64, f64, Option<(f64, f64)>);

@@ -53,14 +53,15 @@ const WORDS: &[(&str, &str)] = &[
     ("sweep", "The runs of one plan, recorded in shuffled order."),
     (
         "baseline",
-        "A run without a fault. It shows normal variation, and is the reference for runs that have no before phase.",
+        "A run without a fault. It shows normal variation, and is used for comparison when a fault lasts for a whole \
+         run.",
     ),
     (
         "control, null fault",
         "A control is a run whose fault should have no effect. A null fault sets up fault injection but leaves \
          packets unchanged.",
     ),
-    ("ratio", "A value during or after the fault divided by its reference value. 1 means no effect."),
+    ("ratio", "A value during or after the fault divided by the value without the fault. 1 means no effect."),
     (
         "95 % interval, between-run, within-run",
         "A 95 % confidence interval. A between-run interval is based on the variation between repeats. A within-run \
@@ -69,7 +70,7 @@ const WORDS: &[(&str, &str)] = &[
     (
         "normal variation (noise)",
         "The largest change, as a ratio, seen in runs without a real fault. Smaller effects may be due to chance. \
-         They are grey and marked ~.",
+         They are shown in grey and marked ~.",
     ),
     (
         "significant",

@@ -18,25 +18,28 @@ table_row! {
     pub(crate) struct AppSeverityRow {
         curve: u64, "number", "number of the plotted curve, from 0; a curve's runs differ only in fault strength";
         app: String, "text", "name of the application";
-        role: Option<String>, "text", "what the application calls its active copy; null if it elects none";
+        role: Option<String>, "text", "what the application calls its active instance; null without leader election";
         sweep: Option<String>, "text", "sweep id; null outside a sweep";
         family: String, "text", "the label with the fault strength replaced by #";
-        fault_kind: &'static str, "text", "kind of the fault";
+        fault_kind: &'static str, "text", "fault kind";
         target: String, "text", "the fault's target and the affected traffic";
         fault_value: Option<f64>, "number",
             "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null for baselines";
         runs: u64, "count", "number of runs; runs with a fault are included even if the leader changed";
-        failed_share: Option<f64>, "share", "requests that failed or were too slow during the fault, mean over the runs; null without requests";
+        failed_share: Option<f64>, "share",
+            "mean share of application requests that failed or were too slow during the fault; null without requests";
         failed_share_min: Option<f64>, "share", "lowest failed_share of any run";
         failed_share_max: Option<f64>, "share", "highest failed_share of any run";
         exits: f64, "number", "mean program exits per run after the fault started";
         failovers: Option<f64>, "number",
-            "mean failovers per run after the fault started; null if the application elects no leader";
+            "mean failovers per run after the fault started; null without application leader election";
         inactive_s: Option<f64>, "s",
-            "mean time with no active copy after the fault started; null if the application elects no leader";
-        inactive_min_s: Option<f64>, "s", "shortest time with no active copy in any run";
-        inactive_max_s: Option<f64>, "s", "longest time with no active copy in any run";
-        inactive_censored: Option<bool>, "yes/no", "whether no copy was active when a recording ended, so that the times are lower bounds";
+            "mean time with no active application instance after the fault started; null without application leader \
+             election";
+        inactive_min_s: Option<f64>, "s", "shortest time with no active application instance in any run";
+        inactive_max_s: Option<f64>, "s", "longest time with no active application instance in any run";
+        inactive_censored: Option<bool>, "yes/no",
+            "whether no application instance was active when recording ended, making the inactive times lower bounds";
     }
 }
 

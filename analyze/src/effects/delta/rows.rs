@@ -29,7 +29,7 @@ table_row! {
         role: Role, "text", "experiment, baseline (no fault) or control (no effect expected)";
         fault: Option<String>, "text", "injected faults, such as 'delay 20ms', joined by 'and'; null without a fault";
         fault_value: Option<f64>, "number",
-            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if it has none";
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if not applicable";
         etcd: Option<String>, "text", "etcd version and requested flags; null if unknown";
         group: Group;
         kind: String, "text", "operation kind, such as put";
@@ -40,8 +40,9 @@ table_row! {
         runs_ok: u64, "count",
             "repeats with successful operations, from which the latencies are computed; with --by label only";
         leader_changes: u64, "count", "leader changes after the warm-up, over all runs";
-        baselines: Option<u64>, "count", "number of baselines compared with; null if phases of one run are compared";
-        interval: Option<IntervalKind>, "text", "confidence interval type: between-run or within-run; null if none";
+        baselines: Option<u64>, "count",
+            "number of baseline (fault-free) runs used; null when comparing phases within a run";
+        interval: Option<IntervalKind>, "text", "confidence interval type, if any: between-run or within-run";
         ok: u64, "count", "acknowledged operations during (or after) the fault";
         ok_reference: Option<u64>, "count", "acknowledged operations before the fault, or in the baselines";
         ..effects: [Effect; "{metric}" in METRICS];
@@ -59,7 +60,7 @@ table_row! {
         difference as "{metric}_difference": Option<f64>, "as its name says",
             "the metric's change from its no-fault value; mean over runs";
         difference_low as "{metric}_difference_low": Option<f64>, "as its name says",
-            "lower 95 % confidence limit of the difference; null if none";
+            "lower 95 % confidence limit of the difference, if available";
         difference_high as "{metric}_difference_high": Option<f64>, "as its name says",
             "upper 95 % confidence limit of the difference";
         ratio as "{metric}_ratio": Option<f64>, "factor",
@@ -68,7 +69,7 @@ table_row! {
             "lower 95 % confidence limit of the ratio: between repeats, or within the run if there is only one";
         ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         noise as "{metric}_noise": Option<f64>, "factor",
-            "normal variation: the largest change, up or down, in baseline and control runs";
+            "normal variation: the largest change, up or down, seen without a real fault";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no", "whether the ratio is within normal variation";
         p as "{metric}_p": Option<f64>, "share", "two-sided p value of a t test of the ratio over the repeats";
         p_holm as "{metric}_p_holm": Option<f64>, "share",

@@ -30,12 +30,12 @@ table_row! {
         role: Role, "text", "experiment, or control (no effect expected)";
         fault: String, "text", "the injected fault, such as 'delay 20ms'";
         fault_value: Option<f64>, "number",
-            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if it has none";
+            "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if not applicable";
         target: Target, "text", "the fault's requested target, such as leader";
         scope: Option<Scope>, "text",
             "affected traffic: all, peers or clients; null for non-network faults";
         peer: Option<Peer>, "text",
-            "the requested peer, if the fault affected only traffic with that peer; otherwise null";
+            "the peer whose traffic the fault was limited to, if any";
         direction: Option<Direction>, "text",
             "egress, ingress or both, seen from the target; null for non-network faults";
         attachment: Attachment, "text",
@@ -47,9 +47,10 @@ table_row! {
         runs: u64, "count", "number of repeats pooled; runs with a leader change have separate rows";
         run_names: Vec<String>, "text", "names of the runs, comma-separated";
         leader_changes: u64, "count", "total leader changes in these runs";
-        baselines: Option<u64>, "count", "number of baselines compared with; null if phases of one run are compared";
+        baselines: Option<u64>, "count",
+            "number of baseline (fault-free) runs used; null when comparing phases within a run";
         interval: Option<IntervalKind>, "text",
-            "confidence interval type: between-run, or within-run with a single run or baseline; null if none";
+            "confidence interval type, if any: between-run, or within-run with only one run or baseline";
         ok: u64, "count", "acknowledged operations during the fault";
         not_ok_share: Option<f64>, "share",
             "share of the scheduled operations during the fault that were not acknowledged; mean over repeats";
@@ -72,7 +73,7 @@ table_row! {
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
         ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         noise as "{metric}_noise": Option<f64>, "factor",
-            "normal variation: the largest ratio in baseline and control runs";
+            "normal variation: the largest ratio seen without a real fault";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no", "whether the ratio is within normal variation";
     }
 }
@@ -85,8 +86,8 @@ table_row! {
         healthy_attachment: Option<Attachment>, "text",
             "the healthy members used for comparison; only in rows for clients of the slow member";
         times_healthy_interval: Option<IntervalKind>, "text",
-            "confidence interval type: between-run, or within-run if either side has a single run or baseline; null \
-             if none";
+            "confidence interval type, if any: between-run, or within-run if either client group has only one run or \
+             baseline";
         ..times_healthy: [TimesHealthy; "{metric}" in METRICS];
     }
 }

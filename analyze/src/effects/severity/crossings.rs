@@ -53,23 +53,26 @@ table_row! {
         crossing: Option<f64>, "fault_unit",
             "fault strength at which performance loss reaches the threshold; null if outside the tested range";
         crossing_side: Option<Side>, "text",
-            "where performance loss reaches the threshold: 'within' the tested fault strengths, 'milder' or 'beyond'";
+            "whether the performance loss threshold is reached 'within' the tested fault strengths, at weaker ones \
+             ('milder') or only at stronger ones ('beyond')";
         crossing_low: Option<f64>, "fault_unit",
-            "mild end of the 95 % interval of the fault strength in 'crossing'; null if outside the tested range";
+            "weakest fault in the 95 % confidence interval of 'crossing'; null if outside the tested range";
         low_side: Option<Side>, "text",
-            "crossing_low relative to the tested strengths: within, milder or beyond; null if none";
+            "whether crossing_low is 'within' the tested fault strengths, weaker ('milder') or stronger ('beyond'); \
+             null without a confidence interval";
         crossing_high: Option<f64>, "fault_unit",
-            "severe end of the 95 % interval of 'crossing'. If it is beyond the tested range, this is the fault \
-             strength at which nothing succeeded, or null";
-        high_side: Option<Side>, "text", "crossing_high relative to the tested strengths: within, milder or beyond";
+            "strongest fault in the 95 % confidence interval of 'crossing'; if out of range, the strength at which \
+             every operation failed, or null";
+        high_side: Option<Side>, "text",
+            "whether crossing_high is 'within' the tested fault strengths, weaker ('milder') or stronger ('beyond')";
         interval: Option<IntervalKind>, "text",
-            "confidence interval type: between-run, or within-run if any strength has a single run or baseline; null \
-             if none";
+            "confidence interval type, if any: between-run, or within-run if a fault strength has only one run or \
+             baseline";
         values: u64, "count", "number of fault strengths used";
         value_mildest: Option<f64>, "fault_unit", "mildest fault strength used";
         value_severest: Option<f64>, "fault_unit", "most severe fault strength used";
         runs: u64, "count", "runs used, over all fault strengths";
-        reversals: Vec<String>, "text", "fault strengths that cost less performance than a milder fault; null if none";
+        reversals: Vec<String>, "text", "fault strengths that cost less performance than a milder fault, if any";
         nothing_acknowledged: Vec<String>, "text",
             "fault strengths excluded because no operation succeeded. A milder fault may already reach the loss \
              threshold";
@@ -77,7 +80,7 @@ table_row! {
             "fault strengths excluded because their performance loss may be underestimated. A milder fault may \
              already reach the loss threshold";
         leader_changed: Vec<String>, "text",
-            "fault strengths at which runs with a leader change were excluded; null if none";
+            "fault strengths at which runs with a leader change were excluded, if any";
     }
 }
 

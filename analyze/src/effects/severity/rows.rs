@@ -39,17 +39,17 @@ table_row! {
         ratio_low: Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
         ratio_high: Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         interval: Option<IntervalKind>, "text",
-            "confidence interval type: between-run, or within-run with a single run or baseline; null if none";
+            "confidence interval type, if any: between-run, or within-run with only one run or baseline";
         degradation_percent: Option<f64>, "percent",
             "performance lost: 1 - ratio for throughput, 1 - 1/ratio for latency";
         degradation_low_percent: Option<f64>, "percent", "lower 95 % confidence limit of the performance lost";
         degradation_high_percent: Option<f64>, "percent", "upper 95 % confidence limit of the performance lost";
-        noise: Option<f64>, "factor", "normal variation: the largest ratio in baseline and control runs";
+        noise: Option<f64>, "factor", "normal variation: the largest ratio seen without a real fault";
         within_noise: Option<bool>, "yes/no", "whether the ratio is within normal variation";
         is_reversal: Option<bool>, "yes/no",
             "whether this fault clearly cost less performance than a milder one; null if unknown";
         reversal_from: Option<f64>, "fault_unit",
-            "strength of a milder fault that cost more performance; 0 means no fault";
+            "strength of a milder fault that cost more performance than this one (0: no fault)";
         reversal_because: Option<&'static str>, "text",
             "'leader changed' if that may explain why a milder fault cost more performance";
     }

@@ -249,7 +249,7 @@ fn explain_overlap(value: &Bounds, limit: &Bounds) -> String {
         format!("the limit is relative to a value that may be higher than measured{note}")
     } else if limit.low < limit.high {
         format!(
-            "the limit depends on a p99 from etcd's coarse histogram, so the limit could be anywhere from {} to {} ms",
+            "the limit is derived from a p99 in etcd's coarse histogram and could be anywhere from {} to {} ms",
             number(limit.low),
             number(limit.high)
         )

@@ -24,7 +24,7 @@ const TITLE_HEIGHT: f64 = 2.0 * NOTE_LINE;
 const FOOT_HEIGHT: f64 = 44.0;
 const NAME: Font = Font::new(12.0, INK);
 const NOTES: &str =
-    "Mean and range of runs. Requests cover the fault period. Other outcomes also cover the time after it.";
+    "Mean and range across runs. Requests are counted during the fault, other metrics during and after it.";
 const CENSORED_NOTE: &str = "≥ Lower bound: the application was still inactive when a run ended.";
 
 /// The rows of one fault and target.

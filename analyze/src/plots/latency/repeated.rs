@@ -69,7 +69,7 @@ fn of_label(((_, group), across): (&Group<'_, Vec<LatencyRow>>, &Vec<RepeatsRow>
 
 fn caption(runs: &[Run], groups: &[Group<'_, Vec<LatencyRow>>], curves: &[Vec<Curves>]) -> String {
     join_notes([
-        groups.iter().any(|(_, group)| is_pooled(group)).then_some("Lines with bands: median and range of runs."),
+        groups.iter().any(|(_, group)| is_pooled(group)).then_some("Lines with bands: median and range across runs."),
         Some("n: acknowledged operations."),
         curves.iter().flatten().any(|curves| curves.has_gaps).then_some("Gaps: a run had no responses."),
         runs.iter().any(Run::has_changes).then_some(DAGGER_NOTE),

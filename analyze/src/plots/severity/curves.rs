@@ -141,7 +141,7 @@ impl SeverityRow {
         let changed = if self.reversal_because.is_some() { " (leader changed)" } else { "" };
         let ratio = match self.ratio {
             Some(ratio) => format!("{ratio:.3}{interval}"),
-            None => "(all requests of a run failed)".to_owned(),
+            None => "(all requests failed in a run)".to_owned(),
         };
         format!("{} {} {ratio}{changed}", self.fault_value, unit_in_words(self.curve.fault_unit))
     }

@@ -23,7 +23,7 @@ pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], headin
         .event_keys(runs);
     let caption = join_notes([
         Some("n: acknowledged operations."),
-        has_failures.then_some("Failure bars: a quarter of the panel height means that all requests failed."),
+        has_failures.then_some("Bars: share of requests that failed (100 % is a quarter of the panel height)."),
         runs.iter().any(Run::has_changes).then_some(DAGGER_NOTE),
     ]);
     let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Flat, (x, y));
