@@ -104,7 +104,7 @@ impl Agent {
     }
 
     fn failed(&self, problem: &str) -> Error {
-        Error::run(format!("the recorder's agent for {} failed: {problem}", self.name))
+        Error::run(format!("the recorder's helper process for {} failed: {problem}", self.name))
     }
 }
 
@@ -130,7 +130,10 @@ impl Listener {
             messages::Listener::open(&Path::new("/proc/self/fd").join(open.as_raw_fd().to_string()).join(SOCKET))
         });
         listener.map(Self).map_err(|error| {
-            Error::run(format!("cannot create a socket for the recorder's agents in {}: {error}", folder.display()))
+            Error::run(format!(
+                "cannot create a socket for the recorder's helper containers in {}: {error}",
+                folder.display()
+            ))
         })
     }
 
@@ -142,18 +145,21 @@ impl Listener {
             let left = deadline.saturating_duration_since(Instant::now());
             let mut waiting = [PollFd::new(self.0.as_fd(), PollFlags::POLLIN)];
             let timeout = PollTimeout::try_from(left).unwrap_or(PollTimeout::MAX);
-            let ready = poll(&mut waiting, timeout)
-                .map_err(|errno| Error::run(format!("cannot wait for the recorder's agents: {errno}")))?;
+            let ready = poll(&mut waiting, timeout).map_err(|errno| {
+                Error::run(format!("cannot wait for the recorder's helper containers to start: {errno}"))
+            })?;
             if ready == 0 {
                 let missing: Vec<_> = names.iter().zip(&come).filter(|(_, come)| come.is_none()).collect();
                 let missing: Vec<_> = missing.iter().map(|(name, _)| name.as_str()).collect();
                 return Err(Error::run(format!(
-                    "timed out waiting for the recorder's agent to start for {}",
+                    "timed out waiting for the recorder's helper container for {} to start\n\
+                     hint: check that Docker responds (`docker ps`), then try again",
                     missing.join(", ")
                 )));
             }
-            let failed =
-                |error: io::Error| Error::run(format!("cannot communicate with the recorder's agent: {error}"));
+            let failed = |error: io::Error| {
+                Error::run(format!("cannot communicate with the recorder's helper container: {error}"))
+            };
             let connection = self.0.accept().map_err(failed)?;
             let hello = match connection.receive_within::<Hello>(ANSWER_TIMEOUT) {
                 Ok(Some((hello, _))) => hello,

@@ -105,7 +105,8 @@ impl App {
         let active = match spec.elected() {
             Some((program, election)) => reporter.active().map(|name| (program, name.copy)).ok_or_else(|| {
                 Error::run(format!(
-                    "--target used: the application has no active {}\nhint: use --target with a member name instead",
+                    "cannot find the member that the application uses ('--target used'): there is no active {}\n\
+                     hint: use --target with a member name instead",
                     election.role
                 ))
             })?,
@@ -115,7 +116,10 @@ impl App {
         let addresses: Vec<_> = cluster.members.iter().map(|member| member.client_address.tcp()).collect();
         let found = self.location.run(async move { used_member::find(&process_ids, &addresses) }).await?;
         found.map_err(|problem| {
-            Error::run(format!("--target used: {problem}\nhint: use --target with a member name instead"))
+            Error::run(format!(
+                "cannot find the member that the application uses ('--target used'): {problem}\n\
+                 hint: use --target with a member name instead"
+            ))
         })
     }
 

@@ -123,7 +123,7 @@ pub enum Command {
     Reproduce {
         /// The run folder to repeat
         run: PathBuf,
-        /// Allow running the commands of a custom application
+        /// Allow executing the custom --app commands saved in the run
         #[arg(long)]
         trust_app: bool,
         /// Places that the run needs on this machine.

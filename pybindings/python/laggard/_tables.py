@@ -48,7 +48,7 @@ def _table(name: str, answer: _core.Answer) -> Table:
 class Tables:
     """The tables of `analyze` for one or more runs, with the same names, columns and values.
 
-    :func:`laggard.columns` describes the columns and their units. Runs without a real fault in the same results folder are used
+    :func:`laggard.columns` describes the columns and their units. Fault-free runs in the same results folder are used
     for comparison, as on the command line.
     """
 
@@ -116,7 +116,7 @@ class Tables:
     def delta(self, by: _Keys = "label", *, where: str | None = None) -> Table:
         """How much each fault changed latency and throughput, with 95 % intervals.
 
-        The reference is the time before the fault, or the baseline runs if the fault lasts the whole run.
+        Compares with the time before the fault, or with the baseline runs if the fault lasts the whole run.
 
         Args:
             by: ``"label"`` pools repeats (t intervals between runs); ``"run"`` keeps runs separate (within-run block bootstrap,
@@ -171,7 +171,7 @@ class Tables:
 
         Args:
             metric: ``ops_per_s``, or a latency such as ``response_p99_ms``. Default: throughput, p50 and p99 of response time.
-            crossings: Return the fault strength at each threshold, instead of the loss at each strength.
+            crossings: Instead, return the fault strengths at which the loss reaches ``begins`` and ``certain``.
             begins, certain: The lower and upper thresholds, in percent of performance lost.
 
         Raises:
@@ -298,7 +298,7 @@ class Tables:
             other: The runs to compare with; they may be in another folder.
             metric: ``ops_per_s``, a latency such as ``response_p99_ms``, or ``not_ok_share``. Default: throughput, p50 and p99
                 of response time, and the share of unacknowledged operations. Ignored when comparing two single runs.
-            margin: The largest ratio of two effects that counts as equal.
+            margin: Two effects count as equal if they differ by at most this factor.
             findings: Instead, return one row per measured quantity, such as p99, that says whether B is worse than A.
 
         Raises:

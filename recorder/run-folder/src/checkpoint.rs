@@ -92,8 +92,13 @@ impl Checkpoint {
     }
 
     fn parse(bytes: &[u8], path: &Path) -> Result<Self> {
-        let damaged =
-            || Error::corrupt(path, "is damaged; the operations saved up to this checkpoint cannot be recovered");
+        let damaged = || {
+            Error::corrupt(
+                path,
+                "the checkpoint is damaged, so the operations saved before it cannot be recovered\n\
+                 hint: record the run again",
+            )
+        };
         if bytes.len() < METADATA_AT + FOOTER_END_BYTES + CHECKSUM_BYTES || &bytes[..8] != MAGIC {
             return Err(damaged());
         }
@@ -121,7 +126,11 @@ impl Checkpoint {
         }
         Err(Error::corrupt(
             path,
-            format!("its first {} rows are damaged or missing; they cannot be recovered", self.rows),
+            format!(
+                "the first {} rows cannot be recovered, because some are damaged or missing\n\
+                 hint: record the run again",
+                self.rows
+            ),
         ))
     }
 }

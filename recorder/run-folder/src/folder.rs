@@ -70,7 +70,7 @@ impl RunFolder {
         let dir = fs::canonicalize(dir).map_err(Error::io(dir, "cannot open the run folder"))?;
         let name = dir.file_name().and_then(|name| name.to_str()).unwrap_or_default();
         let Some((stamp, label)) = split_name(name) else {
-            return Err(Error::corrupt(&dir, "is not a run folder: its name does not match <YYYYMMDD_HHMMSS>_<LABEL>"));
+            return Err(Error::corrupt(&dir, "not a run folder: its name does not match <YYYYMMDD_HHMMSS>_<LABEL>"));
         };
         let stamp = stamp.to_owned();
         Ok(Self { dir, stamp, label })

@@ -31,10 +31,9 @@ pub fn imitation_caveat(workload: &WorkloadSpec) -> Option<&'static str> {
             "with external etcd, real Kubernetes controllers lose their lock more often than the simulated ones; use \
              --app kubernetes-external to run real controllers",
         ),
-        _ if has_node_leases || workload.watch_kind == WatchKind::Kubernetes => Some(
-            "they reproduce a Kubernetes API server's load, but not its cache or timeouts; use --app kubernetes to \
-             run a real one",
-        ),
+        _ if has_node_leases || workload.watch_kind == WatchKind::Kubernetes => {
+            Some("the API server's cache and timeouts are not simulated; use --app kubernetes to run a real one")
+        }
         _ => None,
     }
 }

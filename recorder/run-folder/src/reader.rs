@@ -157,7 +157,7 @@ fn check_rows(
     if found == expected {
         return Ok(());
     }
-    Err(damaged(folder, path, format!("has {found} rows, but the manifest lists {expected}")))
+    Err(damaged(folder, path, format!("the file has {found} rows, but the manifest lists {expected}")))
 }
 
 fn row_count<R: ChunkReader>(table: &ParquetRecordBatchReaderBuilder<R>) -> u64 {
@@ -177,7 +177,7 @@ fn batches<R: ChunkReader + 'static>(
     table: ParquetRecordBatchReaderBuilder<R>,
 ) -> Result<impl Iterator<Item = Result<RecordBatch>> + use<R>> {
     if let Some(unknown) = columns.iter().find(|column| table.schema().index_of(column).is_err()) {
-        return Err(damaged(folder, path, format!("has no column {unknown}")));
+        return Err(damaged(folder, path, format!("the file has no column {unknown}")));
     }
     let table = match columns {
         [] => table,
@@ -186,7 +186,8 @@ fn batches<R: ChunkReader + 'static>(
             table.with_projection(mask)
         }
     };
-    let broken = |folder: &RunFolder, path: &Path, error: String| damaged(folder, path, format!("is damaged: {error}"));
+    let broken =
+        |folder: &RunFolder, path: &Path, error: String| damaged(folder, path, format!("the file is damaged: {error}"));
     let is_empty = row_count(&table) == 0;
     let reader = table.with_batch_size(batch_rows).build();
     let reader = reader.map_err(|error| broken(folder, path, error.to_string()))?;
@@ -207,10 +208,10 @@ fn checked<Row: TableRow, R: ChunkReader + 'static>(
     file: R,
 ) -> Result<ParquetRecordBatchReaderBuilder<R>> {
     let table = ParquetRecordBatchReaderBuilder::try_new(file)
-        .map_err(|error| damaged(folder, path, format!("is truncated or damaged ({error})")))?;
+        .map_err(|error| damaged(folder, path, format!("the file is truncated or damaged ({error})")))?;
     match missing_column(table.schema(), &Row::schema()) {
         None => Ok(table),
-        Some(column) => Err(damaged(folder, path, format!("has no column {column} of the expected type"))),
+        Some(column) => Err(damaged(folder, path, format!("the file has no column {column} of the expected type"))),
     }
 }
 

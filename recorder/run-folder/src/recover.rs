@@ -44,7 +44,7 @@ pub(crate) fn recover_in_groups(folder: &RunFolder, group_rows: usize) -> Result
     if !folder.manifest_json().exists() {
         return Err(Error::corrupt(
             folder.dir(),
-            "has no manifest: the recorder was killed before it recorded anything\n\
+            "the folder has no manifest: the recorder was killed before it recorded anything\n\
              hint: you can delete this folder",
         ));
     }

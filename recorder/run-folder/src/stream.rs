@@ -80,7 +80,10 @@ impl Source {
         for column in columns {
             let Ok(place) = there.index_of(column) else {
                 let names: Vec<&str> = there.fields().iter().map(|field| field.name().as_str()).collect();
-                return Err(Error::corrupt(&path, format!("has no column {column} (available: {})", names.join(", "))));
+                return Err(Error::corrupt(
+                    &path,
+                    format!("the file has no column {column} (available: {})", names.join(", ")),
+                ));
             };
             places.push(place);
         }
@@ -160,7 +163,9 @@ impl Source {
             .build()?;
         let batches = reader.collect::<std::result::Result<Vec<_>, _>>();
         let batches = batches.map_err(|error| {
-            ArrowError::ParquetError(damaged(&self.folder, &self.path, format!("is damaged: {error}")).to_string())
+            ArrowError::ParquetError(
+                damaged(&self.folder, &self.path, format!("the file is damaged: {error}")).to_string(),
+            )
         })?;
         match <[RecordBatch; 1]>::try_from(batches) {
             Ok([batch]) => Ok(batch),
@@ -212,7 +217,10 @@ impl Iterator for Stream {
         self.next = (self.next + 1) % self.parts.len();
         self.left -= 1;
         // The thread panicked on damaged data and closed its channel.
-        let batch = batch.unwrap_or_else(|_| Err(ArrowError::ParquetError("is damaged: it cannot be decoded".into())));
+        let batch = batch.unwrap_or_else(|_| {
+            let error = damaged(&self.source.folder, &self.source.path, "the file is damaged".to_owned());
+            Err(ArrowError::ParquetError(error.to_string()))
+        });
         if batch.is_err() {
             self.left = 0;
         }

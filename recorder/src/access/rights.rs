@@ -33,7 +33,7 @@ impl Request<'_> {
             Self::Keys(prefix) => {
                 let quoted_prefix = quoted(prefix);
                 return Some(format!(
-                    "the user has no permission to read and write keys with the prefix {prefix} ({reason})\n\
+                    "the etcd user has no permission to read and write keys with the prefix {prefix} ({reason})\n\
                      hint: run `etcdctl role grant-permission ROLE --prefix readwrite {quoted_prefix}`, or use \
                      another --user"
                 ));
@@ -44,7 +44,7 @@ impl Request<'_> {
             ),
             Self::Hash => ("the replication check (which '--skip replication' disables)", ""),
             Self::Maintenance(Maintenance::Compact) => (
-                "compaction needs read permission on the key prefix laggard/ and also",
+                "compaction needs read permission on the key prefix laggard/; it also",
                 " since etcd 3.4.42, 3.5.28 and 3.6.9",
             ),
             Self::Maintenance(Maintenance::MoveLeader) => ("move-leader", " since etcd 3.4.42, 3.5.28 and 3.6.0"),

@@ -38,7 +38,7 @@ impl Hello {
         }
         if self.build != here.build {
             return Err(Error::environment(format!(
-                "the agent for {} runs a different build of the recorder ({}) than this process ({})\n\
+                "the helper container for {} runs a different build of the recorder ({}) than this process ({})\n\
                  hint: if the recorder was just rebuilt, run the command again",
                 self.name, self.build, here.build
             )));

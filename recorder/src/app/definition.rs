@@ -136,7 +136,10 @@ pub fn check(spec: &AppSpec) -> Result<(), String> {
         return Err("only one [[program]] can define an `election`".into());
     }
     if spec.too_slow.ms == 0 || spec.too_slow.ms > spec.deadline.ms {
-        return Err("`too-slow` must be greater than 0 and must not exceed `deadline`".into());
+        return Err(format!(
+            "`too-slow` ({}) must be greater than 0 and must not exceed `deadline` ({})",
+            spec.too_slow, spec.deadline
+        ));
     }
     for pattern in &spec.path {
         glob::Pattern::new(pattern).map_err(|error| format!("invalid pattern {pattern:?} in `path`: {}", error.msg))?;

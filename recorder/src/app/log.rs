@@ -99,7 +99,7 @@ impl ReportedOperation {
             return Err("start_unix_s must be a recent Unix timestamp in seconds".into());
         }
         if !(0.0..=OPERATION_AGE_S_MAX).contains(&operation.duration_s) {
-            return Err("duration_s must be in seconds, between 0 and 1 day".into());
+            return Err("duration_s must be between 0 and 86400 seconds".into());
         }
         let error = operation.error.filter(|error| !error.is_empty()).map(|error| excerpt(error.as_bytes()));
         Ok(Self { name: excerpt(operation.name.as_bytes()), error, ..operation })
@@ -272,7 +272,7 @@ mod tests {
         let in_ms = parse(r#"{"laggard_operation":"put","start_unix_s":1800000000000,"duration_s":0.1}"#);
         assert_eq!(in_ms.unwrap_err(), "start_unix_s must be a recent Unix timestamp in seconds");
         let in_ns = parse(r#"{"laggard_operation":"put","start_unix_s":1800000000,"duration_s":2000000}"#);
-        assert_eq!(in_ns.unwrap_err(), "duration_s must be in seconds, between 0 and 1 day");
+        assert_eq!(in_ns.unwrap_err(), "duration_s must be between 0 and 86400 seconds");
     }
 
     #[test]

@@ -56,7 +56,7 @@ impl Startup {
         }
         for spec in &self.spec.probes {
             for copy in 0..spec.copies.count(self.members) {
-                let what = format!("the probe {:?} did not succeed", spec.name);
+                let what = format!("the application probe {:?} did not succeed", spec.name);
                 let probe = self.wait_for(spec, copy, deadline).await.map_err(|problem| {
                     self.not_ready(&what, &format!(" ({}){}", one_line(&problem), self.instances.first_log_end()))
                 })?;

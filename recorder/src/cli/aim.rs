@@ -150,7 +150,7 @@ impl SearchTarget {
     pub fn happens(self) -> String {
         match self {
             Self::Throughput { share: 0.5 } => "throughput halves".to_owned(),
-            Self::Throughput { share } => format!("throughput falls to x{share} of normal"),
+            Self::Throughput { share } => format!("throughput falls to {}% of normal", percent(share)),
             Self::ResponseTime { ms, .. } => format!("{} reaches {ms} ms", self.heading()),
             Self::App(harm) => format!("{harm} in most runs"),
         }
@@ -160,9 +160,14 @@ impl SearchTarget {
     pub fn never_happens(self) -> String {
         match self {
             Self::Throughput { share: 0.5 } => "throughput does not halve".to_owned(),
-            Self::Throughput { share } => format!("throughput does not fall to x{share} of normal"),
+            Self::Throughput { share } => format!("throughput does not fall to {}% of normal", percent(share)),
             Self::ResponseTime { ms, .. } => format!("{} does not reach {ms} ms", self.heading()),
             Self::App(harm) => format!("no fault value was found at which {harm} in most runs"),
         }
     }
+}
+
+/// Converts a share to a percentage without floating-point noise.
+fn percent(share: f64) -> f64 {
+    (share * 1e8).round() / 1e6
 }

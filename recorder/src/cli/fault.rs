@@ -100,7 +100,7 @@ impl FaultArgs {
         }
         match kinds::parse(self.kind, self.value_name, self.value.as_ref(), jitter_us, self.distribution)? {
             Some(Effect::Delay { delay_us, .. } | Effect::Fsync { delay_us, .. }) if jitter_us > delay_us => {
-                Err(OptionError::new(&jitter, format!("must not exceed the delay in {}", self.value_name)))
+                Err(OptionError::new(&jitter, format!("must not exceed the delay ({})", self.value_name)))
             }
             effect => Ok(effect),
         }

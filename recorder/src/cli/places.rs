@@ -124,7 +124,7 @@ impl Places {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum ClusterKind {
     /// Running etcd containers if there are any, otherwise a temporary sandbox. On a terminal, the recorder asks before
-    /// using containers. It stops if other clients use them
+    /// using containers. It exits with an error if other clients are using them
     Auto,
     /// Containers on this machine, even if other clients use them; starts new ones if none are running
     Docker,

@@ -126,7 +126,10 @@ impl JournalReader {
         reader.file.read_exact(&mut header[..header_bytes]).map_err(read)?;
         let magic_bytes = header_bytes.min(MAGIC.len());
         if header[..magic_bytes] != MAGIC[..magic_bytes] {
-            return Err(Error::corrupt(&path, "is not a recovery journal, so no operations can be recovered from it"));
+            return Err(Error::corrupt(
+                &path,
+                "the file is not a recovery journal, so no operations can be recovered from it",
+            ));
         }
         if header_bytes < HEADER_BYTES {
             reader.torn = true;
@@ -138,10 +141,10 @@ impl JournalReader {
             return Err(Error::NewerFormat { path, found: number(8), known: FORMAT_VERSION });
         }
         if number(12) as usize != ROW_BYTES {
-            return Err(Error::corrupt(&path, "has an unsupported row size; it cannot be recovered"));
+            return Err(Error::corrupt(&path, "the file has an unsupported row size and cannot be recovered"));
         }
         if bytes(&header, HEADER_CHECKSUM_AT) != Checksum::of(&header[..HEADER_CHECKSUM_AT]).to_le_bytes() {
-            return Err(Error::corrupt(&path, "has a damaged header; it cannot be recovered"));
+            return Err(Error::corrupt(&path, "the file has a damaged header and cannot be recovered"));
         }
         reader.base = Some(u64::from_le_bytes(bytes(&header, 16)));
         Ok(reader)

@@ -40,7 +40,12 @@ pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Qua
     latency.line(format_args!("end_ms,latency_ms"))?;
     let mut anomaly = TextFile::create(folder.anomaly_log())?;
     each_measured_operation(folder, |kind, end_ns, service_ns| {
-        let too_late = || Error::corrupt(folder.operations_parquet(), format!("has an impossible end_ns {end_ns}"));
+        let too_late = || {
+            Error::corrupt(
+                folder.operations_parquet(),
+                format!("the file is damaged: an operation's end time is out of range (end_ns = {end_ns})"),
+            )
+        };
         let slot = seconds.slot(end_ns.div_euclid(NS_PER_S)).ok_or_else(too_late)?;
         let end_unix_ns = u64::try_from(manifest.clock.origin_unix_ns.saturating_add(end_ns)).unwrap_or(0);
         let Some(service_ns) = service_ns else {
@@ -57,7 +62,12 @@ pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Qua
 
     // A workload that ends exactly at the start of a second has no operations in that second.
     let last = manifest.clock.workload_end_ns.saturating_sub(1).div_euclid(NS_PER_S).max(0);
-    let impossible = || Error::corrupt(folder.manifest_json(), "has an impossible clock.workload_end_ns");
+    let impossible = || {
+        Error::corrupt(
+            folder.manifest_json(),
+            "the file is damaged: the run's end time (clock.workload_end_ns) is out of range",
+        )
+    };
     seconds.slot(last).ok_or_else(impossible)?;
     let mut throughput = TextFile::create(folder.throughput_csv())?;
     throughput.line(format_args!("second,ops"))?;

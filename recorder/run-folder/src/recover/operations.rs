@@ -26,7 +26,7 @@ pub(super) fn rebuild(folder: &RunFolder, journal: Option<&File>, group_rows: us
         if folder.operations_checkpoint().exists() && reader::rows::<Operation>(folder, &path).is_err() {
             return Err(Error::corrupt(
                 folder.operations_journal(),
-                "is missing, so its operations cannot be recovered",
+                "the file is missing, so the run's operations cannot be recovered\nhint: record the run again",
             ));
         }
         return keep_or_make_empty::<Operation>(folder, &path);
@@ -113,7 +113,9 @@ impl Head {
             )),
             // The journal is emptied only after a checkpoint, and only a row group makes a table longer than its start.
             None if self.batches.is_none() && has_row_groups(&folder.operations_parquet()) => lost(
-                "is empty and the checkpoint is missing, so the recorded operations cannot be recovered".to_owned(),
+                "the file is empty and the checkpoint is missing, so the recorded operations cannot be recovered\n\
+                 hint: record the run again"
+                    .to_owned(),
             ),
             _ => Ok(()),
         }
@@ -135,13 +137,17 @@ fn write(folder: &RunFolder, head: Head, tail: &Tail, group_rows: usize, found: 
     let mut head_rows = 0;
     for batch in head.batches.into_iter().flatten() {
         let batch = batch.map_err(|error| damaged(&path, &error))?;
-        let operations = Operation::rows(&batch)
-            .map_err(|column| Error::corrupt(&path, format!("column {column} is damaged; it cannot be recovered")))?;
+        let operations = Operation::rows(&batch).map_err(|column| {
+            Error::corrupt(
+                &path,
+                format!("column {column} is damaged and cannot be recovered\nhint: record the run again"),
+            )
+        })?;
         head_rows += operations.len() as u64;
         push(&operations)?;
     }
     if head_rows != head.rows {
-        return Err(damaged(&path, &format!("found {head_rows} rows, but the checkpoint lists {}", head.rows)));
+        return Err(damaged(&path, &format!("found {head_rows} rows, expected {}", head.rows)));
     }
     let mut journal = open_journal(folder, tail.journal)?;
     // The recorder was killed after it had written the checkpoint and before it had emptied the journal.
@@ -176,5 +182,5 @@ fn keep_whole(folder: &RunFolder, path: &Path, rows_min: u64, found: &mut Found)
 }
 
 fn damaged(path: &Path, error: &impl std::fmt::Display) -> Error {
-    Error::corrupt(path, format!("is damaged and cannot be recovered: {error}"))
+    Error::corrupt(path, format!("the file is damaged and cannot be recovered: {error}\nhint: record the run again"))
 }
