@@ -43,7 +43,7 @@ absolute value in ops/s or ms. For not_ok_share, the effects, B - A and the marg
 points.
 
 The verdict depends on the 95 % interval of B/A, and does not affect the exit code:
-  agree        the interval is entirely between 1/margin and margin
+  agree        the interval is entirely between 1/margin and margin (see --margin)
   differ       the interval is entirely outside that range
   cannot tell  neither
 
@@ -60,10 +60,10 @@ succeeded in only one set, the verdict is `differ`. If only some runs of a set h
 
 #[derive(Debug, Args)]
 pub(crate) struct CompareArgs {
-    /// First side: a run, results folder, sweep or label pattern
+    /// Run, results folder, sweep or label pattern to compare
     #[arg(value_name = "A")]
     a: String,
-    /// Second side, to compare with A
+    /// Run or set of runs to compare with A
     ///
     /// If omitted, A must be a run from `recorder reproduce`. It is compared with its original, which must be in the
     /// same results folder.
@@ -86,8 +86,8 @@ pub(crate) struct CompareArgs {
 pub struct Compare {
     /// Largest ratio between B and A that counts as equal
     ///
-    /// Must be at least 1. When two runs are compared, normal variation is used if it is larger. For not_ok_share, the
-    /// margin is always one percentage point.
+    /// Must be at least 1. When two runs are compared, it is raised if necessary to cover normal variation. For
+    /// not_ok_share (unacknowledged operations), a difference of up to one percentage point counts as equal.
     #[arg(long, value_name = "FACTOR", default_value_t = Self::default().margin)]
     pub margin: f64,
     /// Metric to compare sets of runs by (repeatable)
@@ -240,7 +240,7 @@ impl Compare {
         }
         if !has_effects && self.plot.is_some() {
             return Err(Error::nothing(
-                "nothing to plot: the leader changed in the runs of only one side, so the sides are not comparable\n\
+                "nothing to plot: A and B are not comparable, because the leader changed in only one of them\n\
                  hint: omit --plot to see what differs",
             ));
         }
@@ -255,9 +255,8 @@ impl Compare {
             let more = shared.count();
             let more = if more > 0 { format!(" and {more} more") } else { String::new() };
             let first = &first.listed.run;
-            messages.note(format!(
-                "both sides include {first}{more}; comparing a run with itself overstates their agreement"
-            ));
+            messages
+                .note(format!("A and B both include {first}{more}, which makes them look more similar than they are"));
         }
         let [listed_a, listed_b]: [Vec<Listed>; 2] =
             runs.each_ref().map(|runs| runs.iter().map(|run| run.listed.clone()).collect());

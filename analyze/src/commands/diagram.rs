@@ -57,7 +57,7 @@ enum SubjectArg {
     LeaderElection,
     /// Terms, leaders and periods without a leader
     Timeline,
-    /// The current state of a cluster, as an older script drew it: `recorder status` shows that
+    /// Not supported; use `recorder status` for a running cluster
     #[value(hide = true)]
     ClusterStatus,
 }

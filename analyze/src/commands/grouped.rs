@@ -45,8 +45,10 @@ pub(super) fn load_effects(
 ) -> Result<(Analysis, Vec<Run>)> {
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
     if grouping.condition.as_ref().and_then(Condition::for_operations).is_some_and(|terms| terms.has_factors()) {
-        messages
-            .note("the filter uses run settings, so it may select different operations in a run and in its baselines");
+        messages.note(
+            "the filter refers to run settings, so it may match different operations in fault runs and baseline \
+                 runs",
+        );
     }
     let needs = if grouped::delta::is_default(&grouping) {
         Needs::new(Need::EFFECTS)
@@ -68,12 +70,12 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
         } else if is_about_runs {
             format!("only runs where {condition}")
         } else {
-            format!("only operations where {condition}; their rates are averaged over the whole phase or second")
+            format!("only operations where {condition} are counted; ops/s is averaged over the whole phase or second")
         });
     }
     if grouping.has("role") && !is_empty {
         notes.push(
-            "\"slow\" members are the fault's targets; leader and follower roles are as of each operation's scheduled \
+            "\"slow\" means a target of the fault; leader or follower is the role when the operation was scheduled to \
              start"
                 .to_owned(),
         );

@@ -19,7 +19,7 @@ Source folders are never modified, and the same files are imported only once. Un
 reported.
 
 The files do not record which member received a request, ids, terms, revisions or leader changes, so these stay \
-unknown. Nor do they record when operations were due, so response time equals service time and excludes any wait \
+unknown. Nor do they record when operations were scheduled, so response time equals service time and excludes any wait \
 before sending (coordinated omission). Results for imported runs carry a note about this. Failed operations count as \
 unknown, because they may have been applied.
 

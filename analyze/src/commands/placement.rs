@@ -35,8 +35,8 @@ pub struct Placements {
 }
 
 /// Error message when no run can be placed.
-pub(super) const NOTHING: &str = "no placements to compare: this needs runs with exactly one fault, a known target \
-     and a known client position\n\
+pub(super) const NOTHING: &str = "cannot compare client placements: no run has exactly one fault and records both \
+     its target and which members the clients used\n\
      hint: check the runs with `analyze list`, or record some with `recorder sweep --preset placement`";
 
 impl Query for Placements {

@@ -39,7 +39,7 @@ pub(crate) struct Plot {
     /// The default is throughput, plus median and p99 latency for runs at a fixed rate.
     #[arg(long, value_enum)]
     kind: Option<PlotKind>,
-    /// Percentile axis of --kind cdf [default: nines]
+    /// Percentile axis scale for --kind cdf [default: nines]
     #[arg(long, value_enum)]
     scale: Option<Scale>,
     #[command(flatten)]

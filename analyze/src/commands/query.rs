@@ -98,8 +98,7 @@ fn notes(query: &sql::Query, result: &DataFrame, selection: &Selection, runs: &[
         selection.of_kind.is_none() && runs.iter().any(|run| run.listed.manifest.spec.workload.has_others());
     if has_other_kinds && query.uses_table("operations") && !query.uses_column("kind") {
         notes.push(
-            "the operations table also has rows for leases, locks, watches or attempts; filter on the kind column to \
-             separate them"
+            "the operations table also has lease, lock, watch or request-attempt rows; filter on kind to separate them"
                 .to_owned(),
         );
     }

@@ -18,10 +18,11 @@ and a comparison (mid: during/before; full: during/baseline). Repeats are pooled
 leader change are shown as separate points and excluded from the curve.
 
 `lost` is 1 - ratio for throughput and 1 - 1/ratio for latency, so 50 % means half the throughput or twice the \
-latency. The danger zone begins at a loss of --begins percent (by default throughput x0.9, latency x1.11) and is \
-certain at --certain percent (x0.5, x2).
+latency. A fault starts to matter at a loss of --begins percent (by default throughput x0.9, latency x1.11) and is \
+clearly harmful at --certain percent (x0.5, x2).
 
-The logarithm of the ratio is interpolated linearly between measured strengths. A crossing outside the measured range \
+The logarithm of the ratio is interpolated linearly between measured strengths. A crossing is the strength at which \
+the loss reaches one of these thresholds. A crossing outside the measured range \
 is shown with < or >, never extrapolated. Its 95 % interval contains every strength at which a t test over the runs \
 cannot distinguish the loss from the threshold. A strength with a single run uses its within-run interval (block \
 bootstrap), marked `w`.

@@ -70,7 +70,7 @@ impl Conclusion {
         let mut sentences = Vec::new();
         if !self.has_difference() {
             sentences.push(format!(
-                "No difference was found between A and B in any of {} labels; that does not rule one out.",
+                "No difference was found between A and B for any of the {} labels, but one may still exist.",
                 self.0.len()
             ));
         }
@@ -78,8 +78,9 @@ impl Conclusion {
             ranked.iter().take(LABELS_MAX).map(|(label, pairs, _)| format!("{label}: {}", variants_headline(pairs))),
         );
         sentences.extend(
-            (ranked.len() > LABELS_MAX)
-                .then(|| format!("{} more labels differ or may differ.", ranked.len() - LABELS_MAX)),
+            (ranked.len() > LABELS_MAX).then(|| {
+                format!("A and B differ, or may differ, for {} more of the labels.", ranked.len() - LABELS_MAX)
+            }),
         );
         sentences
     }

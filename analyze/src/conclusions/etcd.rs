@@ -31,10 +31,10 @@ table_row! {
         member_caught_up: Pooled;
         response_p50_ms: Option<f64>, "ms", "median response time during the fault; median over runs";
         not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; median over runs";
-        leases: Option<u64>, "count", "total leases over all runs; null without leases";
+        leases: Option<u64>, "count", "total leases over all runs; null if none were used";
         leases_lost: Option<u64>, "count", "leases that expired or could not be renewed within their TTL";
         lock_lost: Option<u64>, "count",
-            "number of times a holder lost the lock, over all runs; null without lock candidates";
+            "number of times a client lost the lock, over all runs; null without a lock workload";
         watch_late_s: Option<f64>, "s", "longest delay of a watch event in any run; null without watchers";
         watch_missed: Option<u64>, "count",
             "writes that a watcher never received, over all runs; null without watchers";

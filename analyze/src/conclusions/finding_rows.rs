@@ -28,7 +28,7 @@ table_row! {
             "number of additional repeats that may give a conclusive answer; null if they would not help or are not \
              needed";
         margin: Option<f64>, "number",
-            "for an \"unchanged\" answer, the largest change that cannot be ruled out. It is a factor in rows with a \
+            "for an \"unchanged\" finding, the largest change that cannot be ruled out: a factor in rows with a \
              ratio, otherwise a difference";
         unit: &'static str, "text", "unit of the values: count, share, ms, ops/s or cores";
         value: Option<f64>, "number",
@@ -38,7 +38,8 @@ table_row! {
         value_high: Option<f64>, "number", "upper bound of the value's 95 % interval";
         value_min: Option<f64>, "number", "lowest value of the measured quantity in any run";
         value_max: Option<f64>, "number", "highest value of the measured quantity in any run";
-        at_least: Option<bool>, "yes/no", "whether the true value may be higher, because a timeout or the recording's end cut it off";
+        at_least: Option<bool>, "yes/no",
+            "whether the true value may be higher, because a timeout or the run's end interrupted the measurement";
         reference: Option<f64>, "number",
             "the value compared against: from before the fault, from baseline runs, or from the runs named in the \
              \"against\" column";

@@ -102,7 +102,10 @@ impl Recorded {
         let unknown: Vec<_> =
             unknown.map(|&(from_ns, to_ns)| format!("{} to {}", time(from_ns), time(to_ns))).collect();
         if !unknown.is_empty() {
-            notes.push(format!("The endpoints do not show whether there was a leader: {}.", listed(&unknown, LISTED)));
+            notes.push(format!(
+                "The sampled members do not show whether there was a leader from {}.",
+                listed(&unknown, LISTED)
+            ));
         }
         let never: Vec<String> = (0..self.leadership.role_periods.len())
             .filter(|&at| self.leadership.role_periods[at].is_empty())
@@ -198,8 +201,8 @@ impl Recorded {
         }
         match change.terms_between() {
             0 => {}
-            1 => words += " No leader was seen in one intermediate term.",
-            terms => words += &format!(" No leader was seen in {terms} intermediate terms."),
+            1 => words += " One term passed in between with no leader observed.",
+            terms => words += &format!(" In between, {terms} terms passed with no leader observed."),
         }
         words + &self.end_of_leadership(change)
     }
@@ -231,7 +234,9 @@ impl Recorded {
             && (!self.leadership.is_measured(0, i64::MAX)
                 || self.leadership.unsampled.overlaps(0, self.facts.phases.end_ns()))
         {
-            return Some("It is unknown whether an election took place.".to_owned());
+            return Some(
+                "The status samples are incomplete, so it is unknown whether an election took place.".to_owned(),
+            );
         }
         Some(match self.leadership.leader_periods.first() {
             None => "No leader was seen in this run.".to_owned(),

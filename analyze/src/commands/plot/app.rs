@@ -42,8 +42,8 @@ pub(super) fn draw_severity(selection: &Selection, messages: &mut Messages) -> R
     if rows.is_empty() {
         return Err(Error::nothing(
             OptionName::Kind
-                + " app-severity needs application runs that differ only in their fault value, and found none\n\
-                   hint: record a sweep with an application and several fault values",
+                + " app-severity needs application runs that differ only in fault strength, but none were found\n\
+                     hint: record a sweep with an application and several fault values",
         ));
     }
     let svg = plots::app::severity::draw_svg(&rows, &subject(selection))?;

@@ -143,7 +143,7 @@ pub(super) fn check_picture_count(kind: PlotKind, runs: usize) -> Result<()> {
     /// More pictures are probably a mistake.
     const PICTURES_MAX: usize = 200;
     if runs > PICTURES_MAX {
-        let problem = format!(" {kind} writes one file per run, and {runs} runs match (at most {PICTURES_MAX})");
+        let problem = format!(" {kind} writes one file per run, but {runs} runs match and the limit is {PICTURES_MAX}");
         let advice =
             Message::from("\nhint: select fewer runs with ") + OptionName::Pattern + " or " + OptionName::Sweep;
         return Err(Error::usage(OptionName::Kind + problem + advice));
@@ -162,8 +162,9 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     if rows.is_empty() {
         return Err(Error::nothing(
             OptionName::Kind
-                + " timeouts needs runs with member samples and a fault such as a leader pause, and found none\n\
-                   hint: record them with `recorder tune`",
+                + " timeouts needs runs with recorded member status and a fault such as a leader pause, but none \
+                     were found\n\
+                     hint: record them with `recorder tune`",
         ));
     }
     let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
@@ -299,8 +300,8 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
         left_out if left_out == count => {
             return Err(Error::nothing(
                 OptionName::Kind
-                    + " recovery needs a run with data before and after its fault, and found none\n\
-                       hint: `analyze list` shows when each fault started and ended",
+                    + " recovery needs a run with data before and after its fault, but none was found\n\
+                         hint: `analyze list` shows when each fault started and ended",
             ));
         }
         left_out => {

@@ -36,13 +36,13 @@ table_row! {
             "operation kind (put, get, ...) that the row covers: \"all\", or the only kind in the workload";
         compared: Option<Compared>, "text",
             "phases compared, such as during/before or during/baseline; null if there is nothing to compare with";
-        runs: u64, "count", "number of runs in the row; for a sweep, only experiments (no baselines or controls)";
+        runs: u64, "count", "number of runs summarized; for a sweep, excludes baseline and control runs";
         throughput: Effect;
         response_p50: Effect;
         response_p99: Effect;
         interval: Option<IntervalKind>, "text",
-            "type of the 95 % intervals: between-run (over repeats) or within-run (from one run); null if there are \
-             none";
+            "type of the 95 % intervals: between-run (over repeats) or within-run (from one run); null without \
+             intervals";
         not_ok_share: Option<f64>, "share",
             "share of the operations scheduled during the fault that were not acknowledged";
         not_ok_share_reference: Option<f64>, "share",
@@ -72,10 +72,9 @@ table_row! {
             "the fault, and its worst findings during and after it; for a sweep, the headline of its worst experiment";
         leases_lost: Option<u64>, "count",
             "leases that expired or could not be renewed within their TTL, each counted once; null without leases";
-        lock_lost: Option<u64>, "count", "number of times a holder lost the lock; null without lock candidates";
+        lock_lost: Option<u64>, "count", "number of times a client lost the lock; null without a lock workload";
         lock_free_s: Option<f64>, "s",
-            "time after the warm-up during which no client held the lock, summed over runs; null without lock \
-             candidates";
+            "time after the warm-up with no lock holder, summed over runs; null without a lock workload";
         watch_late_s: Option<f64>, "s",
             "longest delay between a client learning of a write and a watcher receiving it; null without watchers";
         watch_missed: Option<u64>, "count",
@@ -190,7 +189,7 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
     } else if first.listed.manifest.imported.is_some() && !has_effects && first.factors.fault.is_some() {
         lines.push((
             "time of the fault",
-            "unknown; if you know it, import the files again with `analyze import --inject-at`".to_owned(),
+            "unknown; to set it, delete the imported run and repeat `analyze import` with --inject-at".to_owned(),
         ));
     }
     lines.extend(clients(group).map(|clients| ("setup", clients)));

@@ -26,21 +26,21 @@ table_row! {
         significant: u64, "count",
             "experiments in the sweep with a statistically significant change in throughput or latency";
         not_comparable: u64, "count",
-            "labels that cannot be evaluated for lack of fault-free data";
+            "experiments that cannot be evaluated for lack of fault-free data";
         worst: Option<String>, "text",
-            "the experiment label with the most harmful finding; null if no harm was found";
+            "label of the most harmful experiment; null if no harm was found";
         worst_response_p99_ratio: Option<f64>, "factor",
             "p99 response time with the fault divided by p99 without it, in the sweep's most harmful experiment";
         worst_throughput_ratio: Option<f64>, "factor",
             "throughput with the fault divided by throughput without it, in the sweep's most harmful experiment";
-        controls: u64, "count", "number of controls in the sweep (labels whose fault should have no effect)";
+        controls: u64, "count", "number of control experiments, whose fault should have no effect";
         controls_with_effect: u64, "count",
-            "controls (labels whose fault should have no effect) that show a change anyway; should be 0";
+            "control experiments (whose fault should have no effect) that show a change anyway; should be 0";
         controls_cannot_tell: u64, "count",
-            "controls (labels whose fault should have no effect) with an inconclusive result";
-        leader_changed: u64, "count", "labels with a leader change in at least one run";
+            "control experiments (whose fault should have no effect) with an inconclusive result";
+        leader_changed: u64, "count", "experiments with a leader change in at least one run";
         not_recovered: u64, "count",
-            "labels with at least one run in which throughput or a latency was not observed to recover";
+            "experiments with a run in which throughput or latency was not observed to recover";
         headline: String;
     }
 }
@@ -145,12 +145,17 @@ fn tally(experiments: &[&Verdict]) -> String {
 fn control_sentence(controls: &[&Verdict], has_others: bool) -> String {
     let harmed = labels(controls, |verdict| verdict.harm().is_some());
     match labels(controls, |_| true).len() {
-        0 if has_others => "The controls are not among the selected runs.".to_owned(),
-        0 => "There is no control run.".to_owned(),
+        0 if has_others => "The selection excludes the control runs, which check for false alarms.".to_owned(),
+        0 => "There is no control run to check for false alarms.".to_owned(),
         _ if !harmed.is_empty() => {
-            format!("Harm was also found in the control {}, which should show none.", enumerate(&harmed, NAMED_MAX))
+            format!(
+                "Harm was found in control runs ({}), whose fault should have no effect; check for other causes.",
+                enumerate(&harmed, NAMED_MAX)
+            )
         }
-        1 => "No harm was found in the control.".to_owned(),
-        all => format!("No harm was found in the {all} controls."),
+        1 => "As expected, no harm was found in the control experiment, whose fault should have no effect.".to_owned(),
+        all => format!(
+            "As expected, no harm was found in the {all} control experiments, whose faults should have no effect."
+        ),
     }
 }

@@ -18,17 +18,19 @@ impl Recorded {
             let leader = lags.iter().max_by_key(|lag| lag.led).filter(|lag| lag.led > 0).map(|lag| lag.member);
             let Some(leader) = leader else {
                 let is_outside = self.leadership.leader_periods.iter().any(|period| period.leader >= members);
-                let text = if is_outside { "no leader among the endpoints" } else { "no leader was seen" };
+                let text =
+                    if is_outside { "the leader was not among the sampled endpoints" } else { "no leader was seen" };
                 steps.push(Step::Note { first: 0, last: members, text: text.to_owned() });
                 continue;
             };
             let shared: Vec<String> = lags
                 .iter()
                 .filter(|lag| lag.led > 0 && lag.member != leader)
-                .map(|lag| format!("{} led in {} of {} samples", self.name(lag.member), lag.led, lag.samples))
+                .map(|lag| format!("{} was leader in {} of {} samples", self.name(lag.member), lag.led, lag.samples))
                 .collect();
             if !shared.is_empty() {
-                let text = format!("showing {}, which led longest; {}", self.name(leader), listed(&shared, LISTED));
+                let text =
+                    format!("showing {}, which was leader longest; {}", self.name(leader), listed(&shared, LISTED));
                 steps.push(Step::Note { first: 0, last: members, text });
             }
             let written = self.writes.by_phase.iter().find(|written| written.phase == phase);
@@ -44,7 +46,7 @@ impl Recorded {
                 steps.push(Step::Note { first: to, last: to, text: lag_in_words(lag) });
             }
             let majority = members / 2 + 1;
-            let text = format!("committed once any {majority} of {members} members have it");
+            let text = format!("an entry is committed once {majority} of {members} members have it");
             steps.push(Step::Note { first: actor(leader), last: actor(leader), text });
             let answer = written.map_or("nothing acknowledged".to_owned(), acknowledged_in_words);
             steps.push(Step::Message { from: actor(leader), to: 0, text: answer, line: Line::Dashed });
@@ -104,7 +106,7 @@ fn lag_in_words(lag: &Lag) -> String {
         words += &format!("; up to {unapplied} committed but not yet applied");
     }
     if lag.led > 0 {
-        words += &format!("; led in {} of {} samples", lag.led, lag.samples);
+        words += &format!("; was leader in {} of {} samples", lag.led, lag.samples);
     }
     if lag.unanswered > 0 {
         words += &format!("; no response to {} of {} status requests", lag.unanswered, lag.samples);
