@@ -53,7 +53,7 @@ pub(crate) fn other_tables() -> Vec<DocumentedTable> {
             "application failures and downtime; one row per application, fault, target and fault strength",
             &[&app::severity::AppSeverityRow::describe()]),
         DocumentedTable::new("columns", "analyze columns",
-            "one row per column of a table",
+            "column descriptions; one row per column",
             &[&ColumnRow::describe()]),
         DocumentedTable::new("groups", "analyze summary, throughput, cdf or delta with --by",
             "the columns that --by adds to a command's table; --by also accepts columns of the factors table",

@@ -47,7 +47,7 @@ pub(crate) fn describe_skipped(cluster: &Cluster) -> Option<String> {
 fn describe_file(file: &FileSummary) -> String {
     match &file.problem {
         Some(problem) => format!("{} ({problem})", file.path),
-        None if file.other_lines == 0 => format!("{} (empty, or only other metrics)", file.path),
+        None if file.other_lines == 0 => format!("{} (empty, or has no relevant metrics)", file.path),
         None => format!("{} ({} not recognized as etcd logs or metrics)", file.path, counted(file.other_lines, "line")),
     }
 }
@@ -55,7 +55,7 @@ fn describe_file(file: &FileSummary) -> String {
 fn describe_times(cluster: &Cluster) -> Vec<String> {
     let mut notes = Vec::new();
     if cluster.has_mixed_clocks() {
-        let lacking = if cluster.clocks.contains(&Clock::WithoutYear) { "year or zone" } else { "zone" };
+        let lacking = if cluster.clocks.contains(&Clock::WithoutYear) { "year or time zone" } else { "time zone" };
         notes.push(format!(
             "Some timestamps have no {lacking}, and may not line up with the others, so causes are rated \"possible\" \
              at most. For full timestamps, use `kubectl logs --timestamps` or `journalctl -o short-iso-precise`."
@@ -70,7 +70,7 @@ fn describe_times(cluster: &Cluster) -> Vec<String> {
     }
     if cluster.untimed_events > 0 {
         notes.push(format!(
-            "The order of {} without a timestamp is not known.",
+            "Could not place {} on the timeline because timestamps are missing.",
             counted(cluster.untimed_events, "message")
         ));
     }

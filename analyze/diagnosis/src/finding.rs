@@ -205,7 +205,7 @@ fn summary(suspicion: &Suspicion, member: Option<&str>) -> String {
         Cause::Defragmentation => "a defragmentation",
         Cause::Compaction => "a compaction",
         Cause::Unknown => {
-            let trouble = member.map_or("there was trouble".to_owned(), |member| format!("{member} was held up"));
+            let trouble = member.map_or("there was trouble".to_owned(), |member| format!("{member} stalled"));
             return format!("Cannot tell: {trouble}, but this input does not show why");
         }
         Cause::None => return "Nothing wrong in this input".to_owned(),
@@ -214,7 +214,6 @@ fn summary(suspicion: &Suspicion, member: Option<&str>) -> String {
     let preposition = match suspicion.cause {
         Cause::ExpensiveRequests => " to",
         Cause::Failure(Failure::MemberDown | Failure::MemberUnreachable) => ":",
-        Cause::Failure(_) => ", on",
         _ => " on",
     };
     let place = member.map(|member| format!("{preposition} {member}")).unwrap_or_default();

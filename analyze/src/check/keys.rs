@@ -345,7 +345,7 @@ impl Judge<'_> {
             } else if has_others {
                 tally.doubtful += 1;
             } else {
-                tally.violations.add(|| format!("{}, which no client could have written", in_words(known)));
+                tally.violations.add(|| format!("{}, which no recorded write explains", in_words(known)));
             }
         }
     }

@@ -226,6 +226,6 @@ fn members_agree(subject: &Subject) -> Finding {
         Verdict::NotApplicable => Finding { verdict: Verdict::Held, ..finding },
         _ => finding,
     }
-    .with(format!("data hashes from {} members", known.len()))
+    .with(format!("members that returned a data hash: {}", known.len()))
     .doubted(doubt)
 }

@@ -67,7 +67,7 @@ impl Run {
     fn more_writes(&self) -> Option<&'static str> {
         let workload = &self.listed.manifest.spec.workload;
         if workload.app.is_some() {
-            return Some("the application also writes");
+            return Some("the application also writes to etcd");
         }
         let mut effects = self.listed.manifest.spec.faults().map(|fault| fault.effect);
         if effects.any(|effect| {
@@ -76,7 +76,7 @@ impl Run {
             return Some("the write burst adds unrecorded writes");
         }
         let updates = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
-        (updates || workload.lock.is_some()).then_some("lock candidates or leases also write")
+        (updates || workload.lock.is_some()).then_some("the lock or lease clients also write to etcd")
     }
 
     /// Returns why other clients may have written to the cluster.

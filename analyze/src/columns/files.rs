@@ -7,8 +7,8 @@ pub(super) const OPERATIONS: &[Documented] = documented! {
     "worker", "number",
         "worker that ran the operation; for leases, locks and watches, the number of the lease, candidate or watcher";
     "kind", "text",
-        "put, get, get_serializable, txn (compare-and-swap), delete or list. Other rows are lease (a renewal), lock \
-         (a change of holder), watch (an event) or single attempts such as put_attempt";
+        "put, get, get_serializable, txn (compare-and-swap), delete or list. Also lease (a renewal), lock (a change \
+         of holder), watch (an event), or put_attempt etc. (one attempt at a request)";
     "intended_ns", "ns",
         "when the operation was scheduled to start, from the end of the warm-up; negative in the warm-up";
     "start_ns", "ns", "when the request was sent; null if it never was";
@@ -19,7 +19,7 @@ pub(super) const OPERATIONS: &[Documented] = documented! {
     "member", "number", "member that responded, as an index into the manifest's members; null without a response";
     "raft_term", "number", "Raft term in the response";
     "revision", "number", "store revision in the response";
-    "key", "number", "number of the key in the workload's key set";
+    "key", "number", "index of the key in the workload's key set";
     "seen_mod_revision", "number", "the key's mod revision as seen by a read; 0 if the key did not exist";
     "txn_succeeded", "yes/no", "whether the transaction's comparison succeeded";
     "value_bytes", "bytes", "size of the value written or read";
@@ -41,7 +41,7 @@ pub(super) const FAULTS: &[Documented] = documented! {
     "rate_bit_per_s", "bit/s", "requested bandwidth limit";
     "target_asked", "text",
         "requested target: leader, follower, all, all-but-leader, used (by the application) or a member's name";
-    "target", "number", "member that was hit, as an index into the manifest's members";
+    "target", "number", "targeted member, as an index into the manifest's members";
     "role", "text", "the target's role at injection: leader or follower; empty if unknown";
     "scope", "text", "affected traffic: all, peers or clients; empty for non-network faults";
     "peer", "number",
@@ -79,8 +79,8 @@ pub(super) const FAULTS: &[Documented] = documented! {
     "backlog_max", "count", "peak length of the packet queue, for netem or a rate limit";
     "hold_mean_us", "us", "mean delay that the recorder added to a packet or fsync call";
     "hold_max_us", "us", "longest delay of a packet or fsync call";
-    "loss_low_percent", "percent", "lower end of the 99.9 % Wilson interval of the drop probability";
-    "loss_high_percent", "percent", "upper end of the 99.9 % Wilson interval of the drop probability";
+    "loss_low_percent", "percent", "lower end of the 99.9 % Wilson confidence interval for packet loss";
+    "loss_high_percent", "percent", "upper end of the 99.9 % Wilson confidence interval for packet loss";
     "calls_held", "count", "fsync and fdatasync calls that received the full delay, for fsync faults";
     "cpu_used_percent", "percent", "the member's CPU usage during the fault (100 is one CPU), for pause and cpu faults";
     "cpu_before_percent", "percent", "the member's CPU usage before the fault";
@@ -102,10 +102,11 @@ pub(super) const SAMPLES: &[Documented] = documented! {
 
 pub(super) const APP: &[Documented] = documented! {
     "kind", "text",
-        "probe or operation (reported by a program) for requests; otherwise event, exit, restart, active or inactive";
+        "row type: probe (recorder's request), operation (application-reported request), event, exit, restart, active \
+         or inactive";
     "name", "text", "name of the probe, operation or event; for other kinds, the program's name";
     "program", "text", "program that reported the request or event; null for probes";
-    "copy", "number", "which copy of the program or probe, from 0";
+    "copy", "number", "instance number of the program or probe, from 0";
     "intended_ns", "ns",
         "when the probe was scheduled, the operation began or the event was seen, from the end of the warm-up";
     "end_ns", "ns", "when the request ended; for other kinds, equal to intended_ns";
@@ -114,7 +115,7 @@ pub(super) const APP: &[Documented] = documented! {
 };
 
 pub(super) const FINAL_STATE: &[Documented] = documented! {
-    "key", "number", "number of the key in the workload's key set";
+    "key", "number", "index of the key in the workload's key set";
     "create_revision", "number", "revision at which the key was last created";
     "mod_revision", "number", "revision at which the key was last modified";
     "version", "count", "writes to the key since it was last created, including the creation";

@@ -15,12 +15,12 @@ use crate::{Error, Messages, Result, text};
 pub(super) const HELP: &str = "\
 Requests are the recorder's probes and the operations that the application's programs reported. A request counts as \
 failed if it did not succeed or exceeded the application's too-slow limit. It belongs to the phase in which it was \
-due, or to `during` if it was in flight when the fault started. Exits, restarts, events and failovers in the warm-up \
-count as `before`. p50 and p99 cover successful requests; max covers all requests.
+scheduled, or to `during` if it was in flight when the fault started. Exits, restarts, events and failovers in the \
+warm-up count as `before`. p50 and p99 cover successful requests; max covers all requests.
 
-A failover is one copy of the application taking over from another. `inactive` is the time with no active copy, and \
-`overlap` the time in which several copies claimed to be active. These are measured only if the application defines an \
-election. When runs are pooled, counts are summed and the longest inactive and overlap times are shown.";
+A failover is one instance of the application taking over from another. `inactive` is the time with no active \
+instance, and `overlap` the time in which several claimed to be active. These are measured only if the application \
+defines an election. When runs are pooled, counts are summed and the longest inactive and overlap times are shown.";
 
 /// The options of `analyze app`.
 #[derive(Debug, Default, Args)]

@@ -15,7 +15,7 @@ use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
 A bundle is a single file that contains runs, their sweep's plan, machine and version details, a report, and a SHA-256 \
-checksum of each file. The runs needed for comparison (baselines, controls, the original of a reproduction) are \
+checksum of each file. The runs needed for comparison (baselines, no-op fault runs, originals of reruns) are \
 included, so the bundle yields the same numbers. Unfinished runs are skipped and listed, as are failed runs unless you \
 use --include-failed. The same runs always produce an identical file.
 
@@ -80,7 +80,7 @@ impl Bundle {
             messages.note_all(written.contents.left_out.iter().map(|what| format!("left out {what}")));
             let compared = written.contents.runs.iter().filter(|run| run.reason == Reason::Compared).count();
             messages.note(format!(
-                "bundled {} ({compared} included for comparison), {} bytes, sha256 {}",
+                "bundled {} ({compared} added automatically for comparison), {} bytes, sha256 {}",
                 runs(written.contents.runs.len()),
                 written.size_bytes,
                 written.sha256

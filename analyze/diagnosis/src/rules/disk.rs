@@ -140,7 +140,7 @@ fn combine(cluster: &Cluster, span: Span, parts: Vec<Suspicion>) -> Suspicion {
         .evidence
         .extend(worst_first.filter_map(|part| part.evidence.into_iter().next()).take(cluster.members.len()));
     suspicion.evidence.extend(symptoms::slow_requests(cluster, span));
-    suspicion.against.push(format!("The disk of a single member: syncs were slow on {members} together."));
+    suspicion.against.push(format!("The disk of a single member: syncs were slow on {members} at the same time."));
     suspicion
         .open
         .push("Whether the slow members use the same storage, or run on the same overloaded host.".to_owned());
@@ -203,9 +203,9 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, signals: &[Signal<'_>],
         || line_during_sync(member, &logged).is_some();
     suspicion.set_likely(stands_out && was_running && is_repeated && !case.explains(member.index, span));
     if !was_running {
-        suspicion
-            .open
-            .push("Whether the process was paused or starved of CPU time, which lengthens a sync too.".to_owned());
+        suspicion.open.push(
+            "Whether the process was paused or starved of CPU time, which also makes disk syncs look slow.".to_owned(),
+        );
     }
     if cluster.members.iter().any(|member| member.metrics.covered.is_none()) {
         suspicion.next_step += &format!("\nMeasure the sync times:\n{COLLECT}");
@@ -222,7 +222,7 @@ pub(super) fn describe(samples: &Histogram, noun: &str) -> String {
     );
     let tails = [STALL_S, 0.512].map(|bound| (samples.count_above(bound), bound));
     for (count, bound) in tails.into_iter().filter(|(count, _)| *count > 0.0) {
-        text += &format!(", {count:.0} of them more than {}", duration(bound));
+        text += &format!(", {count:.0} of them over {}", duration(bound));
     }
     text
 }
@@ -259,7 +259,7 @@ fn compare_members(cluster: &Cluster, member: &Member, span: Span, suspicion: &m
     if !slow.is_empty() {
         let others = cluster.labels(slow.iter().copied());
         suspicion.open.push(format!(
-            "Syncs were not much faster on {others}: the members may share their storage or their host."
+            "Whether the members share storage or a host: disk syncs were also fairly slow on {others}."
         ));
     }
     if !unknown.is_empty() {

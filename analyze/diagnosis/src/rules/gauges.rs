@@ -58,7 +58,7 @@ fn find_alarm(case: &mut Case, member: &Member, alarm: Metric, failure: Failure)
     let has_ended = raised.zip(latest).is_some_and(|(raised, latest)| raised.end_ns < latest.span.end_ns);
     let ending = if has_ended { ", but not in the latest scrape" } else { "" };
     let suspicion =
-        add(case, failure, None, (format!("The metrics of {} show the alarm{ending}", member.label), location));
+        add(case, failure, None, (format!("The metrics of {} show an active alarm{ending}", member.label), location));
     suspicion.span = suspicion.span.or(raised);
     suspicion.recurrences.extend(raised);
     suspicion.set_likely(true);
@@ -107,7 +107,7 @@ fn find_quota(cluster: &Cluster, case: &mut Case) {
     for (member, size) in full {
         let used = size.used.map(|used| format!("; {} are in use", bytes(used))).unwrap_or_default();
         let text = format!(
-            "The database of {} is {}, with a quota of {}{used}",
+            "The database of {} is {}, and its quota is {}{used}",
             member.label,
             bytes(size.file),
             bytes(size.quota)

@@ -65,7 +65,7 @@ pub(super) fn describe(cluster: &Cluster) -> Suspicion {
             Some(format!("Nothing of concern: {} in {}", counted(slow, "slightly slow request"), duration(logged_s)));
     } else if !absent.is_empty() {
         suspicion.headline =
-            Some(format!("Nothing wrong in this input, but it has no log, metrics or status of {absent}"));
+            Some(format!("Nothing wrong in this input, but it has no log, metrics or status for {absent}"));
     } else if has_only_logs && logged_s < SHORT_LOG_S {
         suspicion.headline = Some("Nothing wrong in this input, but it covers less than a minute".to_owned());
     }
@@ -114,7 +114,7 @@ pub(super) fn request_missing_input(cluster: &Cluster) -> String {
     }
     if !without_metrics.is_empty() {
         steps.push(format!(
-            "Add metrics of {without_metrics} from before and during the trouble:\n{COLLECT}\n{COLLECT_PAST}"
+            "Add metrics for {without_metrics} from before and during the trouble:\n{COLLECT}\n{COLLECT_PAST}"
         ));
     }
     if steps.is_empty() {

@@ -80,7 +80,7 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, marks: &[&Mark]) -> Opt
     }
     let mut suspicion = Suspicion::new(Some(member.index), Cause::CpuOrPause, Some(span), gap_s * gaps as f64);
     let text =
-        format!("{} had {} between heartbeats, of up to {}", member.label, counted(gaps, "gap"), duration(gap_s));
+        format!("{} had {} between heartbeats, lasting up to {}", member.label, counted(gaps, "gap"), duration(gap_s));
     suspicion.evidence.push((text, worst.location));
     suspicion.evidence.extend(period_s.map(|period_s| {
         (format!("The late heartbeats came regularly, every {}", duration(period_s)), marks[0].location)
@@ -103,7 +103,9 @@ fn judge(cluster: &Cluster, member: &Member, span: Span, marks: &[&Mark]) -> Opt
     let has_write_times = writes.is_some_and(|writes| writes.value.count() > 0.0);
     suspicion.set_likely(is_disk_excluded && has_write_times && (gap_s >= LONG_GAP_S || gaps >= CONVINCING_GAPS));
     if !has_write_times {
-        suspicion.open.push("Whether a write to the disk stalled. etcd has a metric for that since 3.5.14.".to_owned());
+        suspicion
+            .open
+            .push("Whether a write to the disk stalled. Only etcd 3.5.14 and later have a metric for that.".to_owned());
     }
     Some(suspicion)
 }

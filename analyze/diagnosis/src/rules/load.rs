@@ -104,7 +104,7 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
     }
     if let Some(worst) = longest(&working).filter(|_| has_work) {
         suspicion.evidence.push((
-            format!("{} spent most of their time reading keys", counted(count(&working), "request")),
+            format!("{} spent most of the time reading keys", counted(count(&working), "request")),
             worst.location,
         ));
         suspicion.against.push(
@@ -114,7 +114,7 @@ fn judge_reads(cluster: &Cluster, member: &Member, span: Span, sent: &[Surge<'_>
     if has_surge {
         suspicion.evidence.push(describe_sent(member, highest(sent)));
     } else {
-        suspicion.open.push("Whether these expensive reads are new, or are usually faster.".to_owned());
+        suspicion.open.push("Whether these expensive reads are new, or are routine reads that became slow.".to_owned());
     }
     if large.is_empty() {
         suspicion.open.push(
@@ -139,7 +139,7 @@ pub(super) fn find_heavy_traffic(cluster: &Cluster, case: &mut Case) {
     let Some((member, sent)) = heaviest.filter(|_| case.suspicions.is_empty()) else { return };
     let mut suspicion = Suspicion::new(Some(member.index), Cause::Unknown, Some(sent.span), 0.0);
     suspicion.headline = Some(format!("Cannot tell whether heavy traffic from {} slowed clients down", member.label));
-    let evidence = format!("{} sent {} a second to clients", member.label, bytes(sent.per_second()));
+    let evidence = format!("{} sent {} per second to clients", member.label, bytes(sent.per_second()));
     suspicion.evidence.push((evidence, sent.location));
     suspicion.open.push("Whether there were delays under 100 ms, which etcd does not count as slow.".to_owned());
     suspicion.next_step = "Check your clients' latency at that time, and look for large reads or a backup.".to_owned();
@@ -148,7 +148,7 @@ pub(super) fn find_heavy_traffic(cluster: &Cluster, case: &mut Case) {
 
 fn describe_sent(member: &Member, surge: &Surge<'_>) -> (String, Location) {
     let text = format!(
-        "{} sent {} a second to clients, up from {}",
+        "{} sent {} per second to clients, up from {}",
         member.label,
         bytes(surge.change.per_second()),
         bytes(surge.before_per_s)
@@ -238,7 +238,7 @@ pub(super) fn find_overload(cluster: &Cluster, case: &mut Case) {
         let before = surge.before_per_s;
         let during = surge.change.per_second();
         suspicion.evidence.push((
-            format!("The {noun} on {} rose from {before:.0} to {during:.0} a second", member.label),
+            format!("The rate of {noun} on {} rose from {before:.0} to {during:.0} per second", member.label),
             surge.change.location,
         ));
         suspicion.against.push("A slow member alone: it would lower the request rate, not raise it.".to_owned());

@@ -136,7 +136,10 @@ pub(super) fn find_compactions(cluster: &Cluster, case: &mut Case, only_dominant
         let logged = member.log.all(&[EventKind::Compaction]).into_iter();
         for mark in logged.filter(|mark| has_own_slow_requests(member, mark.longest)) {
             let took = duration(mark.longest.seconds());
-            let text = format!("A compaction on {} took {took}, and requests were slow mostly during it", member.label);
+            let text = format!(
+                "A compaction on {} took {took}, and slow requests were concentrated in that period",
+                member.label
+            );
             signals.push((mark.longest, mark.longest.seconds(), (text, mark.location)));
         }
     }

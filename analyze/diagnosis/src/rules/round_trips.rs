@@ -220,7 +220,7 @@ fn judge(cluster: &Cluster, links: &Links, span: Span, pattern: Pattern) -> Opti
         }
         (Pattern::NoMember, None) if affected.len() > 1 && (troubled.is_some() || excess_s >= SINGLE_EXCESS_MIN_S) => {
             suspicion.weight /= 10.0;
-            suspicion.next_step = "Ping the members from each other, and look at the load of their hosts.".to_owned();
+            suspicion.next_step = "Ping the members from each other, and check the load on their hosts.".to_owned();
             suspicion
                 .open
                 .push("Which member is at fault. The members could also be sharing an overloaded host.".to_owned());
@@ -281,9 +281,9 @@ fn judge_member(
             "Its disk alone: the member responded slowly to its peers' probes, which do not use the disk.".to_owned(),
         );
         if stalls.is_empty() {
-            suspicion
-                .open
-                .push("Whether a few probes were lost by chance: the member measured no stall itself.".to_owned());
+            suspicion.open.push(
+                "Whether random packet loss delayed its peers' probes: the member itself recorded no stall.".to_owned(),
+            );
         }
         suspicion.evidence.extend(stalls);
     } else {
@@ -344,7 +344,7 @@ fn own_stalls(cluster: &Cluster, member: &Member, span: Span, is_one_way: bool) 
             });
         if let Some((bound_s, _)) = stalled {
             let operations = counted(samples.value.count_above(bound_s) as u64, noun);
-            let text = format!("{} had {operations} of more than {}", member.label, duration(bound_s));
+            let text = format!("{} had {operations} that took more than {}", member.label, duration(bound_s));
             stalls.push((text, samples.location));
         }
     }

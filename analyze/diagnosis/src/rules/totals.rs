@@ -77,9 +77,9 @@ fn judge_disk(member: &Member, totals: &Totals) -> Option<Suspicion> {
         );
     }
     suspicion.evidence.push((text, location));
-    suspicion
-        .open
-        .push("Whether the process was paused or starved of CPU time, which lengthens a sync too.".to_owned());
+    suspicion.open.push(
+        "Whether the process was paused or starved of CPU time, which also makes disk syncs look slow.".to_owned(),
+    );
     Some(suspicion)
 }
 

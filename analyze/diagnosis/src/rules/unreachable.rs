@@ -216,7 +216,7 @@ pub(super) fn find_leaderless(cluster: &Cluster, case: &mut Case) {
                 let mut suspicion =
                     Suspicion::new(Some(member.index), Cause::Network, Some(span), span.seconds() + 5.0);
                 let text = format!(
-                    "{} had no leader at {}, while the others had one",
+                    "{} had no leader in {}, while the others had one",
                     member.label,
                     counted(scrapes.len(), "scrape")
                 );

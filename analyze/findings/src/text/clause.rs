@@ -23,7 +23,8 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         _ if quantity.is_about_requests() => about_requests(finding, level, subject),
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
         Quantity::AppOverlap => format!(
-            "more than one copy claimed to be the {} for {longest}{when} (the earlier one had not reported stepping down)",
+            "more than one application instance claimed to be the {} for {longest}{when} (the earlier one had not \
+             reported stepping down)",
             app::role(level)
         ),
         Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents => {
@@ -50,7 +51,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
             "the leader had to be re-elected{}{when}{runs}",
             if events > 1 { format!(" {}", times(events)) } else { String::new() }
         ),
-        Quantity::Leaderless => format!("no majority reported a leader for {longest}{when}"),
+        Quantity::Leaderless => format!("no leader was reported by a majority of members for {longest}{when}"),
         Quantity::CatchUp => format!("{member} needed {longest} to catch up afterwards"),
         Quantity::Recovery => format!("clients needed {longest} to recover afterwards"),
         _ => return None,

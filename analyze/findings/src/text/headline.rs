@@ -165,7 +165,7 @@ fn no_harm(findings: &[Finding], subject: Subject<'_>, setting: &str) -> String 
             findings.iter().any(|finding| finding.quantity == Quantity::MedianAfter && finding.ratio.is_some());
         let after = if has_after { " No harm was found afterwards." } else { "" };
         return format!(
-            "{}, latency is unknown: no request could be assigned to that period.{after}",
+            "{}, latency is unknown: no request is known to have run during that period.{after}",
             capitalized(setting)
         );
     };

@@ -91,6 +91,9 @@ pub fn describe(finding: &Finding) -> String {
             _ => format!("{text}: the same in every run"),
         },
         Answer::Better(_) => format!("{text}: better"),
+        Answer::CannotTell { doubt: Doubt::SmallShift, .. } => {
+            format!("{text}: cannot tell whether the difference matters ({})", doubt(finding))
+        }
         Answer::CannotTell { .. } => {
             let question = if finding.compares_variants { "they differ" } else { "it changed" };
             format!("{text}: cannot tell whether {question} ({})", doubt(finding))
@@ -182,7 +185,8 @@ pub(super) fn doubt(finding: &Finding) -> String {
             "the recording ended too soon after the fault".to_owned()
         }
         (_, Some(more)) => format!("{}; {} may settle it", doubt.as_str(), counted(more.into(), "more repeat")),
-        (Doubt::RunsVary | Doubt::TooFewRuns, None) => "the difference is too close to the threshold".to_owned(),
+        (Doubt::RunsVary | Doubt::TooFewRuns, None) => "the difference is borderline".to_owned(),
+        (Doubt::ShortStall, None) => "stalls this short also occur on healthy machines".to_owned(),
         (_, None) => doubt.as_str().to_owned(),
     }
 }
@@ -202,6 +206,6 @@ fn notes_of(finding: &Finding) -> [Option<&'static str>; 2] {
         is_cut_off
             .then_some("\"at least\" marks a lower bound: a failed request's latency is the time until it failed"),
         (finding.answer.certainty() == Some(Certainty::WithinRun))
-            .then_some("an interval from a single run describes only that run; a repeat may fall outside it"),
+            .then_some("a confidence interval from a single run describes only that run; a repeat may fall outside it"),
     ]
 }
