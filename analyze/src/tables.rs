@@ -172,7 +172,7 @@ fn codes<'a, T: Copy>(
 ) -> PolarsResult<Vec<T>> {
     const KEPT: usize = 8;
     // The view of a missing string may be that of another one.
-    polars_ensure!(column.null_count() == 0, ComputeError: "column {} has rows without a value", column.name());
+    polars_ensure!(column.null_count() == 0, ComputeError: "column {} contains unexpected null values", column.name());
     let mut codes = Vec::with_capacity(column.len());
     for array in column.downcast_iter() {
         // Views of long strings are comparable within one array only.
@@ -198,7 +198,7 @@ fn codes<'a, T: Copy>(
 /// Returns an integer column that the format does not allow to be null.
 pub(crate) fn integers<'a>(operations: &'a DataFrame, name: &str) -> PolarsResult<&'a Int64Chunked> {
     let column = operations.column(name)?.i64()?;
-    polars_ensure!(column.null_count() == 0, ComputeError: "column {name} has rows without a value");
+    polars_ensure!(column.null_count() == 0, ComputeError: "column {name} contains unexpected null values");
     Ok(column)
 }
 
@@ -227,6 +227,6 @@ mod tests {
         let of = |cells: &[Option<&str>]| outcomes(&df!("outcome" => cells).expect("a frame"));
         assert_eq!(of(&[Some("ok"), Some("failed")]).expect("both are known"), [Outcome::Ok, Outcome::Failed]);
         let refused = of(&[Some("ok"), None]).expect_err("there is none").to_string();
-        assert!(refused.contains("outcome has rows without a value"), "{refused}");
+        assert!(refused.contains("outcome contains unexpected null values"), "{refused}");
     }
 }

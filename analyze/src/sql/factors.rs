@@ -49,7 +49,7 @@ factors! {
     "run", "text", "name of the run folder", Computed(|run| run.listed.run.as_str().into());
     "label", "text", "the run's label", Computed(|run| run.listed.label.as_str().into());
     "family", "text",
-        "the label with the fault's value replaced by #, such as \"delay#_mid\"",
+        "the label with the fault strength replaced by #, such as \"delay#_mid\"",
         Computed(|run| run.factors.family.as_str().into());
     "sweep", "text", "id of the sweep", Computed(|run| run.factors.sweep.clone().into());
     "repeat", "number", "repeat number, starting at 1", Computed(|run| run.factors.repeat.into());
@@ -97,7 +97,7 @@ factors! {
     "rate_per_s" ("rate"), "ops/s", "operations scheduled per second in an open loop", Spec("/workload/rate_per_s");
     "load_percent" ("load"), "percent",
         "load as a percentage of the cluster's measured maximum throughput", Spec("/workload/load/percent");
-    "attachment" ("attach"), "text", "the members that clients use",
+    "attachment" ("attach"), "text", "which members the clients use",
         Computed(|run| known(run, "spec.workload.attachment", workload(run).attachment.to_string()));
     "client_at", "text", "where the clients run",
         Computed(|run| known(run, "spec.workload.client_at", workload(run).client_at.to_string()));
@@ -106,7 +106,7 @@ factors! {
     "keepalive_ms" ("keepalive"), "ms", "interval between the clients' keepalive pings", Spec("/workload/keepalive_ms");
     "keepalive_timeout_ms" ("keepalive-timeout"), "ms", "timeout for keepalive pings",
         Computed(|run| workload(run).keepalive_ms.map(|_| workload(run).keepalive_timeout_ms.unwrap_or(KEEPALIVE_TIMEOUT_MS)).into());
-    "leases", "count", "leases that are kept alive", Spec("/workload/leases/count");
+    "leases", "count", "number of leases kept alive", Spec("/workload/leases/count");
     "lease_kind", "text", "how leases are renewed", Spec("/workload/leases/kind");
     "ttl_s" ("ttl"), "s", "TTL of the leases, or of the lock if there are no leases",
         Computed(|run| lease_or_lock_times(run).map(|(ttl_s, _)| ttl_s).into());

@@ -120,18 +120,17 @@ table_row! {
         metric: &'static str, "text", "name of the sampled metric, ending in its unit, such as wal_fsync_p99_ms";
         before: Option<f64>, "number", "value before the fault, in the metric's unit; null without enough samples";
         during: Option<f64>, "number",
-            "value during the fault. If the disk stalled, it is a lower bound, and an extra row counts the fsyncs or \
-             commits";
+            "the metric's value during the fault; only a lower bound if the disk stalled";
         after: Option<f64>, "number", "the metric's value after the fault";
         all: Option<f64>, "number", "value over the whole run, excluding the warm-up";
-        least: f64, "number", "minimum increase for the metric to be judged 'raised'";
+        least: f64, "number", "smallest increase in the metric that counts as a clear rise";
         factors: Factors;
         leader_changes: u64;
         compared: &'static str, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
         reference: Option<f64>, "number", "value before the fault, or in the baselines";
         ratio: Option<f64>, "factor", "during / reference; null if the reference is 0 or either is missing";
         noise: Option<f64>, "factor",
-            "normal variation: the largest ratio in baseline and control runs; null without any";
+            "normal variation: the largest ratio in runs without a real fault, if any";
         judged: Option<Judgement>, "text",
             "'raised' if the metric clearly rose during the fault, otherwise 'normal'; null if unknown";
     }

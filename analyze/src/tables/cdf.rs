@@ -31,8 +31,8 @@ table_row! {
         kind: String, "text", "operation kind, such as put";
         phase: Phase, "text", "phase, such as before, during or after the fault";
         time: &'static str, "text",
-            "latency type: service (from sending), response (from the scheduled start) or response_due (including \
-             unacknowledged operations)";
+            "latency type: service (timed from sending), response (from the scheduled start) or response_due (like \
+             response, with unacknowledged operations ranked slowest)";
         operations: u64, "count", "number of operations in the distribution";
         fraction: f64, "share", "share of operations that took at most value_ms";
         value_ms: Option<f64>, "ms",

@@ -15,7 +15,7 @@ const COLUMNS: &[Documented] = documented! {
     "role", "text", "experiment, baseline (no fault) or control (no effect expected)";
     "fault", "text", "injected faults, such as 'delay 20ms', joined by 'and'; null without a fault";
     "fault_value", "number",
-        "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if it has none";
+        "fault strength: ms for delay and fsync, Mbit/s for rate, otherwise percent; null if not applicable";
     "etcd", "text", "etcd version and requested flags; null if unknown";
     "leader_changes", "count", "leader changes after the warm-up, over all runs";
 };

@@ -121,7 +121,7 @@ impl Cells<'_> {
                 Some(start_ns) => start_ns,
                 None if outcome != Outcome::Ok => intended_ns,
                 None => {
-                    polars_bail!(ComputeError: "a successful operation due at {intended_ns} ns has no start_ns")
+                    polars_bail!(ComputeError: "invalid recording: a successful operation scheduled at {intended_ns} ns has no start_ns")
                 }
             };
             found[kind_at].add(&phases, Timing { intended_ns, start_ns, end_ns, outcome });

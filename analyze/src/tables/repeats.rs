@@ -10,7 +10,7 @@ table_row! {
         runs as "{column}_runs": u64, "count", "runs with a value";
         min as "{column}_min": Option<f64>, "number", "minimum over the runs; null if none has a value";
         median as "{column}_median": Option<f64>, "number",
-            "median over the runs (nearest rank). Runs without a value rank highest, so it is null if most have none";
+            "median over the runs (nearest rank). Missing values rank highest; null if most are missing";
         max as "{column}_max": Option<f64>, "number", "maximum over the runs; null if none has a value";
     }
 }

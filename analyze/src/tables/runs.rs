@@ -25,7 +25,7 @@ table_row! {
         started: Option<String>, "UTC", "wall-clock time when the warm-up ended; null if it never did";
         duration_s: Option<f64>, "s", "length of the workload, excluding the warm-up; null if it never ended";
         fault: Option<String>, "text",
-            "the first fault, such as 'delay 20ms (ramp:5s)', and the number of other faults; null if none";
+            "the first fault, such as 'delay 20ms (ramp:5s)', and the number of other faults; null without faults";
         fault_kind: Option<&'static str>, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
         fault_delay_ms: Option<f64>, "ms", "requested delay, for delay, reorder and fsync faults";
         fault_loss_percent: Option<f64>, "percent", "requested packet loss; the long-run average if loss is bursty";
@@ -34,10 +34,10 @@ table_row! {
         fault_peer: Option<String>, "text",
             "the peer or zone, if the fault affected only traffic with it; otherwise null";
         fault_direction: Option<String>, "text",
-            "egress, ingress or both, as the target sees it; null for non-network faults";
+            "affected direction of the target's traffic: egress, ingress or both; null for non-network faults";
         target: Option<String>, "text",
             "names of the members that the fault hit; the requested target if it was never injected";
-        target_role: Option<String>, "text", "leader or follower at injection; null if the leader was unknown";
+        target_role: Option<String>, "text", "the target's role at injection: leader or follower; null if unknown";
         mechanism: Option<String>, "text", "injection method: queue, netem, signals, cgroup, seccomp or engine";
         from_s: Option<f64>, "s", "measured start of the fault, from the end of the warm-up";
         to_s: Option<f64>, "s", "measured end of the fault, from the end of the warm-up";
@@ -159,7 +159,7 @@ pub fn fault_in_words(run: &Listed) -> String {
     }
 }
 
-/// Returns the workload of a run in words, as in `closed loop, 16 workers; puts only; clients at the target`.
+/// Returns the workload of a run in words, as in `closed loop, 16 workers; puts only; clients connected to etcd0`.
 pub fn workload_in_words(workload: &WorkloadSpec) -> String {
     // Recorded runs have at least one worker, imported ones may have an unknown number.
     if workload.concurrency == 0 {
@@ -203,10 +203,10 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
     let asked = match &workload.attachment {
         Attachment::RoundRobin => "clients use all members in turn".to_owned(),
         Attachment::Balanced => "clients balanced across connected members".to_owned(),
-        Attachment::Leader => "clients at the leader".to_owned(),
-        Attachment::Target => "clients at the fault target".to_owned(),
-        Attachment::HealthyFollower => "clients at a healthy follower".to_owned(),
-        Attachment::Member(name) => format!("clients at {name}"),
+        Attachment::Leader => "clients connected to the leader".to_owned(),
+        Attachment::Target => "clients connected to the fault target".to_owned(),
+        Attachment::HealthyFollower => "clients connected to a healthy follower".to_owned(),
+        Attachment::Member(name) => format!("clients connected to {name}"),
     };
     format!("{load}; {used}; {asked}{}", beside_the_mix(workload))
 }
@@ -223,7 +223,7 @@ pub fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<Str
     let (run, reason) = saturated.first()?;
     let more = match saturated.len() - 1 {
         0 => String::new(),
-        more => format!(" (and in {more} more; see client_saturated in `analyze list --format csv`)"),
+        more => format!(" (other runs affected: {more}; see client_saturated in `analyze list --format csv`)"),
     };
     Some(format!("the load generator, not the cluster, was the bottleneck in {run}: {reason}{more}"))
 }

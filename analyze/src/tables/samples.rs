@@ -124,7 +124,7 @@ table_row! {
         member: String, "text", "member name";
         metric: &'static str, "text", "the metric's name";
         unit: &'static str, "text", "the metric's unit";
-        phase: &'static str, "text", "before, during or after the fault; all without a fault";
+        phase: &'static str, "text", "before, during or after the fault; 'all' in fault-free runs";
         seconds: u64, "count", "seconds in which the metric was sampled";
         median: Option<f64>, "number", "median of the per-second values";
         max: Option<f64>, "number", "highest per-second value";
@@ -174,7 +174,7 @@ table_row! {
         run: String, "text", "run folder name";
         label: String, "text", "the run's label";
         member: String, "text", "member name";
-        standing: &'static str, "text", "leads, follows, leaderless or silent";
+        standing: &'static str, "text", "the member's state: leads, follows, leaderless or silent (not responding)";
         leader: Option<String>, "text", "the leader that the member reported";
         term: Option<u64>, "number", "highest Raft term that the member reported";
         from_s: f64, "s", "start of the period, from the end of the warm-up";

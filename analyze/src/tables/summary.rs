@@ -44,10 +44,10 @@ table_row! {
         unknown: u64, "count", "operations that may have been applied";
         unsent: u64, "count", "operations that were never sent";
         in_flight: Option<u64>, "count",
-            "operations in flight when their phase ended; null for 'edge'. Operations in flight when the fault starts \
-             belong to 'edge'";
+            "operations in flight when their phase ended; those in flight at injection belong to phase 'edge', where \
+             this is null";
         ops_per_s: Option<f64>, "ops/s",
-            "acknowledged operations per second, by scheduled start; null for phase 'edge'";
+            "acknowledged operations per second, by scheduled start; null near the fault's start or end (phase 'edge')";
         intervals: PhaseIntervals;
         waits: Waits;
         ..times: [Times; "{time}" in ["service", "response"]];
@@ -77,14 +77,15 @@ table_row! {
         p50_ms as "response_due_p50_ms": Option<f64>, "ms",
             "median response time over all scheduled operations; those without a response rank as the slowest";
         p90_ms as "response_due_p90_ms": Option<f64>, "ms",
-            "p90 response time over all scheduled operations. If over 10 % got no response, it is only a lower bound: \
-             the deadline, or the slowest response in runs without one";
+            "p90 response time over all scheduled operations. If over 10 % got no response, a lower bound: the \
+             request timeout if set, otherwise the slowest response";
         p95_ms as "response_due_p95_ms": Option<f64>, "ms", "p95 response time over all scheduled operations";
         p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time over all scheduled operations";
         p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "p99.9 response time over all scheduled operations";
         max_ms as "response_due_max_ms": Option<f64>, "ms", "longest response time over all scheduled operations";
         bound_from as "response_due_bound_from": Option<&'static str>, "text",
-            "lowest response_due percentile that is only a lower bound, such as p99; null if all are exact";
+            "lowest percentile, such as p99, that is only a lower bound because operations got no response; otherwise \
+             null";
     }
 }
 

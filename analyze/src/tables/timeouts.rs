@@ -37,7 +37,7 @@ table_row! {
             "upper bound of the chance that a needless election follows a fault, per Raft term";
         deaths: u64, "count", "leaders that were killed";
         failover_s: Option<f64>, "s",
-            "median time from killing the leader until a write sent afterwards is acknowledged; null if none";
+            "median time from killing the leader until a write sent afterwards is acknowledged; null without failovers";
         failover_low_s: Option<f64>, "s",
             "lower 95 % confidence limit of failover_s; null with fewer than six failovers";
         failover_high_s: Option<f64>, "s", "upper 95 % confidence limit of failover_s";

@@ -29,7 +29,10 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
         .table();
     text.note("slow requests also count as failed; p50 and p99 cover only successful requests");
-    text.note("inactive: no application copy was active; overlap: several were; >= means ongoing when the run ended");
+    text.note(
+        "inactive: time with no active application instance; overlap: time with several; >=: ongoing when the run \
+         ended",
+    );
     if rows.iter().any(|row| row.runs > 1) {
         text.note("runs are pooled: counts are totals; inactive and overlap are the longest in any run");
     }

@@ -44,7 +44,8 @@ pub(crate) fn table(causes: &[CausesRow], wide: bool) -> PolarsResult<TextTable>
     let hidden = causes.len() - shown.len();
     text.note("from: before the fault (or the baselines, for a whole-run fault); to: during or after the fault");
     text.note(&format!(
-        "raised: grew at least x{RATIO_LEAST}, by a meaningful amount, and beyond normal variation (the noise column)"
+        "raised: the metric grew at least x{RATIO_LEAST}, by a meaningful amount, and more than it normally varies \
+         (noise)"
     ));
     text.note(&format!("rows hidden because they are normal or lack data: {hidden}"));
     text.hint("use --wide or --format csv for all rows");

@@ -71,7 +71,7 @@ pub fn overall(compared: &[CompareRow]) -> String {
                 listed(unclear)
             )
         }
-        (count, _) => format!("differ: {count} of {all} effects differ between B and A: {}{lost}", listed(differing)),
+        (count, _) => format!("differ: {count} of {all} effects differ between A and B: {}{lost}", listed(differing)),
     }
 }
 
@@ -116,8 +116,10 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     }
     text.lead(&overall(compared));
     text.lead("");
-    text.note("effect: ratio to before the fault, or the absolute value (ops/s, ms) if there is no such phase");
-    text.note("agree: the 95 % interval of B/A is entirely within the margin; differ: it is entirely outside");
+    text.note("effect: the value divided by its pre-fault value; shown in ops/s or ms if there is no pre-fault period");
+    text.note(
+        "agree: the 95 % interval of B/A is entirely within the tolerance (margin); differ: it is entirely outside",
+    );
     text.note("the intervals come from single runs and exclude run-to-run variation");
     text.note("");
     if differing.is_empty() {

@@ -119,7 +119,10 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
         text.note("all kinds of operation are combined");
     }
     text.note("effect: ratio to the value without the fault (rows marked `all` or `during` show ops/s or ms)");
-    text.note("agree: the interval of B/A is within --margin; differ: outside both --margin and normal variation");
+    text.note(
+        "agree: the interval of B/A is within the tolerance (--margin); differ: it is outside that and normal \
+         variation",
+    );
     if rows.iter().any(CompareRow::is_share) {
         text.note("not_ok_share is compared as a difference (B - A), in percentage points");
     }

@@ -44,7 +44,7 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     if rows.len() < delta.len() {
         text.note(&format!("kind of operation: {main}"));
     }
-    text.note("ratios are relative to the time without a fault; * marks significant ones; not ok = not acknowledged");
+    text.note("ratios are relative to no fault; * marks a significant change; not ok: unacknowledged operations");
     let lacks_interval = |row: &DeltaRow| {
         let mut shown = SHOWN.iter().map(|(metric, _)| row.effect(metric));
         shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
@@ -96,7 +96,7 @@ pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
             .under(&above);
     }
     let mut text = text.right("not ok", lost).table();
-    text.note("from: before the fault, or the baselines; to: during or after the fault; not ok: not acknowledged");
+    text.note("from: value without the fault; to: value during or after the fault; not ok: unacknowledged operations");
     common_notes(&mut text, delta);
     Ok(text)
 }

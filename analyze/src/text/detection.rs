@@ -49,7 +49,7 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
     let breach_reasons: Vec<&str> = detection.iter().filter_map(|row| row.client_why).collect();
     let recovery_reasons: Vec<&str> = detection.iter().filter_map(|row| row.recovered_why).collect();
     for (what, mut reasons) in
-        [("no time under \"clients affected\"", breach_reasons), ("no recovery time", recovery_reasons)]
+        [("no value for \"clients affected\"", breach_reasons), ("no recovery time", recovery_reasons)]
     {
         // The table already shows two of the reasons.
         reasons.retain(|reason| *reason != NOT_LOW && *reason != NOT_SEEN);

@@ -46,7 +46,9 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
         variants::lines(&experiment.pairs).iter().for_each(|line| text.note(line));
         text.note("");
     }
-    text.note("elections counts runs with a leader change; failed, p50 and p99 cover the fault (median of the runs)");
+    text.note(
+        "elections: runs with a leader change; failed, p50 and p99: measured during the fault (median of the runs)",
+    );
     text.note("back to normal: measured from the end of the fault; > means not recovered when the run ended");
     if rows.iter().any(|(_, row)| row.sweep.is_none()) {
         text.note(

@@ -72,7 +72,7 @@ fn notes(text: &mut TextTable, rows: &[&Placed]) {
     let ratios: Vec<MarkedRatio> =
         shown.flat_map(|metric| rows.iter().filter_map(move |row| row.ratio(metric))).collect();
     if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.is_supported) {
-        text.note("~: within normal variation (the largest ratio in baseline and control runs)");
+        text.note("~: within normal variation (the largest ratio in runs without a real fault)");
     }
     delta::note_marks(text, &ratios);
     if has(&|row| row.leader_changes > 0) {

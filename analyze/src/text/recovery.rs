@@ -35,7 +35,10 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
     let text = with_changes(text, &main, |row| row.leader_changes);
     let mut text = with_common(text, times, |row| &row.levels, gap).table();
     notes(&mut text, rule, &main);
-    text.note("> means ongoing when the run ended; writes stalled mostly (b)efore, (d)uring or (a)fter the fault");
+    text.note(
+        "> means ongoing when the run ended; b, d, a: the longest write stall was mostly before, during or after the \
+         fault",
+    );
     if recovery.iter().any(|row| row.factors.fault.is_none()) {
         text.note(NOTE_NO_FAULT);
     }

@@ -42,7 +42,9 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
         text = text.right("lost", |row| cell(row, lost)).under(&above);
     }
     let mut text = text.table();
-    text.note("50 % lost means half the throughput or twice the latency; w marks an interval from a single run");
+    text.note(
+        "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
+    );
     text.note("~ means within normal variation; ! means that a milder fault did clearly more harm");
     if severity.iter().any(|row| row.is_at_least) {
         text.note(">=: lower bound, because latencies exclude operations that were not acknowledged");
@@ -121,7 +123,9 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         .right("measured", measured)
         .right("runs", |(row, _)| row.runs.to_string())
         .table();
-    text.note("50 % lost means half the throughput or twice the latency; w marks an interval from a single run");
+    text.note(
+        "50 % lost means half the throughput or twice the latency; w marks a confidence interval from a single run",
+    );
     text.note("at: interpolated fault strength that causes this loss; < or > means outside the tested range");
     for (row, certain) in &rows {
         let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);
@@ -131,7 +135,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
                 text.note(&words(&row.curve.with_unit(&values.join(", "))));
             }
         };
-        note(&row.reversals, &|at| format!("! {of}: less performance was lost at {at} than with a milder fault"));
+        note(&row.reversals, &|at| format!("! {of}: performance was better at {at} than with a milder fault"));
         if is_first {
             note(&row.nothing_acknowledged, &|at| {
                 format!("0 {curve}: runs at {at} had no successful operations and are excluded from the curve")

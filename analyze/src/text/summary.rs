@@ -27,7 +27,9 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
         Shown::new("response_due_p99_ms", "p99").under("of due"),
     ]);
     let mut text = TextTable::columns_by_run(&frame, &columns)?;
-    text.note("times in ms, for successful operations; \"of due\" covers all scheduled operations (>=: lower bound)");
+    text.note(
+        "times in ms, for successful operations; the \"of due\" column covers all scheduled ones (>=: lower bound)",
+    );
     text.hint("use --wide for all columns, or --format csv for full precision");
     Ok(text)
 }

@@ -27,7 +27,7 @@ pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
         .table();
     text.note("\"disturbed\" counts Raft terms with a fault; an election is needless if the leader had not crashed");
     text.note(
-        "\"at least\" and \"at most\" are one-sided 95 % bounds; \"from\" and \"to\" give the median's 95 % interval",
+        "at least, at most: one-sided 95 % bounds on the chance of an election; from, to: 95 % interval of the median",
     );
     text
 }

@@ -79,14 +79,14 @@ pub(super) fn severity(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     }
     let (begins, certain) = crossings::USUAL_PERCENT;
     let svg = plots::severity::draw_svg(&tables.severity, &tables.crossings, &tables.effects_by_run, &part.subject())?;
-    let caption = format!("Danger zone: fault strengths that cause a {begins} % and a {certain} % performance loss.");
+    let caption = format!("Fault strengths that cause a {begins} % and a {certain} % performance loss.");
     Ok(Some(html! {
         p {
             "A performance loss of 50 % means half the throughput or twice the latency. The danger zone is the range of \
              fault strengths over which the loss grows from " (begins) " % to " (certain) " %."
         }
         (numbers.figure(&svg, "Performance loss at each fault strength."))
-        details { summary { "Tables of the danger zone and performance loss" }
+        details { summary { "Tables of performance loss by fault strength" }
             (numbers.table(&text::severity::crossings(&tables.crossings, false)?, &caption))
             (numbers.table(&text::severity::table(&tables.severity, false)?, "Performance loss at each fault strength."))
         }
@@ -122,8 +122,8 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
     Ok(Some(html! {
         p {
             "How long throughput, latency, the request backlog, writes and lagging members took to return to normal. \
-             Lost operations are the shortfall from the throughput before the fault. A later surplus counts as made \
-             up. For all columns, see "
+             “Lost” is how many fewer operations completed than at the pre-fault rate, and “made up” is how many \
+             extra completed afterwards. For all columns, see "
             code { "analyze recovery --help" } "."
         }
         (numbers.table(&by_label, "Recovery and availability by label."))
@@ -137,15 +137,17 @@ pub(super) fn recovery(part: &Part, numbers: &Numbers) -> Result<Option<Markup>>
 pub(super) fn causes(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     let rows: Vec<_> = part.runs().flat_map(|run| run.results.causes.clone()).collect();
     let table = text::causes::table(&rows, false)?;
-    Ok(has_faults(part).then(|| html! {
-        @if rows.is_empty() {
-            p { "Not measured: these runs have no member metrics to compare." }
-        } @else {
-            p {
-                "Disk latency, network latency, replication lag, elections and CPU use, compared with the period before \
-                 the fault or with the baselines. A raised metric is not necessarily a cause."
+    Ok(has_faults(part).then(|| {
+        html! {
+            @if rows.is_empty() {
+                p { "Not measured: these runs have no member metrics to compare." }
+            } @else {
+                p {
+                    "Disk latency, network latency, replication lag, elections and CPU use, compared with the period \
+                     before the fault or with the baselines. A metric that rose did not necessarily cause a slowdown."
+                }
+                (numbers.table(&table, "Metrics that rose during the fault, and fsync latency."))
             }
-            (numbers.table(&table, "Metrics that rose during the fault, and fsync latency."))
         }
     }))
 }

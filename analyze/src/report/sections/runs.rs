@@ -148,7 +148,7 @@ fn fault_row(fault: &FaultEvent, manifest: &Manifest) -> Markup {
             }
             dl .facts {
                 (fact("Requested", &asked_of(fault)))
-                @if let Some(peer) = fault.peer { (fact("Only the link to", &member(peer))) }
+                @if let Some(peer) = fault.peer { (fact("Limited to peer", &member(peer))) }
                 @if !fault.mechanism.is_empty() { (fact("Mechanism", &fault.mechanism)) }
                 @if manifest.imported.is_none() { (fact("Active", &edges(fault))) }
                 (fact("Confirmed", match fault.confirmed {

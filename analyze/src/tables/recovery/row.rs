@@ -81,7 +81,8 @@ table_row! {
             "shortfall in operations compared with the pre-fault rate, summed over periods of low throughput until \
              recovery";
         ops_caught_up: Option<f64>, "operations",
-            "operations in excess of the pre-fault rate, until --hold seconds after recovery";
+            "extra operations completed above the pre-fault rate while catching up, until --hold seconds after \
+             recovery";
         ops_missing: Option<f64>, "operations",
             "net shortfall in operations compared with the pre-fault rate, --hold seconds after recovery; negative \
              for a surplus";
@@ -121,11 +122,11 @@ const TIME_COLUMNS: &[Documented] = documented! {
         "time from the end of the fault until recovery (see analyze recovery --help); null if the recording ended \
          first";
     "{time}_censored", "yes/no",
-        "whether the recording ended before recovery; a label uses its median run; null if not applicable";
+        "whether the recording ended before recovery (with repeats, in the median run)";
     "{time}_lower_bound_s", "s",
-        "lower bound of the recovery time if the recording ended first; a label uses the median";
+        "lower bound of the recovery time if the recording ended first (median over repeats)";
     "{time}_runs", "count",
-        "runs in which recovery could be measured; this and the following columns are in per-label rows only";
+        "runs in which recovery could be measured; per-label rows only";
     "{time}_seen", "count", "runs in which recovery was observed";
     "{time}_least_s", "s", "shortest recovery time";
     "{time}_most_s", "s", "longest recovery time; null if any run ended before recovery";

@@ -154,7 +154,7 @@ impl RecoveryRow {
             _ if window.from_ns <= 0 => Some("nothing was recorded before the fault"),
             None => Some(NO_BEFORE),
             Some(level) if end_ns - window.to_ns < level.hold_ns() => {
-                Some("too little was recorded after the fault (less than --hold)")
+                Some("the run ended too soon after the fault (see --hold)")
             }
             Some(_) => None,
         };

@@ -46,35 +46,35 @@ pub const METRICS: [Metric; 28] = [
     metric("leads_share", "share", "status responses in which the member was the leader",
         Values(LEADS, Statistic::Mean, 1.0))
         .printed("", "leads"),
-    metric("status_median_ms", "ms", "status request, median", Values(STATUS_TIME_US, MEDIAN, 1e3))
+    metric("status_median_ms", "ms", "median status request latency", Values(STATUS_TIME_US, MEDIAN, 1e3))
         .printed("status", "median"),
-    metric("status_max_ms", "ms", "status request, slowest", Values(STATUS_TIME_US, Max, 1e3)),
+    metric("status_max_ms", "ms", "maximum status request latency", Values(STATUS_TIME_US, Max, 1e3)),
     metric("status_unanswered", "requests", "status requests without a response",
         Unanswered(STATUS_TIME_US, STATUS_FAILED)),
-    metric("connect_median_ms", "ms", "TCP connect time to the member, median", Values(PROBE_CONNECT_US, MEDIAN, 1e3))
+    metric("connect_median_ms", "ms", "median TCP connect time to the member", Values(PROBE_CONNECT_US, MEDIAN, 1e3))
         .printed("connect", "median"),
-    metric("connect_max_ms", "ms", "TCP connect time to the member, slowest", Values(PROBE_CONNECT_US, Max, 1e3)),
-    metric("connect_unanswered", "requests", "TCP connects to the member without a response",
+    metric("connect_max_ms", "ms", "maximum TCP connect time to the member", Values(PROBE_CONNECT_US, Max, 1e3)),
+    metric("connect_unanswered", "requests", "unanswered TCP connects to the member",
         Unanswered(PROBE_CONNECT_US, PROBE_FAILED)),
-    metric("raft_lag_median_entries", "entries", "Raft log lag behind the leader, median",
+    metric("raft_lag_median_entries", "entries", "median Raft log lag behind the leader",
         Values(LAG_ENTRIES, MEDIAN, 1.0)),
-    metric("raft_lag_max_entries", "entries", "Raft log lag behind the leader, maximum", Values(LAG_ENTRIES, Max, 1.0))
+    metric("raft_lag_max_entries", "entries", "maximum Raft log lag behind the leader", Values(LAG_ENTRIES, Max, 1.0))
         .printed("raft lag", "entries"),
-    metric("raft_behind_max_ms", "ms", "time lag behind the leader, maximum", Values(BEHIND_US, Max, 1e3)),
-    metric("unapplied_max_entries", "entries", "entries committed but not yet applied, maximum",
+    metric("raft_behind_max_ms", "ms", "maximum time lag behind the leader", Values(BEHIND_US, Max, 1e3)),
+    metric("unapplied_max_entries", "entries", "maximum committed but unapplied entries",
         Values(UNAPPLIED, Max, 1.0)),
     metric("db_size_mib", "MiB", "size of the database file", Values(DB_SIZE_BYTES, Last, MIB)),
     metric("wal_fsyncs_per_s", "1/s", "WAL fsyncs", CountRate(WAL_FSYNC)),
-    metric("wal_fsync_mean_ms", "ms", "WAL fsync, mean", Mean(WAL_FSYNC)).printed("fsync", "mean"),
-    metric("wal_fsync_p99_at_most_ms", "ms", "WAL fsync, upper bound of the p99", P99AtMost(WAL_FSYNC))
+    metric("wal_fsync_mean_ms", "ms", "mean WAL fsync latency", Mean(WAL_FSYNC)).printed("fsync", "mean"),
+    metric("wal_fsync_p99_at_most_ms", "ms", "p99 WAL fsync latency (upper bound)", P99AtMost(WAL_FSYNC))
         .printed("fsync", "p99 <="),
     metric("backend_commits_per_s", "1/s", "backend commits", CountRate(BACKEND_COMMIT)),
-    metric("backend_commit_mean_ms", "ms", "backend commit, mean", Mean(BACKEND_COMMIT)).printed("commit", "mean"),
-    metric("backend_commit_p99_at_most_ms", "ms", "backend commit, upper bound of the p99",
+    metric("backend_commit_mean_ms", "ms", "mean commit latency", Mean(BACKEND_COMMIT)).printed("commit", "mean"),
+    metric("backend_commit_p99_at_most_ms", "ms", "p99 backend commit latency (upper bound)",
         P99AtMost(BACKEND_COMMIT)),
-    metric("peer_rtt_mean_ms", "ms", "round trip to peers, mean", Mean(PEER_RTT)).printed("peer RTT", "mean"),
-    metric("peer_sent_mib_per_s", "MiB/s", "sent to the other members", Rate(PEER_SENT, MIB)),
-    metric("peer_received_mib_per_s", "MiB/s", "received from the other members", Rate(PEER_RECEIVED, MIB)),
+    metric("peer_rtt_mean_ms", "ms", "mean round-trip time to peers", Mean(PEER_RTT)).printed("peer RTT", "mean"),
+    metric("peer_sent_mib_per_s", "MiB/s", "data sent to peers", Rate(PEER_SENT, MIB)),
+    metric("peer_received_mib_per_s", "MiB/s", "data received from peers", Rate(PEER_RECEIVED, MIB)),
     metric("proposals_committed_per_s", "1/s", "proposals committed", Rate(PROPOSALS_COMMITTED, 1.0)),
     metric("proposals_pending", "proposals", "proposals pending", Values(PROPOSALS_PENDING, Last, 1.0)),
     metric("heartbeat_send_failures_per_s", "1/s", "heartbeats sent too late", Rate(LATE_HEARTBEATS, 1.0)),
