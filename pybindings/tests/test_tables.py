@@ -190,7 +190,7 @@ def test_what_cannot_be_asked(runs: laggard.Runs) -> None:
             asked()
     with pytest.raises(errors.NoRunsError, match="cannot compute severity"):
         runs.filter(label="baseline").severity()
-    with pytest.raises(errors.NoRunsError, match="no placements"):
+    with pytest.raises(errors.NoRunsError, match="cannot compare client placements"):
         runs.filter(label="baseline").placement()
 
 

@@ -13,7 +13,7 @@ fn recorded_sweeps_give_the_same_tables_from_a_bundle() {
     let bundled = run(&mut place.analyze("bundle --no-report -o paper.tar.zst")).expect_code(0);
     assert_eq!(bundled.stdout, "paper.tar.zst\n");
     // Two sweeps with two baselines for each of three repeats, and three runs of two labels.
-    assert!(bundled.stderr.contains("bundled 18 runs (0 included for comparison)"), "{}", bundled.stderr);
+    assert!(bundled.stderr.contains("bundled 18 runs (0 added automatically for comparison)"), "{}", bundled.stderr);
     assert!(!bundled.stderr.contains("sweeps/"), "manifests of sweeps are not left out: {}", bundled.stderr);
 
     for table in ["list", "summary --sweep latest", "delta --by label", "throughput --by member", "check --wide"] {

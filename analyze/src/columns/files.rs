@@ -106,7 +106,7 @@ pub(super) const APP: &[Documented] = documented! {
          or inactive";
     "name", "text", "name of the probe, operation or event; for other kinds, the program's name";
     "program", "text", "program that reported the request or event; null for probes";
-    "copy", "number", "instance number of the program or probe, from 0";
+    "copy", "number", "which copy of the program or probe, from 0";
     "intended_ns", "ns",
         "when the probe was scheduled, the operation began or the event was seen, from the end of the warm-up";
     "end_ns", "ns", "when the request ended; for other kinds, equal to intended_ns";

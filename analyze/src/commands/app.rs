@@ -18,8 +18,8 @@ failed if it did not succeed or exceeded the application's too-slow limit. It be
 scheduled, or to `during` if it was in flight when the fault started. Exits, restarts, events and failovers in the \
 warm-up count as `before`. p50 and p99 cover successful requests; max covers all requests.
 
-A failover is one instance of the application taking over from another. `inactive` is the time with no active \
-instance, and `overlap` the time in which several claimed to be active. These are measured only if the application \
+A failover is one copy of the application taking over from another. `inactive` is the time with no active \
+copy, and `overlap` the time in which several claimed to be active. These are measured only if the application \
 defines an election. When runs are pooled, counts are summed and the longest inactive and overlap times are shown.";
 
 /// The options of `analyze app`.

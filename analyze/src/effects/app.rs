@@ -39,16 +39,16 @@ table_row! {
         events: Option<u64>, "count",
             "application log lines matching an event pattern; null if not measured. In per-event rows, null means 0";
         failovers: Option<u64>, "count",
-            "failovers between application instances; null without leader election. In per-program rows, null means 0";
+            "failovers between application copies; null without leader election. In per-program rows, null means 0";
         inactive_s: Option<f64>, "s",
-            "time with no active application instance, in the worst run; only in whole-application rows, for \
+            "time with no active application copy, in the worst run; only in whole-application rows, for \
              applications with leader election";
         inactive_censored: Option<bool>, "yes/no",
-            "whether no application instance was active when recording ended, making inactive_s a lower bound";
+            "whether no copy of the application was active when recording ended, making inactive_s a lower bound";
         overlap_s: Option<f64>, "s",
-            "time during which several application instances claimed to be active, in the worst run";
+            "time during which several copies of the application claimed to be active, in the worst run";
         overlap_censored: Option<bool>, "yes/no",
-            "whether several application instances were active when recording ended, making overlap_s a lower bound";
+            "whether several copies of the application were active when recording ended, making overlap_s a lower bound";
     }
 }
 

@@ -177,7 +177,7 @@ fn describe_outcome(summary: &AppSummary) -> String {
     }
     if let Some(overlap_ns) = totals.overlap_ns.filter(|&ns| ns > 0) {
         let at_least = if totals.ends_overlapping { "at least " } else { "" };
-        parts.insert(0, format!("{at_least}{:.1} s with several instances claiming to be active", seconds(overlap_ns)));
+        parts.insert(0, format!("{at_least}{:.1} s with several copies claiming to be active", seconds(overlap_ns)));
     }
     parts.extend(totals.events.map(|events| counted(events as usize, "event")));
     format!("Whole run: {}.", parts.join(", "))

@@ -30,7 +30,7 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .table();
     text.note("slow requests also count as failed; p50 and p99 cover only successful requests");
     text.note(
-        "inactive: time with no active application instance; overlap: time with several; >=: ongoing when the run \
+        "inactive: time with no active application copy; overlap: time with several; >=: ongoing when the run \
          ended",
     );
     if rows.iter().any(|row| row.runs > 1) {

@@ -194,7 +194,7 @@ fn what_a_pattern_takes_is_compared_with_what_came_along() {
     let place = Place::with_sweep();
     let (out, err) = place.bundle(&["--pattern", "delay10_full"], "full.tar.zst");
     assert_eq!(out, "full.tar.zst\n");
-    assert!(err.contains("included for comparison), ") && err.contains(" bytes, sha256 "), "{err}");
+    assert!(err.contains("added automatically for comparison), ") && err.contains(" bytes, sha256 "), "{err}");
     let delta = |dir| place.run(&["delta", "--pattern", "delay10_full", "--format", "csv", "--dir", dir]);
     let folder = delta("results");
     // Full runs have nothing but baselines to be compared with.

@@ -56,7 +56,7 @@ fn verdicts_on_planted_runs() {
     check(dir, "during.get.p99 <= 1s", 5, "cannot tell", "no get operations");
     let (code, rows, _) = gate(dir, &["--rule", "during.p99 <= 1s", "--pattern", "baseline"]);
     assert_eq!((code, rows.len()), (5, 1));
-    assert_snapshot!(rows[0]["why"], @r#""no selected run has a fault (control runs, whose faults should have no effect, do not count); selected labels: baseline""#);
+    assert_snapshot!(rows[0]["why"], @r#""no selected run has a fault that is expected to have an effect; selected labels: baseline""#);
 }
 
 #[test]
@@ -218,7 +218,7 @@ fn pooled_repeats_have_the_ratios_and_intervals_of_delta() {
     let (code, rows, err) = gate(results.path(), &[&file]);
     assert_eq!((code, err.as_str(), rows.len()), (5, "", 2), "{rows:?}");
     assert_eq!((rows[0]["verdict"].as_str(), rows[1]["verdict"].as_str()), (Some("pass"), Some("cannot tell")));
-    assert_snapshot!(rows[1]["why"], @r#""the value's 95 % interval extends to both sides of the limit""#);
+    assert_snapshot!(rows[1]["why"], @r#""the limit is inside the measured value's 95 % confidence interval""#);
     assert_eq!((rows[0]["runs"].as_u64(), rows[0]["interval"].as_str()), (Some(3), Some("between-run")));
     assert!(rows[0]["run"].is_null() && rows[0]["label"] == "delay20_mid");
 

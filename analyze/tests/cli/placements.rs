@@ -125,5 +125,5 @@ fn what_cannot_be_placed_is_named() {
     });
     let (code, out, err) = analyze_in(dir, &["placement", "--format", "csv"]);
     assert_eq!((code, out.lines().count()), (0, 2), "{out}");
-    assert!(err.contains("_older: its fault target or client position is unknown"), "{err}");
+    assert!(err.contains("_older: its fault target or the member its clients used is unknown"), "{err}");
 }

@@ -143,7 +143,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
         RunFolder::list(results.path()).expect("runs").into_iter().find(|run| run.label().as_str() == "delay20_mid");
     let (code, out, err) = compare(&[&run.expect("a run").name(), "delay20_mid"]);
     assert!(code == 0 && out.contains(", 1 run\n") && out.contains("1, 6"), "{out}{err}");
-    assert!(err.contains("both sides include 2027"), "{err}");
+    assert!(err.contains("A and B both include 2027"), "{err}");
     let other = tempfile::tempdir().expect("a folder");
     sweep(other.path(), FIRST, 0, 3, Some(COMPARED));
     let (code, out, err) = compare(&[FIRST, other.path().to_str().expect("a path")]);
@@ -200,7 +200,7 @@ fn a_name_that_is_two_things() {
     assert_snapshot!("ambiguous_name", without_dir(&err, results.path()));
     let (_, out, err) = analyze_in(results.path(), &["compare", FIRST, "delay20_mi?"]);
     assert!(out.contains("B: labels delay20_mi?, 3 runs") && !err.contains("is ambiguous"), "{out}{err}");
-    assert!(err.contains("both sides include 2027"), "{err}");
+    assert!(err.contains("A and B both include 2027"), "{err}");
 }
 
 #[test]

@@ -52,7 +52,7 @@ fn another_effect_differs_unless_the_noise_is_as_large() {
     assert_eq!(verdicts(&rows)[0], "during/before ops_per_s agree");
     let words = overall(&rows);
     assert!(
-        words.starts_with("differ: 2 of 6 effects differ between B and A: response_p50_ms during/before 2.00 times"),
+        words.starts_with("differ: 2 of 6 effects differ between A and B: response_p50_ms during/before 2.00 times"),
         "{words}"
     );
     let noisy = |_: &str, compared: &str, metric: &str| {

@@ -83,7 +83,7 @@ fn equal_sets_agree_and_a_label_that_differs_is_found() {
     let words = overall(&compared.rows);
     assert!(
         words.starts_with(
-            "differ: 2 of 12 effects differ between B and A: delay20_mid response_p50_ms during/before 1.75 times"
+            "differ: 2 of 12 effects differ between A and B: delay20_mid response_p50_ms during/before 1.75 times"
         ),
         "{words}"
     );
@@ -185,7 +185,7 @@ fn runs_that_acknowledged_nothing_are_told() {
     let (rows, lost_b, words, ratio) = told(&whole, &lost);
     assert_eq!(rows, ["ops_per_s differ", "response_p50_ms cannot tell"]);
     assert_eq!((lost_b, ratio), (3, Some(0.0)));
-    insta::assert_snapshot!(words, @"differ: 1 of 6 effects differ between B and A: delay10_mid ops_per_s during/before (3 of 3 runs of B had no successful operations); runs with no successful operations affect 3 of the comparisons");
+    insta::assert_snapshot!(words, @"differ: 1 of 6 effects differ between A and B: delay10_mid ops_per_s during/before (3 of 3 runs of B had no successful operations); runs with no successful operations affect 3 of the comparisons");
 
     let (rows, lost_b, words, ratio) = told(&whole, &partly);
     assert_eq!(rows, ["ops_per_s cannot tell", "response_p50_ms cannot tell"]);

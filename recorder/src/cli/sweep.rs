@@ -102,25 +102,25 @@ pub enum Scheduler {
 /// Plans that come with the recorder.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Preset {
-    /// Packet loss or delay on the follower that clients use: 24 runs, plus comparison runs
+    /// Packet loss or delay on the follower that clients use: 24 runs, plus baselines and controls
     SlowFollower,
     /// Like slow-follower, with runs of 15 s instead of 2 minutes: about ten minutes in total
     SlowFollowerShort,
-    /// Packet delay on the leader, with clients using all members: 12 runs, plus comparison runs
+    /// Packet delay on the leader, with clients using all members: 12 runs, plus baselines and controls
     SlowLeader,
-    /// Ten closed-loop clients that share a follower's slow network link: 40 runs, plus comparison runs
+    /// Ten closed-loop clients that share a follower's slow network link: 40 runs, plus baselines and controls
     SlowFollowerStudy,
     /// Like slow-follower-study, with a slow leader and clients that do not share its link
     SlowLeaderStudy,
-    /// A fixed delay, varying the target, affected traffic and client location: 18 runs, plus comparison runs
+    /// A fixed delay, varying the target, affected traffic and client location: 18 runs, plus baselines and controls
     Placement,
     /// A follower that pauses for 10 s, with etcd 3.5, 3.6 and 3.7, which must be installed: 3 runs
     Versions,
     /// Defragmentation of a 1 or 2 GB database on the leader, on a follower, and after a leadership transfer: 6 runs
     Maintenance,
     /// The etcd experiment from "One-Size-Fits-None" (NSDI 2025), with different client locations: 78 runs, plus
-    /// comparison runs
+    /// baselines and controls
     Paper,
-    /// One delay and two packet loss rates on a follower, plus three comparison runs: under two minutes
+    /// One delay and two packet loss rates on a follower, plus a baseline and two controls: under two minutes
     Quick,
 }

@@ -72,7 +72,7 @@ fn timestamps_without_a_zone_lower_the_confidence() {
     let local = "2025-03-11 04:17:15.000000 I | etcdserver: name = server-b\n";
     let place = place_with(&[("a.log", k3s_log()), ("b.log", local.to_owned())]);
     assert_eq!(answers(place.path(), "."), ["server-a disk possible"]);
-    assert!(diagnose(place.path(), ".").stdout.contains("Some timestamps have no zone"));
+    assert!(diagnose(place.path(), ".").stdout.contains("Some timestamps have no time zone"));
 }
 
 #[test]

@@ -62,7 +62,7 @@ const REPORTS: [(&str, &str, &str); 25] = [
     ("no-quorum/refused.log", "quorum_lost", "(192.0.2.2) refused connections"),
     ("no-quorum/timeout.log", "quorum_lost", "(192.0.2.3) did not respond"),
     ("quota/cp1.log", "quota_reached", "alarm disarm"),
-    ("quota/cp1.metrics", "quota_reached", "a quota of 2.1 GB; 400.0 MB are in use"),
+    ("quota/cp1.metrics", "quota_reached", "its quota is 2.1 GB; 400.0 MB are in use"),
     ("rolling-restart", "restart", "cp3 was restarted gracefully, and was down for 60 s"),
     ("status-and-clients/alarm_list.json", "quota_reached", "journalctl"),
     ("status-and-clients/apiserver.log", "unknown", "\"etcdserver: request timed out\""),
@@ -213,7 +213,7 @@ fn disarmed_alarm_is_reported_with_its_time() {
     );
     let finding = findings(place.path(), "dump").remove(0);
     insta::assert_snapshot!(finding["time"], @r#""2026-03-02 01:00:15 to 01:00:30 UTC (15 s)""#);
-    assert_eq!(finding["evidence"][0]["text"], "The metrics of m1 show the alarm, but not in the latest scrape");
+    assert_eq!(finding["evidence"][0]["text"], "The metrics of m1 show an active alarm, but not in the latest scrape");
 }
 
 #[test]

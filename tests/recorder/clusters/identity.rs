@@ -123,7 +123,7 @@ fn an_endpoint_that_fails_over_is_not_taken_for_its_first_member() {
     for name in [metric::RAFT_INDEX, etcd::PEER_SENT] {
         assert!(recorded.samples(name, 0).last().unwrap().time_ns < first_of_backup, "{name} of a dead member");
     }
-    assert!(manifest.warnings.iter().any(|warning| warning.contains("responded on m0's endpoint")), "{manifest:?}");
+    assert!(manifest.warnings.iter().any(|warning| warning.contains("m0's endpoint were answered by")), "{manifest:?}");
 }
 
 mod host_lock {

@@ -39,7 +39,7 @@ fn the_suggested_limit_works_in_a_sandbox() {
     for command in ["run raised --cluster sandbox --keys 2", "bench"] {
         let command = format!("{command} --operations 3 --value-size 1900000 {PATIENT}");
         let refused = home.recorder(&command).expect_code(2).stderr;
-        let (_, advice) = refused.split_once("lower it, or use ").unwrap_or_else(|| panic!("{refused}"));
+        let (_, advice) = refused.split_once("lower --value-size, or use ").unwrap_or_else(|| panic!("{refused}"));
         let finished = home.recorder(&format!("{command} {advice}")).expect_code(0);
         assert!(!finished.stderr.contains("rejected"), "{}", finished.stderr);
     }

@@ -548,7 +548,7 @@ fn a_cluster_of_other_users_is_not_filled_up() {
     let bench = |options: &str| home.recorder(&format!("bench --endpoints {listener} {options}"));
     // It would just fit where there is nothing.
     let refused = bench("--operations 1468 --value-size 9968").expect_code(2);
-    for part in ["would write 29.4 MB", &format!("database of {listener}"), "quota of 33.6 MB", "--operations"] {
+    for part in ["would write 29.4 MB", &format!("database on {listener}"), "quota of 33.6 MB", "--operations"] {
         assert!(refused.stderr.contains(part), "{part} in: {}", refused.stderr);
     }
     // A closed loop writes what it can: it is ended before the cluster refuses anything.

@@ -46,7 +46,7 @@ fn a_search_ends_with_a_bracket_and_its_runs_are_a_sweep() {
     let found = found.expect_code(0);
     assert_nothing_left(place.path());
     let (answer_is, why) = answer(&found.stdout);
-    assert!(answer_is.starts_with("throughput falls to x0.3 of normal between "), "{}", found.stdout);
+    assert!(answer_is.starts_with("throughput falls to 30% of normal between "), "{}", found.stdout);
     let at_bounds = ratios(why);
     assert!(at_bounds.len() == 2 && at_bounds[0] >= 0.3 && at_bounds[1] <= 0.3, "{at_bounds:?} in {why}");
 
@@ -78,7 +78,7 @@ fn what_is_not_within_the_bounds_is_said_and_both_are_kept() {
     let found = run(&mut place.recorder(&format!("run slow {RUNS} --value 0..20ms --find 1%"))).expect_code(4);
     let (line, _) = answer(&found.stdout);
     let (answer_is, why) = line.split_once(": ").expect(line);
-    assert_eq!(answer_is, "throughput does not fall to x0.01 of normal between 0ms and 20ms");
+    assert_eq!(answer_is, "throughput does not fall to 1% of normal between 0ms and 20ms");
     assert_eq!(ratios(why).len(), 2, "{why}");
     let roles: Vec<_> = only_sweep(&place).runs.iter().map(|run| run.role).collect();
     assert_eq!(roles, [Role::Control, Role::Experiment], "at 0 all but the delay is there");

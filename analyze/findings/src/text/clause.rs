@@ -23,7 +23,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
         _ if quantity.is_about_requests() => about_requests(finding, level, subject),
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
         Quantity::AppOverlap => format!(
-            "more than one application instance claimed to be the {} for {longest}{when} (the earlier one had not \
+            "more than one copy of the application claimed to be the {} for {longest}{when} (the earlier one had not \
              reported stepping down)",
             app::role(level)
         ),

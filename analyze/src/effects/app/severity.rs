@@ -18,7 +18,7 @@ table_row! {
     pub(crate) struct AppSeverityRow {
         curve: u64, "number", "number of the plotted curve, from 0; a curve's runs differ only in fault strength";
         app: String, "text", "name of the application";
-        role: Option<String>, "text", "what the application calls its active instance; null without leader election";
+        role: Option<String>, "text", "what the application calls its active copy; null without leader election";
         sweep: Option<String>, "text", "sweep id; null outside a sweep";
         family: String, "text", "the label with the fault strength replaced by #";
         fault_kind: &'static str, "text", "fault kind";
@@ -34,12 +34,12 @@ table_row! {
         failovers: Option<f64>, "number",
             "mean failovers per run after the fault started; null without application leader election";
         inactive_s: Option<f64>, "s",
-            "mean time with no active application instance after the fault started; null without application leader \
+            "mean time with no active application copy after the fault started; null without application leader \
              election";
-        inactive_min_s: Option<f64>, "s", "shortest time with no active application instance in any run";
-        inactive_max_s: Option<f64>, "s", "longest time with no active application instance in any run";
+        inactive_min_s: Option<f64>, "s", "shortest time with no active application copy in any run";
+        inactive_max_s: Option<f64>, "s", "longest time with no active application copy in any run";
         inactive_censored: Option<bool>, "yes/no",
-            "whether no application instance was active when recording ended, making the inactive times lower bounds";
+            "whether no copy of the application was active when recording ended, making the inactive times lower bounds";
     }
 }
 

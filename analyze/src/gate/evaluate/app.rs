@@ -28,14 +28,15 @@ pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Rea
         }
         AppMetric::Failovers => (totals.failovers.ok_or(no_election)? as f64, None),
         AppMetric::Inactive => {
-            let why_open =
-                totals.ends_inactive.then(|| "no application instance was active when the recording ended".to_owned());
+            let why_open = totals
+                .ends_inactive
+                .then(|| "no copy of the application was active when the recording ended".to_owned());
             (seconds(totals.inactive_ns.ok_or(no_election)?), why_open)
         }
         AppMetric::Overlap => {
-            let why_open = totals
-                .ends_overlapping
-                .then(|| "an application instance had not reported stepping down when the recording ended".to_owned());
+            let why_open = totals.ends_overlapping.then(|| {
+                "a copy of the application had not reported stepping down when the recording ended".to_owned()
+            });
             (seconds(totals.overlap_ns.ok_or(no_election)?), why_open)
         }
         AppMetric::Failed => {

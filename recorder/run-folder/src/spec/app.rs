@@ -151,7 +151,7 @@ pub struct ProbeSpec {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(
     rename_all = "kebab-case",
-    expecting = "expected a number of instances up to 255, or \"members\" for one per etcd member"
+    expecting = "expected a number of copies up to 255, or \"members\" for one per etcd member"
 )]
 pub enum Copies {
     /// One for each member.

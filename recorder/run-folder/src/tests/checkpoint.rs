@@ -226,7 +226,7 @@ fn rows_that_are_missing_are_never_passed_over() {
 
     let no_journal = Killed::after(GROUP_ROWS);
     fs::remove_file(no_journal.folder.operations_journal()).unwrap();
-    assert!(no_journal.problem().contains("operations.journal: is missing"));
+    assert!(no_journal.problem().contains("operations.journal: the file is missing"));
 }
 
 #[test]
@@ -242,15 +242,27 @@ fn damage_is_never_taken_for_rows() {
     };
     let table_bytes = Checkpoint::read(&killed.folder).unwrap().unwrap().table_bytes as usize;
     for at in (0..table_bytes).step_by(4999) {
-        check(RunFolder::operations_parquet, &|bytes| bytes[at] ^= 1, "its first 10000 rows are damaged");
+        check(
+            RunFolder::operations_parquet,
+            &|bytes| bytes[at] ^= 1,
+            "the first 10000 rows cannot be recovered, because some are damaged",
+        );
     }
     check(RunFolder::operations_parquet, &|bytes| bytes.truncate(table_bytes - 1), "are damaged or missing");
     let checkpoint_bytes = fs::read(killed.folder.operations_checkpoint()).unwrap().len();
     for at in (0..checkpoint_bytes).step_by(97) {
-        check(RunFolder::operations_checkpoint, &|bytes| bytes[at] ^= 0x80, "operations.checkpoint: is damaged");
-        check(RunFolder::operations_checkpoint, &|bytes| bytes.truncate(at), "operations.checkpoint: is damaged");
+        check(
+            RunFolder::operations_checkpoint,
+            &|bytes| bytes[at] ^= 0x80,
+            "operations.checkpoint: the checkpoint is damaged",
+        );
+        check(
+            RunFolder::operations_checkpoint,
+            &|bytes| bytes.truncate(at),
+            "operations.checkpoint: the checkpoint is damaged",
+        );
     }
-    check(RunFolder::operations_journal, &|bytes| bytes[17] ^= 1, "operations.journal: has a damaged header");
+    check(RunFolder::operations_journal, &|bytes| bytes[17] ^= 1, "operations.journal: the file has a damaged header");
 }
 
 #[test]

@@ -49,7 +49,7 @@ fn rows_and_columns_must_be_those_of_the_manifest_and_the_schema() {
     let error = reader::check(&folder, &manifest).unwrap_err();
     let Error::Corrupt { problem, .. } = error else { panic!("{error}") };
     insta::assert_snapshot!(problem, @"
-    has 856 rows, but the manifest lists 857
+    the file has 856 rows, but the manifest lists 857
     hint: the file cannot be rebuilt (no recovery journal is left), so record the run again
     ");
     fs::copy(folder.faults_parquet(), folder.operations_parquet()).unwrap();

@@ -135,5 +135,5 @@ fn an_impossible_time_is_no_endless_file() {
     writer.push(&[Operation { end_ns: i64::MAX, intended_ns: 0, ..some_operations(1)[0] }]).unwrap();
     writer.finish().unwrap();
     let error = older_files::write(&folder, &manifest).unwrap_err().to_string();
-    assert!(error.contains("impossible end_ns"), "{error}");
+    assert!(error.contains("end time is out of range (end_ns = "), "{error}");
 }

@@ -57,7 +57,7 @@ fn columns_stand_in_the_order_of_the_file() {
     assert_eq!(batch.column(1), whole.column_by_name("end_ns").unwrap());
     let unknown = Source::open(&folder, RecordedTable::Operations, &["latency".to_owned()], 0..1).unwrap_err();
     let Error::Corrupt { problem, .. } = unknown else { panic!("{unknown}") };
-    insta::assert_snapshot!(problem, @"has no column latency (available: op_id, worker, kind, intended_ns, start_ns, end_ns, outcome, error, endpoint, member, raft_term, revision, key, seen_mod_revision, txn_succeeded, value_bytes)");
+    insta::assert_snapshot!(problem, @"the file has no column latency (available: op_id, worker, kind, intended_ns, start_ns, end_ns, outcome, error, endpoint, member, raft_term, revision, key, seen_mod_revision, txn_succeeded, value_bytes)");
 }
 
 #[test]

@@ -217,7 +217,7 @@ fn a_control_group_that_a_holder_left_is_cleared_and_one_in_use_is_not() {
     assert!(again.to_string().contains("is already limited by another fault"), "{again}");
 
     let cleared = once_unlocked(|| Some(release(&injection).unwrap()).filter(|cleared| !cleared.is_empty()));
-    assert!(cleared.iter().any(|line| line.contains("CPU limit of control group")), "{cleared:?}");
+    assert!(cleared.iter().any(|line| line.contains("CPU limit of cgroup")), "{cleared:?}");
     assert_eq!(groups(&left), home);
     // Other tests may use most of the machine for a while.
     assert!((0..20).any(|_| left.percent(Duration::from_millis(500)) > 20.0), "its limit is gone");

@@ -130,7 +130,7 @@ fn pulses_of_a_pause_and_little_cpu_time_come_from_the_engine_and_go() {
     let fault = &pulses.faults[0];
     let (from_s, to_s) = window_s(fault);
     assert!(longest_ms(&pulses.times_at(1, from_s, to_s)) > 300.0, "it answered while it stood still");
-    assert!(fault.evidence.contains("(pauses: 4)"), "{}", fault.evidence);
+    assert!(fault.evidence.contains(", pause count: 4)"), "{}", fault.evidence);
     assert!(!is_paused("etcd1"));
 
     let options = "run cpu --fault cpu --value 5% --target leader --at 2 --for 4 --duration 7 --warm-up 1 --rate 300";
