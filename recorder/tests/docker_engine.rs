@@ -631,12 +631,12 @@ fn connect_to(host: &str) -> recorder::system::error::Result<Engine> {
 fn no_engine_is_told_with_what_to_do() {
     message(
         connect_to("unix:///nonexistent/docker.sock"),
-        &["unix:///nonexistent/docker.sock", "no Docker engine", "start it"],
+        &["unix:///nonexistent/docker.sock", "no Docker engine", "start Docker"],
     );
     let place = tempfile::tempdir().unwrap();
     let socket = place.path().join("docker.sock");
     drop(UnixListener::bind(&socket).unwrap());
-    message(connect_to(&format!("unix://{}", socket.display())), &["refused", "start it", "--cluster sandbox"]);
+    message(connect_to(&format!("unix://{}", socket.display())), &["refused", "start Docker", "--cluster sandbox"]);
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).unwrap();
     let over_network = format!("tcp://{}", listener.local_addr().unwrap());
     message(connect_to(&over_network), &[&over_network, "this machine", "unset DOCKER_HOST"]);

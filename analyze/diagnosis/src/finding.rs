@@ -229,7 +229,7 @@ fn describe_episodes(spans: &[Span], worst: &Suspicion, format: TimeFormat) -> S
         ([], _) if worst.cause == Cause::None || worst.evidence.is_empty() => String::new(),
         ([], _) => "not known".to_owned(),
         ([first, .., last], Some(worst)) if spans.len() > EPISODES_NAMED_MAX => format!(
-            "{} in {}; the worst was {}",
+            "{} from {}; the worst was {}",
             counted(spans.len(), "episode"),
             format.span(first.hull(*last)),
             describe(&worst)

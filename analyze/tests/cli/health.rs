@@ -154,7 +154,7 @@ fn unmeasured_health_never_passes() {
         check(results.path(), &format!("{quantity} <= 1000"), 5, "cannot tell", "");
     }
     plant(results.path(), "unwritten", &slow_middle(), true, |manifest| manifest.spec.workload.watchers = 2);
-    check(results.path(), "watch_missed == 0", 5, "cannot tell", "no watch events");
+    check(results.path(), "watch_missed == 0", 5, "cannot tell", "the watchers received no events");
 }
 
 #[test]

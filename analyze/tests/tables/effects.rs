@@ -358,7 +358,10 @@ fn what_is_significant_is_corrected_over_the_experiments_of_a_sweep_and_outside_
     // 2 % is sure but within the 5 % of the null fault; the double is sure; from 1.05 to 4.5 is not.
     assert_eq!(significant, [Some(false), Some(true), Some(false), None], "{p:?} {corrected:?}");
     let text = text(&runs);
-    assert!(text.contains("1.02~") && text.contains("2.02*") && text.contains("* marks significant"), "{text}");
+    assert!(
+        text.contains("1.02~") && text.contains("2.02*") && text.contains("* marks a significant change"),
+        "{text}"
+    );
 }
 
 /// The run with its milliseconds taken for microseconds.

@@ -24,8 +24,8 @@ pub fn imitation_caveat(workload: &WorkloadSpec) -> Option<&'static str> {
     let has_node_leases = workload.leases.is_some_and(|leases| leases.kind == LeaseKind::Kubernetes);
     match workload.lock.map(|lock| lock.kind) {
         Some(LockKind::Patroni) => Some(
-            "in Patroni, losing the lock demotes the primary but does not always cause a failover; use --app \
-                 patroni to run Patroni itself",
+            "use --app patroni to run Patroni itself, where losing the lock demotes the primary but does not always \
+             cause a failover",
         ),
         Some(LockKind::Kubernetes) => Some(
             "with external etcd, real Kubernetes controllers lose their lock more often than the simulated ones; use \

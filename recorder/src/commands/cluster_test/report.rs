@@ -42,8 +42,12 @@ impl CheckResult {
             Ok(detail) => Self::new(check, Verdict::Passed, took, detail),
             Err(CheckError::NotMade(why)) => Self::new(check, Verdict::NotMade, took, one_line(&why)),
             Err(CheckError::Failed(failure)) => {
-                let at = if failure.members.is_empty() { "the cluster" } else { &names(&failure.members) };
-                let result = Self::new(check, Verdict::Failed, took, format!("at {at}"));
+                let at = if failure.members.is_empty() {
+                    "cluster-wide".to_owned()
+                } else {
+                    format!("at {}", names(&failure.members))
+                };
+                let result = Self::new(check, Verdict::Failed, took, at);
                 Self {
                     expected: Some(failure.expected),
                     seen: Some(one_line(&failure.seen)),

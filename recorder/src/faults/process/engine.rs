@@ -419,7 +419,7 @@ mod tests {
         let mark = Mark::write(&folder, &contents).unwrap();
         let path = mark.path().to_owned();
         let message = settle(mark, &contents, Err(Error::environment("no answer"))).unwrap_err().to_string();
-        assert!(message.starts_with(&path.display().to_string()), "{message}");
+        assert!(message.starts_with(&format!("cannot remove the fault recorded in {}", path.display())), "{message}");
         for part in ["abc", "n1", "paused", "no answer", "remove this file", "unix:///run/gone.sock"] {
             assert!(message.contains(part), "{part}: {message}");
         }

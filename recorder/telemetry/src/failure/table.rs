@@ -32,7 +32,7 @@ macro_rules! failures {
 }
 
 const REPLACE_MEMBER: &str = "\
-Take a snapshot from a healthy member. Stop the broken member, rename its data folder, and add the member again:
+Back up a healthy member. Stop the broken member, rename its data folder, and add the member again:
   etcdctl --endpoints HEALTHY snapshot save backup.db
   mv DATA_DIR DATA_DIR.old
   etcdctl --endpoints HEALTHY member remove ID
@@ -42,7 +42,7 @@ Do not do this if the other members have no leader, or if only this member has t
 copy all data folders, and restore the latest backup with etcdutl snapshot restore, which loses later writes.";
 
 const FREE_QUOTA: &str = "\
-Back up, compact (unless clients need old revisions), defragment, and disarm the alarm:
+Back up, compact, defragment, and disarm the alarm. Do not compact if clients need old revisions.
   etcdctl snapshot save backup.db
   etcdctl compact --physical \"$(etcdctl endpoint status -w json | jq '.[0].Status.header.revision')\"
   etcdctl defrag --cluster --command-timeout 5m
