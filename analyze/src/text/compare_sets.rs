@@ -120,7 +120,7 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
     }
     text.note("effect: ratio to the value without the fault (rows marked `all` or `during` show ops/s or ms)");
     text.note(
-        "agree: the interval of B/A is within the tolerance (--margin); differ: it is outside that and normal \
+        "agree: the interval of B/A is within the tolerance (margin); differ: it is outside that and normal \
          variation",
     );
     if rows.iter().any(CompareRow::is_share) {

@@ -224,7 +224,7 @@ failures! {
         signatures: ["etcdserver: no leader", "; no leader", "RAFT NO LEADER"],
         remedy: "Back up the data folders. Then start the missing members, or open their peer port: a majority elects \
              a leader automatically. If a majority is lost for good, use etcdutl snapshot restore. A restore loses all \
-             writes since the backup, so use it only if those members cannot be recovered.",
+             writes since the backup. Do not restore if those members can be recovered.",
     }
     MemberDown {
         title: "a member that is not running",
