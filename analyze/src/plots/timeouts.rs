@@ -16,7 +16,7 @@ const LEFT: f64 = 74.0;
 const GAP: f64 = 46.0;
 const NAME: Font = Font::new(12.0, INK);
 const NOTES: &str =
-    "Needless elections: the leader was still running. Error bars: 90 % confidence interval (top), 95 % (bottom).";
+    "Needless elections: the leader had not crashed. Error bars: 90 % confidence interval (top), 95 % (bottom).";
 
 /// A value with the ends of its bar.
 type Mark = (f64, f64, Option<(f64, f64)>);

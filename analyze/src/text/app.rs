@@ -28,7 +28,7 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .right("inactive", |row| duration(row.inactive_s, row.inactive_censored))
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
         .table();
-    text.note("slow requests also count as failed; p50 and p99 cover only successful requests");
+    text.note("slow requests also count as failed; p50 and p99 cover successful requests, including slow ones");
     text.note(
         "inactive: time with no active application copy; overlap: time with several; >=: ongoing when the run \
          ended",

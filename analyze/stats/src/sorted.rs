@@ -176,7 +176,7 @@ impl Sorted {
         nearest_rank(self.count, q).and_then(|rank| self.at(rank))
     }
 
-    /// Response-time percentiles cover all operations that were due. Unanswered operations are right-censored: they
+    /// The `response_due` percentiles cover all scheduled operations. Unanswered operations are right-censored: they
     /// rank above every answered one, however early they were given up.
     ///
     /// # Details

@@ -258,9 +258,9 @@ fn compare_members(cluster: &Cluster, member: &Member, span: Span, suspicion: &m
     }
     if !slow.is_empty() {
         let others = cluster.labels(slow.iter().copied());
-        suspicion.open.push(format!(
-            "Whether the members share storage or a host: disk syncs were also fairly slow on {others}."
-        ));
+        suspicion
+            .open
+            .push(format!("Whether the members share storage or a host: disk syncs were not much faster on {others}."));
     }
     if !unknown.is_empty() {
         suspicion.open.push(format!(

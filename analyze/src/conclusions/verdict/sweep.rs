@@ -153,9 +153,7 @@ fn control_sentence(controls: &[&Verdict], has_others: bool) -> String {
                 enumerate(&harmed, NAMED_MAX)
             )
         }
-        1 => "As expected, no harm was found in the control experiment, whose fault should have no effect.".to_owned(),
-        all => format!(
-            "As expected, no harm was found in the {all} control experiments, whose faults should have no effect."
-        ),
+        1 => "No harm was found in the control experiment, whose fault should have no effect.".to_owned(),
+        all => format!("No harm was found in the {all} control experiments, whose faults should have no effect."),
     }
 }

@@ -156,7 +156,7 @@ fn require_watch_events(run: &RunAnalysis) -> Reading<()> {
         .summary
         .get(Kind::Watch.as_str(), Phase::All)
         .map(drop)
-        .ok_or("the watchers received no events; the workload needs writes".to_owned())
+        .ok_or("the watchers received no events; check that the workload has writes".to_owned())
 }
 
 /// A run's value and the limit that applies to it.

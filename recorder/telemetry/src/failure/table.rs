@@ -186,8 +186,8 @@ failures! {
     CertificateAuthority {
         title: "a certificate from an untrusted CA",
         signatures: ["signed by unknown authority", "unknown certificate authority"],
-        remedy: "Check the certificate against the other side's --peer-trusted-ca-file, --trusted-ca-file or --cacert:\n \
-                  openssl verify -CAfile CA_FILE FILE",
+        remedy: "Check the certificate against the other side's --peer-trusted-ca-file, --trusted-ca-file or --cacert:\
+                  \n  openssl verify -CAfile CA_FILE FILE",
     }
     TlsSettings {
         title: "mismatched TLS settings",
@@ -200,8 +200,8 @@ failures! {
     CertificateRejected {
         title: "a rejected certificate",
         signatures: ["tls: bad certificate", "tls: unknown certificate", "x509: "],
-        remedy: "The side that rejected the certificate logs why. Check the certificate's dates, names and authority:\n \
-              openssl x509 -noout -dates -issuer -ext subjectAltName -in FILE",
+        remedy: "The side that rejected the certificate logs why. Check the certificate's dates, names and authority:\
+              \n  openssl x509 -noout -dates -issuer -ext subjectAltName -in FILE",
     }
     Crash {
         title: "a crashed or killed process",
