@@ -99,6 +99,9 @@ def commands(programs: Programs, *command: str) -> Iterator[str]:
         indent = len(line) - len(text)
         if indent == 0:
             lists_commands &= text not in ("Arguments:", "Options:")
+            # A list in the text below the options is not a list of values.
+            if text:
+                option = ""
         elif lists_commands and indent == 2:
             if (subcommand := text.split()[0]) != "help":
                 yield from commands(programs, *command, subcommand)
