@@ -53,7 +53,7 @@ table_row! {
         load_percent: Option<f64>, "percent",
             "requested load as a share of the measured capacity; null if the load was set another way";
         client_saturated: Option<String>, "text",
-            "why the load generator, not the cluster, was the bottleneck; null if it was not";
+            "evidence that the load generator was saturated; null if there is none";
         leader_start: Option<String>, "text", "leader before the warm-up";
         leader_injection: Option<String>, "text", "leader when the fault was injected";
         leader_end: Option<String>, "text", "leader at the end of the run";
@@ -211,12 +211,12 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
     format!("{load}; {used}; {asked}{}", beside_the_mix(workload))
 }
 
-/// Returns why the load generator, not the cluster, was the limit of a run; `None` when it was not.
+/// Returns the evidence that a run's load generator was saturated. The cluster may have been slow as well.
 pub fn client_saturated(manifest: &Manifest) -> Option<&str> {
     manifest.generator.as_ref()?.client_saturated.as_deref()
 }
 
-/// Returns a note about the runs in which the clients were the limit; `None` without any.
+/// Returns a note about the runs in which the load generator was saturated; `None` without any.
 pub fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<String> {
     let saturated: Vec<(&str, &str)> =
         runs.filter_map(|run| Some((run.run.as_str(), client_saturated(&run.manifest)?))).collect();
@@ -225,7 +225,7 @@ pub fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<Str
         0 => String::new(),
         more => format!(" (other runs affected: {more}; see client_saturated in `analyze list --format csv`)"),
     };
-    Some(format!("the load generator, not the cluster, was the bottleneck in {run}: {reason}{more}"))
+    Some(format!("results may be distorted in {run}: {reason}{more}"))
 }
 
 /// Returns a note about runs of different machines, which are not comparable; `None` where all are of one machine.

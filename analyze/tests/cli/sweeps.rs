@@ -239,7 +239,7 @@ fn saturated_clients_and_links_and_null_faults_are_named() {
     });
     for command in ["list", "summary", "delta"] {
         let (_, out, _) = analyze_in(results.path(), &[command]);
-        let expected = "was the bottleneck in 2027";
+        let expected = "results may be distorted in 2027";
         assert!(out.contains(expected) && out.contains("_delay5_mid: its threads were busy"), "{command}: {out}");
     }
     let (_, json, _) = analyze_in(results.path(), &["list", "--format", "json"]);

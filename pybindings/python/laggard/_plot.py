@@ -17,7 +17,7 @@ class Plot:
     """A plot that Jupyter displays inline.
 
     ``svg`` is the SVG source; its ``<desc>`` has the numbers. ``data`` has the tables that it draws, by name; the first is the
-    main one. ``notes`` lists caveats, such as runs in which the clients were the bottleneck.
+    main one. ``notes`` lists caveats, such as runs in which the load generator was saturated.
     """
 
     __slots__ = ("data", "kind", "notes", "svg")

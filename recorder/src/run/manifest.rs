@@ -149,7 +149,7 @@ pub(super) fn generator(manifest: &mut Manifest, start: &Usage, recording: &Reco
     let client_saturated = saturation::reason(generator.busy_percent, generator.own_lag_p99_us);
     manifest.warnings.extend(
         client_saturated.iter().map(|reason| {
-            format!("client saturated (the load generator, not the cluster, was the bottleneck): {reason}")
+            format!("client saturated (results may be distorted): {reason}")
         }),
     );
     let workload_s = manifest.clock.workload_end_ns.max(1) as f64 / 1e9;

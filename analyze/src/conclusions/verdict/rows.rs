@@ -67,7 +67,7 @@ table_row! {
         response_p99_recovery: Option<Pooled>;
         longest_gap_s: Option<f64>, "s",
             "longest time without an acknowledged write after the fault started";
-        client_saturated: u64, "count", "runs in which the load generator, not the cluster, was the bottleneck";
+        client_saturated: u64, "count", "runs in which the load generator was saturated, which may distort results";
         headline: Option<String>, "text",
             "the fault, and its worst findings during and after it; for a sweep, the headline of its worst experiment";
         leases_lost: Option<u64>, "count",
@@ -178,7 +178,7 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
         let runs = counted(group.len(), "run");
         lines.push((
             "client saturated",
-            format!("the load generator, not the cluster, was the bottleneck in {saturated} of {runs}"),
+            format!("the load generator may have added latency or limited throughput in {saturated} of {runs}"),
         ));
     }
     if first.factors.fault.is_none() && has_effects {

@@ -158,8 +158,8 @@ fn conditions(part: &Part) -> Markup {
     words.extend(range(generators().filter_map(|generator| generator.busy_percent), "% recorder thread utilization"));
     let saturated = generators().filter(|generator| generator.client_saturated.is_some()).count();
     words.extend((generators().next().is_some()).then(|| match saturated {
-        0 => "the clients were not the bottleneck in any run".to_owned(),
-        _ => format!("the clients, not the cluster, were the bottleneck in {}", counted(saturated, "run")),
+        0 => "no sign of a saturated load generator".to_owned(),
+        _ => format!("the load generator was saturated in {}", counted(saturated, "run")),
     }));
     fact("Host load", &words)
 }
