@@ -2,6 +2,8 @@
 
 use end_to_end::recorded::SWEEPS;
 use end_to_end::{Workplace, run, workspace};
+use insta::assert_snapshot;
+use run_folder::RunFolder;
 use serde_json::Value;
 
 /// The three sweeps of docs/results/versions.md.
@@ -109,6 +111,43 @@ fn one_version_under_two_names_shows_no_difference() {
     let rows = table(REGRESSIONS, &format!("etcd --sweep {SAME_VERSION}"));
     assert_eq!(rows.len(), 2);
     assert!(text(&rows[0], "headline").starts_with("No difference was found"), "{}", rows[0]);
+}
+
+#[test]
+fn short_stalls_are_unchanged_only_within_a_stated_margin() {
+    let findings = table(REGRESSIONS, &format!("etcd --sweep {SAME_VERSION} --findings"));
+    assert_snapshot!(
+        text(finding(&findings, "longest_gap"), "text"),
+        @"33 to 41 ms against 27 to 40 ms in the other variant: neither exceeds 1.0 s"
+    );
+}
+
+#[test]
+fn comparing_versions_outside_a_sweep_adds_a_warning() {
+    let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12", "stall_etcd3.5.13"]);
+    let in_sweep = run(&mut place.analyze("etcd")).expect_code(0).stdout;
+    std::fs::remove_dir_all(place.results().join("sweeps")).expect("the sweeps can be removed");
+    for folder in RunFolder::list(&place.results()).expect("runs") {
+        let mut manifest = folder.manifest().expect("a manifest");
+        manifest.sweep = None;
+        manifest.write(&folder.manifest_json()).expect("the manifest can be written");
+    }
+    let outside = run(&mut place.analyze("etcd")).expect_code(0).stdout;
+    assert_snapshot!(
+        Vec::from_iter(outside.lines().filter(|line| !in_sweep.contains(line))).join("\n"),
+        @"these runs are not from one sweep, so a change in the host's speed can look like a difference in etcd"
+    );
+}
+
+#[test]
+fn missing_runs_are_counted_for_each_sweep() {
+    // Each of the three sweeps has six runs, and this keeps three of the first.
+    let place = Workplace::with_runs(REGRESSIONS, &["stall_etcd3.5.12"]);
+    assert_snapshot!(run(&mut place.analyze("verdict")).expect_code(0).stderr, @r"
+    note: sweep 20261225_235008_stall0 is missing 3 runs; use `recorder sweep PLAN --resume` to complete it
+    note: sweep 20261226_010253_compact is missing 6 runs; use `recorder sweep PLAN --resume` to complete it
+    note: sweep 20261226_010745_same is missing 6 runs; use `recorder sweep PLAN --resume` to complete it
+    ");
 }
 
 #[test]

@@ -90,6 +90,9 @@ pub fn describe(finding: &Finding) -> String {
             _ if margin > 0.0 => format!("{text}: unchanged within {}", numbers::value(quantity.unit(), margin)),
             _ => format!("{text}: the same in every run"),
         },
+        Answer::Unchanged { margin, .. } if finding.compares_variants && reference.is_some() && margin > 0.0 => {
+            format!("{text}: neither exceeds {}", numbers::value(quantity.unit(), margin))
+        }
         Answer::Better(_) => format!("{text}: better"),
         Answer::CannotTell { doubt: Doubt::SmallShift, .. } => {
             format!("{text}: cannot tell whether the difference matters ({})", doubt(finding))
