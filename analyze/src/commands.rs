@@ -155,7 +155,7 @@ tables! {
     #[command(after_long_help = EXIT_CODES)]
     List(List) as "runs",
     /// Show counts, throughput and latency percentiles before, during and after a fault
-    #[command(after_long_help = EXIT_CODES)]
+    #[command(after_long_help = with_exit_codes(per_run::SUMMARY_HELP))]
     Summary(Summary) as "summary",
     /// Count operations in each second of each run
     #[command(after_long_help = EXIT_CODES)]

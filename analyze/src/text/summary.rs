@@ -30,7 +30,7 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
     text.note(
         "times in ms, for successful operations; the \"of due\" column covers all scheduled ones (>=: lower bound)",
     );
-    text.hint("use --wide for all columns, or --format csv for full precision");
+    text.hint("use --wide for all columns, --format csv for full precision, or --help for definitions");
     Ok(text)
 }
 
