@@ -15,7 +15,7 @@ use crate::{Error, Messages, Result};
 
 pub(super) const HELP: &str = "\
 A bundle is a single file that contains runs, their sweep's plan, machine and version details, a report, and a SHA-256 \
-checksum of each file. The runs needed for comparison (baselines, no-op fault runs, originals of reruns) are \
+checksum of each file. The runs needed for comparison (baselines, null fault runs, originals of reruns) are \
 included, so the bundle yields the same numbers. Unfinished runs are skipped and listed, as are failed runs unless you \
 use --include-failed. The same runs always produce an identical file.
 

@@ -12,7 +12,7 @@ use crate::{Messages, Result, text};
 
 pub(super) const HELP: &str = "\
 `from` is the value before the fault, or in the baselines if the fault lasts the whole run. `to` is the value during \
-or after the fault. `noise` is the normal variation: the largest ratio seen with no fault or a no-op fault.
+or after the fault. `noise` is the normal variation: the largest ratio seen with no fault or a null fault.
 
 A metric is `raised` if it at least doubled, its ratio exceeds normal variation, and the increase exceeds a minimum \
 (the column `least` in --format csv). For a disk without a fault, the minimum is 10 ms for fsync and 25 ms for \

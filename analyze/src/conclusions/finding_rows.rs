@@ -21,9 +21,9 @@ table_row! {
             "how the measured quantity changed: \"worse\", \"better\", \"unchanged\" or \"cannot tell\"";
         certainty: Option<&'static str>, "text",
             "evidence for the finding: \"observed\" (counted or timed), \"between-run\" (confidence interval over \
-             repeats), \"within-run\" (interval from one run) or \"every run\" (a large change in each run); null if \
-             inconclusive";
-        reason: Option<&'static str>, "text", "why the finding is inconclusive";
+             repeats), \"within-run\" (interval from one run) or \"every run\" (a large change in each run); null for \
+             \"cannot tell\"";
+        reason: Option<&'static str>, "text", "why the answer is \"cannot tell\"";
         more_repeats: Option<u64>, "count",
             "number of additional repeats that may give a conclusive answer; null if they would not help or are not \
              needed";

@@ -9,7 +9,7 @@ use crate::numbers::number;
 use crate::output::markdown;
 use crate::output::text::{MISSING, TextTable};
 
-/// Returns the overall verdict in a sentence, as in `fail: 1 of 5 verdicts, 1 inconclusive`.
+/// Returns the overall verdict in a sentence, as in `fail: 1 of 5 verdicts; cannot tell: 1`.
 pub(crate) fn overall(rows: &[GateRow]) -> String {
     let count = |wanted: Verdict| rows.iter().filter(|row| row.verdict == wanted).count();
     let verdicts = if rows.len() == 1 { "1 verdict".to_owned() } else { format!("{} verdicts", rows.len()) };
@@ -17,7 +17,7 @@ pub(crate) fn overall(rows: &[GateRow]) -> String {
         (0, 0) => format!("pass: {verdicts}, all pass"),
         (0, unclear) => format!("cannot tell: {unclear} of {verdicts}"),
         (failed, 0) => format!("fail: {failed} of {verdicts}"),
-        (failed, unclear) => format!("fail: {failed} of {verdicts}, {unclear} inconclusive"),
+        (failed, unclear) => format!("fail: {failed} of {verdicts}; cannot tell: {unclear}"),
     }
 }
 

@@ -151,9 +151,9 @@ fn check_all_apply(conditions: &Conditions, names: &Names<'_>) -> Result<(), Opt
                 "a single-member cluster has no peer links; set the client link instead, for example clients-etcd0=2ms"
             }
             (None, _) => "remove it, or specify which link it applies to, as in etcd0-etcd1=60ms",
-            (Some(_), _) => "check that this link is listed only once, and that it connects two different hosts",
+            (Some(_), _) => "check that no other --rtt value overrides it, and that it connects two different hosts",
         };
-        return Err(OptionError::new("--rtt", "does not apply to any link").value(round_trip).hint(hint));
+        return Err(OptionError::new("--rtt", "has no effect").value(round_trip).hint(hint));
     }
     let used: Vec<_> = names.members.iter().filter_map(|member| conditions.disk_latency_index(member)).collect();
     match (0..conditions.disk_latencies.len()).find(|index| !used.contains(index)) {

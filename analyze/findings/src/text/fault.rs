@@ -59,7 +59,7 @@ pub fn describe(fault: &FaultSpec, manifest: &Manifest, event: Option<&FaultEven
             format!("{} of fsync delay on {target}", delay(delay_us, jitter_us))
         }
         Effect::Pass => format!("a pass-through fault (packets unchanged) on {place}"),
-        Effect::Null => format!("a no-op fault on {place}"),
+        Effect::Null => format!("a null (no-op) fault on {place}"),
         Effect::Maintain { task } => describe_task(task, &target),
     };
     match fault.shape {

@@ -37,7 +37,7 @@ table_row! {
         controls_with_effect: u64, "count",
             "control experiments (whose fault should have no effect) that show a change anyway; should be 0";
         controls_cannot_tell: u64, "count",
-            "control experiments (whose fault should have no effect) with an inconclusive result";
+            "control experiments (whose fault should have no effect) with the answer \"cannot tell\"";
         leader_changed: u64, "count", "experiments with a leader change in at least one run";
         not_recovered: u64, "count",
             "experiments with a run in which throughput or latency was not observed to recover";

@@ -92,7 +92,7 @@ pub(super) async fn expect(
         // The socket's folder is writable for a group, so another process could have connected.
         if engine.state(&sidecar.id).await?.pid != Some(process) {
             return Err(Error::run(format!(
-                "an unknown process ({process}) connected to the recorder, claiming to be its agent for {name}"
+                "an unknown process ({process}) connected to the recorder, claiming to be its helper for {name}"
             )));
         }
         agents.push(agent);

@@ -229,7 +229,7 @@ pub(super) fn null(event: &FaultEvent, seen: &Measurements<'_>) -> Result<String
     match (counters.matched, counters.received) {
         (0, _) => Err("no packets crossed the targeted link".to_owned()),
         (matched, 0) => Ok(format!(
-            "{matched} packets were counted and passed through unchanged, as intended for a no-op fault{}",
+            "{matched} packets were counted and passed through unchanged, as intended for a null fault{}",
             connecting(event, links)
         )),
         (matched, received) => Err(format!(
