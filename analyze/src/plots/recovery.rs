@@ -68,7 +68,8 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Res
         }
         own.iter().try_for_each(|run| run.draw_lost(canvas, &upper))?;
         upper.axes(canvas, &[], &upper_ticks, Labelled { x: false, ..labelled })?;
-        lower.axes(canvas, &linear_ticks(x, 5).into_iter().map(signed).collect::<Vec<_>>(), &lower_ticks, labelled)?;
+        let x_ticks = linear_ticks(x, (((lower.right() - lower.left()) / 50.0) as usize).max(5));
+        lower.axes(canvas, &x_ticks.into_iter().map(signed).collect::<Vec<_>>(), &lower_ticks, labelled)?;
         canvas.line(&[upper.at((x.0, 1.0)), upper.at((x.1, 1.0))], FAULT_EDGE, 1.0, 0.9)?;
         for run in &own {
             let width = if own.len() > 3 { 0.9 } else { 1.3 };
@@ -152,13 +153,13 @@ impl<'a> RunRecovery<'a> {
 
     /// What is missing in low bins from the fault's beginning to the recovery.
     fn draw_lost(&self, canvas: &Canvas<'_>, panel: &Panel) -> Result<()> {
-        let from_s = -self.window_s().unwrap_or(0.0);
+        let from_s = (-self.window_s().unwrap_or(0.0)).max(panel.x.values.0);
         let to_s = self.recovery_s().unwrap_or(f64::INFINITY).min(panel.x.values.1);
-        let is_lost = |point: &&CurveRow| {
-            point.is_low && point.share < 1.0 && point.since_s >= from_s.max(panel.x.values.0) && point.since_s < to_s
-        };
-        self.points.iter().filter(is_lost).try_for_each(|point| {
-            let (from, to) = (panel.at((point.since_s, 1.0)), panel.at((point.until_s, point.share)));
+        let low = self.points.iter().filter(|point| point.is_low && point.share < 1.0);
+        // Bins are aligned with the fault's end, so the first one may begin just before the fault.
+        low.filter(|point| point.until_s > from_s && point.since_s < to_s).try_for_each(|point| {
+            let from = panel.at((point.since_s.max(from_s), 1.0));
+            let to = panel.at((point.until_s, point.share));
             canvas.rectangle(from, to, VERMILLION, 0.22)
         })
     }

@@ -159,6 +159,10 @@ pub fn fault_in_words(run: &Listed) -> String {
     }
 }
 
+fn format_rate(per_s: f64) -> String {
+    format!("{} ops/s", format!("{per_s:.1}").trim_end_matches(".0"))
+}
+
 /// Returns the workload of a run in words, as in `closed loop, 16 workers; puts only; clients connected to etcd0`.
 pub fn workload_in_words(workload: &WorkloadSpec) -> String {
     // Recorded runs have at least one worker, imported ones may have an unknown number.
@@ -169,12 +173,12 @@ pub fn workload_in_words(workload: &WorkloadSpec) -> String {
         Pacing::Closed => format!("closed loop, {} workers", workload.concurrency),
         Pacing::Even => match (workload.operations, workload.duration_ms) {
             (Some(operations), Some(duration_ms)) if duration_ms > 0 => {
-                format!("evenly paced, {:.1} ops/s", operations as f64 * 1e3 / duration_ms as f64)
+                format!("evenly paced, {}", format_rate(operations as f64 * 1e3 / duration_ms as f64))
             }
             _ => "evenly paced".to_owned(),
         },
-        Pacing::Constant => format!("open loop, {:.1} ops/s", workload.rate_per_s.unwrap_or(0.0)),
-        Pacing::Poisson => format!("open loop, {:.1} ops/s Poisson", workload.rate_per_s.unwrap_or(0.0)),
+        Pacing::Constant => format!("open loop, {}", format_rate(workload.rate_per_s.unwrap_or(0.0))),
+        Pacing::Poisson => format!("open loop, {} Poisson", format_rate(workload.rate_per_s.unwrap_or(0.0))),
     };
     let load = match &workload.load {
         Some(share) => format!("{load} ({:.0} % of capacity)", share.percent),

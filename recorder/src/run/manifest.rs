@@ -147,11 +147,9 @@ pub(super) fn generator(manifest: &mut Manifest, start: &Usage, recording: &Reco
     let live = recording.sink().live();
     let (generator, counts) = (live.generator(), live.counts());
     let client_saturated = saturation::reason(generator.busy_percent, generator.own_lag_p99_us);
-    manifest.warnings.extend(
-        client_saturated.iter().map(|reason| {
-            format!("client saturated (results may be distorted): {reason}")
-        }),
-    );
+    manifest
+        .warnings
+        .extend(client_saturated.iter().map(|reason| format!("client saturated (results may be distorted): {reason}")));
     let workload_s = manifest.clock.workload_end_ns.max(1) as f64 / 1e9;
     manifest.generator = Some(Generator {
         cpu_us_per_operation: (now.cpu_ns - start.cpu_ns) as f64 / 1000.0 / counts.all.max(1) as f64,

@@ -61,10 +61,11 @@ pub(crate) fn draw_svg(rows: &[AppSeverityRow], subject: &str) -> Result<String>
     let is_censored = rows.iter().any(|row| row.inactive_censored == Some(true));
     let notes = join_notes([Some(NOTES), is_censored.then_some(CENSORED_NOTE)]);
 
-    let columns = curves.len().clamp(1, COLUMNS_MAX);
+    let blocks = curves.len().div_ceil(COLUMNS_MAX).max(1);
+    let columns = curves.len().div_ceil(blocks).max(1);
     let column_width = (WIDTH - 2.0 * MARGIN) / columns as f64;
     let block_height = TITLE_HEIGHT + outcomes.len() as f64 * (PANEL_HEIGHT + GAP) + FOOT_HEIGHT;
-    let bottom = heading.bottom() + curves.len().div_ceil(columns) as f64 * block_height;
+    let bottom = heading.bottom() + blocks as f64 * block_height;
     heading.draw(height_with(bottom - 20.0, &notes), &notes, |canvas| {
         for (index, curve) in curves.iter().enumerate() {
             let left = MARGIN + (index % columns) as f64 * column_width + AXIS_WIDTH;
