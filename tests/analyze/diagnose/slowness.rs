@@ -27,6 +27,14 @@ fn commit_that_waits_for_the_disk_during_a_scrape_is_not_a_pause() {
     assert_eq!(answers(place.path(), "disk-stalls-at-scrape"), ["etcd1 disk likely"]);
 }
 
+#[test]
+fn pause_on_a_busy_host_is_not_likely_network_trouble() {
+    let place = unpack("monitoring");
+    let finding = &findings(place.path(), "pause-on-busy-host")[0];
+    assert_eq!(finding["member"], "etcd1");
+    assert!(finding["cause"] == "cpu_or_pause" || finding["confidence"] == "possible", "{finding}");
+}
+
 /// Returns the first answer for a log that has a line every 20 s, with its number in place of `#`.
 fn answer_for_repeated(fields: &str, count: usize) -> String {
     let place = Workplace::new();

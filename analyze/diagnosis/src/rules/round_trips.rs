@@ -256,8 +256,8 @@ fn judge_member(
     let is_ambiguous = idle.is_some() && !counts_reads;
     let was_cut_off = idle.is_some() && counts_reads && !was_paused && outbound.is_some_and(Report::is_raised);
     let kept_pace = inbound_s >= CLEAR_EXCESS_MIN_S && idle.is_none() && led_on_time(member, span);
-    let is_one_way =
-        !was_cut_off && !kept_pace && outbound.zip(inbound).is_some_and(|(own, inbound)| own.is_far_below(inbound));
+    let has_faster_probes = outbound.zip(inbound).is_some_and(|(own, inbound)| own.is_far_below(inbound));
+    let is_one_way = !was_cut_off && !kept_pace && has_faster_probes;
     let mut stalls = own_stalls(cluster, member, span, is_one_way);
     stalls.extend(idle.filter(|_| is_one_way || outbound.is_none() && was_paused));
     let elsewhere = links.worst(|report| !report.touches(member.index));
@@ -288,7 +288,15 @@ fn judge_member(
         suspicion.evidence.extend(stalls);
     } else {
         let normal = member.metrics.samples(Metric::WalSync, span).filter(|_| outbound.is_some());
-        suspicion.set_likely(stands_out && normal.is_some() && !is_ambiguous);
+        // On a busy host, the reads that queued up during a pause are slow too.
+        let may_have_paused = was_cut_off && has_faster_probes;
+        suspicion.set_likely(stands_out && normal.is_some() && !is_ambiguous && !may_have_paused);
+        if may_have_paused {
+            suspicion.open.push(
+                "Whether it was paused: it stopped committing, and its own probes were much faster than those to it."
+                    .to_owned(),
+            );
+        }
         if kept_pace {
             suspicion.against.push("A pause: it was the leader, and sent every heartbeat on time.".to_owned());
         }
