@@ -204,8 +204,8 @@ bench-sweep: needs-demo ## What goes by between the runs of a sweep (its last li
 	@set -e; runs=$$(mktemp -d); trap 'rm -rf "$$runs"' EXIT; \
 	$(or $(CARGO_TARGET_DIR),target)/release/recorder sweep tests/fixtures/short-runs.toml --dir "$$runs"
 
-bench-diagnose: SEED = 3
-bench-diagnose: needs-etcd needs-demo build ## Record 60 incidents with known causes and count the right diagnoses (55 minutes, resumable; SEED=4: other incidents)
+bench-diagnose: SEED = 4
+bench-diagnose: needs-etcd needs-demo build ## Record 60 incidents with known causes and count the right diagnoses (55 minutes, resumable; SEED=5: other incidents)
 	@.ci/need /usr/bin/etcd=etcd-server
 	tests/benches/diagnose --programs $(PROGRAMS) --dir $(TARGET)/incidents --seed $(SEED) --etcd /usr/bin/etcd "$$(command -v etcd)"
 
