@@ -160,7 +160,8 @@ pub fn fault_in_words(run: &Listed) -> String {
 }
 
 fn format_rate(per_s: f64) -> String {
-    format!("{} ops/s", format!("{per_s:.1}").trim_end_matches(".0"))
+    let scale = if per_s < 1.0 { 1e4 } else { 10.0 };
+    format!("{} ops/s", (per_s * scale).round() / scale)
 }
 
 /// Returns the workload of a run in words, as in `closed loop, 16 workers; puts only; clients connected to etcd0`.

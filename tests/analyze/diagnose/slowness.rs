@@ -33,6 +33,10 @@ fn pause_on_a_busy_host_is_not_likely_network_trouble() {
     let finding = &findings(place.path(), "pause-on-busy-host")[0];
     assert_eq!(finding["member"], "etcd1");
     assert!(finding["cause"] == "cpu_or_pause" || finding["confidence"] == "possible", "{finding}");
+    insta::assert_snapshot!(
+        finding["against"],
+        @r#"["A cluster-wide problem: round trips between the other members took 2.4 ms."]"#
+    );
 }
 
 /// Returns the first answer for a log that has a line every 20 s, with its number in place of `#`.

@@ -291,16 +291,15 @@ fn judge_member(
         // On a busy host, the reads that queued up during a pause are slow too.
         let may_have_paused = was_cut_off && has_faster_probes;
         suspicion.set_likely(stands_out && normal.is_some() && !is_ambiguous && !may_have_paused);
-        if may_have_paused {
-            suspicion.open.push(
-                "Whether it was paused: it stopped committing, and its own probes were much faster than those to it."
-                    .to_owned(),
-            );
-        }
         if kept_pace {
             suspicion.against.push("A pause: it was the leader, and sent every heartbeat on time.".to_owned());
         }
         match normal {
+            _ if may_have_paused => suspicion.open.push(
+                "Whether it was paused or starved of CPU time: it stopped committing, and its own probes were much \
+                 faster than its peers' probes of it."
+                    .to_owned(),
+            ),
             Some(syncs) => suspicion.against.push(format!(
                 "Its disk, or a lack of CPU time: either would slow its syncs, but {}.",
                 disk::describe(&syncs.value, "WAL sync")

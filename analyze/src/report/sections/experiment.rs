@@ -157,7 +157,8 @@ fn conditions(part: &Part) -> Markup {
     ));
     words.extend(range(generators().filter_map(|generator| generator.busy_percent), "% recorder thread utilization"));
     let saturated = generators().filter(|generator| generator.client_saturated.is_some()).count();
-    words.extend((generators().next().is_some()).then(|| match saturated {
+    let is_measured = generators().filter(|generator| generator.busy_percent.is_some()).count() == part.runs().count();
+    words.extend((is_measured || saturated > 0).then(|| match saturated {
         0 => "no sign of a saturated load generator".to_owned(),
         _ => format!("the load generator was saturated in {}", counted(saturated, "run")),
     }));
