@@ -59,12 +59,14 @@ pub enum Error {
         problem: String,
     },
     /// A result cannot be written.
-    #[error("{}: cannot write the result: {problem}\nhint: use --output to choose another path", path.display())]
+    #[error("{}: cannot write the result: {problem}\nhint: {hint}", path.display())]
     Output {
         /// The file, or `standard output`.
         path: PathBuf,
         /// The cause.
         problem: String,
+        /// The next step.
+        hint: String,
     },
     /// The caller no longer needs the result, see [`crate::interruption`].
     #[error("interrupted")]
@@ -147,8 +149,16 @@ impl Error {
 
     /// Wraps the cause of a failed write with the file's path, for `map_err`.
     pub fn output<E: std::fmt::Display>(path: impl AsRef<Path>) -> impl FnOnce(E) -> Self {
+        Self::output_with_hint(path, "use --output to choose another path".to_owned())
+    }
+
+    /// As [`Self::output`], for a destination that `--output` does not select.
+    pub(crate) fn output_with_hint<E: std::fmt::Display>(
+        path: impl AsRef<Path>,
+        hint: String,
+    ) -> impl FnOnce(E) -> Self {
         let path = path.as_ref().to_path_buf();
-        move |cause| Self::Output { path, problem: cause.to_string() }
+        move |cause| Self::Output { path, problem: cause.to_string(), hint }
     }
 
     /// Returns the error for a bundle that cannot be opened.

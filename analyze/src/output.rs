@@ -11,7 +11,7 @@ mod parquet;
 pub mod text;
 
 use std::io::{self, IsTerminal};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::ValueEnum;
 use polars::prelude::*;
@@ -72,7 +72,15 @@ pub fn write(frame: &DataFrame, text: &text::TextTable, format: Format, to: &Des
 /// [`Error::Output`].
 pub fn write_bytes(bytes: &[u8], to: &Destination) -> Result<()> {
     match to {
-        Destination::Stdout => output::to_stdout(bytes).map(drop).map_err(Error::output("standard output")),
+        Destination::Stdout => {
+            let hint = "free up disk space, or redirect the output elsewhere".to_owned();
+            output::to_stdout(bytes).map(drop).map_err(Error::output_with_hint("standard output", hint))
+        }
         Destination::File(path) => output::write(path, bytes).map_err(Error::output(path)),
     }
+}
+
+/// Writes the file that an option other than `--output` names.
+pub(crate) fn write_extra_file(bytes: &[u8], option: &str, path: &Path) -> Result<()> {
+    output::write(path, bytes).map_err(Error::output_with_hint(path, format!("choose another path for {option}")))
 }

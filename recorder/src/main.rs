@@ -59,16 +59,13 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Tune(typed) => tune::record(typed),
         Command::Bench(typed) => bench::record(typed),
         Command::Reproduce { run, trust_app, places } => reproduce::record(run, *trust_app, places),
-        Command::App { name } => {
-            commands::app::print(name.as_deref());
-            Ok(0)
-        }
+        Command::App { name } => commands::app::print(name.as_deref()).map(|()| 0),
         Command::Recover { run } => {
             // The run's recorder was killed, and its fault processes may have been too.
             leftovers::heal_leftovers();
             let recovery = run_folder::recover(&RunFolder::open(run)?)?;
             terminal::line(&recovery.reason);
-            terminal::data(run.display());
+            terminal::result_path(run)?;
             Ok(0)
         }
         Command::Doctor { dir, hosts, etcd } if hosts.is_empty() => doctor::examine(dir, etcd),

@@ -17,7 +17,7 @@ use crate::effects::noise::Noise;
 use crate::load::{Listed, Run, Selection, results_folder};
 use crate::model::select::one;
 use crate::model::{Analysis, Need, Needs, RunAnalysis};
-use crate::output::{self, Destination};
+use crate::output;
 use crate::tables::KindDetail;
 use crate::tables::metric::Metric;
 use crate::tables::recovery::Rule;
@@ -281,7 +281,7 @@ fn write_plot(rows: &[CompareRow], names: (&str, &str), runs: &[Vec<&RunAnalysis
     let [a, b]: &[Vec<DataFrame>; 2] =
         &runs.each_ref().map(|runs| runs.iter().filter(|_| has_one_label).map(|run| run.results.cdf.clone()).collect());
     let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b))?;
-    output::write_bytes(svg.as_bytes(), &Destination::File(path.to_path_buf()))
+    output::write_extra_file(svg.as_bytes(), "--plot", path)
 }
 
 /// Returns why two sets cannot be compared, with the labels of each.

@@ -1,6 +1,6 @@
 //! `analyze diagnose`: names the member and the cause of a slow or broken cluster from its logs and metrics.
 
-use std::io::{self, IsTerminal};
+use std::io::{self, IsTerminal, Write};
 use std::path::{Path, PathBuf};
 
 use clap::{Args, ValueEnum};
@@ -87,12 +87,12 @@ impl Diagnose {
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         self.check_outputs()?;
         if self.paths.iter().any(|path| path == Path::new("-")) && io::stdin().is_terminal() {
-            eprintln!("Paste the log, then press Ctrl-D.");
+            let _ = writeln!(io::stderr(), "Paste the log, then press Ctrl-D.");
         }
         let rendered = diagnose(&self.paths)?;
-        for (path, content) in [(&self.svg, &rendered.svg), (&self.html, &rendered.html)] {
+        for (option, path, content) in [("--svg", &self.svg, &rendered.svg), ("--html", &self.html, &rendered.html)] {
             if let Some(path) = path {
-                output::write_bytes(content.as_bytes(), &Destination::File(path.clone()))?;
+                output::write_extra_file(content.as_bytes(), option, path)?;
             }
         }
         let findings = match self.format {

@@ -127,15 +127,20 @@ impl GateArgs {
         let judged = self.gate.judge(&self.runs, messages);
         // The files are written first, so that they do not depend on a reader of standard output. They are written after an
         // error too, or a pass from an earlier job would remain in them.
-        for (file, format) in [(&self.markdown, GateFormat::Markdown), (&self.junit, GateFormat::Junit)] {
+        for (option, file, format) in
+            [("--markdown", &self.markdown, GateFormat::Markdown), ("--junit", &self.junit, GateFormat::Junit)]
+        {
             if let Some(file) = file {
-                write_report(format, judged.as_deref(), &Destination::File(file.clone()))?;
+                let report = format_report(format, judged.as_deref())?;
+                messages.errors.extend(output::write_extra_file(report.as_bytes(), option, file).err());
             }
         }
         let rows = judged?;
         let to = Destination::new(self.output.clone());
         let format = match self.format {
-            GateFormat::Markdown | GateFormat::Junit => return write_report(self.format, Ok(&rows), &to),
+            GateFormat::Markdown | GateFormat::Junit => {
+                return output::write_bytes(format_report(self.format, Ok(&rows))?.as_bytes(), &to);
+            }
             GateFormat::Table => Format::Table,
             GateFormat::Json => Format::Json,
             GateFormat::Csv => Format::Csv,
@@ -145,7 +150,7 @@ impl GateArgs {
     }
 }
 
-fn write_report(format: GateFormat, judged: Result<&[GateRow], &Error>, to: &Destination) -> Result<()> {
+fn format_report(format: GateFormat, judged: Result<&[GateRow], &Error>) -> Result<String> {
     let report = match (format, judged) {
         (GateFormat::Junit, Ok(rows)) => text::gate::junit(rows),
         (GateFormat::Junit, Err(error)) => text::gate::junit_error(&error.to_string()),
@@ -155,7 +160,7 @@ fn write_report(format: GateFormat, judged: Result<&[GateRow], &Error>, to: &Des
             output::markdown::table(&["why"], &[vec![one_line(&error.to_string())]])
         )),
     };
-    output::write_bytes(report.map_err(Error::output("JUnit XML"))?.as_bytes(), to)
+    report.map_err(Error::output("JUnit XML"))
 }
 
 impl Query for Gate {

@@ -3,6 +3,8 @@
 //! `-h` shows the first paragraph of an option's doc comment, without clap's list of possible values. For a common
 //! option, that paragraph must fit on one line and name the values that matter.
 
+use std::io::{self, Write};
+
 use clap::{Arg, Command, Parser};
 
 /// The parts of a program's help that its clap definition does not have.
@@ -42,7 +44,7 @@ impl Help {
         // Valid arguments never reach the help, so it cannot slow down or change their parsing.
         P::try_parse().unwrap_or_else(|error| {
             let program = self.add_short_help(self.add_long_help(P::command()));
-            program.try_get_matches().err().unwrap_or(error).exit()
+            print_and_exit(&program.try_get_matches().err().unwrap_or(error))
         })
     }
 
@@ -128,6 +130,21 @@ impl Help {
             }
         }
     }
+}
+
+/// As [`clap::Error::exit`], but fails if the help or the version cannot be written. A closed pipe is not an error.
+fn print_and_exit(message: &clap::Error) -> ! {
+    if let Err(error) = message.print().and_then(|()| io::stdout().flush())
+        && !message.use_stderr()
+        && error.kind() != io::ErrorKind::BrokenPipe
+    {
+        let _ = writeln!(
+            io::stderr(),
+            "error: cannot write to standard output: {error}\nhint: free up disk space, or redirect the output elsewhere"
+        );
+        std::process::exit(1);
+    }
+    std::process::exit(message.exit_code())
 }
 
 impl Page {

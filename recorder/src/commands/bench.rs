@@ -71,16 +71,14 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
     let [put, get, transaction] = [0, 1, 2].map(|at| Measured::of(BenchKind::ALL[at], &folder_of(&runs[at], &known)?));
     let measured = [put?, get?, transaction?];
     let report = Report::new(&measured, notes, typed.record);
-    match typed.json {
-        true => terminal::data(serde_json::to_string_pretty(&report).expect("a report has only string keys")),
-        false => terminal::data(table::format(&report)),
-    }
+    let printed = if typed.json {
+        terminal::data(serde_json::to_string_pretty(&report).expect("a report has only string keys"))
+    } else {
+        terminal::data(table::format(&report))
+    };
     report.warnings.iter().for_each(|warning| terminal::line(format_args!("warning: {warning}")));
-    if let Some(file) = &typed.hdr {
-        hdr::write(file, &measured)?;
-    }
-    report.check()?;
-    Ok(0)
+    let written = typed.hdr.as_ref().map_or(Ok(()), |file| hdr::write(file, &measured));
+    terminal::fail_if_unprinted(written.and_then(|()| report.check()).map(|()| 0), printed)
 }
 
 /// Returns the folder of a run that has just ended. It is new, and its spec has the run's seed.

@@ -117,7 +117,15 @@ async fn run_checks(
         } => version?,
         () = wait_for_signals(signals.clone(), 1) => return Err(Error::Interrupted(interruption(&signals))),
     };
-    let print = |text: &dyn std::fmt::Display| if typed.json { terminal::line(text) } else { terminal::data(text) };
+    // A write error is returned at the end, after the test's keys and its lock are removed.
+    let mut printed = Ok(());
+    let mut print = |text: &dyn std::fmt::Display| {
+        if typed.json {
+            terminal::line(text);
+        } else if printed.is_ok() {
+            printed = terminal::data(text);
+        }
+    };
     for (number, node) in cluster.nodes.iter().enumerate() {
         let endpoint = node.endpoint.as_deref().unwrap_or("not reachable");
         print(&format_args!("Node {}: {endpoint}  {}", number + 1, node.name));
@@ -153,13 +161,14 @@ async fn run_checks(
     let report = TestReport::new(cluster, version.as_deref(), &results, &answering);
     terminal::line(report::summary(&results));
     if typed.json {
-        terminal::data(serde_json::to_string_pretty(&report).expect("it has only string keys"));
+        printed = terminal::data(serde_json::to_string_pretty(&report).expect("it has only string keys"));
     }
-    match (signals.borrow().is_empty(), report.passed) {
+    let outcome = match (signals.borrow().is_empty(), report.passed) {
         (false, _) => Err(Error::Interrupted(interruption(&signals))),
         (true, true) => Ok(0),
         (true, false) => Ok(exit_code::RUN_FAILED),
-    }
+    };
+    terminal::fail_if_unprinted(outcome, printed)
 }
 
 /// Returns the members' etcd version. Fails when no member of an external cluster answers, or when it is not the

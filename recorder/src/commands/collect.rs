@@ -27,8 +27,9 @@ pub fn collect(args: &CollectCommand) -> Result<u8> {
     if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {
         let state = if result.is_ok() { "next" } else { "note: partial data was saved; to analyze it, run" };
         terminal::line(format_args!("{state}: analyze diagnose {}", quoted(&folder.to_string_lossy())));
-        terminal::data(folder.display());
-    } else if is_new {
+        return terminal::fail_if_unprinted(result.map(|()| 0), terminal::data(folder.display()));
+    }
+    if is_new {
         // The error of the collection matters more.
         let _ = std::fs::remove_dir(folder);
     }

@@ -47,46 +47,53 @@ pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
         ),
         cores => Finding::Yes(cores.to_string()),
     };
-    let mut ready = print("CPUs", &cpus);
-    ready &= print("etcd", &etcd(options));
+    let mut ready = print("CPUs", &cpus)?;
+    ready &= print("etcd", &etcd(options))?;
     let ip = match programs::find("ip") {
         Some(path) => Finding::Yes(path.display().to_string()),
         None => Finding::Needed("not found; install iproute2".into()),
     };
-    ready &= print("ip", &ip);
-    ready &= print("fsync", &fsync(place));
+    ready &= print("ip", &ip)?;
+    ready &= print("fsync", &fsync(place))?;
     let cgroups = match Path::new("/sys/fs/cgroup/cgroup.controllers").exists() {
         true => Finding::Yes("version 2".into()),
         false if Path::new("/proc/cgroups").exists() => Finding::Yes("version 1".into()),
         false => Finding::Missing("none".into()),
     };
-    print("cgroups", &cgroups);
+    print("cgroups", &cgroups)?;
     let seccomp = match tried(seccomp::try_here)? {
         Ok(()) => Finding::Yes("available, so disk delays can be injected".into()),
         Err(error) => Finding::Missing(error),
     };
-    print("seccomp", &seccomp);
+    print("seccomp", &seccomp)?;
     let docker = match tried(engine)? {
         Ok(engine) => Finding::Yes(engine),
         Err(error) => Finding::Missing(format!("{error}; Docker is optional, because the sandbox does not need it")),
     };
-    print("Docker", &docker);
+    print("Docker", &docker)?;
     for app in definition::shipped() {
         match definition::check_installed(&app) {
-            Ok(()) => print("application", &Finding::Yes(format!("--app {}", app.name))),
-            Err(error) => print("application", &Finding::Missing(error.to_string())),
+            Ok(()) => print("application", &Finding::Yes(format!("--app {}", app.name)))?,
+            Err(error) => print("application", &Finding::Missing(error.to_string()))?,
         };
     }
     // The other tests run in the sandbox; its exit code shows whether everything required works there.
-    match sandbox::run_inside(examine_inside) {
+    let inside = || {
+        examine_inside().unwrap_or_else(|error| {
+            terminal::error(&error);
+            error.code()
+        })
+    };
+    match sandbox::run_inside(inside) {
+        Ok(exit_code::RUN_FAILED) => return Err(Error::Said(exit_code::RUN_FAILED)),
         Ok(code) => ready &= code == 0,
-        Err(error) => ready &= print("namespaces", &Finding::Needed(error.to_string())),
+        Err(error) => ready &= print("namespaces", &Finding::Needed(error.to_string()))?,
     }
     terminal::data(if ready {
         "runs can be recorded here"
     } else {
         "runs cannot be recorded here yet; fix the items marked NO"
-    });
+    })?;
     Ok(if ready { 0 } else { exit_code::ENVIRONMENT })
 }
 
@@ -135,8 +142,8 @@ fn engine() -> Result<String> {
     })
 }
 
-fn examine_inside() -> u8 {
-    let mut ready = print("namespaces", &Finding::Yes("user, mount, pid and network".into()));
+fn examine_inside() -> Result<u8> {
+    let mut ready = print("namespaces", &Finding::Yes("user, mount, pid and network".into()))?;
     let (netem, queue) = (faults::try_here(Mechanism::Netem), faults::try_here(Mechanism::Queue));
     let finding = |own: &Result<()>, works: &str, other: &Result<()>, instead: &str| match (own, other) {
         (Ok(()), _) => Finding::Yes(works.to_owned()),
@@ -144,21 +151,21 @@ fn examine_inside() -> u8 {
         (Err(error), Err(_)) => Finding::Needed(error.to_string()),
     };
     let works = "the kernel can delay and drop packets";
-    ready &= print("netem", &finding(&netem, works, &queue, "NFQUEUE"));
+    ready &= print("netem", &finding(&netem, works, &queue, "NFQUEUE"))?;
     ready &=
-        print("NFQUEUE", &finding(&queue, "the recorder can delay and drop packets in user space", &netem, "netem"));
-    u8::from(!ready)
+        print("NFQUEUE", &finding(&queue, "the recorder can delay and drop packets in user space", &netem, "netem"))?;
+    Ok(if ready { 0 } else { exit_code::ENVIRONMENT })
 }
 
 /// Prints a finding; false when it prevents recording.
-fn print(what: &str, finding: &Finding) -> bool {
+fn print(what: &str, finding: &Finding) -> Result<bool> {
     let (mark, text) = match finding {
         Finding::Yes(text) => ("yes", text),
         Finding::Needed(text) => ("NO", text),
         Finding::Missing(text) => ("no", text),
     };
-    terminal::data(format_args!("{what:<11} {mark:<4} {}", one_line(text)));
-    !matches!(finding, Finding::Needed(_))
+    terminal::data(format_args!("{what:<11} {mark:<4} {}", one_line(text)))?;
+    Ok(!matches!(finding, Finding::Needed(_)))
 }
 
 /// Returns the nearest existing folder, so that nothing has to be created to test it.

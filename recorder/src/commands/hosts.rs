@@ -24,7 +24,7 @@ pub fn examine(names: &[String], options: &EtcdOptions) -> Result<u8> {
             match hosts::connect(std::slice::from_ref(name), &etcd, logs.path(), None).await {
                 Ok(connected) => {
                     tokio::time::sleep(CLOCK_TIME).await;
-                    connected.iter().for_each(|host| print(host, &program.version));
+                    connected.iter().try_for_each(|host| print(host, &program.version))?;
                 }
                 Err(error) => {
                     terminal::error(&error);
@@ -36,7 +36,7 @@ pub fn examine(names: &[String], options: &EtcdOptions) -> Result<u8> {
     })
 }
 
-fn print(host: &Host, etcd: &str) {
+fn print(host: &Host, etcd: &str) -> Result<()> {
     let (machine, offset) = (&host.facts.machine, host.clock().offset(monotonic_ns()));
     let mut lines = vec![
         ("address", host.address().to_string()),
@@ -67,23 +67,24 @@ fn print(host: &Host, etcd: &str) {
     if refused.contains_key("netem") && !refused.contains_key("queue") {
         lines.push(("packets", "without netem, network faults need --scope peers or --direction ingress".into()));
     }
-    terminal::data(&host.name);
-    lines.iter().for_each(|(what, text)| terminal::data(format_args!("    {what:<11} {text}")));
+    terminal::data(&host.name)?;
+    terminal::data_lines(lines.iter().map(|(what, text)| format!("    {what:<11} {text}")))
 }
 
 /// Removes everything of the recorder from each host, and returns the exit code.
 pub fn clean(names: &[String]) -> Result<u8> {
     super::block_on(async {
         let mut code = 0;
+        let mut printed = Ok(());
         for name in names {
             match hosts::clean(name).await {
-                Ok(done) => terminal::data(format_args!("{name}: {done}")),
+                Ok(done) => printed = printed.and_then(|()| terminal::data(format_args!("{name}: {done}"))),
                 Err(error) => {
                     terminal::error(&error);
                     code = exit_code::ENVIRONMENT;
                 }
             }
         }
-        Ok(code)
+        terminal::fail_if_unprinted(Ok(code), printed)
     })
 }

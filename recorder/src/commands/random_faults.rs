@@ -50,7 +50,7 @@ pub fn record(typed: &TortureCommand) -> Result<u8> {
     Choice::make(&places, true)?.apply(planned.iter_mut().map(|planned| &mut planned.spec))?;
     let commands: Vec<_> = timelines.iter().map(|timeline| command_line::command_line(timeline, &places)).collect();
     if typed.dry_run {
-        terminal::data(report::plan(&timelines, &commands));
+        terminal::data(report::plan(&timelines, &commands))?;
         return Ok(0);
     }
     let mut etcd_version = String::new();
@@ -158,8 +158,9 @@ impl RunningTimelines<'_> {
     /// Prints the outcomes and returns the exit code.
     fn conclude(mut self, ended_early: Option<u8>) -> Result<u8> {
         self.sweep.end()?;
+        let mut printed = Ok(());
         if !self.outcomes.is_empty() {
-            terminal::data(report::table(self.timelines, &self.outcomes, self.commands).trim_end());
+            printed = terminal::data(report::table(self.timelines, &self.outcomes, self.commands).trim_end());
             terminal::line(format_args!(
                 "next: analyze check --dir {} --sweep latest",
                 quoted(&self.sweep.results().to_string_lossy())
@@ -169,9 +170,9 @@ impl RunningTimelines<'_> {
         if let Some(code) = ended_early {
             let why = if code == exit_code::INTERRUPTED { "interrupted" } else { "stopped" };
             terminal::line(format_args!("{why} after {made} of {total} timelines"));
-            return Ok(code);
+            return terminal::fail_if_unprinted(Ok(code), printed);
         }
         let is_well = self.outcomes.iter().all(Outcome::is_well);
-        Ok(if is_well { 0 } else { exit_code::RUN_FAILED })
+        terminal::fail_if_unprinted(Ok(if is_well { 0 } else { exit_code::RUN_FAILED }), printed)
     }
 }

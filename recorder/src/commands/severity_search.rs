@@ -206,17 +206,18 @@ impl RunningSearch<'_> {
     /// Prints the result and returns the exit code.
     fn conclude(mut self, end: End) -> Result<u8> {
         self.sweep.end()?;
+        let mut printed = Ok(());
         if !self.rows.is_empty() {
-            terminal::data(report::table(self.plan, &self.search, &self.rows));
+            printed = terminal::data(report::table(self.plan, &self.search, &self.rows));
         }
         for surprise in self.search.surprises() {
-            terminal::data(report::surprise(self.plan.aim, &self.search, &surprise));
+            printed = printed.and_then(|()| terminal::data(report::surprise(self.plan.aim, &self.search, &surprise)));
         }
         let Bracket { mild, severe } = self.search.bracket();
         let code = match end {
             End::Answered(verdict) => {
                 let (text, code) = report::verdict(self.plan, &self.search, verdict);
-                terminal::data(text);
+                printed = printed.and_then(|()| terminal::data(text));
                 code
             }
             End::Early(ended) => {
@@ -240,6 +241,6 @@ impl RunningSearch<'_> {
                 "next: analyze severity --dir {dir} --sweep latest; analyze delta --dir {dir} --sweep latest"
             ));
         }
-        Ok(code)
+        terminal::fail_if_unprinted(Ok(code), printed)
     }
 }

@@ -76,16 +76,10 @@ fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
 
 /// Writes text to the file of `--output`, or to standard output.
 fn write(text: &str, file: Option<&Path>) -> Result<()> {
-    let Some(file) = file else { return to_stdout(text).map(drop) };
+    let Some(file) = file else { return terminal::data(text) };
     output::write(file, format!("{text}\n").as_bytes()).map_err(|error| {
         Error::run(format!("--output: cannot write {}: {error}\nhint: choose another file", file.display()))
     })
-}
-
-/// Writes text to standard output; `false` when its reader has closed it.
-fn to_stdout(text: &str) -> Result<bool> {
-    let written = output::to_stdout(format!("{text}\n").as_bytes());
-    written.map_err(|error| Error::run(format!("cannot write to standard output: {error}")))
 }
 
 /// Formats the status, line by line.

@@ -72,14 +72,14 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
         file.common.retain(|factor| factor.name != CLIENT_AT);
     }
     if typed.print_plan {
-        terminal::data(text.trim_end());
+        terminal::data(text.trim_end())?;
         return Ok(0);
     }
     if let Some((scheduler, of)) = typed.print.zip(typed.parts) {
         let asked = Asked { duration: typed.duration.clone(), repeat: typed.repeat, seed: typed.seed };
         let plan = SweepPlan::new(&file.with_versions_in_labels(), &asked)?;
         parts::check(plan.repeat, of)?;
-        terminal::data(job_file::text(typed, scheduler, &name, &plan, &text, of)?);
+        terminal::data(job_file::text(typed, scheduler, &name, &plan, &text, of)?)?;
         return Ok(0);
     }
     let results = &typed.places.dir;
@@ -154,8 +154,8 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
     }
     let mut sweep = RunningSweep::new(typed, manifest, repeats);
     if typed.dry_run {
-        terminal::data(plan_table::table(&sweep.manifest, sweep.time_left()));
-        sweep.outlook().iter().for_each(terminal::data);
+        terminal::data(plan_table::table(&sweep.manifest, sweep.time_left()))?;
+        terminal::data_lines(sweep.outlook())?;
         return Ok(0);
     }
     sweep.ask_if_long()?;

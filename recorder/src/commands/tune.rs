@@ -192,12 +192,13 @@ impl Tuning<'_> {
         }
         self.sweep.end()?;
         let report = Report::new(self.plan, about, self.sweep.id(), &self.tried, held, is_shortest);
+        let mut printed = Ok(());
         if !self.tried.is_empty() {
-            terminal::data(if is_json { report.json()? } else { report.text() });
+            printed = terminal::data(if is_json { report.json()? } else { report.text() });
             let dir = quoted(&self.sweep.results().to_string_lossy());
             terminal::line(format_args!("next: analyze plot --dir {dir} --sweep latest --kind timeouts"));
         }
-        match end {
+        let outcome = match end {
             Some(End::Early(ended)) => Ok(ended.code()),
             Some(End::Broken(error)) => Err(error),
             _ if held.is_some() => Ok(0),
@@ -212,7 +213,8 @@ impl Tuning<'_> {
                 }
                 Ok(exit_code::NOT_ANSWERED)
             }
-        }
+        };
+        terminal::fail_if_unprinted(outcome, printed)
     }
 
     /// Searches the shortest election timeout that holds. Returns the reason if it ended early, and the best timeouts.

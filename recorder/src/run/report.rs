@@ -58,8 +58,7 @@ pub(super) fn print_result(folder: &RunFolder) -> Result<()> {
         terminal::line(format_args!("warning: {warning}"));
     }
     terminal::line(totals(&manifest));
-    terminal::data(folder.dir().display());
-    Ok(())
+    terminal::result_path(folder.dir())
 }
 
 /// Prints what the run's clients experienced, the worst first.

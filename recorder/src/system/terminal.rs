@@ -1,8 +1,10 @@
-//! Prints messages to the terminal. Errors of writing are ignored, because a closed terminal must not stop a run.
+//! Prints messages on standard error and results on standard output. Write errors on standard error are ignored,
+//! because a closed terminal must not stop a run. Those on standard output are returned.
 
 use std::io::Write;
+use std::path::Path;
 
-use crate::system::error::Error;
+use crate::system::error::{Error, Result};
 
 /// Returns the columns and rows of the terminal behind `stream`, or defaults if it is not a terminal.
 pub fn size_of(stream: impl std::os::fd::AsFd) -> (usize, usize) {
@@ -21,9 +23,41 @@ pub fn error(error: &Error) {
     line(format_args!("error: {error}"));
 }
 
-/// Prints a line of data on standard output.
-pub fn data(text: impl std::fmt::Display) {
-    let _ = writeln!(std::io::stdout(), "{text}");
+/// Prints a line of data on standard output. A closed pipe, as after `| head`, is not an error.
+pub fn data(text: impl std::fmt::Display) -> Result<()> {
+    data_if_open(text).map(drop)
+}
+
+/// As [`data`], but returns `false` if the pipe is closed.
+pub fn data_if_open(text: impl std::fmt::Display) -> Result<bool> {
+    run_folder::output::to_stdout(format!("{text}\n").as_bytes()).map_err(|error| {
+        Error::run(format!(
+            "cannot write to standard output: {error}\nhint: free up disk space, or redirect the output elsewhere"
+        ))
+    })
+}
+
+/// Prints lines of data on standard output, up to the first error.
+pub fn data_lines(lines: impl IntoIterator<Item = impl std::fmt::Display>) -> Result<()> {
+    lines.into_iter().try_for_each(data)
+}
+
+/// Prints the path of saved results on standard output. If that fails, a note on standard error has the path.
+pub fn result_path(path: &Path) -> Result<()> {
+    data(path.display()).inspect_err(|_| line(format_args!("note: the results were saved in {}", path.display())))
+}
+
+/// Combines the outcome of a command with the result of printing its data, for commands that must continue after a
+/// write error. If both failed, the write error is reported here, and the command keeps its exit code.
+pub fn fail_if_unprinted(outcome: Result<u8>, printed: Result<()>) -> Result<u8> {
+    match (outcome, printed) {
+        (outcome, Ok(())) => outcome,
+        (Ok(0), Err(write_error)) => Err(write_error),
+        (failure, Err(write_error)) => {
+            error(&write_error);
+            failure
+        }
+    }
 }
 
 /// Removes control characters from text of other programs, which could confuse a terminal.

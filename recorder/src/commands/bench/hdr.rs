@@ -28,8 +28,9 @@ pub(super) fn check(file: &Path) -> Result<()> {
 /// that readers never see a part of it.
 pub(super) fn write(file: &Path, measured: &[Measured]) -> Result<()> {
     let intervals: Vec<_> = measured.iter().map(Interval::of).collect();
-    let failed =
-        |problem: &dyn std::fmt::Display| Error::run(format!("--hdr: cannot write {}: {problem}", file.display()));
+    let failed = |problem: &dyn std::fmt::Display| {
+        Error::run(format!("--hdr: cannot write {}: {problem}\nhint: choose another path", file.display()))
+    };
     let log = log(&intervals).map_err(|error| failed(&error))?;
     output::write(file, &log).map_err(|error| failed(&error))
 }

@@ -81,11 +81,11 @@ fn print(typed: &StatusCommand, status: &ClusterStatus, changes: &[Change], is_f
             changes: &'s [Change],
         }
         let json = serde_json::to_string(&StatusWithChanges { status, changes });
-        return super::to_stdout(&json.expect("a status has only string keys"));
+        return terminal::data_if_open(json.expect("a status has only string keys"));
     }
     let first = if is_first { super::text(status, typed.format) } else { Vec::new() };
     let lines: Vec<_> = first.into_iter().chain(lines).collect();
-    if lines.is_empty() { Ok(true) } else { super::to_stdout(&lines.join("\n")) }
+    if lines.is_empty() { Ok(true) } else { terminal::data_if_open(lines.join("\n")) }
 }
 
 /// What a terminal shows.

@@ -338,8 +338,7 @@ impl<'a> RunningSweep<'a> {
             }
             None => self.until.as_ref().map_or(0, Until::code),
         };
-        terminal::data(self.manifest.path(&results).display());
-        Ok(code)
+        terminal::fail_if_unprinted(Ok(code), terminal::result_path(&self.manifest.path(&results)))
     }
 
     /// Requires a confirmation before a very long sweep.

@@ -83,7 +83,7 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
     })
 }
 
-/// Prints the addresses of the containers that were just started.
+/// Prints the addresses of the containers that were just started. If they cannot be written, removes the containers.
 pub(super) fn print_addresses() -> Result<()> {
     let cluster = block_on(async { Engine::connect().await?.find_cluster(&Naming::etcd()).await });
     let cluster = cluster.map_err(|error| {
@@ -100,7 +100,11 @@ pub(super) fn print_addresses() -> Result<()> {
     ));
     for member in &cluster.members {
         let listener = member.published_client.unwrap_or_else(|| member.client_address());
-        terminal::data(format_args!("{}  http://{listener}", member.name));
+        if let Err(error) = terminal::data(format_args!("{}  http://{listener}", member.name)) {
+            // Keeps the volumes, which may be older.
+            down(false, None)?;
+            return Err(error);
+        }
     }
     terminal::line("stop the cluster with `recorder down`; add --volumes to delete its data too");
     Ok(())
@@ -234,8 +238,9 @@ pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
         if cluster.is_none() && idle.is_empty() {
             return undone.map(|_| None);
         }
-        left.iter().for_each(|(name, what)| terminal::data(format_args!("{name}: {what}")));
-        undone.iter().flatten().for_each(terminal::data);
+        // A write error must not prevent clearing, so it is returned at the end too.
+        let mut printed = terminal::data_lines(left.iter().map(|(name, what)| format!("{name}: {what}")))
+            .and_then(|()| terminal::data_lines(undone.iter().flatten()));
         // Members with such a fault need no report that nothing else was found.
         let is_reported = |member: &str| {
             left.iter().any(|(name, _)| name == member) || undone.iter().flatten().any(|undone| undone.name == member)
@@ -262,10 +267,10 @@ pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
                 engine.unlock(lock).await?;
             }
             for (member, lines) in done?.iter().filter(|(member, lines)| !lines.is_empty() || !is_reported(member)) {
-                super::faults::print(action, member, lines);
+                printed = printed.and_then(|()| terminal::data_lines(super::faults::describe(action, member, lines)));
             }
         }
-        undone.map(|_| Some(()))
+        undone.and(printed).map(Some)
     })
 }
 

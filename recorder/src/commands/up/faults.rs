@@ -4,7 +4,6 @@
 use crate::cli::up::{FaultsAction, FaultsCommand};
 use crate::faults::leftovers;
 use crate::system::error::Result;
-use crate::system::terminal;
 
 /// Lists or clears the faults in the running cluster, and returns the exit code.
 pub fn execute(typed: &FaultsCommand) -> Result<u8> {
@@ -16,14 +15,14 @@ pub fn execute(typed: &FaultsCommand) -> Result<u8> {
     super::find(*cluster, sandbox, containers)?.map(|()| 0).ok_or_else(super::nothing_up)
 }
 
-/// Prints the faults that were found or removed at a location.
-pub(super) fn print(action: &FaultsAction, place: &str, lines: &[String]) {
+/// Formats the faults that were found or removed at a location, line by line.
+pub(super) fn describe(action: &FaultsAction, place: &str, lines: &[String]) -> Vec<String> {
     let (none, prefix) = match action {
         FaultsAction::Show { .. } => ("no fault", ""),
         FaultsAction::Clear { .. } => ("nothing to clear", "removed "),
     };
     if lines.is_empty() {
-        terminal::data(format_args!("{place}: {none}"));
+        return vec![format!("{place}: {none}")];
     }
-    lines.iter().for_each(|line| terminal::data(format_args!("{place}: {prefix}{line}")));
+    lines.iter().map(|line| format!("{place}: {prefix}{line}")).collect()
 }

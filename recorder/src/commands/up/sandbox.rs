@@ -30,8 +30,7 @@ use crate::faults::leftovers;
 use crate::system::error::{Error, Result, all_done};
 use crate::system::etcd_flags::{TLS, scheme};
 use crate::system::messages::Connection;
-use crate::system::subprocess::Supervisor;
-use crate::system::terminal;
+use crate::system::{subprocess, terminal};
 use daemon::CLIENT;
 use guests::Networks;
 use protocol::Request;
@@ -182,27 +181,30 @@ pub(in crate::commands) fn enter_clients() -> Result<Option<()>> {
 /// the process has a single thread.
 pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
     let Found::Up(folder, _) = find_responsive()? else { return Ok(None) };
-    let mut supervisor = Supervisor::new()?;
+    let mut printed = Ok(());
     let at_place = |place: String| {
         // Each in a child process, because a process cannot leave a namespace again.
-        let code = supervisor.run(|| {
+        let lines = subprocess::find_out(|| {
             enter(&place)?.ok_or_else(super::nothing_up)?;
-            let lines = match action {
-                FaultsAction::Show { .. } => leftovers::show()?,
-                FaultsAction::Clear { all, .. } => leftovers::clear(*all)?,
-            };
-            super::faults::print(action, &place, &lines);
-            Ok(0)
+            match action {
+                FaultsAction::Show { .. } => leftovers::show(),
+                FaultsAction::Clear { all, .. } => leftovers::clear(*all),
+            }
+        });
+        let lines = lines.map_err(|error| match error {
+            Error::Said(code) => {
+                Error::run(format!("cannot inspect the network of {place} (exit code {code}); see the error above"))
+            }
+            error => error,
         })?;
-        match code {
-            0 => Ok(None::<String>),
-            _ => Err(Error::run(format!(
-                "cannot inspect the network of {place} (exit code {code}); see the error above"
-            ))),
+        if printed.is_ok() {
+            printed = terminal::data_lines(super::faults::describe(action, &place, &lines));
         }
+        Ok(None::<String>)
     };
     // An error at one location does not prevent the action at the others.
-    all_done(places(&folder).map(at_place)).map(|_| Some(()))
+    all_done(places(&folder).map(at_place))?;
+    printed.map(Some)
 }
 
 /// Connects to the sandbox's daemon; `None` when there is none.
@@ -317,7 +319,7 @@ fn signal(folder: &StateFolder, signal: Signal) {
     }
 }
 
-/// Prints the addresses of the cluster that was just started.
+/// Prints the addresses of the cluster that was just started. If they cannot be written, stops the cluster.
 pub(super) fn print_addresses() -> Result<()> {
     let state = StateFolder::open()?.and_then(|folder| folder.state());
     let state = state.ok_or_else(|| {
@@ -325,7 +327,10 @@ pub(super) fn print_addresses() -> Result<()> {
     })?;
     terminal::line(format_args!("{state}; stop it with `recorder down`"));
     for Listener { member, address } in &state.members {
-        terminal::data(format_args!("{member}  {}://{address}", scheme(&state.flags, TLS)));
+        if let Err(error) = terminal::data(format_args!("{member}  {}://{address}", scheme(&state.flags, TLS))) {
+            down()?;
+            return Err(error);
+        }
     }
     super::print_access(&state.flags);
     terminal::line(
