@@ -62,7 +62,7 @@ pub struct Cli {
 /// `recorder hosts`.
 #[derive(Debug, Subcommand)]
 pub enum HostsCommand {
-    /// Remove the binaries copied to SSH hosts, and anything that a killed recorder left there
+    /// Remove the binaries copied to SSH hosts, and what a killed recorder left there, unless there are results
     Clean {
         /// SSH hosts, separated by commas
         #[arg(value_name = "HOST", required = true, value_delimiter = ',', value_parser = host_name)]

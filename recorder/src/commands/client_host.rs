@@ -67,6 +67,7 @@ pub fn record(command: &Command) -> Result<Option<u8>> {
         results: places.dir.clone(),
         data: places.data_dir.clone(),
     };
-    // In a process group of its own, so that Ctrl-C does not end the connections.
-    Supervisor::killing_at_second_signal()?.run(|| super::block_on(remote.execute())).map(Some)
+    // In a process group of its own, so that Ctrl-C does not end the connections. It handles the second signal
+    // itself, to report where the results are.
+    Supervisor::new()?.run(|| super::block_on(remote.execute())).map(Some)
 }

@@ -3,7 +3,7 @@
 
 use std::fmt::Display;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
@@ -29,7 +29,7 @@ const ALIVE_INTERVAL: Duration = Duration::from_secs(4);
 const IDLE_S: std::num::NonZeroUsize = std::num::NonZeroUsize::new(10).unwrap();
 
 /// Comes before what a script prints: a login shell may print something too.
-pub(super) const BEGINNING: &str = "laggard begins\n";
+const BEGINNING: &str = "laggard begins\n";
 /// Prints the folder, the kind of machine, the right to be root, the addresses of the connection, and the programs that are
 /// missing. `$1` has the folder for data, if one was asked for; the hashes of the programs follow. Hosts may share a home, so
 /// each has a folder of its name for data.
@@ -54,7 +54,8 @@ cat >"$new"
 echo "$2  $new" | sha256sum -c >/dev/null
 chmod 755 "$new"
 echo "$2  $1/$2" | sha256sum -c >/dev/null 2>&1 || mv "$new" "$1/$2""#;
-/// Removes everything, unless one of the programs runs.
+/// Removes everything, unless one of the programs runs, or a folder of `--client-at` has results or cannot be searched.
+/// `$1` is the host's name.
 const CLEAN: &str = r#"folder="${XDG_CACHE_HOME:-$HOME/.cache}/laggard"
 [ -d "$folder" ] || { echo "nothing to remove"; exit; }
 for program in /proc/[0-9]*/exe; do
@@ -62,7 +63,14 @@ for program in /proc/[0-9]*/exe; do
         "$folder"/*) echo "a recorder is still running on this host; try again when it has finished" >&2; exit 1 ;;
     esac
 done
-rm -rf "$folder" 2>/dev/null || sudo -n rm -rf "$folder"
+for kept in "$folder"/clients.*; do
+    if [ -d "$kept" ] && [ -n "$(find "$kept" -name manifest.json 2>&1)" ]; then
+        echo "$kept has results that may not have been copied, so nothing was removed" >&2
+        echo "hint: copy them with \`scp -r $1:$kept NEW_FOLDER\`, remove that folder on the host, and try again" >&2
+        exit 1
+    fi
+done
+rm -rf "$folder" 2>/dev/null || sudo -n rm -rf "$folder" || exit
 echo "removed $folder""#;
 
 /// A program that hosts get a copy of.
@@ -74,17 +82,21 @@ pub(super) struct Program {
 
 impl Program {
     pub(super) fn at(path: &Path) -> Result<Self> {
-        let hash = || -> io::Result<String> {
-            let (mut file, mut hasher, mut part) = (File::open(path)?, Sha256::new(), vec![0; 1 << 20]);
-            loop {
-                match file.read(&mut part)? {
-                    0 => return Ok(hasher.finalize().iter().map(|byte| format!("{byte:02x}")).collect()),
-                    length => hasher.update(&part[..length]),
-                }
-            }
-        };
         let failed = |error| Error::run(format!("cannot read {}: {error}", path.display()));
-        Ok(Self { path: path.to_owned(), sha256: hash().map_err(failed)? })
+        Ok(Self { path: path.to_owned(), sha256: sha256(path).map_err(failed)? })
+    }
+}
+
+/// Returns the SHA-256 of a file, as `sha256sum` prints it.
+pub(super) fn sha256(path: &Path) -> io::Result<String> {
+    let mut file = File::open(path)?;
+    let mut hasher = Sha256::new();
+    let mut buffer = vec![0; 1 << 20];
+    loop {
+        match file.read(&mut buffer)? {
+            0 => return Ok(hasher.finalize().iter().map(|byte| format!("{byte:02x}")).collect()),
+            length => hasher.update(&buffer[..length]),
+        }
     }
 }
 
@@ -136,6 +148,11 @@ impl Ssh {
         Ok(Self { host: host.to_owned(), address, session: Arc::new(session), _scratch: scratch.clone() })
     }
 
+    /// Returns the host's name as `ssh` takes it.
+    pub(super) fn host(&self) -> &str {
+        &self.host
+    }
+
     /// Keeps the connection open until the value is dropped. Forwarded sockets alone do not.
     pub(super) async fn keep(&self) -> Result<Child<Arc<Session>>> {
         let mut command = self.session.clone().arc_command("cat");
@@ -145,15 +162,33 @@ impl Ssh {
 
     /// Runs a script on the host, and returns what it prints.
     pub(super) async fn run(&self, script: &str, arguments: &[&str], input: Stdio) -> Result<String> {
+        let stdout = self.run_with(script, arguments, input, Stdio::piped()).await?;
+        let text = String::from_utf8_lossy(&stdout);
+        Ok(text.split_once(BEGINNING).map_or(&*text, |(_, printed)| printed).to_owned())
+    }
+
+    /// Runs a script on the host with its output in `file`, and positions the file at the start of that output.
+    pub(super) async fn download(&self, script: &str, arguments: &[&str], file: &mut File) -> Result<()> {
+        let failed = |error: io::Error| Error::run(format!("cannot store a download from {}: {error}", self.host));
+        let output = file.try_clone().map_err(failed)?;
+        let downloaded = self.run_with(script, arguments, Stdio::null(), output.into()).await;
+        // ssh does not report that it could not write. If the disk is full, writing more fails with the cause.
+        let length = file.stream_position().map_err(failed)?;
+        file.write_all(&[0; 8192]).and_then(|()| file.set_len(length)).map_err(failed)?;
+        downloaded?;
+        skip_to_beginning(file).map_err(failed)
+    }
+
+    async fn run_with(&self, script: &str, arguments: &[&str], input: Stdio, output: Stdio) -> Result<Vec<u8>> {
         let mut command = self.session.shell(format!("printf '{}'\n{script}", BEGINNING.escape_default()));
-        let output = command.arg("sh").args(arguments).stdin(input).output().await;
+        let output = command.arg("sh").args(arguments).stdin(input).stdout(output).output().await;
         let output = output.map_err(|error| self.failed(&in_words(&error)))?;
-        match output.status.success() {
-            true => {
-                let text = String::from_utf8_lossy(&output.stdout);
-                Ok(text.split_once(BEGINNING).map_or(&*text, |(_, printed)| printed).to_owned())
-            }
-            false => Err(self.failed(String::from_utf8_lossy(&output.stderr).trim())),
+        if output.status.success() {
+            return Ok(output.stdout);
+        }
+        match String::from_utf8_lossy(&output.stderr).trim() {
+            "" => Err(self.failed(&format!("a command failed ({})", output.status))),
+            stderr => Err(self.failed(stderr)),
         }
     }
 
@@ -261,6 +296,15 @@ impl RemoteProcess {
     }
 }
 
+/// Moves to the end of [`BEGINNING`], which may follow what a login shell has printed.
+fn skip_to_beginning(file: &mut File) -> io::Result<()> {
+    let mut start = Vec::new();
+    file.rewind()?;
+    Read::by_ref(file).take(1 << 16).read_to_end(&mut start)?;
+    let at = start.windows(BEGINNING.len()).position(|part| part == BEGINNING.as_bytes());
+    file.seek(SeekFrom::Start(at.map_or(0, |at| at + BEGINNING.len()) as u64)).map(drop)
+}
+
 /// Returns the user's choice for keys of unknown hosts.
 fn known_hosts(host: &str) -> KnownHosts {
     let output = Command::new("ssh").args(["-G", host]).output();
@@ -297,5 +341,5 @@ fn in_words(error: &openssh::Error) -> String {
 /// Removes everything of the recorder from a host, and returns what was done.
 pub async fn clean(host: &str) -> Result<String> {
     let ssh = Ssh::open(host, &scratch()?).await?;
-    ssh.run(CLEAN, &[], Stdio::null()).await.map(|text| text.trim().to_owned())
+    ssh.run(CLEAN, &[ssh.host()], Stdio::null()).await.map(|text| text.trim().to_owned())
 }
