@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use chrono::{DateTime, TimeDelta, Utc};
 
+use crate::journal::operations::HEADER_BYTES;
 use crate::{Error, Label, Manifest, Part, Result};
 
 /// A recorder may still be locking a journal of this age.
@@ -103,7 +104,10 @@ impl RunFolder {
                 .metadata()
                 .and_then(|data| data.modified())
                 .is_ok_and(|time| time.elapsed().is_ok_and(|age| age < NEW));
-            if !is_new && journal.try_lock().is_ok() && !run.manifest_json().exists() {
+            // Rows without a manifest mean that the manifest was lost, as in an interrupted copy.
+            let has_no_rows = journal.metadata().is_ok_and(|data| data.len() <= HEADER_BYTES as u64)
+                && !run.operations_checkpoint().exists();
+            if !is_new && has_no_rows && journal.try_lock().is_ok() && !run.manifest_json().exists() {
                 fs::remove_dir_all(&run.dir)
                     .map_err(Error::io(&run.dir, "cannot remove the folder left behind by a killed recorder"))?;
             }

@@ -164,12 +164,19 @@ fn rebuild_app(folder: &RunFolder, found: &mut Found) -> Result<u64> {
     rebuild_from_lines(folder, &folder.app_journal(), &folder.app_parquet(), found, |row: &AppRow| row.end_ns)
 }
 
-/// Without a journal, a table is either complete and kept, or it was never begun and is created empty.
+/// Without a journal, a table is kept if it is complete, and otherwise created empty. An unreadable table is the only
+/// copy of its rows, so it is renamed instead of being replaced.
 fn keep_or_make_empty<Row: Table>(folder: &RunFolder, path: &Path) -> Result<u64> {
     match reader::rows::<Row>(folder, path) {
         // An earlier recovery may have left an unfinished table.
         Ok(rows) => remove_if_there(&new(path)).map(|()| rows),
-        Err(_) => TableWriter::<Row>::create(new(path))?.finish(),
+        Err(_) => {
+            if path.exists() {
+                fs::rename(path, path.with_extension("parquet.damaged"))
+                    .map_err(Error::io(path, "cannot rename the damaged table"))?;
+            }
+            TableWriter::<Row>::create(new(path))?.finish()
+        }
     }
 }
 

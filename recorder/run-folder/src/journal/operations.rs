@@ -35,7 +35,7 @@ use crate::{BASE_FORMAT_VERSION, Error, FORMAT_VERSION, Operation, Result, RunFo
 pub const ROW_BYTES: usize = 80;
 
 const MAGIC: &[u8; 8] = b"LaggardO";
-const HEADER_BYTES: usize = 32;
+pub(crate) const HEADER_BYTES: usize = 32;
 const HEADER_CHECKSUM_AT: usize = HEADER_BYTES - 8;
 const NONE: u8 = u8::MAX;
 const CHECKSUM_AT: usize = ROW_BYTES - 4;

@@ -160,6 +160,26 @@ fn a_run_killed_before_its_first_row_becomes_an_empty_one() {
 }
 
 #[test]
+fn unreadable_table_without_a_journal_is_not_overwritten() {
+    let runs = Killed::new();
+    let table = runs.killed.samples_parquet();
+    fs::remove_file(runs.killed.samples_journal()).unwrap();
+    fs::write(&table, "rows without a footer").unwrap();
+    assert_eq!(recover(&runs.killed).unwrap().rows.samples, 0);
+    assert_eq!(fs::read_to_string(table.with_extension("parquet.damaged")).unwrap(), "rows without a footer");
+}
+
+#[test]
+fn rows_without_a_manifest_are_not_removed() {
+    let runs = Killed::new();
+    fs::remove_file(runs.killed.manifest_json()).unwrap();
+    let journal = fs::File::options().write(true).open(runs.killed.operations_journal()).unwrap();
+    journal.set_modified(std::time::UNIX_EPOCH).unwrap();
+    RunFolder::remove_unbegun(runs.killed.dir().parent().unwrap()).unwrap();
+    assert!(runs.killed.operations_journal().exists());
+}
+
+#[test]
 fn a_torn_row_is_dropped_and_said_so() {
     let runs = Killed::new();
     let journal = runs.killed.operations_journal();
