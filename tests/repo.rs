@@ -5,3 +5,4 @@ mod edges;
 mod help;
 mod interface;
 mod schedule;
+mod scripts;
