@@ -87,7 +87,7 @@ fn what_clusters_answered_holds_whatever_became_of_their_leader() {
         let acknowledged: BTreeSet<_> = writes.iter().filter_map(|row| row.revision).collect();
         let seen = rows.iter().filter_map(|row| row.seen_mod_revision);
         let unaccounted =
-            seen.filter(|seen| Some(*seen) > store.revision_before && !acknowledged.contains(seen)).count();
+            seen.filter(|seen| *seen > store.revision_before.unwrap() && !acknowledged.contains(seen)).count();
         assert!(unaccounted > 0, "{label}: no write without an answer was seen");
     }
     let checked = Checked::new(&place, &place.results(), 0);

@@ -75,7 +75,7 @@ fn numbers_are_those_of_the_files_and_what_they_are_is_said() {
     for (name, p50, unknown) in [("before", 2.0, 0), ("during", 22.0, 2), ("after", 2.0, 0)] {
         let row = phase(name);
         assert_eq!((row["service_p50_ms"].as_f64(), row["unknown"].as_u64()), (Some(p50), Some(unknown)), "{row}");
-        assert_eq!(row["service_p99_ms"], row["response_p99_ms"], "{row}");
+        assert_eq!(row["service_p99_ms"].as_f64().expect("a p99"), row["response_p99_ms"], "{row}");
     }
     let all = phase("all");
     assert_eq!((all["ok"].as_u64(), all["ops_per_s"].as_f64()), (Some(120), Some(20.0)), "{all}");

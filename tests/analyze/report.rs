@@ -52,7 +52,7 @@ fn on_screens(place: &Workplace, text: &str) {
     for seen in measured(place, &frames) {
         let name = seen["name"].as_str().expect("a name");
         assert_eq!(seen["inner_width"], seen["width"], "{name}: the frame is as wide as asked");
-        assert!(seen["scroll_width"].as_f64() <= seen["width"].as_f64(), "{name}: the page overflows: {seen}");
+        assert!(pixels(&seen["scroll_width"]) <= pixels(&seen["width"]), "{name}: the page overflows: {seen}");
         assert_eq!(seen["beyond"], json!([]), "{name}: beyond the edge");
         assert!(seen["smallest_letters"][0].as_f64().expect("a size") >= 10.5, "{name}: {}", seen["smallest_letters"]);
         let sizes = seen["pictures"].as_array().expect("pictures");
@@ -60,22 +60,24 @@ fn on_screens(place: &Workplace, text: &str) {
         // The opening plot is drawn at two widths, of which one is shown.
         let sizes: Vec<&Value> = sizes.iter().filter(|size| size[0] != 0).collect();
         assert_eq!(sizes.len(), pictures - 1, "{name}");
-        assert!(sizes[0][0].as_f64() <= seen["width"].as_f64(), "{name}: the opening plot fits: {}", sizes[0]);
-        assert!(seen["first_figure_bottom"].as_f64() < Some(700.0), "{name}: it is on the first screen: {seen}");
+        assert!(pixels(&sizes[0][0]) <= pixels(&seen["width"]), "{name}: the opening plot fits: {}", sizes[0]);
+        assert!(pixels(&seen["first_figure_bottom"]) < 700.0, "{name}: it is on the first screen: {seen}");
         for size in sizes {
-            assert!(size[0].as_f64() > Some(300.0) && size[1].as_f64() > Some(100.0), "{name}: {size}");
+            assert!(pixels(&size[0]) > 300.0 && pixels(&size[1]) > 100.0, "{name}: {size}");
         }
         assert_eq!(seen["twice"], json!([]), "{name}: ids");
         assert_eq!(seen["dead_links"], json!([]), "{name}: links");
         assert_eq!(seen["loaded"], json!([]), "{name}: what was loaded beside the page");
         assert_eq!(seen["scheme"], "light only", "{name}");
-        let folded =
-            seen["folded"].as_array().expect("details").iter().map(|height| height.as_f64().expect("a height"));
-        let folded: Vec<f64> = folded.collect();
+        let folded: Vec<f64> = seen["folded"].as_array().expect("details").iter().map(pixels).collect();
         assert!(folded.len() >= 12, "{name}: {} places to unfold", folded.len());
         let is_open = name.ends_with("unfolded");
         assert!(folded.iter().all(|&height| (height > 20.0) == is_open), "{name}: {folded:?}");
     }
+}
+
+fn pixels(length: &Value) -> f64 {
+    length.as_f64().unwrap_or_else(|| panic!("a length was not measured: {length}"))
 }
 
 /// Prints the page, and measures it with the rules for paper.
@@ -90,12 +92,12 @@ fn on_paper(place: &Workplace, page: &Path, text: &str) {
     let paper = text.replace("@media print", "@media all");
     let frames = [json!({"name": "paper", "width": PAPER, "text": paper, "unfold": false})];
     let seen = &measured(place, &frames)[0];
-    assert!(seen["scroll_width"].as_f64() <= seen["width"].as_f64(), "the page overflows: {seen}");
-    let fits = |width: &Value| width.as_f64().expect("a width") <= f64::from(PAPER);
+    assert!(pixels(&seen["scroll_width"]) <= pixels(&seen["width"]), "the page overflows: {seen}");
+    let fits = |width: &Value| pixels(width) <= f64::from(PAPER);
     assert!(seen["tables"].as_array().expect("tables").iter().all(fits), "tables are cut: {}", seen["tables"]);
     assert!(seen["pictures"].as_array().expect("pictures").iter().all(|size| fits(&size[0])), "{}", seen["pictures"]);
     let folded = seen["folded"].as_array().expect("details");
-    assert!(folded.iter().all(|height| height.as_f64() > Some(20.0)), "everything is unfolded: {folded:?}");
+    assert!(folded.iter().all(|height| pixels(height) > 20.0), "everything is unfolded: {folded:?}");
 }
 
 /// Has Chromium lay the page out in frames, and gives what it measured.

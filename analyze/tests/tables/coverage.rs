@@ -160,7 +160,7 @@ fn intervals_against_baselines_contain_the_truth_as_often_as_they_say() {
             assert!(called <= EXPERIMENTS * 8 / 100, "{repeats} against {baselines}: {metric} {called} times");
             // What the baselines differ by among themselves keeps most of these from being called significant.
             let significant = same.column(&format!("{metric}_significant")).expect("it").bool().expect("yes or no");
-            assert!(significant.sum() < Some(called as u32), "{metric}: {significant:?} of {called}");
+            assert!(significant.sum().unwrap() < called as u32, "{metric}: {significant:?} of {called}");
         }
     }
 }

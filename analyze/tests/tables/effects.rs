@@ -348,11 +348,10 @@ fn what_is_significant_is_corrected_over_the_experiments_of_a_sweep_and_outside_
     assert!(p.iter().all(Option::is_some), "every label has a test: {p:?}");
     assert_eq!(corrected[3], None, "a control is no experiment");
     // Six tests: three labels, during and after.
-    assert!(
-        (corrected[0].expect("p") / p[0].expect("p") - 6.0).abs() < 1e-9 || corrected[0] > Some(0.0),
-        "{corrected:?}"
-    );
-    assert!(p.iter().zip(&corrected).all(|(p, corrected)| corrected.is_none_or(|corrected| Some(corrected) >= *p)));
+    for (p, corrected) in p.iter().zip(&corrected).take(3) {
+        let p = p.unwrap();
+        assert!((p..=6.0 * p).contains(&corrected.unwrap()), "{corrected:?} for {p}");
+    }
     let significant = table.column("response_p50_ms_significant").expect("it").bool().expect("yes or no");
     let significant: Vec<_> = (0..table.height()).step_by(2).map(|row| significant.get(row)).collect();
     // 2 % is sure but within the 5 % of the null fault; the double is sure; from 1.05 to 4.5 is not.

@@ -89,7 +89,7 @@ fn equal_sets_agree_and_a_label_that_differs_is_found() {
     );
     let first = compared.rows.iter().position(|row| row.label_a.as_deref() == Some("delay20_mid")).expect("a row");
     let row = &compared.rows[first + 1];
-    assert!(row.effect_a_low.is_some() && row.effect_a_low < row.effect_a && row.effect_a < row.effect_a_high);
+    assert!(row.effect_a_low.unwrap() < row.effect_a.unwrap() && row.effect_a.unwrap() < row.effect_a_high.unwrap());
     // Welch's interval of equal spreads with four runs each: 2.447 standard errors of the difference, six degrees of freedom.
     let logs = [0.0, 0.03_f64.ln_1p(), (-0.03_f64).ln_1p(), 0.01_f64.ln_1p()];
     let mean = logs.iter().sum::<f64>() / 4.0;
@@ -102,7 +102,9 @@ fn equal_sets_agree_and_a_label_that_differs_is_found() {
     let effects = row.effect_a.zip(row.effect_b).expect("both effects");
     assert!((row.difference.expect("a difference") - (effects.1 - effects.0)).abs() < 1e-9);
     assert!(row.difference_low.is_some());
-    assert!(row.difference_low < row.difference && row.difference < row.difference_high);
+    assert!(
+        row.difference_low.unwrap() < row.difference.unwrap() && row.difference.unwrap() < row.difference_high.unwrap()
+    );
 }
 
 #[test]
@@ -129,7 +131,7 @@ fn shares_are_compared_by_differences() {
     let row = &compared.rows[0];
     let difference = row.difference.expect("a difference");
     let (low, high) = (row.difference_low, row.difference_high);
-    assert!((difference - 0.25).abs() < 0.011 && low < Some(0.25) && high > Some(0.25), "{:?}", compared.rows);
+    assert!((difference - 0.25).abs() < 0.011 && low.unwrap() < 0.25 && high.unwrap() > 0.25, "{:?}", compared.rows);
     assert_eq!((row.ratio, row.margin), (None, 0.01));
     let words = overall(&compared.rows);
     assert!(words.contains("delay10_mid not_ok_share during/before +25 points ("), "{words}");

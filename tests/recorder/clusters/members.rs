@@ -61,9 +61,10 @@ fn members_are_killed_and_come_back_with_what_they_missed() {
         assert!(killed.stderr.contains(&format!("`recorder restart {leader}`")), "{}", killed.stderr);
         assert!(mentioning(home.place.path(), &format!("--name={leader}")).is_empty(), "its process is left");
         let after = settled(&home, 1);
-        assert_ne!(after["leader"], before["leader"]);
+        assert_ne!(after["leader"].as_str().expect("a new leader"), leader);
         // A member tells the term of what it applied last: the new one comes with the new leader's first entry.
-        let newer = || home.status(1)["raft_term"].as_u64() > before["raft_term"].as_u64();
+        let old_term = before["raft_term"].as_u64().expect("a term");
+        let newer = || home.status(1)["raft_term"].as_u64().is_some_and(|term| term > old_term);
         wait_until("the new term is told", ELECTION, newer);
         let gone = row(&after, &leader);
         assert_eq!((&gone["role"], &gone["raft_index"]), (&Value::from("unreachable"), &Value::Null));
@@ -102,7 +103,7 @@ fn a_paused_member_is_shown_as_such_and_goes_on() {
     let asked = Instant::now();
     home.recorder("pause leader").expect_code(0);
     let after = settled(&home, 1);
-    assert_ne!(after["leader"], *leader);
+    assert_ne!(after["leader"].as_str().expect("a new leader"), leader);
     assert_eq!(row(&after, &leader)["problem"], "its process is paused");
     assert!(asked.elapsed() < ELECTION);
     for (command, problem) in [("pause", "is already paused"), ("resume etcd9", "etcd0, etcd1, etcd2")] {

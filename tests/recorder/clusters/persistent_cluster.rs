@@ -36,7 +36,7 @@ fn goes_through_its_life(home: &Home) {
     for (index, member) in members.iter().enumerate() {
         assert_eq!(member["member"], format!("etcd{index}"));
         assert_eq!(member["listener"], listeners[index]);
-        assert_eq!(member["raft_term"], members[0]["raft_term"]);
+        assert_eq!(member["raft_term"].as_u64().expect("a term"), members[0]["raft_term"]);
         assert!(member["raft_index"].as_u64().unwrap() > 0 && member["db_size_bytes"].as_i64().unwrap() > 0);
         assert!(member["problem"].is_null() && member["version"].is_string(), "{member}");
     }

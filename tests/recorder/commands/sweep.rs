@@ -94,7 +94,11 @@ fn a_sweep_ties_its_runs_together_and_old_plotting_code_reads_them() {
             let fault = fault.unwrap();
             assert!(fault.peer.is_some_and(|peer| peer != fault.target), "{fault:?}");
             assert_eq!(fault.role, "follower");
-            assert_ne!(recorded.leaders.injection, fault.peer.map(|peer| peer as usize), "the leader's link is in use");
+            assert_ne!(
+                recorded.leaders.injection.unwrap(),
+                fault.peer.unwrap() as usize,
+                "the leader's link is in use"
+            );
             assert!(
                 fault.probe_during_us.unwrap() > 80_000.0 && fault.probe_untouched_us.unwrap() < 50_000.0,
                 "{fault:?}"

@@ -36,7 +36,7 @@ fn timeouts_are_tried_and_the_analyzer_counts_as_the_recorder_does() {
             ("failover_s", "failover_s"),
             ("failover_low_s", "failover_low_s"),
         ] {
-            assert_eq!(own[own_name], theirs[name], "{name}: {own:#} {theirs:#}");
+            assert_eq!(own.get(own_name).expect(own_name), theirs.get(name).expect(name), "{name}: {own:#} {theirs:#}");
         }
     }
 }

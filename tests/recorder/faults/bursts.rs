@@ -33,7 +33,8 @@ fn bursts_reach_their_member_and_raw_files_show_them() {
 
     let notes = run(place.analyze("diagnose").arg(recorded.folder.raw())).expect_code(0).stdout;
     assert_eq!(notes.matches(" scrapes of ").count(), 3, "{notes}");
-    assert_ne!(run(&mut place.analyze("check")).code, Some(4), "the burst's writes are no violation");
+    let checked = run(&mut place.analyze("check"));
+    assert!(matches!(checked.code, Some(0 | 5)), "the burst's writes are no violation: {checked:?}");
 }
 
 #[test]

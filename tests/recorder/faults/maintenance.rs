@@ -39,7 +39,7 @@ fn maintenance_is_done_and_recorded_with_the_time_that_it_took() {
     assert_eq!(kinds, ["compact", "defrag", "snapshot", "move-leader"]);
     for fault in &recorded.faults {
         assert_eq!(fault.confirmed, Some(true), "{}: {}", fault.kind, fault.evidence);
-        assert!(fault.applied_ns < fault.cleared_ns, "{fault:?}");
+        assert!(fault.applied_ns.unwrap() < fault.cleared_ns.unwrap(), "{fault:?}");
     }
     let sizes: Vec<_> = members.endpoints.iter().map(|endpoint| status(endpoint)["dbSize"].as_u64().unwrap()).collect();
     assert!(2 * sizes[0] < sizes[1], "only the first member was defragmented: {sizes:?}");
@@ -79,8 +79,9 @@ fn a_member_is_replaced_by_a_new_one_that_copies_the_data() {
     let member = replaced.target as u8;
     let old_id = &recorded.manifest.cluster.members[usize::from(member)].id;
     assert!(replaced.evidence.contains(old_id), "{old_id}: {}", replaced.evidence);
-    let answers = |from_ns| recorded.rows().iter().any(|row| row.member == Some(member) && row.start_ns > from_ns);
-    assert!(answers(replaced.cleared_ns), "the new member answers as the old one did");
+    let replaced_ns = replaced.cleared_ns.unwrap();
+    let mut answers = recorded.rows().into_iter().filter(|row| row.member == Some(member));
+    assert!(answers.any(|row| row.start_ns.unwrap() > replaced_ns), "the new member answers as the old one did");
     // All members have the same data.
     run(&mut home.place.analyze("check")).expect_code(0);
 }
@@ -93,7 +94,11 @@ fn a_member_is_restarted_in_the_sandbox_alone() {
     let recorded = Recorded::only_one_in(&home.place.results());
     assert_eq!(recorded.faults.len(), 4);
     for pair in recorded.faults[..3].windows(2) {
-        assert!(pair[0].cleared_ns <= pair[1].applied_ns, "one member after the other: {:?}", recorded.faults);
+        assert!(
+            pair[0].cleared_ns.unwrap() <= pair[1].applied_ns.unwrap(),
+            "one member after the other: {:?}",
+            recorded.faults
+        );
     }
     assert!(recorded.faults.iter().all(|fault| fault.confirmed == Some(true)), "{:?}", recorded.faults);
 }

@@ -17,7 +17,11 @@ fn longest_write_gap(recorded: &Recorded) -> Duration {
     let mut ends_ns: Vec<_> = puts.map(|row| row.end_ns).collect();
     ends_ns.sort_unstable();
     let last_ns = ends_ns.last().copied();
-    assert!(last_ns > recorded.faults[0].cleared_ns, "the writes must outlast the restart: {:?}", recorded.faults);
+    assert!(
+        last_ns.unwrap() > recorded.faults[0].cleared_ns.unwrap(),
+        "the writes must outlast the restart: {:?}",
+        recorded.faults
+    );
     Duration::from_nanos(ends_ns.windows(2).map(|pair| (pair[1] - pair[0]) as u64).max().unwrap())
 }
 

@@ -98,8 +98,8 @@ fn patroni_creates_its_key_again_when_only_the_lease_was_lost() {
         etcdctl(endpoint, &format!("lease revoke {:x}", before["lease"].as_i64().unwrap())).expect_code(0);
         wait_until("the key is back", Duration::from_secs(8), || !leader_key().is_null());
         let after = leader_key();
-        assert_eq!(after["value"], before["value"]);
-        assert_ne!(after["lease"], before["lease"]);
+        assert_eq!(after["value"].as_str().unwrap(), before["value"]);
+        assert_ne!(after["lease"].as_i64().unwrap(), before["lease"]);
     });
     assert_eq!(changes(&recorded).0, [0; 0], "the primary did not step down");
     assert_eq!(lock_check(&home), "held");

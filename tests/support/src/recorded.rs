@@ -260,11 +260,9 @@ impl Recorded {
         let (intended, start, end) = (self.longs("intended_ns"), self.longs("start_ns"), self.longs("end_ns"));
         let (outcome, error) = (self.texts("outcome"), self.texts("error"));
         for row in 0..rows {
-            assert!(end[row] >= intended[row], "row {row} ends before it is due");
-            assert!(
-                start[row].is_none_or(|start| Some(start) >= intended[row] && Some(start) <= end[row]),
-                "row {row}"
-            );
+            let lifetime = intended[row].expect("never null")..=end[row].expect("never null");
+            assert!(!lifetime.is_empty(), "row {row} ends before it is due");
+            assert!(start[row].is_none_or(|start| lifetime.contains(&start)), "row {row}");
             assert_eq!(outcome[row].as_deref() == Some("ok"), error[row].is_none(), "row {row}");
             assert_eq!(outcome[row].as_deref() == Some("unsent"), start[row].is_none(), "row {row}");
         }

@@ -70,7 +70,10 @@ fn members_are_found_whatever_their_names_ports_and_networks() {
     // On the network and the port that peers use, and not where clients are.
     let fault = &recorded.faults[0];
     assert!(fault.commands.contains("--ports 7001"), "{}", fault.commands);
-    assert!(fault.etcd_bytes > Some(10_000) && fault.bytes_matched >= fault.etcd_bytes, "{fault:?}");
+    assert!(
+        fault.etcd_bytes.unwrap() > 10_000 && fault.bytes_matched.unwrap() >= fault.etcd_bytes.unwrap(),
+        "{fault:?}"
+    );
     assert!(fault.etcd_rtt_during_us.unwrap() > fault.etcd_rtt_before_us.unwrap() + 20_000.0, "{fault:?}");
     let healthy = recorded.calm_median_ms(0.0, 1.8).min(recorded.calm_median_ms(5.2, 7.0));
     let during = recorded.median_ms(2.5, 4.8);

@@ -119,7 +119,7 @@ fn confirmed(outcome: &Outcome, label: &str) -> Recorded {
         println!("{label}: {}: {}", fault.kind, fault.evidence);
         assert_eq!(fault.confirmed, Some(true), "{label}: {}: {}", fault.kind, fault.evidence);
         assert_eq!(fault.number, Some(number as i64), "{label}");
-        assert!(fault.clear_confirmed_ns > fault.cleared_ns, "{label}: {}", fault.kind);
+        assert!(fault.clear_confirmed_ns.unwrap() > fault.cleared_ns.unwrap(), "{label}: {}", fault.kind);
     }
     recorded
 }
@@ -199,7 +199,7 @@ fn duplicated_and_corrupted_packets_show_in_what_tcp_counts() {
         assert!((1..passed).contains(&noticed), "{}", fault.evidence);
         assert_eq!(fault.packets_dropped, Some(0), "{}: it loses none itself", fault.kind);
     }
-    assert!(duplicate.cleared_ns < corrupt.applied_ns, "one after the other");
+    assert!(duplicate.cleared_ns.unwrap() < corrupt.applied_ns.unwrap(), "one after the other");
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn faults_on_different_members_overlap() {
     assert!(reorder.commands.contains("delay 40000us reorder 25%"), "{}", reorder.commands);
     assert!(gemodel.commands.contains("loss gemodel 5% 30% 100% 0%"), "{}", gemodel.commands);
     assert_ne!(reorder.target, gemodel.target);
-    assert!(gemodel.applied_ns < reorder.cleared_ns, "both at once");
+    assert!(gemodel.applied_ns.unwrap() < reorder.cleared_ns.unwrap(), "both at once");
     let during = reorder.probe_during_us.expect("there were probes");
     assert!(during > 40_000.0 * super::PROBE_SHARE_MIN, "most connects were held: {during} us");
     let (low, high) = (gemodel.loss_low_percent.expect("loss"), gemodel.loss_high_percent.expect("loss"));
@@ -245,7 +245,7 @@ fn a_partition_cuts_a_member_off_and_a_rate_slows_it() {
     );
     assert!(rate.commands.contains("rate 200000bit") && rate.commands.contains("redirect dev laggard-in1"));
     assert!(rate.backlog_max > Some(0), "{}", rate.evidence);
-    assert!(rate.probe_during_us > rate.probe_before_us, "{}", rate.evidence);
+    assert!(rate.probe_during_us.unwrap() > rate.probe_before_us.unwrap(), "{}", rate.evidence);
 }
 
 #[test]
@@ -262,7 +262,11 @@ fn a_delay_rises_and_a_loss_comes_and_goes() {
     let last = sampled(&recorded, metric::PROBE_CONNECT_US, delay.target, 7.0, 8.0);
     let least = |values: &[f64]| values.iter().copied().fold(f64::INFINITY, f64::min);
     assert!(least(&first) < 60_000.0 && least(&last) > 110_000.0, "{first:?} and {last:?}");
-    assert!(loss.packets_dropped > Some(0) && loss.packets_dropped < loss.packets_received, "{}", loss.evidence);
+    assert!(
+        loss.packets_dropped > Some(0) && loss.packets_dropped.unwrap() < loss.packets_received.unwrap(),
+        "{}",
+        loss.evidence
+    );
     // Pulses of two seconds: a SYN or its answer that is lost comes again after a second. The edges may be late in here.
     let slow = |starts: &[f64]| {
         let tried = |from_s: &f64| {
@@ -301,7 +305,7 @@ fn two_faults_at_one_member_overlap_in_bands_of_their_own() {
     let [delay, loss] = &recorded.faults[..] else { panic!("{:?}", kinds(&recorded)) };
     assert_eq!((delay.scope.as_str(), loss.scope.as_str()), ("peers", "clients"));
     assert!(delay.commands.contains("sport 2380") && loss.commands.contains("sport 2379"), "{}", loss.commands);
-    assert!(loss.applied_ns < delay.cleared_ns, "both at once");
+    assert!(loss.applied_ns.unwrap() < delay.cleared_ns.unwrap(), "both at once");
     let waited = recorded.median_ms(seconds(delay.applied_ns), seconds(delay.cleared_ns));
     assert!(waited > 60.0 * super::PROBE_SHARE_MIN, "clients waited {waited} ms for what crosses a link of 60 ms");
     assert_eq!(delay.packets_dropped, Some(0), "the loss is in the other band");
