@@ -28,7 +28,7 @@ mod _core {
     #[pymodule_export]
     use crate::diagnosis::diagnose;
     #[pymodule_export]
-    use crate::pictures::{Picture, draw, report};
+    use crate::pictures::{Picture, draw, report, write_file};
     #[pymodule_export]
     use crate::recorded::Rows;
     #[pymodule_export]

@@ -1,5 +1,8 @@
 //! Makes plots and reports.
 
+use std::io;
+use std::path::PathBuf;
+
 use analyze::Messages;
 use analyze::commands;
 use pyo3::prelude::*;
@@ -78,4 +81,10 @@ pub(crate) fn report(py: Python<'_>, runs: &Selection) -> PyResult<(String, Vec<
         let notes = messages.notes.iter().map(message_text).collect();
         Ok::<_, Failure>((page, notes, messages.errors.iter().map(error_text).collect()))
     })
+}
+
+/// Saves a plot or a report in the same way as `analyze`.
+#[pyfunction]
+pub(crate) fn write_file(py: Python<'_>, path: PathBuf, text: &str) -> io::Result<()> {
+    py.detach(|| run_folder::output::write(&path, text.as_bytes()))
 }

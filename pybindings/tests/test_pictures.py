@@ -42,6 +42,14 @@ def test_pictures_of_one_run(runs: laggard.Runs) -> None:
         few.plot("cdf").save("/nowhere/plot.svg")
 
 
+def test_saving_through_a_link_to_a_full_disk_fails(runs, tmp_path):
+    link = tmp_path / "plot.svg"
+    link.symlink_to("/dev/full")
+    with pytest.raises(errors.OutputError, match="No space left on device"):
+        runs[:1].plot("cdf").save(link)
+    assert link.is_symlink()
+
+
 def test_reports_need_nothing_else(runs: laggard.Runs, tmp_path: Path) -> None:
     few = runs.filter(label="delay20_mid")
     path = few.report(tmp_path / "report.html")

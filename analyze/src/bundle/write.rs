@@ -87,6 +87,7 @@ pub fn write(parts: Parts, to: &Path, replace: bool) -> Result<Written> {
         // `to` is a pipe or a device.
         file.rewind()
             .and_then(|()| io::copy(&mut file, &mut File::options().append(true).open(to)?))
+            .or_else(|error| if error.kind() == io::ErrorKind::BrokenPipe { Ok(0) } else { Err(error) })
             .map_err(cannot_write)?;
     } else if replace {
         file.persist(to).map_err(|error| cannot_write(error.error))?;

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import tempfile
 from pathlib import Path
 
 from laggard import _core
@@ -45,23 +44,10 @@ class Plot:
 
 
 def write_text(path: str | os.PathLike[str], text: str) -> Path:
-    """Writes a file atomically."""
+    """Writes a file atomically. Links, pipes and devices are written through."""
     place = Path(path)
-    new: Path | None = None
     try:
-        with tempfile.NamedTemporaryFile(
-            "w", dir=place.parent, prefix=".", suffix=".new", delete=False, encoding="utf-8", newline=""
-        ) as file:
-            new = Path(file.name)
-            file.write(text)
-        # As any other file that is made: temporary ones are for their owner alone.
-        umask = os.umask(0)
-        os.umask(umask)
-        new.chmod(0o666 & ~umask)
-        new.replace(place)
+        _core.write_file(place, text)
     except (OSError, ValueError) as problem:
         raise OutputError(f"cannot write {place}: {problem}\nhint: use a path in an existing, writable folder") from problem
-    finally:
-        if new is not None:
-            new.unlink(missing_ok=True)
     return place

@@ -65,6 +65,7 @@ fn analyzer_reports_a_full_disk_and_ignores_a_closed_pipe() {
         expect_write_error(place.analyze(args));
         expect_quiet_at_closed_pipe(place.analyze(args));
     }
+    expect_quiet_at_closed_pipe(place.analyze("bundle -o /dev/stdout"));
     for option in ["--output", "--markdown", "--junit"] {
         let gate = run(&mut place.analyze(&format!("gate --rule error_rate<=100% {option} /dev/full"))).expect_code(1);
         let (problem, hint) = gate.error().split_once("\nhint: ").unwrap();
