@@ -11,7 +11,7 @@ use end_to_end::{Workplace, run, skip, workspace};
 fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
     let place = Workplace::new();
     // More clients would take all CPU time from concurrent tests.
-    run(&mut place.recorder("slow-follower 200ms 6 delay200_mid delay 3 --warm-up 1 --concurrency 4")).expect_code(0);
+    run(&mut place.recorder("slow-follower 200ms 6 delay200_mid delay 3 --warm-up 0 --concurrency 4")).expect_code(0);
     let recorded = Recorded::only_one_in(&place.results());
 
     let rows = place.table("summary");
@@ -37,8 +37,9 @@ fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
 #[test]
 fn recorder_and_verdict_measure_the_same_time_of_several_faults() {
     let place = Workplace::new();
-    let mut record =
-        place.recorder("run two --fault delay --value 200ms --target leader --at 2 --for 1.5 --duration 7 --rate 100");
+    let mut record = place.recorder(
+        "run two --fault delay --value 200ms --target leader --at 2 --for 1.5 --duration 7 --rate 100 --warm-up 0",
+    );
     let recorded = run(record.args(["--also", "delay 200ms target=leader at=4.5s for=1.5s"])).expect_code(0);
     let printed = recorded.stdout + &recorded.stderr;
     let headline = printed.lines().find(|line| line.starts_with("With 200 ms of delay on the leader")).expect(&printed);
@@ -69,7 +70,7 @@ fn pandas_agrees(recorded: &Recorded, all: &serde_json::Value) {
         let ops = found[seconds].as_array().expect("seconds").iter().filter_map(serde_json::Value::as_u64);
         assert_eq!(Some(ops.sum()), all["ok"].as_u64(), "{seconds}");
     }
-    assert_eq!(found["median_ms"], found["service"]["p50"]);
+    assert_eq!(found["median_ms"].as_f64().expect("a median"), found["service"]["p50"]);
     // To the last answer, which may come after the last second.
     let ends_ns = recorded.longs("end_ns").into_iter().flatten();
     let elapsed_ns = ends_ns.chain([recorded.manifest.clock.workload_end_ns]).max().expect("operations");

@@ -33,7 +33,7 @@ fn works(program: &str) {
     home.assert_nothing_left();
 
     let record = |label: &str, fault: &str| {
-        let arguments = format!("run {label} --etcd {program} --warm-up 1 --rate 100 --fault {fault} --at 2 --for 3");
+        let arguments = format!("run {label} --etcd {program} --warm-up 0 --rate 100 --fault {fault} --at 2 --for 3");
         home.recorder(&format!("{arguments} --duration 8")).expect_code(0);
         let recorded = Recorded::labelled(&home.place.results(), label);
         assert_eq!(recorded.manifest.cluster.etcd_version, version);

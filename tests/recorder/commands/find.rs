@@ -38,41 +38,6 @@ fn ratios(why: &str) -> Vec<f64> {
 }
 
 #[test]
-fn a_search_ends_with_a_bracket_and_its_runs_are_a_sweep() {
-    let place = Workplace::new();
-    // A delay of 2 ms leaves more than 30 % wherever a put takes longer than 0.9 ms, and one of 500 ms less wherever it takes
-    // less than 200 ms.
-    let found = run(&mut place.recorder(&format!("run slow {RUNS} --value 2ms..500ms --find 30% --tolerance 50%")));
-    let found = found.expect_code(0);
-    assert_nothing_left(place.path());
-    let (answer_is, why) = answer(&found.stdout);
-    assert!(answer_is.starts_with("throughput falls to 30% of normal between "), "{}", found.stdout);
-    let at_bounds = ratios(why);
-    assert!(at_bounds.len() == 2 && at_bounds[0] >= 0.3 && at_bounds[1] <= 0.3, "{at_bounds:?} in {why}");
-
-    let (sweep, folders) = (only_sweep(&place), finished(&place));
-    assert_eq!(sweep.name.as_str(), "slow");
-    assert!(sweep.ended_unix_ns.is_some() && sweep.plan.contains("--find 30%"), "{}", sweep.plan);
-    assert!(folders.len() >= 4 && folders.len() == sweep.runs.len(), "{}", found.stderr);
-    for (at, folder) in folders.iter().enumerate() {
-        let manifest = folder.manifest().unwrap();
-        let (place, fault) = (manifest.sweep.unwrap(), manifest.spec.fault.unwrap());
-        assert_eq!((place.sweep.as_str(), place.number, place.role), (sweep.id.as_str(), at + 1, Role::Experiment));
-        assert_eq!((fault.at_ms, fault.for_ms), (1_333, None), "the fault has a before");
-    }
-    // All values are points of one curve, and its numbers are those that the search went by.
-    let severity = run(&mut place.analyze("severity --sweep latest --metric ops_per_s --format json")).expect_code(0);
-    let points: Vec<serde_json::Value> = serde_json::from_str(&severity.stdout).expect("JSON");
-    assert_eq!(points.len(), folders.len(), "{}", severity.stdout);
-    let families: Vec<_> = points.iter().map(|point| &point["family"]).collect();
-    assert!(families.iter().all(|family| *family == "slow_#ms"), "{families:?}");
-    let shown: Vec<f64> = points.iter().filter_map(|point| point["ratio"].as_f64()).collect();
-    for ratio in &at_bounds {
-        assert!(shown.iter().any(|shown| (shown - ratio).abs() < 0.011), "{ratio} is not among {shown:?}");
-    }
-}
-
-#[test]
 fn what_is_not_within_the_bounds_is_said_and_both_are_kept() {
     let place = Workplace::new();
     let found = run(&mut place.recorder(&format!("run slow {RUNS} --value 0..20ms --find 1%"))).expect_code(4);
@@ -98,4 +63,44 @@ fn an_interrupted_search_shows_what_it_has() {
     assert!(ended.stdout.contains("p99") && ended.stdout.contains("20ms"), "{}", ended.stdout);
     assert!(ended.stderr.contains("search range: 20ms to 200ms"), "{}", ended.stderr);
     assert!(only_sweep(&place).ended_unix_ns.is_some(), "nothing goes on with it");
+}
+
+mod alone {
+    use super::*;
+
+    #[test]
+    fn a_search_ends_with_a_bracket_and_its_runs_are_a_sweep() {
+        let place = Workplace::new();
+        // A delay of 2 ms leaves more than 30 % wherever a put takes longer than 0.9 ms, and one of 500 ms less wherever it takes
+        // less than 200 ms.
+        let found = run(&mut place.recorder(&format!("run slow {RUNS} --value 2ms..500ms --find 30% --tolerance 50%")));
+        let found = found.expect_code(0);
+        assert_nothing_left(place.path());
+        let (answer_is, why) = answer(&found.stdout);
+        assert!(answer_is.starts_with("throughput falls to 30% of normal between "), "{}", found.stdout);
+        let at_bounds = ratios(why);
+        assert!(at_bounds.len() == 2 && at_bounds[0] >= 0.3 && at_bounds[1] <= 0.3, "{at_bounds:?} in {why}");
+
+        let (sweep, folders) = (only_sweep(&place), finished(&place));
+        assert_eq!(sweep.name.as_str(), "slow");
+        assert!(sweep.ended_unix_ns.is_some() && sweep.plan.contains("--find 30%"), "{}", sweep.plan);
+        assert!(folders.len() >= 4 && folders.len() == sweep.runs.len(), "{}", found.stderr);
+        for (at, folder) in folders.iter().enumerate() {
+            let manifest = folder.manifest().unwrap();
+            let (place, fault) = (manifest.sweep.unwrap(), manifest.spec.fault.unwrap());
+            assert_eq!((place.sweep.as_str(), place.number, place.role), (sweep.id.as_str(), at + 1, Role::Experiment));
+            assert_eq!((fault.at_ms, fault.for_ms), (1_333, None), "the fault has a before");
+        }
+        // All values are points of one curve, and its numbers are those that the search went by.
+        let severity =
+            run(&mut place.analyze("severity --sweep latest --metric ops_per_s --format json")).expect_code(0);
+        let points: Vec<serde_json::Value> = serde_json::from_str(&severity.stdout).expect("JSON");
+        assert_eq!(points.len(), folders.len(), "{}", severity.stdout);
+        let families: Vec<_> = points.iter().map(|point| &point["family"]).collect();
+        assert!(families.iter().all(|family| *family == "slow_#ms"), "{families:?}");
+        let shown: Vec<f64> = points.iter().filter_map(|point| point["ratio"].as_f64()).collect();
+        for ratio in &at_bounds {
+            assert!(shown.iter().any(|shown| (shown - ratio).abs() < 0.011), "{ratio} is not among {shown:?}");
+        }
+    }
 }

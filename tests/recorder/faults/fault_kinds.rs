@@ -40,7 +40,7 @@ fn record_in(place: &Workplace, recorder: Recorder, arguments: &str, also: &[&st
     let numbers: std::collections::BTreeSet<_> = recorded.faults.iter().filter_map(|fault| fault.number).collect();
     assert!(numbers.into_iter().eq(0..=also.len() as i64), "a fault has no row: {:?}", recorded.faults);
     for fault in &recorded.faults {
-        assert!(fault.applied_ns < fault.cleared_ns && fault.cleared_ns.is_some(), "{fault:?}");
+        assert!(fault.applied_ns.unwrap() < fault.cleared_ns.unwrap(), "{fault:?}");
     }
     recorded
 }
@@ -113,7 +113,7 @@ fn slow_fsyncs(run: &Recorded, member: i8, from_s: f64, to_s: f64) -> (f64, f64)
 fn delay_with_jitter_rate_and_loss_follow_each_other_in_one_run() {
     let (_place, run) = record(
         as_caller,
-        "run links --warm-up 1 --duration 16 --attach etcd1 --target etcd1 --fault delay --value 50ms --jitter 20ms --at 2 \
+        "run links --warm-up 0 --duration 16 --attach etcd1 --target etcd1 --fault delay --value 50ms --jitter 20ms --at 2 \
          --for 2",
         &["rate 250kbit target=etcd1 at=6s for=2s", "loss 40% target=etcd1 at=10s for=2s"],
     );
@@ -127,7 +127,7 @@ fn delay_with_jitter_rate_and_loss_follow_each_other_in_one_run() {
 fn reordering_and_bursts_of_loss() {
     let (_place, run) = record(
         as_caller,
-        "run bursts --warm-up 1 --duration 12 --attach etcd1 --target etcd1 --fault reorder --value 25%,40ms --at 2 --for 2",
+        "run bursts --warm-up 0 --duration 12 --attach etcd1 --target etcd1 --fault reorder --value 25%,40ms --at 2 --for 2",
         &["gemodel 10%,30% target=etcd1 at=6s for=2s"],
     );
     assert_all_confirmed(&run);
@@ -139,7 +139,7 @@ fn reordering_and_bursts_of_loss() {
 fn a_cut_member_answers_only_reads_that_may_be_old() {
     let (_place, run) = record(
         as_caller,
-        "run cut --warm-up 1 --duration 20 --rate 60 --mix put=1,get=1,get_serializable=1 --deadline 1s --attach etcd1 \
+        "run cut --warm-up 0 --duration 20 --rate 60 --mix put=1,get=1,get_serializable=1 --deadline 1s --attach etcd1 \
          --target etcd1 --fault partition --scope peers --at 2 --for 2",
         &["partition target=etcd1 at=11s for=2s"],
     );
@@ -159,7 +159,7 @@ fn a_cut_member_answers_only_reads_that_may_be_old() {
 fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
     let (_place, run) = record(
         as_caller,
-        "run oneway --warm-up 1 --duration 17 --rate 100 --deadline 1s --attach etcd1 --target etcd1 --fault partition --scope \
+        "run oneway --warm-up 0 --duration 17 --rate 100 --deadline 1s --attach etcd1 --target etcd1 --fault partition --scope \
          clients --direction egress --at 2 --for 2",
         &[
             "partition target=etcd1 scope=clients direction=ingress at=7s for=2s",
@@ -200,13 +200,13 @@ fn assert_stood_still_and_died(run: &Recorded) {
     let index = |member| value_at(run, metric::RAFT_APPLIED_INDEX, member, 17.0);
     assert!((index(1) - index(0)).abs() < 0.2 * index(0), "{} of {} applied: it has not caught up", index(1), index(0));
     let killed = run.faults.iter().find(|fault| fault.kind == "kill").expect("a row of it");
-    assert!(killed.answered_ns > killed.cleared_ns, "{killed:?}");
+    assert!(killed.answered_ns.unwrap() > killed.cleared_ns.unwrap(), "{killed:?}");
     assert!(run.faults.iter().all(|fault| fault.mechanism == "signals"), "{:?}", run.faults);
 }
 
 /// An open loop with a short deadline: what a leader had taken on before it stood still is lost with its office, and workers of a closed
 /// loop would all wait for that until their own deadline.
-const STILL_AND_DEAD: &str = "run still --warm-up 1 --duration 17 --rate 100 --deadline 1s --attach etcd1 \
+const STILL_AND_DEAD: &str = "run still --warm-up 0 --duration 17 --rate 100 --deadline 1s --attach etcd1 \
                               --target etcd1 --fault pause --shape pulse:500ms/500ms --at 2 --for 3";
 const STILL_AND_DEAD_ALSO: [&str; 2] = ["pause target=etcd1 at=7s for=2s", "kill target=etcd1 at=11s for=2s"];
 
@@ -241,20 +241,6 @@ fn assert_starved(run: &Recorded, cpu_time: &[(f64, f64)], at_s: f64) {
     assert!(after > 1.3 * run.per_second(at_s + 0.3, at_s + 3.9), "{after}/s after {at_s} s");
 }
 
-#[test]
-fn cpu_time_is_kept_from_a_member_by_the_scheduler_and_by_signals() {
-    let arguments =
-        "run starved --warm-up 2 --duration 15 --attach etcd1 --target etcd1 --fault cpu --value 5% --at 2 --for 4";
-    let also = ["cpu 5% target=etcd1 mechanism=signals at=9s for=4s"];
-    let (_place, run, cpu_time) = record_cpu_time(as_caller, arguments, &also);
-    assert_all_confirmed(&run);
-    assert_starved(&run, &cpu_time, 2.0);
-    assert_starved(&run, &cpu_time, 9.0);
-    if run.faults[0].mechanism != "cgroup" {
-        skip("no control group can be limited here; run as root");
-    }
-}
-
 fn assert_slow_disk(run: &Recorded, member: i8, at_s: f64) {
     let (slow, all) = slow_fsyncs(run, member, at_s + 1.1, at_s + 3.0);
     assert!(all > 5.0 && slow > 0.9 * all, "{slow} of {all} fsyncs were slow during the fault");
@@ -264,7 +250,7 @@ fn assert_slow_disk(run: &Recorded, member: i8, at_s: f64) {
 
 #[test]
 fn a_slow_disk_shows_in_etcds_own_histogram() {
-    let arguments = "run disk --warm-up 1 --duration 8 --target etcd1 --fault fsync --value 30ms --at 2 --for 3";
+    let arguments = "run disk --warm-up 0 --duration 8 --target etcd1 --fault fsync --value 30ms --at 2 --for 3";
     let (_place, run) = record(as_caller, arguments, &[]);
     assert_all_confirmed(&run);
     assert_slow_disk(&run, 1, 2.0);
@@ -273,22 +259,10 @@ fn a_slow_disk_shows_in_etcds_own_histogram() {
 }
 
 #[test]
-fn an_unprivileged_user_starves_a_member_and_slows_its_disk() {
-    let arguments =
-        "run poor --warm-up 2 --duration 15 --attach etcd1 --target etcd1 --fault cpu --value 5% --at 2 --for 4";
-    let (_place, run, cpu_time) = record_cpu_time(unprivileged, arguments, &["fsync 30ms target=etcd1 at=9s for=3s"]);
-    assert_all_confirmed(&run);
-    let mechanisms: Vec<_> = run.faults.iter().map(|fault| fault.mechanism.as_str()).collect();
-    assert_eq!(mechanisms, ["signals", "seccomp"], "control groups are not theirs to limit");
-    assert_starved(&run, &cpu_time, 2.0);
-    assert_slow_disk(&run, 1, 9.0);
-}
-
-#[test]
 fn a_ramp_rises_and_all_but_the_leader_are_hit() {
     let (_place, run) = record(
         as_caller,
-        "run ramp --warm-up 1 --duration 13 --attach etcd1 --target etcd1 --fault delay --value 200ms --shape ramp:4s --at 2 \
+        "run ramp --warm-up 0 --duration 13 --attach etcd1 --target etcd1 --fault delay --value 200ms --shape ramp:4s --at 2 \
          --for 4",
         &["delay 40ms target=all-but-leader at=9s for=2s"],
     );
@@ -303,17 +277,17 @@ fn a_ramp_rises_and_all_but_the_leader_are_hit() {
 
 #[test]
 fn a_fault_on_the_leader_follows_the_leadership() {
-    let arguments = "run chase --warm-up 1 --duration 14 --target leader --follow-leader --fault delay --value 2500ms --at 2 \
+    let arguments = "run chase --warm-up 0 --duration 14 --target leader --follow-leader --fault delay --value 2500ms --at 2 \
                      --for 8";
     let (_place, run) = record(as_caller, arguments, &[]);
     let hit: std::collections::BTreeSet<_> = run.faults.iter().map(|fault| fault.target).collect();
     assert!(run.faults.len() > 1 && hit.len() > 1, "it hit one member only: {:?}", run.faults);
     for pair in run.faults.windows(2) {
-        assert!(pair[0].cleared_ns <= pair[1].applied_ns, "it is at one member at a time: {pair:?}");
+        assert!(pair[0].cleared_ns.unwrap() <= pair[1].applied_ns.unwrap(), "it is at one member at a time: {pair:?}");
         // The one that is hit next was seen to lead.
         let seen = run.samples(metric::LEADER, pair[1].target);
         let leads = |sample: &run_folder::sample::Sample| {
-            sample.value as i8 == pair[1].target && Some(sample.time_ns) <= pair[1].applied_ns
+            sample.value as i8 == pair[1].target && sample.time_ns <= pair[1].applied_ns.unwrap()
         };
         assert!(seen.iter().any(leads), "{:?} did not lead", pair[1].target);
     }
@@ -337,7 +311,7 @@ fn a_member_that_stands_still_makes_no_other_fault_late() {
 #[test]
 fn faults_on_two_members_at_once() {
     let arguments =
-        "run both --warm-up 1 --duration 8 --deadline 2s --target etcd1 --fault delay --value 40ms --at 2 --for 3";
+        "run both --warm-up 0 --duration 8 --deadline 2s --target etcd1 --fault delay --value 40ms --at 2 --for 3";
     let (_place, run) = record(as_caller, arguments, &["pause target=etcd2 at=3s for=1s"]);
     assert_all_confirmed(&run);
     let (end, outcome) = (run.longs("end_ns"), run.texts("outcome"));
@@ -357,11 +331,14 @@ fn faults_on_two_members_at_once() {
         .filter(|row| endpoints.value(*row) == 1 && outcome[*row].as_deref() == Some("ok"))
         .filter(|row| {
             start[*row].is_some_and(|ns| (2_100_000_000..4_900_000_000).contains(&ns))
-                && end[*row] < start[*row].map(|ns| ns + 39_000_000)
+                && end[*row].unwrap() < start[*row].unwrap() + 39_000_000
         });
     assert_eq!(quick.count(), 0, "etcd1 is slow");
     let [slow, still] = [&run.faults[0], &run.faults[1]];
-    assert!(slow.applied_ns < still.applied_ns && still.cleared_ns < slow.cleared_ns, "they overlap");
+    assert!(
+        slow.applied_ns.unwrap() < still.applied_ns.unwrap() && still.cleared_ns.unwrap() < slow.cleared_ns.unwrap(),
+        "they overlap"
+    );
 }
 
 #[test]
@@ -390,4 +367,35 @@ fn what_cannot_be_done_is_refused_by_name() {
     let refused = run(place.recorder(arguments).arg(overlapping)).expect_code(2);
     messages.push(format!("$ recorder {arguments} '{overlapping}'\n{}", refused.error()));
     insta::assert_snapshot!(messages.join("\n"));
+}
+
+mod alone {
+    use super::*;
+
+    #[test]
+    fn cpu_time_is_kept_from_a_member_by_the_scheduler_and_by_signals() {
+        let arguments =
+            "run starved --warm-up 0 --duration 15 --attach etcd1 --target etcd1 --fault cpu --value 5% --at 2 --for 4";
+        let also = ["cpu 5% target=etcd1 mechanism=signals at=9s for=4s"];
+        let (_place, run, cpu_time) = record_cpu_time(as_caller, arguments, &also);
+        assert_all_confirmed(&run);
+        assert_starved(&run, &cpu_time, 2.0);
+        assert_starved(&run, &cpu_time, 9.0);
+        if run.faults[0].mechanism != "cgroup" {
+            skip("no control group can be limited here; run as root");
+        }
+    }
+
+    #[test]
+    fn an_unprivileged_user_starves_a_member_and_slows_its_disk() {
+        let arguments =
+            "run poor --warm-up 0 --duration 15 --attach etcd1 --target etcd1 --fault cpu --value 5% --at 2 --for 4";
+        let (_place, run, cpu_time) =
+            record_cpu_time(unprivileged, arguments, &["fsync 30ms target=etcd1 at=9s for=3s"]);
+        assert_all_confirmed(&run);
+        let mechanisms: Vec<_> = run.faults.iter().map(|fault| fault.mechanism.as_str()).collect();
+        assert_eq!(mechanisms, ["signals", "seccomp"], "control groups are not theirs to limit");
+        assert_starved(&run, &cpu_time, 2.0);
+        assert_slow_disk(&run, 1, 9.0);
+    }
 }

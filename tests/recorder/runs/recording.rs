@@ -1,5 +1,7 @@
 //! Runs by the real recorder on real etcd: the folder must contain what was requested.
 
+use std::collections::BTreeMap;
+
 use end_to_end::processes::assert_nothing_left;
 use end_to_end::recorded::Recorded;
 use end_to_end::{Workplace, run};
@@ -44,55 +46,6 @@ fn assert_window(fault: &FaultEvent, from_s: i64, to_s: i64) {
 }
 
 #[test]
-fn slow_follower_mid_delay() {
-    let (_place, run) = record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7");
-    let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
-    assert_window(fault, 4, 8);
-    assert_eq!((fault.role.as_str(), fault.mechanism.as_str()), ("follower", "queue"));
-    let connect_us = fault.probe_during_us.unwrap();
-    assert!((100_000.0..150_000.0).contains(&connect_us), "connecting took {connect_us} us with a delay of 100 ms");
-    assert!(fault.probe_untouched_us.unwrap() < 50_000.0, "the untouched link was slow too");
-    assert_eq!(run.manifest.fault_targets, [fault.target as usize]);
-    // Clients sit on the slow follower: each put waits at least once for it to answer.
-    let before_ms = run.calm_median_ms(1.0, 3.5);
-    let during_ms = run.median_ms(4.5, 7.5);
-    assert!(during_ms > before_ms + 90.0, "{before_ms} ms before, {during_ms} ms during");
-    let endpoints: std::collections::HashSet<_> =
-        run.operations["endpoint"].to_data().buffers()[0].iter().copied().collect();
-    assert_eq!(endpoints, [fault.target as u8].into(), "sticky clients ask the slow follower only");
-}
-
-#[test]
-fn slow_follower_full_loss_as_an_unprivileged_user() {
-    let place = Workplace::new();
-    let arguments = "slow-follower 20% 5 loss20_full loss 0 --warm-up 1 --attach round-robin";
-    run(&mut place.recorder_unprivileged(arguments)).expect_code(0);
-    let recorded = Recorded::only_one_in(&place.results());
-    assert_whole(&place, &recorded);
-    let [fault] = &recorded.faults[..] else { panic!("one fault, not {:?}", recorded.faults) };
-    assert_window(fault, 0, 5);
-    let (low, high) = (fault.loss_low_percent.unwrap(), fault.loss_high_percent.unwrap());
-    assert!(low < 20.0 && 20.0 < high, "[{low}, {high}]");
-    let owner = std::os::unix::fs::MetadataExt::uid(&recorded.folder.manifest_json().metadata().unwrap());
-    let results_owner = std::os::unix::fs::MetadataExt::uid(&place.results().metadata().unwrap());
-    assert_eq!(owner, results_owner, "the results belong to the caller");
-}
-
-#[test]
-fn slow_leader_paces_ten_thousand_puts_evenly_and_lifts_the_fault() {
-    let (_place, run) = record("slow-leader 20ms 6 slowleader_mid20ms delay 3 --warm-up 1");
-    let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
-    assert_window(fault, 3, 9);
-    assert_eq!(fault.role, "leader");
-    assert_eq!(run.manifest.leaders.injection, Some(fault.target as usize));
-    assert_eq!(run.due_after_warm_up(), 10_000, "every put that was due has its row");
-    let mut intended: Vec<_> = run.longs("intended_ns").into_iter().flatten().collect();
-    intended.sort_unstable();
-    assert!(intended.windows(2).all(|pair| pair[1] - pair[0] == 1_200_000), "12 s over 10,000 puts, never waiting");
-    assert!(run.median_ms(3.5, 8.5) > run.calm_median_ms(0.0, 2.5) + 15.0, "a slow leader slows all clients");
-}
-
-#[test]
 fn mixed_kinds_record_what_reads_saw_and_transactions_decided() {
     let (_place, run) = record(
         "run mixed --mix put=4,get=2,get_serializable=1,txn=2,delete=1 --operations 3000 --keys 50 --warm-up 0.5 --nodes 5",
@@ -111,29 +64,6 @@ fn mixed_kinds_record_what_reads_saw_and_transactions_decided() {
     }
     let decided = arrow_array::cast::AsArray::as_boolean(decided);
     assert!(decided.true_count() > 0 && decided.false_count() > 0, "with 50 keys some transactions must lose");
-}
-
-/// One short run for each factor of a fault that the other tests leave at its default; the evidence must fit each.
-#[test]
-fn every_factor_of_a_fault_is_placed_and_shown() {
-    let cases = [
-        ("--fault delay --value 20ms --target all --for 2", 3, 40_000.0),
-        ("--fault delay --value 20ms --direction both --for 2", 1, 40_000.0),
-        ("--fault delay --value 20ms --direction ingress --scope peers --for 2", 1, 20_000.0),
-        ("--fault delay --value 20ms --jitter 4ms --scope clients --attach target --for 2", 1, 20_000.0),
-        ("--fault delay --value 20ms --target etcd2 --attach healthy-follower --for 2", 1, 20_000.0),
-    ];
-    for (arguments, members, crossing_us) in cases {
-        let (_place, run) = record(&format!("run factor {arguments} --at 2 --duration 5 --warm-up 0.5"));
-        assert_eq!(run.faults.len(), members, "{arguments}");
-        for fault in &run.faults {
-            assert_window(fault, 2, 4);
-            // Not the difference to the time before: without the fault, clients keep a small machine busy.
-            let connect_us = fault.probe_during_us.unwrap();
-            let room_us = 0.8 * crossing_us..1.5 * crossing_us + 20_000.0;
-            assert!(room_us.contains(&connect_us), "{arguments}: {connect_us} us");
-        }
-    }
 }
 
 #[test]
@@ -157,13 +87,6 @@ fn a_loss_that_its_packets_cannot_show_fails_the_run_and_keeps_the_facts() {
 }
 
 #[test]
-fn an_open_window_under_even_pacing_lasts_to_the_end_of_the_schedule() {
-    let (_place, run) =
-        record("run sparse --pacing even --operations 4 --duration 6 --at 1 --fault delay --value 5ms --warm-up 0");
-    assert_window(&run.faults[0], 1, 6);
-}
-
-#[test]
 fn transactions_go_on_succeeding_beside_deletions() {
     let (_place, run) = record("run cas --mix txn=5,delete=1 --keys 20 --operations 3000 --concurrency 4 --warm-up 0");
     let decided = run.operations.column_by_name("txn_succeeded").unwrap();
@@ -172,11 +95,28 @@ fn transactions_go_on_succeeding_beside_deletions() {
 }
 
 #[test]
-fn an_open_loop_never_waits_and_what_it_could_not_send_in_time_are_rows() {
-    // One operation at a time, each at least 50 ms, and 200 a second due: most are never sent.
-    let arguments = "run overload --rate 200 --duration 4 --concurrency 1 --deadline 500ms --warm-up 0 --attach target \
+fn overloaded_open_loop_keeps_its_schedule_and_its_worker_limit() {
+    // Three operations at a time, each at least 50 ms, and 200 a second due: most are never sent.
+    let arguments = "run overload --rate 200 --duration 4 --concurrency 3 --deadline 500ms --warm-up 0 --attach target \
                      --fault delay --value 50ms --at 1 --for 3";
     let (_place, run) = record(arguments);
+    assert_schedule_is_kept(&run);
+    assert_three_sequential_workers(&run);
+}
+
+fn assert_three_sequential_workers(run: &Recorded) {
+    let mut sent = BTreeMap::<i32, Vec<_>>::new();
+    for row in run.rows() {
+        sent.entry(row.worker).or_default().extend(row.start_ns.zip(Some(row.end_ns)));
+    }
+    assert_eq!(sent.keys().copied().collect::<Vec<_>>(), [0, 1, 2]);
+    for times in sent.values_mut() {
+        times.sort_unstable();
+        assert!(times.len() > 1 && times.windows(2).all(|pair| pair[0].1 <= pair[1].0), "{times:?}");
+    }
+}
+
+fn assert_schedule_is_kept(run: &Recorded) {
     assert_eq!(run.due_after_warm_up(), 800, "every operation that was due has its row");
     let mut intended: Vec<_> = run.longs("intended_ns").into_iter().flatten().collect();
     intended.sort_unstable();
@@ -222,4 +162,87 @@ fn a_run_is_reproduced_from_its_manifest() {
         assert!(compared.stdout.contains(part), "no {part:?} in {}", compared.stdout);
     }
     assert_eq!(second.reproduces.as_deref(), Some(folders[0].name().as_str()));
+}
+
+mod alone {
+    use super::*;
+
+    #[test]
+    fn slow_follower_mid_delay() {
+        let (_place, run) = record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7");
+        let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
+        assert_window(fault, 4, 8);
+        assert_eq!((fault.role.as_str(), fault.mechanism.as_str()), ("follower", "queue"));
+        let connect_us = fault.probe_during_us.unwrap();
+        assert!((100_000.0..150_000.0).contains(&connect_us), "connecting took {connect_us} us with a delay of 100 ms");
+        assert!(fault.probe_untouched_us.unwrap() < 50_000.0, "the untouched link was slow too");
+        assert_eq!(run.manifest.fault_targets, [fault.target as usize]);
+        // Clients sit on the slow follower: each put waits at least once for it to answer.
+        let before_ms = run.calm_median_ms(1.0, 3.5);
+        let during_ms = run.median_ms(4.5, 7.5);
+        assert!(during_ms > before_ms + 90.0, "{before_ms} ms before, {during_ms} ms during");
+        let endpoints: std::collections::HashSet<_> =
+            run.operations["endpoint"].to_data().buffers()[0].iter().copied().collect();
+        assert_eq!(endpoints, [fault.target as u8].into(), "sticky clients ask the slow follower only");
+    }
+
+    #[test]
+    fn slow_follower_full_loss_as_an_unprivileged_user() {
+        let place = Workplace::new();
+        let arguments = "slow-follower 20% 5 loss20_full loss 0 --warm-up 1 --attach round-robin";
+        run(&mut place.recorder_unprivileged(arguments)).expect_code(0);
+        let recorded = Recorded::only_one_in(&place.results());
+        assert_whole(&place, &recorded);
+        let [fault] = &recorded.faults[..] else { panic!("one fault, not {:?}", recorded.faults) };
+        assert_window(fault, 0, 5);
+        let (low, high) = (fault.loss_low_percent.unwrap(), fault.loss_high_percent.unwrap());
+        assert!(low < 20.0 && 20.0 < high, "[{low}, {high}]");
+        let owner = std::os::unix::fs::MetadataExt::uid(&recorded.folder.manifest_json().metadata().unwrap());
+        let results_owner = std::os::unix::fs::MetadataExt::uid(&place.results().metadata().unwrap());
+        assert_eq!(owner, results_owner, "the results belong to the caller");
+    }
+
+    #[test]
+    fn slow_leader_paces_ten_thousand_puts_evenly_and_lifts_the_fault() {
+        let (_place, run) = record("slow-leader 20ms 6 slowleader_mid20ms delay 3 --warm-up 0");
+        let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
+        assert_window(fault, 3, 9);
+        assert_eq!(fault.role, "leader");
+        assert_eq!(run.manifest.leaders.injection, Some(fault.target as usize));
+        assert_eq!(run.due_after_warm_up(), 10_000, "every put that was due has its row");
+        let mut intended: Vec<_> = run.longs("intended_ns").into_iter().flatten().collect();
+        intended.sort_unstable();
+        assert!(intended.windows(2).all(|pair| pair[1] - pair[0] == 1_200_000), "12 s over 10,000 puts, never waiting");
+        assert!(run.median_ms(3.5, 8.5) > run.calm_median_ms(0.0, 2.5) + 15.0, "a slow leader slows all clients");
+    }
+
+    /// One short run for each factor of a fault that the other tests leave at its default; the evidence must fit each.
+    #[test]
+    fn every_factor_of_a_fault_is_placed_and_shown() {
+        let cases = [
+            ("--fault delay --value 20ms --target all --for 2", 3, 40_000.0),
+            ("--fault delay --value 20ms --direction both --for 2", 1, 40_000.0),
+            ("--fault delay --value 20ms --direction ingress --scope peers --for 2", 1, 20_000.0),
+            ("--fault delay --value 20ms --jitter 4ms --scope clients --attach target --for 2", 1, 20_000.0),
+            ("--fault delay --value 20ms --target etcd2 --attach healthy-follower --for 2", 1, 20_000.0),
+        ];
+        for (arguments, members, crossing_us) in cases {
+            let (_place, run) = record(&format!("run factor {arguments} --at 2 --duration 5 --warm-up 0"));
+            assert_eq!(run.faults.len(), members, "{arguments}");
+            for fault in &run.faults {
+                assert_window(fault, 2, 4);
+                // Not the difference to the time before: without the fault, clients keep a small machine busy.
+                let connect_us = fault.probe_during_us.unwrap();
+                let room_us = 0.8 * crossing_us..1.5 * crossing_us + 20_000.0;
+                assert!(room_us.contains(&connect_us), "{arguments}: {connect_us} us");
+            }
+        }
+    }
+
+    #[test]
+    fn an_open_window_under_even_pacing_lasts_to_the_end_of_the_schedule() {
+        let (_place, run) =
+            record("run sparse --pacing even --operations 4 --duration 6 --at 1 --fault delay --value 5ms --warm-up 0");
+        assert_window(&run.faults[0], 1, 6);
+    }
 }

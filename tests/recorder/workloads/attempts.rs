@@ -9,7 +9,7 @@ use run_folder::operation::{ErrorKind, Kind, Operation, Outcome};
 fn record(then: &str) -> (Vec<Operation>, Vec<Operation>) {
     let home = Home::new();
     let fault = "--fault pause --target follower --at 2 --for 4";
-    let clients = format!("--on-timeout {then} --attempt-timeout 200ms --rate 100 --warm-up 1 --duration 8");
+    let clients = format!("--on-timeout {then} --attempt-timeout 200ms --rate 100 --warm-up 0 --duration 8");
     run(&mut home.command(&format!("run {then} {fault} {clients} --cluster sandbox"))).expect_code(0);
     let recorded = Recorded::only_one_in(&home.place.results());
     recorded.assert_consistent();

@@ -1,13 +1,11 @@
 //! The clients of a run: their connections, and the reported performance of the load generator.
 
-use std::collections::BTreeMap;
 use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use end_to_end::processes::{mentioning, wait_until};
 use end_to_end::recorded::Recorded;
 use end_to_end::{Finished, Workplace, run};
-use run_folder::{Operation, reader};
 
 /// Port 2379 as `/proc/net/tcp` has it, and the state of a connection that is up.
 const CLIENT_PORT_HEX: &str = ":094B";
@@ -49,24 +47,6 @@ fn operations_share_as_many_connections_as_were_asked_for() {
 
 mod alone {
     use super::*;
-
-    #[test]
-    fn an_open_loop_has_as_many_workers_as_its_limit_allows_each_with_one_operation_at_a_time() {
-        let place = Workplace::new();
-        // Far more is due than three workers can do.
-        let arguments = "run limited --rate 500 --concurrency 3 --duration 2 --deadline 500ms \
-                         --warm-up 0 --attach target \
-                         --fault delay --value 50ms --at 0.5 --for 1.5";
-        run(&mut place.recorder(arguments)).expect_code(0);
-        let mut sent = BTreeMap::<i32, Vec<_>>::new();
-        let sent_by = |row: Operation| sent.entry(row.worker).or_default().extend(row.start_ns.zip(Some(row.end_ns)));
-        reader::each_operation(&Recorded::only_one_in(&place.results()).folder, sent_by).expect("its operations");
-        assert_eq!(sent.keys().copied().collect::<Vec<_>>(), [0, 1, 2]);
-        for times in sent.values_mut() {
-            times.sort_unstable();
-            assert!(times.len() > 1 && times.windows(2).all(|pair| pair[0].1 <= pair[1].0), "{times:?}");
-        }
-    }
 
     #[test]
     fn a_run_says_how_well_its_generator_kept_up() {

@@ -22,7 +22,7 @@ fn each_watcher_is_told_of_every_write_and_late_through_a_slow_member() {
     let home = Home::new();
     let fault = "--fault pause --target follower --at 2 --for 3";
     run(&mut home.command(&format!(
-        "run watched {fault} --watchers 3 --rate 100 --warm-up 1 --duration 9 --keys 50 --cluster sandbox"
+        "run watched {fault} --watchers 3 --rate 100 --warm-up 0 --duration 9 --keys 50 --cluster sandbox"
     )))
     .expect_code(0);
     let recorded = Recorded::only_one_in(&home.place.results());

@@ -1,4 +1,4 @@
-//! Common code of the end-to-end tests: builds and runs the real programs, and reads their output.
+//! Common code of the end-to-end tests: runs the real programs, and reads their output.
 //!
 //! A test whose requirements are missing on this machine calls [`skip`], which prints the reason, and fails if
 //! `LAGGARD_REQUIRE_ALL` is set, as in CI.
@@ -24,31 +24,31 @@ use std::sync::OnceLock;
 
 use nix::sys::signal::{SigHandler, Signal};
 
-/// The recorder and the analyzer of this tree.
+/// The programs of this tree.
 #[derive(Debug)]
 pub struct Binaries {
     /// The recorder.
     pub recorder: PathBuf,
     /// The analyzer.
     pub analyze: PathBuf,
+    /// The benchmark of the queue shaper.
+    pub shaper: PathBuf,
 }
 
-/// Returns the paths of the programs.
-///
-/// Under nextest, where every test is a process, `make` has built them. Otherwise cargo rebuilds stale ones here.
+/// Returns the paths of the programs, which `make build-tests` has built.
 ///
 /// # Panics
-/// When the build fails.
+/// When the test's own path is unknown.
 pub fn binaries() -> &'static Binaries {
     static BUILT: OnceLock<Binaries> = OnceLock::new();
     BUILT.get_or_init(|| {
-        if std::env::var_os("NEXTEST").is_none() {
-            // Another selection of packages has other features, and would compile polars again.
-            run(cargo().args(["build", "--workspace", "--bins"]).current_dir(workspace())).expect_code(0);
-        }
         let test = std::env::current_exe().expect("the test has a path");
         let folder = test.ancestors().nth(2).expect("tests are in target/debug/deps");
-        Binaries { recorder: folder.join("recorder"), analyze: folder.join("analyze") }
+        Binaries {
+            recorder: folder.join("recorder"),
+            analyze: folder.join("analyze"),
+            shaper: folder.join("examples/shaper"),
+        }
     })
 }
 
