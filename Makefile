@@ -74,19 +74,21 @@ notebook: needs-python ## Open the quick start in Jupyter, with the demo's build
 	source $(JUPYTER)/bin/activate && jupyter lab --ServerApp.root_dir=. $(if $(filter 0,$(shell id -u)),--allow-root) \
 		$(JUPYTER_FLAGS) notebooks/1_quick_start.ipynb
 
-test: needs-test build ## Run the tests that need no daemons (TEST=name: any tests whose names contain it)
+test: needs-test build-tests ## Run the tests that need no daemons (TEST=name: any tests whose names contain it)
 ifdef TEST
 	.ci/test '$(TEST)'
 else
 	.ci/nextest --tests
 endif
 
-test-integration: needs-integration images ## Run the other tests of CI: long recordings, Docker, SSH, Slurm, Chromium, Python, netem
-	.ci/nextest --tests --ignore-default-filter --filterset 'not default()'
+test-integration: test-live ## Run the other tests of CI: test-live, test-python and the short test-netem
 	$(MAKE) test-python
 	$(MAKE) test-netem GRID=short
 
-test-all: needs-integration images ## Run all tests, also the variants with other faults, backends and versions of etcd
+test-live: needs-integration build-tests images ## Run the Rust tests that `make test` omits: long recordings, Docker, SSH, Slurm, Chromium
+	.ci/nextest --tests --ignore-default-filter --filterset 'not default()'
+
+test-all: needs-integration build-tests images ## Run all tests, also the variants with other faults, backends and versions of etcd
 	.ci/nextest --tests --ignore-default-filter --run-ignored all --filterset 'not test(::netem::) | not package(end-to-end)'
 	$(MAKE) test-python test-python-older test-netem test-dist
 
@@ -102,6 +104,7 @@ python-env: needs-python $(TESTED)/made ## Make an environment with the module, 
 
 # It runs alone, because it records faults.
 README_TEST := pybindings/tests/test_readme.py
+junit = $(if $(JUNIT_DIR),--junit-xml $(JUNIT_DIR)/$(1).xml)
 
 test-python: needs-demo python-env ## Test `import laggard`: types, pytest, notebooks
 	cargo build --workspace --bins --example generate-runs
@@ -110,8 +113,8 @@ ifdef TEST
 else
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy --package laggard
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
-	$(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests --ignore $(README_TEST)
-	$(TESTED)/bin/python -m pytest -q --timeout 900 $(README_TEST)
+	$(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests --ignore $(README_TEST) $(call junit,python)
+	$(TESTED)/bin/python -m pytest -q --timeout 900 $(README_TEST) $(call junit,readme)
 endif
 
 test-python-older: wheel ## Test tables with the older pandas
@@ -138,7 +141,7 @@ test-dist: needs-etcd needs-demo ## Install each of what `make dist` builds in a
 	tests/support/dist $(DIST)
 
 # Not through nextest, because these tests share one virtual machine, which has its own timeout.
-test-netem: needs-integration ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
+test-netem: needs-integration build ## Prove kernel netem in a virtual machine, beside the queue shaper (GRID=short: the least; GRID=full: every combination)
 	GRID=$(GRID) cargo test --workspace --test end_to_end -- netem:: --ignored --nocapture $(if $(filter short,$(GRID)),--skip timelines)
 
 lint: needs-python $(LINTERS)/made ## Check formatting and lints of Rust, Python and shell scripts
@@ -152,7 +155,7 @@ $(LINTERS)/made:
 	$(LINTERS)/bin/pip install --quiet --no-compile --disable-pip-version-check 'ruff>=0.8' 'mypy>=1.13'
 	touch $@
 
-# A build of the whole workspace hides a feature that one package uses and only another one enables.
+# It checks all dependencies twice more, so CI only compares the packages' features (tests/repo/edges.rs).
 check-packages: ## Check that each program compiles alone, as `cargo install` builds it
 	cargo check --locked --package recorder
 	cargo check --locked --package analyze
@@ -162,6 +165,9 @@ lint-workflows: ## Lint the workflows of GitHub Actions (needs Go)
 
 build: ## Build the two programs
 	cargo build --workspace --bins
+
+build-tests:
+	cargo build --workspace --bins --example shaper --example generate-runs $(if $(TEST),,--tests)
 
 images: needs-images build ## Build the Docker images laggard/etcd and laggard/tools
 	compose/images/build all --recorder $(RECORDER)
@@ -191,6 +197,11 @@ needs-integration: needs-test
 	@.ci/need $(INTEGRATION_NEEDS) $(VM_NEEDS)
 	@{ .ci/kubernetes && tests/support/example-app; } >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 	@.ci/mermaid >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
+
+# Everything that CI can download while it compiles.
+needs-ci: needs-integration $(LINTERS)/made $(TESTED)/made
+	@.ci/need shellcheck=shellcheck docker=docker.io
+	@tests/support/vm/build >/dev/null
 
 bench-recording: ## Bytes and CPU time a recorded row, and memory, from 1 M to 60 M rows
 	cargo run --release --package run-folder --example recording-cost -- --rows 1000000,8000000,60000000

@@ -196,3 +196,23 @@ fn the_wheel_is_made_of_what_the_programs_are_made_of() {
         .collect();
     assert!(differing.is_empty(), "list these in pybindings/Cargo.toml with the programs' features: {differing:#?}");
 }
+
+/// `cargo install` builds a program alone, without the features that only other packages of the workspace enable.
+#[test]
+fn programs_alone_have_the_features_that_they_are_tested_with() {
+    const LINKED: &str = "normal,no-proc-macro";
+    let tested = builds(&["--workspace"], LINKED);
+    for program in ["recorder", "analyze"] {
+        let packages = tree(&["--package", program], LINKED, "{p}");
+        let ours = packages.iter().filter(|line| line.contains('/')).filter_map(|line| line.split(' ').next());
+        let selection: Vec<_> = ours.flat_map(|name| ["--package", name]).chain(["--depth", "1"]).collect();
+        let direct_dependencies = builds(&selection, LINKED);
+        assert!(direct_dependencies.len() > 20, "{program}: {direct_dependencies:?}");
+        let differing: Vec<_> = direct_dependencies
+            .iter()
+            .filter(|(package, features)| **features != tested[*package])
+            .map(|(package, features)| format!("{package}: {features:?} instead of {:?}", tested[package]))
+            .collect();
+        assert!(differing.is_empty(), "enable the missing features in the manifests of {program}: {differing:#?}");
+    }
+}
