@@ -1,15 +1,17 @@
-# Lints pull requests and runs the tests that need no daemons.
+# Lints pull requests and main, and runs the tests that need no daemons. Runs on main fill the cache for pull requests.
 name: Test
 
 on:
   pull_request:
+  push:
+    branches: [main]
 
 permissions:
   contents: read
 
 concurrency:
   group: test-${{ github.ref }}
-  cancel-in-progress: true
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
 
 jobs:
   test:
