@@ -42,7 +42,7 @@ const LINK_HEADER_BYTES: u32 = 14;
 pub fn choose_mechanism(
     requested: Option<Mechanism>,
     effect: Effect,
-    works: impl Fn(Mechanism) -> Result<()>,
+    mut works: impl FnMut(Mechanism) -> Result<()>,
 ) -> Result<Mechanism> {
     if let Some(requested) = requested {
         kinds::check_supported(effect, requested)?;

@@ -4,5 +4,7 @@ mod bad_input;
 mod clock;
 mod crashes;
 mod debug_log;
+mod early_checks;
+mod full_output;
 mod recording;
 mod sampling;

@@ -227,17 +227,35 @@ fn check_variables(variables: &BTreeMap<String, String>) -> Result<(), String> {
     Ok(())
 }
 
+fn probes(spec: &AppSpec) -> impl Iterator<Item = &ProbeSpec> {
+    spec.programs.iter().filter_map(|program| program.ready.as_ref()).chain(&spec.probes)
+}
+
 /// Returns all commands of an application.
 pub fn commands(spec: &AppSpec) -> impl Iterator<Item = &Vec<String>> {
-    let probes = spec.programs.iter().filter_map(|program| program.ready.as_ref()).chain(&spec.probes);
     let programs = spec.programs.iter().map(|program| &program.command);
-    spec.setup.iter().chain(programs).chain(probes.map(|probe| &probe.command)).filter(|command| !command.is_empty())
+    spec.setup
+        .iter()
+        .chain(programs)
+        .chain(probes(spec).map(|probe| &probe.command))
+        .filter(|command| !command.is_empty())
+}
+
+/// Returns the commands, variables and files of an application.
+fn program_texts(spec: &AppSpec) -> impl Iterator<Item = &String> {
+    let texts = spec.programs.iter().flat_map(|program| program.env.values().chain(program.files.values()));
+    texts.chain(spec.env.values()).chain(commands(spec).flatten())
 }
 
 /// Whether an application is told to keep its keys below `{prefix}`.
 pub fn uses_prefix(spec: &AppSpec) -> bool {
-    let texts = spec.programs.iter().flat_map(|program| program.env.values().chain(program.files.values()));
-    texts.chain(spec.env.values()).chain(commands(spec).flatten()).any(|text| placeholders::has_prefix(text))
+    program_texts(spec).any(|text| placeholders::has_prefix(text))
+}
+
+/// Checks that the placeholders of an application have values, in this environment and with this many members.
+pub fn check_placeholders(spec: &AppSpec, members: usize) -> Result<()> {
+    let requests = probes(spec).flat_map(|probe| probe.url.iter().chain([&probe.body]).chain(probe.headers.values()));
+    program_texts(spec).chain(requests).try_for_each(|text| placeholders::check_values(text, members))
 }
 
 /// Checks that the programs of an application are installed.

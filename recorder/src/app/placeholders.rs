@@ -14,6 +14,7 @@ use super::log::compile;
 use super::secrets;
 use crate::cluster::Cluster;
 use crate::system::access_options::AccessOptions;
+use crate::system::error::Error;
 use crate::system::lock;
 
 /// The value of `{prefix}`. Keys below it are removed from a cluster that outlives the run.
@@ -128,6 +129,38 @@ pub(super) fn insert(text: &str, value: &str, placeholder: &str) -> String {
     replaced
 }
 
+/// Returns the parts of a range of `text` that are outside of placeholders.
+pub(super) fn literal_parts(text: &str, range: Range<usize>) -> Vec<Range<usize>> {
+    let mut parts = Vec::new();
+    let mut start = range.start;
+    for braces in BRACES.find_iter(text.as_bytes()) {
+        parts.push(start..braces.start().min(range.end));
+        start = start.max(braces.end());
+    }
+    parts.push(start..range.end);
+    parts.retain(|part| !part.is_empty());
+    parts
+}
+
+/// Checks that the secrets and the members that a text refers to exist.
+pub(super) fn check_values(text: &str, members: usize) -> Result<(), Error> {
+    for piece in parse(text).map_err(Error::usage)? {
+        match piece {
+            Piece::Secret(name) => drop(secrets::lookup(name).map_err(Error::environment)?),
+            Piece::Member(_, member) => check_member(member, members).map_err(Error::usage)?,
+            Piece::Text(_) | Piece::Variable(_) | Piece::List(..) | Piece::Port(..) => {}
+        }
+    }
+    Ok(())
+}
+
+fn check_member(member: usize, members: usize) -> Result<(), String> {
+    if member < members {
+        return Ok(());
+    }
+    Err(format!("a placeholder refers to member {member}, but the members are numbered 0 to {}", members - 1))
+}
+
 /// Checks the placeholders of a text, and returns whether it has any.
 pub(super) fn check(text: &str) -> Result<bool, String> {
     Ok(parse(text)?.iter().any(|piece| !matches!(piece, Piece::Text(_))))
@@ -179,11 +212,9 @@ impl Placeholders {
         let pieces = parse(text)?.into_iter().map(|piece| match piece {
             Piece::Text(text) => Ok(text.to_owned()),
             Piece::Variable(variable) => Ok(self.value(variable, copy)),
-            Piece::Member(variable, member) if member < self.urls.len() => Ok(self.value(variable, member)),
-            Piece::Member(_, member) => Err(format!(
-                "a placeholder refers to member {member}, but the members are numbered 0 to {}",
-                self.urls.len() - 1
-            )),
+            Piece::Member(variable, member) => {
+                check_member(member, self.urls.len()).map(|()| self.value(variable, member))
+            }
             Piece::List(variable, separator) => {
                 Ok((0..self.urls.len()).map(|member| self.value(variable, member)).join(separator))
             }

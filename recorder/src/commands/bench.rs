@@ -60,7 +60,10 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
             requirements::places(&runs[0])?;
             ClusterSource::Endpoints(members)
         }
-        None => requirements::check(&runs[0])?,
+        None => {
+            requirements::check_all(runs.iter().map(|run| &run.spec), &places)?;
+            requirements::check(&runs[0])?
+        }
     };
     let known = RunFolder::list(&runs[0].places.dir).unwrap_or_default();
     let batch = Batch { runs: runs.iter().map(|run| (run.clone(), EndMessage::OfBench)).collect() };

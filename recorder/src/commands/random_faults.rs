@@ -53,10 +53,7 @@ pub fn record(typed: &TortureCommand) -> Result<u8> {
         terminal::data(report::plan(&timelines, &commands))?;
         return Ok(0);
     }
-    let mut etcd_version = String::new();
-    for planned in &planned {
-        requirements::programs(planned)?.version().clone_into(&mut etcd_version);
-    }
+    let etcd_version = requirements::check_all(planned.iter().map(|planned| &planned.spec), &places)?;
     if let Some(first) = planned.first() {
         requirements::places(first)?;
     }

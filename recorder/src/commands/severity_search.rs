@@ -43,9 +43,11 @@ pub fn record(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<
     let places = &options.shared.places;
     let mut first = plan.first()?;
     let choice = Choice::make(&conditions::places(places, std::iter::once(&first.cluster))?, true)?;
-    choice.apply(std::iter::once(&mut first))?;
+    // The milder bound may be 0, whose run has no real fault.
+    let mut severe = plan.run_at(plan.severe, plan.seed)?.1.spec;
+    choice.apply([&mut first, &mut severe].into_iter())?;
+    let etcd_version = requirements::check_all([&first, &severe], places)?;
     let first = PlannedRun::new("run", first, places);
-    let etcd_version = requirements::programs(&first)?.version().to_owned();
     requirements::places(&first)?;
     let sweep = AdaptiveSweep::begin(&places.dir, || SweepManifest {
         plan: as_typed(),

@@ -14,9 +14,6 @@ mod running;
 mod summary;
 mod until;
 
-use std::collections::BTreeSet;
-
-use run_folder::message::one_line;
 use run_folder::sweep::{Asked, SweepLock, SweepRun};
 use run_folder::{Label, RunFolder, SweepManifest};
 
@@ -29,7 +26,7 @@ use crate::hosts;
 use crate::plan::file::{CLIENT_AT, PlanFile};
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
-use crate::plan::{PlannedRun, conditions, value_size};
+use crate::plan::{conditions, value_size};
 use crate::run::cluster_choice::Choice;
 use crate::run::requirements;
 use crate::system::error::{Error, OptionError, Result};
@@ -122,11 +119,12 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));
     plan.runs.iter().try_for_each(|run| value_size::check_request_limit(&run.spec))?;
+    let specs = plan.runs.iter().map(|run| &run.spec);
     let etcd_version = if typed.dry_run {
-        check_etcd_flags(typed, &plan)?;
+        requirements::etcd_flags(specs, &typed.places)?;
         None
     } else {
-        Some(check_programs(typed, &plan)?)
+        Some(requirements::check_all(specs, &typed.places)?)
     };
     let mut manifest = match earlier {
         Some(earlier) => resume::merge(earlier, &plan, typed, etcd_version.as_deref())?,
@@ -197,46 +195,6 @@ fn earlier(typed: &SweepCommand, name: &Label) -> Result<Option<SweepManifest>> 
         }
         _ => Ok(None),
     }
-}
-
-/// Checks that the programs for all runs are installed. Returns the versions of etcd.
-fn check_programs(typed: &SweepCommand, plan: &SweepPlan) -> Result<String> {
-    let mut checked = Vec::new();
-    let mut versions: Vec<String> = Vec::new();
-    for run in &plan.runs {
-        let mechanisms: Vec<_> = run.spec.faults().map(|fault| (fault.mechanism, fault.effect.kind())).collect();
-        let needed = (mechanisms, &run.spec.cluster);
-        if !checked.contains(&needed) {
-            let members = requirements::programs(&PlannedRun::new("sweep", run.spec.clone(), &typed.places))?;
-            if !versions.contains(&members.version()) {
-                versions.push(members.version());
-            }
-            checked.push(needed);
-        }
-    }
-    Ok(versions.join(", "))
-}
-
-/// Checks the flags of etcd for a dry run, which also works on a machine that lacks the plan's versions.
-fn check_etcd_flags(args: &SweepCommand, plan: &SweepPlan) -> Result<()> {
-    let mut checked = Vec::new();
-    let mut missing = BTreeSet::new();
-    for run in &plan.runs {
-        if checked.contains(&&run.spec.cluster) {
-            continue;
-        }
-        checked.push(&run.spec.cluster);
-        match requirements::etcd_flags(&PlannedRun::new("sweep", run.spec.clone(), &args.places)) {
-            Err(Error::Environment(problem)) => {
-                missing.insert(problem);
-            }
-            result => result?,
-        }
-    }
-    for problem in missing {
-        terminal::line(format_args!("warning: cannot check the etcd flags: {}", one_line(&problem)));
-    }
-    Ok(())
 }
 
 /// Returns the plan's name, the plan, and its text.

@@ -76,7 +76,7 @@ pub fn record(typed: &TuneCommand) -> Result<u8> {
     let choice = Choice::make(&places, true)?;
     let mut first = plan.run_at(plan.first(), 1, seed)?;
     choice.apply(std::iter::once(&mut first.spec))?;
-    let etcd_version = requirements::programs(&first)?.version();
+    let etcd_version = requirements::check_all([&first.spec], &places)?;
     requirements::places(&first)?;
     let sweep = AdaptiveSweep::begin(&places.dir, || SweepManifest {
         plan: as_typed(),

@@ -284,6 +284,8 @@ async fn record_each(
 
 /// Measures the capacity that a run's rate is a share of, in a separate recorded run.
 fn with_capacity(planned: &PlannedRun) -> Result<PlannedRun> {
+    // The measuring run has neither the faults nor the application.
+    requirements::check_all([&planned.spec], &planned.places)?;
     let measuring = PlannedRun { spec: capacity_run(&planned.spec), reproduces: None, ..planned.clone() };
     let known = folders_of(&measuring);
     let code =

@@ -1,17 +1,21 @@
 //! Checks what a run needs of this machine before anything is started.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use run_folder::spec::{Backend, ClusterSpec};
+use itertools::Itertools;
+use run_folder::message::one_line;
+use run_folder::spec::{Backend, ClusterSpec, RunSpec};
 
 use crate::app::definition;
-use crate::cli::EtcdOptions;
+use crate::cli::{EtcdOptions, Places};
 use crate::etcd::{self, member_name};
-use crate::faults;
+use crate::faults::{self, Mechanism};
 use crate::plan::{self, PlannedRun};
 use crate::run::external::{self, RunningMembers};
+use crate::sandbox;
 use crate::system::error::{Error, Result};
-use crate::system::etcd_flags;
+use crate::system::{etcd_flags, subprocess, terminal};
 
 /// Where a run's cluster comes from: its backend, with what is needed to start or to reach the members.
 #[derive(Debug, Clone)]
@@ -46,8 +50,71 @@ pub fn check(planned: &PlannedRun) -> Result<ClusterSource> {
     Ok(members)
 }
 
+/// Checks all runs of a command before the first one starts, and returns their versions of etcd. Must be called while the
+/// process has a single thread.
+pub fn check_all<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Places) -> Result<String> {
+    // Only repeats are skipped, so that no field of a spec can be overlooked. Specs contain floats, so their text is compared.
+    let mut specs = specs.into_iter().unique_by(|spec| format!("{:?}", spec.as_planned())).collect_vec();
+    let mut cache = Cache::default();
+    let mut versions = Vec::new();
+    for spec in &specs {
+        versions.push(find_programs(&PlannedRun::new("", (*spec).clone(), places), &mut cache)?.version());
+    }
+    specs.retain(|spec| spec.cluster.backend == Backend::Sandbox);
+    check_mechanisms(&specs)?;
+    Ok(versions.iter().unique().join(", "))
+}
+
+/// Results of the checks that start a process or contact a cluster, for runs with the same [`Places`].
+#[derive(Default)]
+struct Cache {
+    /// By the requested program and flags.
+    etcd: BTreeMap<String, etcd::Program>,
+    running_members: Option<RunningMembers>,
+}
+
+/// Tries, in an empty sandbox, the mechanisms that the faults and the standing conditions of these runs need.
+fn check_mechanisms(specs: &[&RunSpec]) -> Result<()> {
+    if specs.iter().all(|spec| spec.fault.is_none() && spec.cluster.conditions.is_empty()) {
+        return Ok(());
+    }
+    let code = subprocess::find_out(|| {
+        sandbox::run_inside(|| {
+            try_mechanisms(specs).inspect_err(terminal::error).map_or_else(|error| error.code(), |()| 0)
+        })
+    })?;
+    if code == 0 { Ok(()) } else { Err(Error::Said(code)) }
+}
+
+fn try_mechanisms(specs: &[&RunSpec]) -> Result<()> {
+    let mut trials = BTreeMap::new();
+    let mut try_once = |mechanism: Mechanism| {
+        let trial = trials
+            .entry(mechanism.as_str())
+            .or_insert_with(|| faults::try_here(mechanism).map_err(|error| error.to_string()));
+        trial.clone().map_err(Error::environment)
+    };
+    for spec in specs {
+        let conditions = &spec.cluster.conditions;
+        if conditions.round_trips.iter().any(|round_trip| round_trip.time_us > 0) {
+            try_once(Mechanism::Queue).map_err(|error| Error::environment(format!("--rtt: {error}")))?;
+        }
+        if !conditions.disk_latencies.is_empty() {
+            try_once(Mechanism::Seccomp)?;
+        }
+        for fault in spec.faults() {
+            faults::choose_mechanism(fault.mechanism, fault.effect, &mut try_once)?;
+        }
+    }
+    Ok(())
+}
+
 /// Checks that the programs for a planned run are installed.
 pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
+    find_programs(planned, &mut Cache::default())
+}
+
+fn find_programs(planned: &PlannedRun, cache: &mut Cache) -> Result<ClusterSource> {
     plan::value_size::check_request_limit(&planned.spec)?;
     if planned.places.keep_raw && planned.spec.workload.sample_interval().is_none() {
         return Err(Error::usage(
@@ -57,20 +124,26 @@ pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
     }
     if let Some(app) = &planned.spec.workload.app {
         definition::check_installed(app)?;
+        definition::check_placeholders(app, planned.spec.cluster.nodes.into())?;
         check_app_can_verify(&planned.spec.cluster)?;
     }
     match planned.spec.cluster.backend {
         Backend::Docker => return Ok(ClusterSource::Containers),
         Backend::Endpoints => {
-            return external::find(&planned.places).map(|found| ClusterSource::Endpoints(found.members));
+            let members = match cache.running_members.take() {
+                Some(members) => members,
+                None => external::find(&planned.places)?.members,
+            };
+            return Ok(ClusterSource::Endpoints(cache.running_members.insert(members).clone()));
         }
         Backend::Hosts => {
-            let programs = etcd_programs(&planned.spec.cluster, &planned.places.etcd)?;
+            let programs = etcd_programs(&planned.spec.cluster, &planned.places.etcd, cache)?;
             return Ok(ClusterSource::Hosts(planned.places.hosts.clone(), programs));
         }
         Backend::Sandbox => {}
     }
-    let programs = sandbox_programs(&planned.spec.cluster, &planned.places.etcd)?;
+    let programs = etcd_programs(&planned.spec.cluster, &planned.places.etcd, cache)?;
+    check_ip_command()?;
     for fault in planned.spec.faults() {
         faults::check_programs(fault.mechanism, fault.effect)?;
     }
@@ -92,33 +165,51 @@ fn check_app_can_verify(cluster: &ClusterSpec) -> Result<()> {
 
 /// Checks that the programs for a cluster in a sandbox are installed, and returns the etcd of each member.
 pub fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etcd::Program>> {
-    let programs = etcd_programs(cluster, options)?;
+    let programs = etcd_programs(cluster, options, &mut Cache::default())?;
+    check_ip_command()?;
+    Ok(programs)
+}
+
+fn check_ip_command() -> Result<()> {
     if crate::system::programs::find("ip").is_none() {
         return Err(Error::environment(
             "the sandbox requires the `ip` command, which was not found on PATH\n\
              hint: install iproute2 (Debian, Ubuntu: `apt install iproute2`)",
         ));
     }
-    Ok(programs)
+    Ok(())
 }
 
-/// Has etcd check a planned run's flags. Containers check theirs only when they start.
-pub fn etcd_flags(planned: &PlannedRun) -> Result<()> {
-    let cluster = &planned.spec.cluster;
-    let has_flags = (0..cluster.nodes).any(|index| !cluster.etcd.flags(&member_name(index)).is_empty());
-    if has_flags && matches!(cluster.backend, Backend::Sandbox | Backend::Hosts) {
-        etcd_programs(cluster, &planned.places.etcd)?;
+/// Has etcd check the flags of all runs, for a dry run, which also works on a machine that lacks their versions. Containers
+/// check theirs only when they start.
+pub fn etcd_flags<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Places) -> Result<()> {
+    let options = places.etcd.clone().with_environment();
+    let mut cache = Cache::default();
+    let mut missing = BTreeSet::new();
+    for cluster in specs.into_iter().map(|spec| &spec.cluster).unique_by(|cluster| format!("{cluster:?}")) {
+        let has_flags = (0..cluster.nodes).any(|index| !cluster.etcd.flags(&member_name(index)).is_empty());
+        if has_flags && matches!(cluster.backend, Backend::Sandbox | Backend::Hosts) {
+            match etcd_programs(cluster, &options, &mut cache) {
+                Err(Error::Environment(problem)) => {
+                    missing.insert(problem);
+                }
+                result => drop(result?),
+            }
+        }
+    }
+    for problem in missing {
+        terminal::line(format_args!("warning: cannot check the etcd flags: {}", one_line(&problem)));
     }
     Ok(())
 }
 
 /// Finds the etcd of each member.
-fn etcd_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etcd::Program>> {
-    let mut found: Vec<(_, etcd::Program)> = Vec::new();
+fn etcd_programs(cluster: &ClusterSpec, options: &EtcdOptions, cache: &mut Cache) -> Result<Vec<etcd::Program>> {
     let mut programs = Vec::new();
     for member in (0..cluster.nodes).map(member_name) {
         let asked = (cluster.etcd.program(&member), cluster.etcd.flags(&member));
-        let known = found.iter().find(|(known, _)| *known == asked).map(|(_, program)| program.clone());
+        let key = format!("{asked:?}");
+        let known = cache.etcd.get(&key).cloned();
         let program = match (known, asked.0) {
             (Some(program), _) => program,
             (None, Some(program)) => etcd::Program::find(Some(Path::new(program)), None)?.with_flags(&asked.1)?,
@@ -127,7 +218,7 @@ fn etcd_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etc
                 etcd::Program::find(program.as_deref(), options.version.as_deref())?.with_flags(&asked.1)?
             }
         };
-        found.push((asked, program.clone()));
+        cache.etcd.insert(key, program.clone());
         programs.push(program);
     }
     Ok(programs)
