@@ -19,7 +19,7 @@ use tokio::process::{Child, ChildStdin, Command};
 
 use super::log::printable;
 use super::placeholders::Placeholders;
-use super::secrets;
+use super::secrets::{self, Ending};
 use crate::cluster::Cluster;
 use crate::etcd::process::login_user;
 use crate::system::error::{Error, Result};
@@ -211,7 +211,9 @@ impl PreparedCommand {
             let mut message = Vec::new();
             (&mut stderr).take(ERROR_BYTES_MAX).read_to_end(&mut message).await?;
             tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await?;
-            let message = secrets::mask(&message, message.len() as u64 == ERROR_BYTES_MAX);
+            // A final newline ends a URL in either case.
+            let ending = if message.len() as u64 == ERROR_BYTES_MAX { Ending::Cut } else { Ending::Unterminated };
+            let message = secrets::mask(&message, ending);
             let cause = message.rsplit(|byte| *byte == b'\n').find(|line| log_tail::is_fatal(line));
             io::Result::Ok((process.wait().await?, printable(cause.unwrap_or(&message))))
         };

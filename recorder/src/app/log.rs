@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use super::output::strip_colours;
 use super::reporter::{InstanceName, Reporter};
-use super::secrets;
+use super::secrets::{self, Ending};
 use crate::system::clock::{monotonic_ns, unix_ns};
 use crate::system::{lock, log_tail};
 
@@ -45,7 +45,7 @@ pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
 
 /// Returns a program's text for a row: without secrets and control characters, and shortened.
 pub(super) fn excerpt(text: &[u8]) -> String {
-    printable(&secrets::mask(text, false)).chars().take(TEXT_CHARS_MAX).collect()
+    printable(&secrets::mask(text, Ending::Complete)).chars().take(TEXT_CHARS_MAX).collect()
 }
 
 /// Returns masked text as one line of a message.
@@ -163,11 +163,15 @@ impl Log {
                 return Ok(());
             }
             let has_newline = line.pop_if(|last| *last == b'\n').is_some();
-            let is_cut = line.len() as u64 == LINE_BYTES_MAX;
+            let ending = match line.len() as u64 {
+                _ if has_newline => Ending::Complete,
+                LINE_BYTES_MAX => Ending::Cut,
+                _ => Ending::Unterminated,
+            };
             let is_complete = has_newline || output.skip_until(b'\n')? > 0;
             let line = strip_colours(&line);
             let problem = self.inspect(&line).err();
-            lock(&self.content).push(secrets::mask(&line, is_cut))?;
+            lock(&self.content).push(secrets::mask(&line, ending))?;
             // A program that is killed may leave half a line.
             if let Some(problem) = problem.filter(|_| is_complete) {
                 self.reporter.fail(format!(

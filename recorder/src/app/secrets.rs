@@ -2,15 +2,17 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::sync::LazyLock;
+use std::ops::Range;
+use std::sync::{LazyLock, Mutex};
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
 use itertools::Itertools;
 use regex::bytes::{Regex, RegexBuilder};
 use run_folder::spec::{AppSpec, ProbeSpec};
 
-use super::placeholders;
+use super::{definition, placeholders, url_passwords};
 use crate::access;
+use crate::system::lock;
 
 /// Environment variables whose names end like this hold secrets.
 const SUFFIXES: [&str; 6] = ["PASSWORD", "PASSWD", "SECRET", "TOKEN", "API_KEY", "ACCESS_KEY"];
@@ -31,6 +33,24 @@ static NAMED: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     secrets.chain(password.map(|password| (ETCD_PASSWORD.to_owned(), password.0))).collect()
 });
 
+/// The passwords that were taken out of URLs in definitions, by the names that replace them. Each run is recorded by a
+/// fork of the process that planned it, and so inherits them.
+static FROM_URLS: Mutex<BTreeMap<String, String>> = Mutex::new(BTreeMap::new());
+
+/// What a shell replaces in a script: a variable, an argument, or the output of a command.
+static SHELL_EXPANSION: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"^\$(?:[({]|[A-Z_][A-Z0-9_]*$|[0-9]$)").expect("the pattern is valid"));
+
+/// How a program's text ends.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    Complete,
+    /// Without a newline: the program may have been killed in the middle of a password.
+    Unterminated,
+    /// At a size limit.
+    Cut,
+}
+
 static MASK: LazyLock<Mask> = LazyLock::new(|| {
     let options = access::options().with_separate_password();
     let basic_auth = options
@@ -44,7 +64,6 @@ static MASK: LazyLock<Mask> = LazyLock::new(|| {
 
 struct Mask {
     secrets: Regex,
-    url_password: Regex,
     longest: usize,
 }
 
@@ -56,14 +75,33 @@ impl Mask {
         let pattern = lines.iter().map(|line| line.chars().map(spellings).join("")).join("|");
         Self {
             secrets: RegexBuilder::new(&pattern).size_limit(usize::MAX).build().expect("the secrets are escaped"),
-            url_password: Regex::new(r#"(?-u)(://[^\s/:@"]*:)[^\s/@"]+@"#).expect("the pattern is valid"),
             longest: lines.first().map_or(0, |line| line.len()),
         }
     }
 
-    fn apply(&self, text: &[u8]) -> Vec<u8> {
-        self.url_password.replace_all(&self.secrets.replace_all(text, b"***"), b"${1}***@").into_owned()
+    fn apply(&self, text: &[u8], ending: Ending) -> Vec<u8> {
+        // Both are searched in the original text, because masking one may hide a part of the other.
+        let secrets = self.secrets.find_iter(text).map(|secret| secret.range());
+        let mut masked = Vec::new();
+        let mut position = 0;
+        for secret in merge(secrets.chain(url_passwords::find(text, ending != Ending::Complete))) {
+            masked.extend(&text[position..secret.start]);
+            masked.extend(b"***");
+            position = secret.end;
+        }
+        masked.extend(&text[position..]);
+        if ending == Ending::Cut {
+            masked.truncate(masked.len().saturating_sub(self.longest));
+        }
+        masked
     }
+}
+
+/// Sorts ranges, and joins those that overlap.
+fn merge(ranges: impl Iterator<Item = Range<usize>>) -> impl Iterator<Item = Range<usize>> {
+    ranges.sorted_by_key(|range| range.start).coalesce(|first, next| {
+        if next.start < first.end { Ok(first.start..first.end.max(next.end)) } else { Err((first, next)) }
+    })
 }
 
 /// Returns a pattern for a character as it is, and as URLs, JSON and shells escape it.
@@ -78,22 +116,28 @@ fn spellings(character: char) -> String {
     format!(r"(?:(?i-u:{url}|{json})|\\?{literal})")
 }
 
-/// Replaces secrets with `***`. Text that `is_cut` off also loses its end, which may be the beginning of a secret.
-pub(super) fn mask(text: &[u8], is_cut: bool) -> Vec<u8> {
-    let mut masked = MASK.apply(text);
-    if is_cut {
-        masked.truncate(masked.len().saturating_sub(MASK.longest));
-    }
-    masked
+/// Replaces secrets with `***`. Text that is cut off also loses its end, which may be the beginning of a secret.
+pub(super) fn mask(text: &[u8], ending: Ending) -> Vec<u8> {
+    MASK.apply(text, ending)
 }
 
 /// As [`mask`], for a whole message.
-pub(super) fn mask_text(text: &str) -> String {
-    String::from_utf8_lossy(&mask(text.as_bytes(), false)).into_owned()
+pub fn mask_text(text: &str) -> String {
+    String::from_utf8_lossy(&mask(text.as_bytes(), Ending::Complete)).into_owned()
 }
 
 /// Returns the value of `{secret.NAME}`.
 pub(super) fn lookup(name: &str) -> Result<String, String> {
+    let number = name.strip_prefix("URL_").and_then(|rest| rest.strip_suffix("_PASSWORD"));
+    if number.is_some_and(|number| number.parse::<usize>().is_ok()) {
+        // It had any length in its URL.
+        return lock(&FROM_URLS).get(name).cloned().or_else(|| std::env::var(name).ok()).ok_or_else(|| {
+            format!(
+                "{{secret.{name}}} stands for a password in a URL, which was not recorded\n\
+                 hint: set the environment variable {name} to that password, as it was written in the URL"
+            )
+        });
+    }
     NAMED.get(name).cloned().ok_or_else(|| {
         format!(
             "no usable value for the placeholder {{secret.{name}}}\n\
@@ -106,6 +150,9 @@ pub(super) fn lookup(name: &str) -> Result<String, String> {
 
 /// Replaces the secrets in a definition with `{secret.NAME}`, because the manifest has the definition.
 pub fn hide_in_definition(app: &mut AppSpec) {
+    if definition::shipped().any(|shipped| shipped == *app) {
+        return;
+    }
     let mut texts: Vec<&mut String> = app.env.values_mut().collect();
     texts.extend(app.setup.iter_mut().flat_map(|command| command.iter_mut().skip(1)));
     texts.extend(app.probes.iter_mut().flat_map(probe_texts));
@@ -123,9 +170,36 @@ pub fn hide_in_definition(app: &mut AppSpec) {
 /// Replaces the secrets in a text that the user wrote with `{secret.NAME}`.
 pub fn hide(text: &str) -> String {
     let secrets = NAMED.iter().sorted_by_key(|(_, secret)| Reverse(secret.len()));
-    secrets.fold(text.to_owned(), |text, (name, secret)| {
+    let text = secrets.fold(text.to_owned(), |text, (name, secret)| {
         placeholders::insert(&text, secret, &format!("{{secret.{name}}}"))
-    })
+    });
+    hide_url_passwords(&text, &mut lock(&FROM_URLS))
+}
+
+/// Replaces the passwords within URLs with `{secret.URL_1_PASSWORD}` and so on, and adds them to `passwords`.
+fn hide_url_passwords(text: &str, passwords: &mut BTreeMap<String, String>) -> String {
+    let found = merge(url_passwords::find(text.as_bytes(), false))
+        .filter(|password| !SHELL_EXPANSION.is_match(text[password.clone()].as_bytes()));
+    let mut hidden = String::new();
+    let mut position = 0;
+    for literal in found.flat_map(|password| placeholders::literal_parts(text, password)) {
+        let name = name_url_password(&text[literal.clone()], passwords);
+        hidden += &format!("{}{{secret.{name}}}", &text[position..literal.start]);
+        position = literal.end;
+    }
+    hidden + &text[position..]
+}
+
+/// Gives a password the first name that stands for no other one, in `passwords` or in the environment.
+fn name_url_password(password: &str, passwords: &mut BTreeMap<String, String>) -> String {
+    let name = (1_usize..)
+        .map(|number| format!("URL_{number}_PASSWORD"))
+        .find(|name| {
+            passwords.get(name).cloned().or_else(|| std::env::var(name).ok()).is_none_or(|other| other == password)
+        })
+        .expect("there are more numbers than passwords");
+    passwords.insert(name.clone(), password.to_owned());
+    name
 }
 
 fn probe_texts(probe: &mut ProbeSpec) -> impl Iterator<Item = &mut String> {
@@ -142,7 +216,90 @@ mod tests {
 
     fn masked(secrets: &[&str], text: &str) -> String {
         let secrets = secrets.iter().map(ToString::to_string).collect_vec();
-        String::from_utf8(Mask::new(secrets.iter()).apply(text.as_bytes())).unwrap()
+        String::from_utf8(Mask::new(secrets.iter()).apply(text.as_bytes(), Ending::Complete)).unwrap()
+    }
+
+    fn masked_unterminated(text: &str) -> String {
+        static MASK: LazyLock<Mask> = LazyLock::new(|| Mask::new(["unrelated".to_owned()].iter()));
+        String::from_utf8(MASK.apply(text.as_bytes(), Ending::Unterminated)).unwrap()
+    }
+
+    /// URLs with `***` for their passwords.
+    const URLS: [&str; 18] = [
+        "postgresql://me:***@db/app",
+        "redis://:***@db:6379 refused by admin@db",
+        "postgresql://me@server:***@[::1]:5432?application_name=a@b",
+        "amqp://me:***@one,amqp://me:***@two",
+        r#"{"url":"redis:\/\/me:***@db\/0","by":"a@b"}"#,
+        r#"{"log":"{\"url\":\"redis:\\\/\\\/me:***@db\"}"}"#,
+        "postgresql://db/app?password=***",
+        "postgresql://db:5432?user=a@b&Password=***&sslpassword=*** failed",
+        "GET /login?passwd=***&pwd=*** HTTP/1.1",
+        "jdbc:mysql://db/app?trustStorePassword=***&useSSL=true",
+        "jdbc:sqlserver://db:1433;user=a@b;PASSWORD=***;encrypt=true",
+        "Server=db;Pwd=***",
+        "http://db/?a=1&amp;password=***&amp;b=2",
+        r#"{"url":"postgresql://db?user=me\u0026password=***\u0026a=1"}"#,
+        r#"{"url":"postgresql://db?password\u003d***"}"#,
+        r#"{"error":"parse \"postgresql://db?password=***\": failed"}"#,
+        "['postgresql://db?password=***','other']",
+        "postgresql://me:***@db?password=***",
+    ];
+
+    #[test]
+    fn masks_passwords_in_urls() {
+        for (url, password) in URLS.into_iter().cartesian_product(["x", "123456", "hun@ter@22", "a:b?c#d", "it's%20é"])
+        {
+            assert_eq!(masked(&["unrelated"], &url.replace("***", password)), url, "{password}");
+        }
+        assert_eq!(masked(&["unrelated"], "db;password={a; b}}c};x=1"), "db;password=***;x=1");
+        assert_eq!(
+            masked(&["unrelated"], "db;password=a&b;x=1 db?password=a;b&x=1"),
+            "db;password=***;x=1 db?password=***&x=1"
+        );
+    }
+
+    #[test]
+    fn keeps_urls_and_text_without_passwords() {
+        for text in [
+            "http://a:2379,http://b:2379",
+            "(see http://[::1]:2379)",
+            "ssh://git@host:22/repo",
+            "https://host:8080/@me?to=a:b@c",
+            "http://host:8080?mail=me@example.com",
+            "http://host:8080 by me@example.com",
+            "http://host/password/reset?password=&password_file=/p&passwordless=1&usePassword=true",
+            "wrong password; PWD=/home OLDPWD=/",
+        ] {
+            assert_eq!(masked_unterminated(text), text);
+        }
+    }
+
+    #[test]
+    fn masks_secrets_that_overlap_urls() {
+        assert_eq!(masked(&["password"], "db?password=hunter22"), "db?***=***");
+        assert_eq!(masked(&["a&b/c d"], "db?password=a&b/c d&x=1"), "db?password=***&x=1");
+    }
+
+    #[test]
+    fn masks_long_password_at_size_limit() {
+        let secret = "abc".to_owned();
+        let text = format!("redis://me:{}", "x".repeat(100));
+        assert_eq!(Mask::new([&secret].into_iter()).apply(text.as_bytes(), Ending::Cut), b"redis://me:");
+    }
+
+    #[test]
+    fn definitions_get_placeholders_for_url_passwords() {
+        let mut passwords = BTreeMap::new();
+        assert_eq!(
+            hide_url_passwords("a://me:p@ss@db b://db?password=pw{copy} c://me:p@ss@db", &mut passwords),
+            "a://me:{secret.URL_1_PASSWORD}@db b://db?password={secret.URL_2_PASSWORD}{copy} \
+             c://me:{secret.URL_1_PASSWORD}@db"
+        );
+        assert!(passwords.values().eq(["p@ss", "pw"]));
+        let kept =
+            "a://{user}:{password}@{host}:{port.db} db;pwd={secret} db?password=$DB_PASS&pwd=${pw}&passwd=$(cat p)";
+        assert_eq!(hide_url_passwords(kept, &mut passwords), kept);
     }
 
     #[test]
@@ -154,6 +311,25 @@ mod tests {
 
     proptest! {
         #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(42), failure_persistence: None, cases: 64, ..Default::default() })]
+
+        #[test]
+        fn masks_any_url_password_even_if_cut_off(password in "[QXZ][QXZ0-9@:?#%!$*+,._~-]{0,20}") {
+            for url in URLS {
+                let text = url.replace("***", &password);
+                prop_assert_eq!(masked(&["unrelated"], &text), url);
+                for end in 0..text.len() {
+                    prop_assert!(!masked_unterminated(&text[..end]).contains(['Q', 'X', 'Z']), "{}", &text[..end]);
+                }
+            }
+        }
+
+        #[test]
+        fn hidden_url_passwords_can_be_restored(text in r"(://|me:|@|\?pwd=|;pwd=|&|\{copy\}|\{|\}|\$|'|é| ){0,12}") {
+            let mut passwords = BTreeMap::new();
+            let hidden = hide_url_passwords(&text, &mut passwords);
+            let restored = passwords.iter().fold(hidden, |text, (name, value)| text.replace(&format!("{{secret.{name}}}"), value));
+            prop_assert_eq!(restored, text);
+        }
 
         #[test]
         fn masks_any_secret_in_json(secret in "S\\PC{0,12}") {

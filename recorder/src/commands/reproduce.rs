@@ -7,7 +7,7 @@ use run_folder::shell::quoted;
 use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
 
-use crate::app::definition;
+use crate::app::{definition, secrets};
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
 use crate::cluster::consent::{self, Intent};
@@ -44,6 +44,10 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
         check_app(app, trust_app, &original)?;
     }
     let mut spec = manifest.spec.clone();
+    // Earlier releases recorded passwords within URLs.
+    if let Some(app) = &mut spec.workload.app {
+        secrets::hide_in_definition(app);
+    }
     if places.endpoints.is_none() {
         use_same_mechanism(&mut spec, &original)?;
     } else {

@@ -44,9 +44,7 @@ pub(super) fn spec(shared: &SharedOptions) -> Result<Option<Box<AppSpec>>, Optio
         app.events.insert(pattern.clone(), pattern.clone());
     }
     definition::check(&app).map_err(|problem| OptionError::invalid("--app", problem))?;
-    if !definition::shipped().any(|shipped| shipped == app) {
-        secrets::hide_in_definition(&mut app);
-    }
+    secrets::hide_in_definition(&mut app);
     Ok(Some(Box::new(app)))
 }
 

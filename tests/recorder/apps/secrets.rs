@@ -12,6 +12,10 @@ const PASSWORD: &str = "MadeUp/Word1";
 const TOKEN: &str = "MadeUpToken2";
 /// `root:` and the password, by coreutils' base64.
 const BASIC_AUTH: &str = "cm9vdDpNYWRlVXAvV29yZDE";
+/// Passwords within URLs, which the application prints.
+const PRINTED_URLS: &str = r"db://h?user=me&password=MadeUp3 db://me:a@MadeUp4@h db:\/\/me:MadeUp5@h db;PWD=MadeUp6";
+/// One that it is given, with a password that is too short for an ordinary secret.
+const GIVEN_URL: &str = "db://h?pwd=M@de7";
 
 /// Returns the content of all files below a folder, with the rows of Parquet files decoded.
 fn contents(folder: &Path) -> String {
@@ -41,36 +45,58 @@ fn secrets_that_an_application_prints_or_is_given_are_not_recorded() {
     script(
         &place,
         "leak",
-        r#"echo "leaked $* $API_TOKEN $(echo "$1" | sed s,/,%2F,) $(printf "root:$1" | base64)" >&2; echo "$*" >>witness; exit 1"#,
+        r#"echo "leaked $* $API_TOKEN $(echo "$1" | sed s,/,%2F,) $(printf "root:$1" | base64)" >&2; cat urls >&2; echo >&2; echo "$*" >>witness; exit 1"#,
     );
+    std::fs::write(place.path().join("urls"), PRINTED_URLS).unwrap();
     script(&place, "probe", r#"[ -e once ] || exec touch once; exec ./leak "$@""#);
-    script(&place, "server", r#"./leak "$@"; exec sleep 600"#);
-    let args = format!("{{password}} {PASSWORD} {TOKEN} {{secret}}");
+    let operation = r#"{\"laggard_operation\":\"get\",\"start_unix_s\":$(date +%s),\"duration_s\":0,\"error\":\"$5\"}"#;
+    // Its last line ends within a password.
+    let server = format!(
+        r#"./leak "$@"; trap 'printf db://me:MadeUp8; exit' TERM; while echo "{operation}"; do sleep 0.2; done"#
+    );
+    script(&place, "server", &server);
+    let args = format!("{{password}} {PASSWORD} {TOKEN} {{secret}} {GIVEN_URL}");
     let plan = format!(
-        "repeat = 1\n[[experiment]]\nlabel = 'planned'\nrate = 10\nduration = '1s'\nwarm-up = '0s'\napp = './server {args}'"
+        "repeat = 1\n[[experiment]]\nlabel = 'planned{{ready}}'\nrate = 10\nduration = '1s'\nwarm-up = '0s'\n\
+         app = './server {args}'\nready = 'true db://me:MadeUp9@h'"
     );
     std::fs::write(place.path().join("plan.toml"), plan).unwrap();
+    let recorder = |line: &str| {
+        let mut command = place.recorder("");
+        command.args(shlex::split(line).unwrap()).args(["--endpoints", &members.typed()]);
+        command.envs([("ETCDCTL_USER", "root"), ("ETCDCTL_PASSWORD", PASSWORD), ("API_TOKEN", TOKEN)]);
+        command
+    };
     let mut text = String::new();
     for (line, code) in [
         (format!("run probed --keep-raw --warm-up 0 --duration 2 --app './server {args}' --probe './probe {args}'"), 0),
         (format!("run exited --app './leak {args}' --ready false"), 1),
         ("sweep plan.toml".to_owned(), 0),
+        ("sweep plan.toml --resume".to_owned(), 0),
     ] {
-        let mut command = place.recorder("");
-        command.args(shlex::split(&line).unwrap()).args(["--endpoints", &members.typed()]);
-        command.envs([("ETCDCTL_USER", "root"), ("ETCDCTL_PASSWORD", PASSWORD), ("API_TOKEN", TOKEN)]);
-        text += &run(&mut command).expect_code(code).stderr;
+        text += &run(&mut recorder(&line)).expect_code(code).stderr;
     }
+    std::fs::remove_file(place.path().join("once")).unwrap();
+    let probed = RunFolder::list(&place.results()).unwrap().remove(0);
+    let mut reproduce = recorder(&format!("reproduce {} --trust-app", probed.dir().display()));
+    let refused = run(&mut reproduce).expect_code(3).stderr;
+    assert!(refused.contains("hint: set the environment variable URL_1_PASSWORD"), "{refused}");
+    text += &run(reproduce.env("URL_1_PASSWORD", "M@de7")).expect_code(0).stderr;
     run(&mut place.analyze("bundle --include-failed --output all.tar.zst")).expect_code(0);
     let bundle = zstd::Decoder::new(std::fs::File::open(place.path().join("all.tar.zst")).unwrap()).unwrap();
     tar::Archive::new(bundle).unpack(place.results().join("unpacked")).unwrap();
     text += &contents(&place.results());
 
-    assert!(text.contains(r#"detail: Some("code 1: leaked *** *** *** *** *** *** ***"#));
+    assert!(text.contains(r#"detail: Some("code 1: leaked *** *** *** *** db://h?pwd=*** *** *** ***"#));
+    assert!(text.contains(r#"detail: Some("db://h?pwd=***")"#), "operations are recorded");
+    assert!(text.contains(r"db://h?user=me&password=*** db://me:***@h db:\/\/me:***@h db;PWD=***"));
+    assert!(text.contains("db://me:***\n"), "the unfinished line is kept");
     for line in std::fs::read_to_string(place.path().join("witness")).unwrap().lines() {
-        let generated =
-            line.strip_prefix(&format!("{PASSWORD} {PASSWORD} {TOKEN} ")).expect("programs get the secrets");
-        for secret in ["MadeUp", BASIC_AUTH, generated] {
+        let generated = line
+            .strip_prefix(&format!("{PASSWORD} {PASSWORD} {TOKEN} "))
+            .and_then(|rest| rest.strip_suffix(&format!(" {GIVEN_URL}")))
+            .expect("programs get the secrets");
+        for secret in ["MadeUp", "M@de7", BASIC_AUTH, generated] {
             assert!(!text.contains(secret), "{secret} was recorded");
         }
     }

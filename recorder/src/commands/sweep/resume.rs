@@ -8,6 +8,7 @@ use run_folder::spec::RunSpec;
 use run_folder::sweep::{Asked, SweepRun};
 use serde_json::Value;
 
+use crate::app::secrets;
 use crate::cli::SweepCommand;
 use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
@@ -34,11 +35,17 @@ pub(super) fn plan(file: &PlanFile, asked: &Asked, earlier: Option<&SweepManifes
 /// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders.
 /// `etcd_version` is that of the installed etcd, if it matters. Fails with a list of the differences, unless `--force`.
 pub(super) fn merge(
-    earlier: SweepManifest,
+    mut earlier: SweepManifest,
     plan: &SweepPlan,
     typed: &SweepCommand,
     etcd_version: Option<&str>,
 ) -> Result<SweepManifest> {
+    // Earlier releases recorded passwords within URLs, which the planned runs no longer have.
+    earlier
+        .runs
+        .iter_mut()
+        .filter_map(|run| run.spec.workload.app.as_deref_mut())
+        .for_each(secrets::hide_in_definition);
     let mut old: Vec<Option<&SweepRun>> = earlier.runs.iter().map(Some).collect();
     let mut runs = Vec::new();
     let mut added = Vec::new();

@@ -6,6 +6,7 @@ use run_folder::Label;
 use run_folder::units::Quantity;
 
 use super::combination::Setting;
+use crate::app::secrets;
 use crate::plan::file::{Located, PlanFile};
 use crate::system::error::Result;
 
@@ -34,7 +35,7 @@ pub(super) fn fill(
             ));
         };
         let text = shown(file, setting);
-        label += &if number_key.is_some() { number_for_label(text) } else { sanitize(text) };
+        label += &if number_key.is_some() { number_for_label(&text) } else { sanitize(&text) };
         rest = after;
     }
     let unnamed = etcd_keys.iter().copied().filter(|key| !template.text.contains(&format!("{{{key}"))).collect();
@@ -63,10 +64,13 @@ pub(super) fn differing_keys<'a: 'b, 'b>(
     counts.into_iter().filter(|(_, count)| *count < total).map(|((key, _), _)| key).collect()
 }
 
-/// Returns a value with the versions of etcd binaries instead of their paths.
-fn shown<'a>(file: &'a PlanFile, setting: &Setting<'a>) -> &'a str {
+/// Returns a value with the versions of etcd binaries instead of their paths, and without the secrets of a command or a URL.
+fn shown(file: &PlanFile, setting: &Setting<'_>) -> String {
+    if matches!(setting.key, "app" | "probe" | "ready") && setting.text.contains([' ', ':']) {
+        return secrets::mask_text(setting.text);
+    }
     let version = file.etcd_label_texts.get(setting.text).filter(|_| setting.key == "etcd");
-    version.map_or(setting.text, String::as_str)
+    version.map_or(setting.text, String::as_str).to_owned()
 }
 
 fn sanitize(text: &str) -> String {
