@@ -113,9 +113,11 @@ fn rounds_within(plan: &TunePlan, budget: Duration) -> Result<u64> {
 }
 
 /// Returns timeouts that users compare the result with: etcd's own, and the costs of longer and shorter ones.
-fn others(plan: &TunePlan, held: Timeouts) -> [Timeouts; 4] {
+fn others(plan: &TunePlan, held: Timeouts) -> impl Iterator<Item = Timeouts> {
     let [longer, shorter] = [2 * held.election_ms, Search::election_ms(held.election_ms, -1)];
     [plan.rule_of_thumb(), ETCD_DEFAULTS, plan.with_election(longer), plan.with_election(shorter)]
+        .into_iter()
+        .filter(|timeouts| plan.can_keep_leader(*timeouts))
 }
 
 /// Returns the time of the runs that a number of rounds takes.
@@ -173,7 +175,7 @@ impl Tuning<'_> {
     fn execute(mut self, budget: Duration, is_json: bool, about: [String; 3]) -> Result<u8> {
         let first = self.plan.first();
         let compared = others(self.plan, first).map(|other| run_time(self.plan, other, self.plan.rounds_max()));
-        let expected = rounds_time(self.plan, first, self.rounds) + compared.iter().sum::<Duration>();
+        let expected = rounds_time(self.plan, first, self.rounds) + compared.sum::<Duration>();
         terminal::line(format_args!(
             "tune {}: {}\ntesting each election timeout up to {} times with {}\nthis takes about {} if a {} ms \
              election timeout is enough; the time limit is {}",

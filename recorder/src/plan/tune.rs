@@ -142,6 +142,11 @@ impl TunePlan {
         Timeouts { election_ms, heartbeat_ms }
     }
 
+    /// Whether the election timeout is longer than the standing conditions, without which a run is refused.
+    pub fn can_keep_leader(&self, timeouts: Timeouts) -> bool {
+        timeouts.election_ms * 1000 > self.surroundings.rtt_us.max(self.surroundings.added_fsync_us)
+    }
+
     /// Returns the most rounds of a run.
     pub fn rounds_max(&self) -> u64 {
         let on_packets = self.survive.iter().filter(|fault| fault.effect.is_on_packets()).count() as u64;
@@ -266,6 +271,16 @@ mod tests {
         assert_eq!(first(10, 0, "loss 10% for=5s"), (50, 10), "nothing is known, so from the shortest");
         let plan = plan(30, 0, "pause for=1s").unwrap();
         assert_eq!((plan.rule_of_thumb().election_ms, plan.election_range_ms().0), (300, 1000));
+    }
+
+    #[test]
+    fn timeouts_whose_run_would_be_refused_are_known_beforehand() {
+        for (rtt_ms, fsync_ms, expected) in [(999, 0, true), (1000, 0, false), (30, 1000, false)] {
+            let plan = plan(rtt_ms, fsync_ms, "pause for=1s").unwrap();
+            let cluster = plan.run_at(ETCD_DEFAULTS, 1, 0).unwrap().spec.cluster;
+            assert_eq!(crate::plan::conditions::check_election_timeout(&cluster).is_ok(), expected);
+            assert_eq!(plan.can_keep_leader(ETCD_DEFAULTS), expected);
+        }
     }
 
     #[test]
