@@ -255,7 +255,7 @@ fn every_name_of_a_sweep_gives_the_same_comparison() {
     assert_eq!(compare(&[FIRST, "latest"]).1, out);
     fs::write(plan, "seed = 3\n").expect("a plan");
     assert_snapshot!(refusal(results.path(), &["compare", FIRST, plan], 3), @"
-    error: no sweep in DIR was recorded from the current contents of DIR/slow.toml
+    error: no sweep in DIR has the current contents of DIR/slow.toml as its plan
     hint: pass the sweep's manifest (sweeps/ID.json), or record the sweep with `recorder sweep DIR/slow.toml`
     ");
 }

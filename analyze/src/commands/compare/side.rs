@@ -141,7 +141,7 @@ fn sweep_of_file(path: &Path, dir: &Path) -> Result<(PathBuf, String)> {
     let newest = SweepManifest::list(dir)?.into_iter().rev().find(|sweep| sweep.plan == plan);
     newest.map(|sweep| (dir.to_path_buf(), sweep.id)).ok_or_else(|| {
         Error::nothing(format!(
-            "no sweep in {} was recorded from the current contents of {shown}\n\
+            "no sweep in {} has the current contents of {shown} as its plan\n\
              hint: pass the sweep's manifest (sweeps/ID.json), or record the sweep with `recorder sweep {}`",
             dir.display(),
             quoted(&path.to_string_lossy())
