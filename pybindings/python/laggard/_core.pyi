@@ -35,6 +35,7 @@ __all__ = [
     "summary",
     "throughput",
     "verdict",
+    "write_file",
 ]
 
 VERSION: str
