@@ -102,7 +102,6 @@ $(TESTED)/made: pybindings/tests/requirements.txt
 python-env: needs-python $(TESTED)/made ## Make an environment with the module, the programs and all that their tests need
 	$(TESTED)/bin/pip install --quiet --disable-pip-version-check --force-reinstall --no-deps --config-settings profile=$(PROFILE) .
 
-# It runs alone, because it records faults.
 README_TEST := pybindings/tests/test_readme.py
 junit = $(if $(JUNIT_DIR),--junit-xml $(JUNIT_DIR)/$(1).xml)
 
@@ -113,9 +112,16 @@ ifdef TEST
 else
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy --package laggard
 	cd pybindings && $(abspath $(TESTED))/bin/python -m mypy.stubtest laggard._core --concise
-	$(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests --ignore $(README_TEST) $(call junit,python)
-	$(TESTED)/bin/python -m pytest -q --timeout 900 $(README_TEST) $(call junit,readme)
+	$(MAKE) --jobs 2 --output-sync pytest-readme pytest-module
 endif
+
+pytest-readme:
+	$(TESTED)/bin/python -m pytest -q --timeout 900 $(README_TEST) $(call junit,readme)
+
+# At the lowest priority, so that it does not disturb the README's sweep, which mostly waits.
+pytest-module:
+	nice -n 19 $(TESTED)/bin/python -m pytest -q --timeout 600 --numprocesses 2 --dist loadfile pybindings/tests \
+		--ignore $(README_TEST) $(call junit,module)
 
 test-python-older: wheel ## Test tables with the older pandas
 	cargo build --workspace --bins --example generate-runs
@@ -198,9 +204,9 @@ needs-integration: needs-test
 	@{ .ci/kubernetes && tests/support/example-app; } >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 	@.ci/mermaid >/dev/null || [ -z "$$LAGGARD_REQUIRE_ALL" ]
 
-# Everything that CI can download while it compiles.
+# What CI installs while it compiles.
 needs-ci: needs-integration $(LINTERS)/made $(TESTED)/made
-	@.ci/need shellcheck=shellcheck docker=docker.io
+	@.ci/need shellcheck=shellcheck
 	@tests/support/vm/build >/dev/null
 
 bench-recording: ## Bytes and CPU time a recorded row, and memory, from 1 M to 60 M rows
