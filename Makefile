@@ -29,10 +29,10 @@ export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 BUILD_NEEDS := cc=gcc protoc=protobuf-compiler /usr/include/google/protobuf/descriptor.proto=libprotobuf-dev
 RUN_NEEDS := ip=iproute2 iptables-restore=iptables
 TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
-	rsvg-convert=librsvg2-bin /usr/lib/python3/dist-packages/pandas=python3-pandas
+	rsvg-convert=librsvg2-bin /usr/lib/python3/dist-packages/pandas/__init__.py=python3-pandas
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync \
-	patroni=patroni /usr/lib/python3/dist-packages/etcd=python3-etcd /usr/share/doc/postgresql=postgresql \
+	patroni=patroni /usr/lib/python3/dist-packages/etcd/__init__.py=python3-etcd /usr/share/doc/postgresql=postgresql \
 	prometheus=prometheus curl=curl
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
