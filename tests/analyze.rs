@@ -12,6 +12,7 @@ mod diagrams;
 mod gate;
 mod grouping;
 mod import;
+mod interference;
 mod known_bugs;
 mod older_scripts;
 mod plots;

@@ -269,10 +269,9 @@ impl Answer {
         Ok(Self::new(FindingRow::frame(rows)?, text::finding_rows::table(rows)))
     }
 
-    /// Adds a note about runs in which the clients were the bottleneck.
-    fn with_saturation<'a>(mut self, runs: impl Iterator<Item = &'a Listed>) -> Self {
-        let note = runs::saturation_note(runs);
-        note.iter().for_each(|note| self.text.note(note));
+    /// Adds notes about runs that were disturbed, or in which the clients were the bottleneck.
+    fn with_distortions<'a>(mut self, runs: impl Iterator<Item = &'a Listed> + Clone) -> Self {
+        runs::distortion_notes(runs).iter().for_each(|note| self.text.note(note));
         self
     }
 }

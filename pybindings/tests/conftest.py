@@ -15,6 +15,9 @@ WORKSPACE = Path(__file__).resolve().parents[2]
 FIXTURES = WORKSPACE / "tests" / "fixtures"
 RECORDED = FIXTURES / "sweeps" / "recorded.tar.zst"
 
+# Concurrent tests disturb each other, and sweeps must not repeat their runs for that.
+os.environ["LAGGARD_KEEP_DISTURBED"] = "1"
+
 
 def unpack(bundle: Path, folder: Path) -> Path:
     """Unpacks a bundle, and returns the folder with its runs."""

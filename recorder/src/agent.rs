@@ -57,6 +57,11 @@ impl Agent {
         self.ask(&Request::Try(mechanism)).map(drop).map_err(|error| Error::environment(error.to_string()))
     }
 
+    /// Sets TCP's congestion control in the namespace, which must be one that Laggard created.
+    pub fn set_congestion_control(&self, algorithm: &str) -> Result<()> {
+        self.ask(&Request::SetCongestionControl(algorithm.to_owned())).map(drop)
+    }
+
     /// Lists the faults in the namespace, one a line, including those that Laggard did not make.
     pub fn show_faults(&self) -> Result<Vec<String>> {
         Ok(self.ask(&Request::ShowFaults)?.0)

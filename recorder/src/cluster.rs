@@ -1,6 +1,7 @@
 //! A running etcd cluster: its members, their locations in the network, and the [`Platform`] that they run on.
 
 mod conditions;
+mod congestion_control;
 pub mod consent;
 pub mod containers;
 pub mod endpoints;
@@ -16,6 +17,7 @@ mod platform;
 pub mod quota;
 mod ready;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use etcd_client::StatusResponse;
@@ -27,7 +29,7 @@ use tracing::debug;
 
 pub use self::member::{Member, MemberId, Ports};
 use self::network_location::NetworkLocation;
-pub use self::platform::{LogSource, PacketPath, Platform};
+pub use self::platform::{Footprint, LogSource, PacketPath, Platform};
 use crate::discovery::metrics;
 use crate::etcd::quota::Quota;
 use crate::faults::protocol::MemberProcess;
@@ -77,6 +79,10 @@ pub struct Cluster {
     pub conditions: Conditions,
     /// Their measurements; absent before [`Cluster::establish_conditions`], and without any.
     pub measured_conditions: Option<MeasuredConditions>,
+    /// Why the requested congestion control could not be set.
+    pub congestion_control_problem: Option<String>,
+    /// Limits and variables of the first member's container.
+    pub container_settings: BTreeMap<String, String>,
     /// What the members run on.
     pub platform: Box<dyn Platform>,
 }
@@ -104,6 +110,8 @@ impl Cluster {
             ports: Ports::default(),
             conditions: Conditions::default(),
             measured_conditions: None,
+            congestion_control_problem: None,
+            container_settings: BTreeMap::new(),
             platform: Box::new(platform),
         }
     }

@@ -18,6 +18,7 @@ pub mod logs;
 mod naming;
 mod ports;
 mod session;
+mod settings;
 pub mod sidecar;
 mod state;
 mod up;

@@ -20,10 +20,10 @@ use run_folder::spec::is_version;
 
 use crate::system::error::{Error, Result};
 use crate::system::etcd_flags::{self, PEER_TLS, TLS, scheme};
-use crate::system::{CLIENT_PORT, PEER_PORT, programs};
+use crate::system::{CLIENT_PORT, PEER_PORT, host_info, programs};
 
-/// Environment variables that members inherit.
-const ENVIRONMENT_KEPT: [&str; 6] = ["PATH", "HOME", "TMPDIR", "ETCD_UNSUPPORTED_ARCH", "GOMAXPROCS", "GODEBUG"];
+/// Environment variables that members inherit, in addition to those that the manifest records.
+const ENVIRONMENT_KEPT: [&str; 4] = ["PATH", "HOME", "TMPDIR", "ETCD_UNSUPPORTED_ARCH"];
 
 /// Earlier versions lack flags that every member gets, such as `--logger`.
 const OLDEST_VERSION: [u32; 3] = [3, 4, 0];
@@ -183,7 +183,7 @@ impl Program {
         // Inherits only variables that are known to be harmless: `ETCD_NAME` and the like would override flags, and a
         // proxy would be put between the members.
         command.env_clear();
-        for name in ENVIRONMENT_KEPT {
+        for name in ENVIRONMENT_KEPT.into_iter().chain(host_info::GO_VARIABLES) {
             if let Some(value) = std::env::var_os(name) {
                 command.env(name, value);
             }

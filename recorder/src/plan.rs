@@ -292,7 +292,12 @@ fn planned(
         label: label.clone(),
         seed: shared.seed.unwrap_or_else(drawn_seed),
         // Replaced once the cluster is known.
-        cluster: ClusterSpec { database: parts::database(shared)?, conditions, ..ClusterSpec::sandbox(nodes) },
+        cluster: ClusterSpec {
+            database: parts::database(shared)?,
+            conditions,
+            congestion_control: shared.conditions.congestion_control,
+            ..ClusterSpec::sandbox(nodes)
+        },
         workload,
         fault: faults.pop(),
         also,

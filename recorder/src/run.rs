@@ -35,6 +35,7 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
         Err(error) => return Err(output::abandon(planned, &folder, recording, manifest, error)),
     };
     manifest::cluster(&mut manifest, &cluster);
+    manifest::congestion_control(&mut manifest, &cluster).await;
 
     let scenario = Scenario {
         spec: &planned.spec,

@@ -9,6 +9,7 @@ pub mod debug_log;
 pub mod error;
 pub mod etcd_flags;
 pub mod host_info;
+pub mod interference;
 pub mod log_tail;
 pub mod messages;
 pub mod open_files;

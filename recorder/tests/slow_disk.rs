@@ -73,8 +73,9 @@ fn in_sandbox(place: &Path) -> u8 {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().expect("a runtime");
     runtime.block_on(async {
         let program = etcd::Program::find(None, None).expect("etcd is there").with_supervised_disk();
-        let mut cluster =
-            Cluster::up(&vec![program; 3], &Default::default(), place, None).await.expect("supervised members come up");
+        let mut cluster = Cluster::up(&vec![program; 3], &run_folder::spec::ClusterSpec::sandbox(3), place, None)
+            .await
+            .expect("supervised members come up");
         let leader = cluster.leader().await.expect("members answer").expect("there is a leader");
 
         let mut disk = cluster.platform.fault_process(Site::Disk(leader)).expect("it is supervised");

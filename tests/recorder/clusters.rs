@@ -3,6 +3,7 @@
 mod access;
 mod certificate_kinds;
 mod conditions;
+mod congestion_control;
 mod etcd_flags;
 mod full_storage;
 mod identity;

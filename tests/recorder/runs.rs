@@ -6,5 +6,6 @@ mod crashes;
 mod debug_log;
 mod early_checks;
 mod full_output;
+mod interference;
 mod recording;
 mod sampling;

@@ -90,6 +90,16 @@ pub fn has_leader_change(folder: &RunFolder, manifest: &Manifest) -> Result<bool
 /// # Errors
 /// When the folder cannot be read.
 pub fn client_findings(folder: &RunFolder, manifest: &Manifest) -> Result<(Vec<Finding>, &'static str)> {
+    let (observations, before, kind) = observe_clients(folder, manifest)?;
+    Ok((assess(&[observations], Reference::Paired(&[before]), |_| None), kind))
+}
+
+/// Returns what [`client_findings`] judges: the observations of a run and of its time before the fault, and its kind of
+/// operations.
+///
+/// # Errors
+/// When the folder cannot be read.
+pub fn observe_clients(folder: &RunFolder, manifest: &Manifest) -> Result<(Observations, Observations, &'static str)> {
     let phases = reader::phases(folder, manifest)?;
     let bootstrap = Bootstrap::new(phases, false);
     let mut tally = bootstrap.tally();
@@ -110,5 +120,5 @@ pub fn client_findings(folder: &RunFolder, manifest: &Manifest) -> Result<(Vec<F
         app.observe(&mut observations);
         app.observe_requests(Phase::Before, &mut before);
     }
-    Ok((assess(&[observations], Reference::Paired(&[before]), |_| None), run.kind))
+    Ok((observations, before, run.kind))
 }

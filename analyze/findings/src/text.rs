@@ -4,6 +4,7 @@ mod app;
 mod clause;
 pub mod fault;
 mod headline;
+pub mod interference;
 mod list;
 pub mod numbers;
 mod variants;
@@ -48,6 +49,14 @@ impl<'a> Subject<'a> {
             None => "request",
         }
     }
+}
+
+/// Warns about control experiments in which harm was found.
+pub fn harmed_controls(labels: &[impl AsRef<str>]) -> String {
+    format!(
+        "Harm was found in control runs ({}), whose fault should have no effect; check for other causes.",
+        enumerate(labels, 3)
+    )
 }
 
 /// Joins names as in `a, b and c`, and gives only the number of those after the first `most`.

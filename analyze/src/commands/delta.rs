@@ -71,6 +71,6 @@ impl Query for Delta {
         };
         delta::notes(&analysis).iter().for_each(|note| text.note(note));
         let notes = grouped::notes(&self.grouping, &runs, frame.height() == 0, !by_run);
-        Ok(Answer::new(frame, text).with_notes(notes).with_saturation(analysis.listed()))
+        Ok(Answer::new(frame, text).with_notes(notes).with_distortions(analysis.listed()))
     }
 }

@@ -65,6 +65,6 @@ impl Query for Etcd {
             return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
         let rows: Vec<EtcdRow> = experiments.iter().flat_map(|experiment| experiment.rows.clone()).collect();
-        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)).with_saturation(analysis.listed()))
+        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)).with_distortions(analysis.listed()))
     }
 }

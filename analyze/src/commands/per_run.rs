@@ -52,8 +52,7 @@ impl Query for List {
         messages.note_all(load::other_etcds(&listed));
         let rows = runs::rows(&listed);
         let mut text = text::runs::table(&rows, self.wide)?;
-        let saturation = runs::saturation_note(listed.iter());
-        saturation.iter().for_each(|note| text.note(note));
+        runs::distortion_notes(listed.iter()).iter().for_each(|note| text.note(note));
         if selection.patterns.is_empty() {
             messages.note_all(load::missing(&bundle::results(&selection.dir)?, &listed));
         }
@@ -107,7 +106,7 @@ impl Query for Summary {
         let text = text::summary::table(&frame, self.wide)?;
         Ok(Answer::new(frame, text)
             .with_grouping(&self.grouping, &runs)
-            .with_saturation(runs.iter().map(|run| &run.listed)))
+            .with_distortions(runs.iter().map(|run| &run.listed)))
     }
 }
 

@@ -62,6 +62,6 @@ impl Query for Placements {
         }
         let mut text = text::placement::table(&rows, self.wide)?;
         delta::notes(&analysis).iter().for_each(|note| text.note(note));
-        Ok(Answer::new(PlacementRow::frame(&rows)?, text).with_saturation(analysis.listed()))
+        Ok(Answer::new(PlacementRow::frame(&rows)?, text).with_distortions(analysis.listed()))
     }
 }

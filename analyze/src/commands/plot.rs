@@ -203,15 +203,15 @@ fn data_path(picture: &Path, name: Option<&str>) -> PathBuf {
     picture.with_file_name(file)
 }
 
-/// Returns notes for every picture: runs in which the clients were the bottleneck, and whether it mixes sweeps.
+/// Returns notes for every picture: runs that may be distorted, and whether it mixes sweeps.
 fn notes<'a>(runs: impl Iterator<Item = &'a Listed> + Clone) -> Vec<Message> {
-    let saturation = runs::saturation_note(runs.clone());
+    let distortions = runs::distortion_notes(runs.clone());
     let sweeps: BTreeSet<&str> = runs.filter_map(|run| Some(run.manifest.sweep.as_ref()?.sweep.as_str())).collect();
     let several = (sweeps.len() > 1).then(|| {
         let sweeps = sweeps.into_iter().collect::<Vec<_>>().join(", ");
         Message::from("the plot mixes several sweeps; select one with ") + OptionName::Sweep + format!(": {sweeps}")
     });
-    saturation.into_iter().map(Message::from).chain(several).collect()
+    distortions.into_iter().map(Message::from).chain(several).collect()
 }
 
 /// Describes the selected runs.

@@ -115,7 +115,7 @@ impl Query for Severity {
             return Err(Error::nothing(NOTHING));
         }
         delta::notes(&analysis).iter().for_each(|note| text.note(note));
-        Ok(Answer::new(frame, text).with_saturation(analysis.listed()))
+        Ok(Answer::new(frame, text).with_distortions(analysis.listed()))
     }
 }
 

@@ -1,7 +1,9 @@
 //! Says which of two sides is worse, in anything that was recorded.
 
+use std::collections::BTreeSet;
+
 use findings::Finding;
-use findings::text::{Variants, variants_headline};
+use findings::text::{Variants, enumerate, interference, variants_headline};
 use polars::prelude::PolarsResult;
 
 use super::finding_rows::{self, FindingRow};
@@ -14,7 +16,11 @@ const LABELS_MAX: usize = 4;
 
 /// The findings of each label that both sides have.
 #[derive(Debug)]
-pub struct Conclusion(Vec<(String, Vec<Variants>)>);
+pub struct Conclusion {
+    labels: Vec<(String, Vec<Variants>)>,
+    /// Sentences about the conditions of the sides that can explain a difference.
+    caveats: Vec<String>,
+}
 
 impl Conclusion {
     /// Compares labels of the same name, those that `rows` match, or the only label of each side. Unlike `rows`, it pools
@@ -42,7 +48,7 @@ impl Conclusion {
             let sides = [Variant::new("B".to_owned(), runs_b, b), Variant::new("A".to_owned(), runs_a, a)];
             labels.push((runs_a[0].factors.label.clone(), variants::compare(&sides, matches.len(), margin)));
         }
-        Ok(Self(labels))
+        Ok(Self { labels, caveats: caveats([a, b]) })
     }
 
     /// Whether a side is worse in some label.
@@ -53,7 +59,7 @@ impl Conclusion {
     /// Returns the labels that differ or may differ, the worst first.
     fn ranked(&self) -> Vec<(&str, &[Variants], &Finding)> {
         let labels = self
-            .0
+            .labels
             .iter()
             .filter_map(|(label, pairs)| Some((label.as_str(), &pairs[..], variants::worst(pairs)?.findings.first()?)));
         let mut labels: Vec<_> = labels.filter(|(.., worst)| worst.is_harm() || worst.is_suspect()).collect();
@@ -63,15 +69,19 @@ impl Conclusion {
 
     /// Returns the conclusion in sentences, the most important first.
     pub fn sentences(&self) -> Vec<String> {
-        if self.0.len() <= 1 {
-            return self.0.iter().map(|(_, pairs)| variants_headline(pairs)).collect();
+        [self.differences(), self.caveats.clone()].concat()
+    }
+
+    fn differences(&self) -> Vec<String> {
+        if self.labels.len() <= 1 {
+            return self.labels.iter().map(|(_, pairs)| variants_headline(pairs)).collect();
         }
         let ranked = self.ranked();
         let mut sentences = Vec::new();
         if !self.has_difference() {
             sentences.push(format!(
                 "No difference was found between A and B for any of the {} labels, but one may still exist.",
-                self.0.len()
+                self.labels.len()
             ));
         }
         sentences.extend(
@@ -87,14 +97,28 @@ impl Conclusion {
 
     /// Returns the list of findings, if a single label is compared.
     pub fn lines(&self) -> Vec<String> {
-        if let [(_, pairs)] = &self.0[..] { variants::lines(pairs) } else { Vec::new() }
+        if let [(_, pairs)] = &self.labels[..] { variants::lines(pairs) } else { Vec::new() }
     }
 
     /// Returns every finding of B against A.
     pub fn rows(&self) -> Vec<FindingRow> {
-        let rows = self.0.iter().flat_map(|(label, pairs)| {
+        let rows = self.labels.iter().flat_map(|(label, pairs)| {
             finding_rows::variant_rows(&Variants { name: format!("B, {label}"), ..pairs[0].clone() }, None)
         });
         rows.collect()
     }
+}
+
+fn caveats(sides: [&Analysis; 2]) -> Vec<String> {
+    let sides = sides.map(|side| Vec::from_iter(side.listed().map(|run| &run.manifest)));
+    let [a, b] = sides.each_ref().map(|runs| {
+        let names = runs.iter().map(|run| run.congestion_control().unwrap_or_else(|| "unknown".to_owned()));
+        enumerate(&Vec::from_iter(BTreeSet::from_iter(names)), runs.len())
+    });
+    let mut caveats = Vec::from_iter((a != b).then(|| format!("TCP's congestion control is {a} in A, and {b} in B.")));
+    for (name, runs) in ["A", "B"].into_iter().zip(&sides) {
+        caveats
+            .extend(interference::describe_runs(runs, "run").map(|load| format!("{name} may be distorted: {load}.")));
+    }
+    caveats
 }

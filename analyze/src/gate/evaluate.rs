@@ -90,6 +90,8 @@ table_row! {
         why: Option<String>, "text", "explanation of the verdict";
         observed_at_most: Option<f64>, "number",
             "upper bound of the observed value if only a range is known, such as a histogram bucket";
+        interference: Option<String>, "text",
+            "load of other programs that may have distorted the runs or their baselines; it never changes the verdict";
     }
 }
 
@@ -191,6 +193,7 @@ pub(crate) fn nothing(rule: &Rule, why: String) -> GateRow {
         sure: rule.is_sure,
         verdict: Verdict::CannotTell,
         why: Some(why),
+        interference: None,
     }
 }
 
@@ -220,6 +223,7 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
         label: Some(group[0].factors.label.clone()),
         runs: group.len() as u64,
         leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
+        interference: describe_interference(rule, group, analysis),
         ..nothing(rule, String::new())
     };
     let judged = match rule.condition.quantity.source {
@@ -234,6 +238,14 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
         Some(gap) if row.verdict == Verdict::Pass => GateRow { verdict: Verdict::CannotTell, why: Some(gap), ..row },
         _ => row,
     }
+}
+
+fn describe_interference(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<String> {
+    let mut runs = group.to_vec();
+    if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
+        runs.extend(analysis.all_baselines(group));
+    }
+    findings::text::interference::describe_runs(&Vec::from_iter(runs.iter().map(|run| &run.listed.manifest)), "run")
 }
 
 /// Returns missing data that could change the result of a rule for these runs.

@@ -148,6 +148,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
             unknown: unknown.0,
         }),
         store: None,
+        interference: None,
         silent_programs: Vec::new(),
         status: match metadata.get("status").and_then(|status| status.strip_prefix("failed")) {
             Some(reason) => {

@@ -34,8 +34,8 @@ pub struct Factors {
     /// The repeat and the machine, in a sweep whose parts were made separately: only baselines of the same block are
     /// references, because machines differ.
     pub block: Option<(u32, String)>,
-    /// Runs are comparable if they share a sweep (or have none), workload, cluster and etcd version. Clients at the
-    /// fault's target count as clients at that member, so that runs without a fault can match them.
+    /// Runs are comparable if they share a sweep (or have none), workload, cluster, etcd version and congestion control.
+    /// Clients at the fault's target count as clients at that member, so that runs without a fault can match them.
     pub cohort: String,
     /// Comparable runs with the same label and faults are repeats of each other.
     pub condition: String,
@@ -50,14 +50,14 @@ impl Factors {
         let spec = &manifest.spec;
         let place = manifest.sweep.as_ref();
         let sweep = place.map(|place| place.sweep.clone());
-        let (mut workload, cluster, etcd_version) = manifest.comparable();
+        let (mut workload, cluster, etcd_version, congestion_control) = manifest.comparable();
         if place.is_some_and(|place| place.part.is_some()) {
             // Each machine has measured a capacity of its own.
             let planned = spec.as_planned().workload;
             (workload.rate_per_s, workload.load) = (planned.rate_per_s, planned.load);
         }
         let is_known = manifest.knows("spec.fault");
-        let cohort = json!([sweep, workload, cluster, etcd_version]);
+        let cohort = json!([sweep, workload, cluster, etcd_version, congestion_control]);
         Self {
             label: label.to_owned(),
             family: family(label, spec.fault.as_ref()),
@@ -113,6 +113,7 @@ impl Factors {
             spec.cluster.backend,
             spec.cluster.nodes,
             spec.cluster.conditions,
+            manifest.comparable().3,
             spec.fault,
             spec.also
         ])

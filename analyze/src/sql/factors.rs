@@ -144,6 +144,8 @@ factors! {
     "rtt_jitter", "text", "jitter of the emulated round-trip times", Computed(|run| condition(run, "rtt-jitter"));
     "disk_latency", "text", "latency added to each fsync for the whole run", Computed(|run| condition(run, "disk-latency"));
     "leader_asked" ("leader"), "text", "the member chosen as the initial leader", Computed(|run| condition(run, "leader"));
+    "congestion_control", "text", "TCP congestion control that the connections used, such as cubic; null if unknown",
+        Computed(|run| run.listed.manifest.congestion_control().into());
 }
 
 /// Returns the value of an option for standing conditions.

@@ -2,8 +2,10 @@
 
 use chrono::{DateTime, SecondsFormat};
 use findings::text::fault::describe_faults;
+use findings::text::interference;
 use polars::prelude::PlIndexMap;
 use run_folder::in_words::beside_the_mix;
+use run_folder::interference::Interference;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, FaultSpec, Pacing, Peer, WorkloadSpec};
 use run_folder::{FaultEvent, Manifest, Status};
@@ -71,6 +73,8 @@ table_row! {
             "experiment, baseline (no fault), control (no effect expected) or capacity (measures maximum throughput)";
         reproduces: Option<String>, "text", "name of the run that this run reproduces";
         imported: Option<String>, "text", "source of an imported run; null for recorded runs";
+        disturbed: Option<bool>, "yes/no", "whether other programs loaded the machine during the run; null if not measured";
+        interference: Option<String>, "text", "the load that disturbed the run; null if it was not disturbed or not measured";
     }
 }
 
@@ -114,6 +118,8 @@ fn row(run: &Listed) -> RunRow {
         rate_per_s: workload.rate_per_s,
         load_percent: workload.load.as_ref().map(|load| load.percent),
         client_saturated: client_saturated(manifest).map(str::to_owned),
+        disturbed: manifest.interference.as_ref().map(Interference::is_disturbed),
+        interference: interference::describe(manifest),
         leader_start: leader(leaders.start),
         leader_injection: leader(leaders.injection),
         leader_end: leader(leaders.end),
@@ -221,8 +227,22 @@ pub fn client_saturated(manifest: &Manifest) -> Option<&str> {
     manifest.generator.as_ref()?.client_saturated.as_deref()
 }
 
-/// Returns a note about the runs in which the load generator was saturated; `None` without any.
-pub fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<String> {
+/// Returns notes about the runs in which the load generator was saturated, and about those that were disturbed.
+pub fn distortion_notes<'a>(runs: impl Iterator<Item = &'a Listed> + Clone) -> Vec<String> {
+    saturation_note(runs.clone()).into_iter().chain(interference_note(runs)).collect()
+}
+
+fn interference_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<String> {
+    let mut disturbed = runs.filter_map(|run| Some((&run.run, interference::describe(&run.manifest)?)));
+    let (run, load) = disturbed.next()?;
+    let more = match disturbed.count() {
+        0 => String::new(),
+        more => format!(" (other runs affected: {more}; see interference in `analyze list --format csv`)"),
+    };
+    Some(format!("results may be distorted in {run}: {load}{more}"))
+}
+
+fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<String> {
     let saturated: Vec<(&str, &str)> =
         runs.filter_map(|run| Some((run.run.as_str(), client_saturated(&run.manifest)?))).collect();
     let (run, reason) = saturated.first()?;

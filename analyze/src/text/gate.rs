@@ -1,5 +1,7 @@
 //! Prints verdicts as a table, as Markdown for the summary of a CI job, and as JUnit XML.
 
+use std::collections::BTreeSet;
+
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::effects::delta::IntervalKind;
@@ -97,6 +99,11 @@ impl GateRow {
         };
         if self.rule == self.text { format!("{}{of}", self.text) } else { format!("{}: {}{of}", self.rule, self.text) }
     }
+
+    /// Returns the explanation of the verdict, and the load that disturbed the runs.
+    fn remarks(&self) -> Vec<&str> {
+        [&self.why, &self.interference].into_iter().flatten().map(String::as_str).collect()
+    }
 }
 
 /// Returns the verdicts as a printed table, grouped by rule.
@@ -125,6 +132,10 @@ pub(crate) fn table(rows: &[GateRow]) -> TextTable {
             text.note(&format!("{}: {}{subject}: {why}", row.verdict.as_str(), row.rule));
         }
     }
+    let disturbed = rows.iter().filter_map(|row| Some((row.subject(), row.interference.as_ref()?)));
+    for (subject, load) in BTreeSet::from_iter(disturbed) {
+        text.note(&format!("results may be distorted in {subject}: {load}"));
+    }
     text
 }
 
@@ -140,7 +151,7 @@ pub(crate) fn markdown(rows: &[GateRow]) -> String {
             row.observed_in_words(),
             row.interval_in_full(),
             row.limit_in_words(),
-            row.why.clone().unwrap_or_default(),
+            row.remarks().join("; "),
         ]
     };
     let cells: Vec<Vec<String>> = sorted.into_iter().map(cells).collect();
@@ -160,7 +171,7 @@ pub(crate) fn junit(rows: &[GateRow]) -> Result<String, String> {
         }
         let Some((_, suite)) = suites.last_mut() else { continue };
         let interval = if row.interval.is_some() { format!(" ({})", row.interval_in_full()) } else { String::new() };
-        let why = row.why.as_ref().map_or(String::new(), |why| format!("; {why}"));
+        let why = row.remarks().iter().flat_map(|remark| ["; ", remark]).collect::<String>();
         let message = format!("{}{interval}, expected {}{why}", row.observed_in_words(), row.limit_in_words());
         let status = match row.verdict {
             Verdict::Pass => TestCaseStatus::success(),

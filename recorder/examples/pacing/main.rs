@@ -38,8 +38,13 @@ async fn measure(place: &std::path::Path, turn_s: u64) -> Result<()> {
     let _signals = recorder::system::signals::install()?;
     let own_path = std::env::current_exe().map_err(|error| Error::environment(error.to_string()))?;
     let program = etcd::Program::find(Some(&own_path), None)?;
-    let cluster =
-        Cluster::up(&vec![program; usize::from(MEMBERS)], &Default::default(), &place.join("data"), None).await?;
+    let cluster = Cluster::up(
+        &vec![program; usize::from(MEMBERS)],
+        &run_folder::spec::ClusterSpec::sandbox(MEMBERS),
+        &place.join("data"),
+        None,
+    )
+    .await?;
     println!("start minus intended start in us; {TURNS} turns of {turn_s} s at each rate");
     println!("{:>6} {:>5} {:<14} {HEADINGS} {:>9} {:>9}", "rate", "turn", "what", "achieved", "CPU us/op");
     for rate_per_s in RATES_PER_S {

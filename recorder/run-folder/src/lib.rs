@@ -8,7 +8,7 @@
 //! folder ([`folder`], [`label`]) and manifest ([`manifest`]), its rows ([`operation`], [`fault`], [`sample`],
 //! [`final_state`], [`app`]), writing ([`writer`], [`journal`], [`older_files`]) and reading ([`reader`], [`mod@recover`]).
 //! [`phases`] divides a run by its faults, [`disturbances`] judges what they did to the leader, [`other_clients`] sums up
-//! leases, locks and watches. [`lock`] and [`reserve`] handle killed recorders and full disks. [`output`]
+//! leases, locks and watches, [`interference`] is the load of other programs. [`lock`] and [`reserve`] handle killed recorders and full disks. [`output`]
 //! writes the other files of both programs, and [`units`] parses the quantities that users give them.
 //!
 //! The crate must work on all systems, not only on Linux, because recordings are copied and read elsewhere.
@@ -23,6 +23,7 @@ pub mod final_state;
 pub mod folder;
 pub mod in_words;
 pub mod input;
+pub mod interference;
 pub mod journal;
 pub mod known_faults;
 pub mod label;

@@ -1,10 +1,13 @@
 //! Reads and writes `manifest.json`: what was run, where, and how it ended.
 
+use std::collections::BTreeMap;
+use std::fmt;
 use std::path::Path;
 
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use crate::interference::Interference;
 use crate::spec::{ClusterSpec, WorkloadSpec};
 use crate::{Error, FORMAT_VERSION, Part, Result, RunSpec, input, output};
 
@@ -43,6 +46,9 @@ pub struct Manifest {
     pub fault_targets: Vec<usize>,
     /// The machine.
     pub host: Host,
+    /// The machine's other load during the run; absent where it was not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub interference: Option<Interference>,
     /// How well the recorder kept up with its schedule.
     pub generator: Option<Generator>,
     /// Number of rows in each table.
@@ -194,6 +200,28 @@ pub struct Cluster {
     /// The standing conditions as measured before the cluster's first run; absent without any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub conditions: Option<MeasuredConditions>,
+    /// TCP's congestion control before the first operation; absent where it is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub congestion_control: Option<MeasuredCongestionControl>,
+    /// Limits and environment variables of the first member's container that can change a result.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub container_settings: BTreeMap<String, String>,
+}
+
+/// The congestion control of TCP connections, as the kernel names it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MeasuredCongestionControl {
+    /// Of the members' sockets; several are separated by commas.
+    pub members: String,
+    /// Of the sockets of the recorder's clients.
+    pub clients: String,
+}
+
+impl fmt::Display for MeasuredCongestionControl {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { members, clients } = self;
+        if members == clients { f.write_str(members) } else { write!(f, "{members} (clients: {clients})") }
+    }
 }
 
 /// Measurements of standing conditions.
@@ -296,6 +324,9 @@ pub struct Host {
     pub load_average: [f64; 2],
     /// Share of CPU time during the run that the hypervisor gave to other machines.
     pub steal_percent: f64,
+    /// Settings of the kernel and of the recorder's process that members inherit, and that can change a result.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub settings: BTreeMap<String, String>,
 }
 
 /// How well the recorder kept up with its schedule.
@@ -407,9 +438,21 @@ impl Manifest {
 
     /// Returns what runs of a sweep (or outside of one) must have in common to be compared with each other. Clients at
     /// the target count as clients at that member, so that runs without a fault can match them.
-    pub fn comparable(&self) -> (WorkloadSpec, &ClusterSpec, &str) {
+    pub fn comparable(&self) -> (WorkloadSpec, &ClusterSpec, &str, Option<String>) {
         let workload = WorkloadSpec { attachment: self.spec.attachment_without_fault(), ..self.spec.workload.clone() };
-        (workload, &self.spec.cluster, &self.cluster.etcd_version)
+        // The runs that complete an older sweep are measured, but belong to its runs that were not.
+        let congestion_control = self.spec.cluster.congestion_control.and_then(|_| self.congestion_control());
+        (workload, &self.spec.cluster, &self.cluster.etcd_version, congestion_control)
+    }
+
+    /// Returns the congestion control that the connections used, if it is known.
+    pub fn congestion_control(&self) -> Option<String> {
+        self.cluster.congestion_control.as_ref().map(ToString::to_string)
+    }
+
+    /// Returns the load of other programs if it is known to have disturbed the run.
+    pub fn disturbed_by(&self) -> Option<&Interference> {
+        self.interference.as_ref().filter(|interference| interference.is_disturbed())
     }
 
     /// Whether the value of a field (named as in [`Imported::unknown`]) is known. Recorded runs have no unknown fields.

@@ -69,6 +69,10 @@ pub mod metric {
         RECORDER_LAG_MAX_US = "recorder_lag_max_us";
         /// CPU time that the hypervisor gave to other machines since the boot, in seconds. 1 Hz.
         HOST_STEAL_S = "host_steal_s";
+        /// CPUs that other programs used since the previous row. 1 Hz.
+        OTHER_CPUS = "other_cpus";
+        /// Bytes per second on the members' disk since the previous row that Laggard's processes do not explain. 1 Hz.
+        OTHER_DISK_BYTES_PER_S = "other_disk_bytes_per_s";
         /// Lines added to the member's log since the previous row; a row shows that the log was read. 1 Hz.
         LOG_LINES = "log_lines";
     }

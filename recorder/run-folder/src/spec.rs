@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use strum::{Display, IntoStaticStr};
 
 pub use self::app::{AppSpec, Copies, Election, ProbeSpec, ProgramSpec, Time};
-pub use self::conditions::{CLIENTS, Conditions, DiskLatency, RoundTrip, Zone};
+pub use self::conditions::{CLIENTS, Conditions, CongestionControl, DiskLatency, RoundTrip, Zone};
 pub use self::effect::{BurstKind, Distribution, Effect, FaultKind, Maintenance, SeverityScale, us_as_typed};
 pub use self::etcd::{EtcdSpec, Version, is_version};
 pub use self::fault::{Direction, FaultSpec, Mechanism, Peer, Scope, Shape, Target, ms_as_typed};
@@ -143,6 +143,9 @@ pub struct ClusterSpec {
     /// What holds for the whole life of the cluster.
     #[serde(default, skip_serializing_if = "Conditions::is_empty")]
     pub conditions: Conditions,
+    /// TCP's congestion control. Absent in the runs of older recorders, which used the host's and did not measure it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub congestion_control: Option<CongestionControl>,
 }
 
 impl ClusterSpec {
@@ -154,6 +157,7 @@ impl ClusterSpec {
             etcd: EtcdSpec::default(),
             database: None,
             conditions: Conditions::default(),
+            congestion_control: None,
         }
     }
 }

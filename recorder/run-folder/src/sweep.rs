@@ -105,9 +105,21 @@ pub struct Attempt {
 }
 
 impl SweepRun {
-    /// Returns the finished run folder, if there is one.
+    /// Returns the newest finished run folder, if there is one.
     pub fn finished(&self) -> Option<&str> {
-        self.finished_attempts().next().map(|attempt| attempt.run.as_str())
+        self.finished_attempts().last().map(|attempt| attempt.run.as_str())
+    }
+
+    /// Returns the attempts that the finished one replaces: those that failed, and its machine's disturbed first one.
+    fn superseded(&self) -> impl Iterator<Item = &Attempt> {
+        let newest = self.finished_attempts().last();
+        self.attempts.iter().filter(move |attempt| {
+            newest.is_some_and(|newest| match attempt.status {
+                Status::Running => false,
+                Status::Finished => attempt.run != newest.run && attempt.host == newest.host,
+                Status::Failed { .. } => true,
+            })
+        })
     }
 
     fn finished_attempts(&self) -> impl Iterator<Item = &Attempt> {
@@ -235,17 +247,16 @@ impl SweepManifest {
     }
 
     /// Returns the folder for superseded attempts.
-    fn set_aside(&self, results: &Path) -> PathBuf {
+    pub fn attempts_folder(&self, results: &Path) -> PathBuf {
         results.join(SWEEPS).join(format!("{}.attempts", self.id))
     }
 
     /// Moves superseded attempts to another folder, so that programs that do not read manifests skip them.
     pub fn set_superseded_aside(&self, results: &Path) -> Result<()> {
-        let aside = self.set_aside(results);
-        let made_again = self.runs.iter().filter(|run| run.finished().is_some()).flat_map(|run| &run.attempts);
-        for attempt in made_again.filter(|attempt| attempt.status != Status::Finished) {
+        let aside = self.attempts_folder(results);
+        for attempt in self.runs.iter().flat_map(SweepRun::superseded) {
             let (from, to) = (results.join(&attempt.run), aside.join(&attempt.run));
-            if from.is_dir() && attempt.status != Status::Running {
+            if from.is_dir() {
                 fs::create_dir_all(&aside).map_err(Error::io(&aside, "cannot create the folder"))?;
                 fs::rename(&from, &to)
                     .map_err(Error::io(&from, "cannot move the folder of this run's previous attempt"))?;
@@ -257,13 +268,13 @@ impl SweepManifest {
     /// Finds the attempts at each run among the run folders in `results`, ordered by time.
     pub fn find_attempts(&mut self, results: &Path) -> Result<()> {
         self.runs.iter_mut().for_each(|run| run.attempts.clear());
-        let aside = self.set_aside(results);
+        let aside = self.attempts_folder(results);
         let mut folders = if aside.is_dir() { RunFolder::list(&aside)? } else { Vec::new() };
         folders.extend(RunFolder::list(results)?);
         folders.sort_by_key(RunFolder::name);
         for folder in folders {
             let Ok(manifest) = folder.manifest() else { continue };
-            // Finished, and yet replaced by a run on another machine.
+            // Finished, and yet replaced: by a run on another machine, or because it was disturbed.
             if manifest.status == Status::Finished && folder.dir().starts_with(&aside) {
                 continue;
             }
@@ -438,6 +449,22 @@ mod tests {
         for host in ["a", "b", "c"] {
             assert_eq!(remaining(&mut sweep, host), [0; 0], "{host}: each repeat is whole");
         }
+    }
+
+    #[test]
+    fn second_finished_attempt_replaces_the_first() {
+        let dir = tempfile::tempdir().unwrap();
+        let results = dir.path();
+        let mut sweep = sweep(results);
+        let spec = write_run(results, &Shape::busy(1, 1), DateTime::default()).unwrap().manifest().unwrap().spec;
+        sweep.runs.push(SweepRun { number: 1, repeat: 1, role: Role::Baseline, spec, attempts: Vec::new() });
+        finish(&sweep, results, 1, "a", 10);
+        finish(&sweep, results, 1, "a", 20);
+        sweep.find_attempts(results).unwrap();
+        sweep.set_superseded_aside(results).unwrap();
+        assert!(sweep.runs[0].finished().unwrap().starts_with("19700101_000020"));
+        let superseded = RunFolder::list(&sweep.attempts_folder(results)).unwrap();
+        assert!(superseded.len() == 1 && superseded[0].name().starts_with("19700101_000010"), "{superseded:?}");
     }
 
     #[test]

@@ -65,6 +65,8 @@ pub enum Request {
     FaultProcess,
     /// Whether a fault mechanism works.
     Try(Mechanism),
+    /// This congestion control for the namespace's TCP connections.
+    SetCongestionControl(String),
     /// A list of the faults in the namespace.
     ShowFaults,
     /// Removal of faults.

@@ -7,7 +7,7 @@ use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use nix::sys::wait::wait;
 
 use super::protocol::{Hello, Reply, Request, SOCKET};
-use crate::faults::{self, connections, fault_process, leftovers};
+use crate::faults::{self, congestion_control, connections, fault_process, leftovers};
 use crate::sandbox::offloads::Offloads;
 use crate::system::error::{Error, Result};
 use crate::system::messages::Connection;
@@ -56,6 +56,7 @@ fn answer(request: &Request) -> Result<(Vec<String>, Option<OwnedFd>)> {
             Ok((Vec::new(), Some(connection.into())))
         }
         Request::Try(mechanism) => faults::try_here(*mechanism).map(|()| (Vec::new(), None)),
+        Request::SetCongestionControl(algorithm) => congestion_control::set(algorithm).map(|()| (Vec::new(), None)),
         Request::ShowFaults => Ok((leftovers::show()?, None)),
         Request::ClearFaults { all } => Ok((leftovers::clear(*all)?, None)),
     }

@@ -1,7 +1,7 @@
 //! The options for standing conditions, of `run` and `up`.
 
 use clap::Args;
-use run_folder::spec::Zone;
+use run_folder::spec::{CongestionControl, Zone};
 
 use super::keys::options;
 use super::values::FromText;
@@ -36,6 +36,11 @@ options! {
         /// Initial leader: a member, or a zone to use its first member [default: the winner of the election]
         #[arg(long, value_name = "MEMBER", help_heading = "Cluster environment")]
         pub leader: Option<String>,
+        /// TCP congestion control of members and clients [default: cubic; for other people's clusters: host]
+        ///
+        /// It decides what heavy packet loss does. The manifest records what the connections really used.
+        #[arg(long, value_enum, value_name = "ALGORITHM", help_heading = "Cluster environment")]
+        pub congestion_control: Option<CongestionControl>,
     }
 }
 

@@ -56,6 +56,11 @@ pub struct SweepCommand {
     /// Use one cluster for all runs instead of a new one for each
     #[arg(long)]
     pub reuse_cluster: bool,
+    /// Do not record a run again when other programs have disturbed it
+    ///
+    /// By default such runs get a second attempt, which adds at most a quarter to the sweep's time.
+    #[arg(long, env = "LAGGARD_KEEP_DISTURBED", value_parser = clap::builder::FalseyValueParser::new())]
+    pub keep_disturbed: bool,
     /// List the runs and the estimated time without recording
     #[arg(long)]
     pub dry_run: bool,

@@ -7,8 +7,8 @@ use std::str::FromStr;
 use clap::ValueEnum;
 use itertools::Itertools;
 use run_folder::spec::{
-    Attachment, ClientPlace, Direction, Distribution, FaultKind, KeyDistribution, LeaseKind, LockKind, Mix, Pacing,
-    Peer, Scope, Shape, Target, WatchKind,
+    Attachment, ClientPlace, CongestionControl, Direction, Distribution, FaultKind, KeyDistribution, LeaseKind,
+    LockKind, Mix, Pacing, Peer, Scope, Shape, Target, WatchKind,
 };
 
 use super::aim::SearchTarget;
@@ -39,7 +39,7 @@ macro_rules! impl_from_text {
 }
 
 impl_from_text!(FromStr::from_str: Micros, Millis, Percent, Size, ByteCount, Nodes, SampleInterval, Lock, SearchTarget, ExtraFault, Task);
-impl_from_text!(choice: FaultKind, Distribution, Scope, Direction, Pacing, KeyDistribution, LeaseKind, WatchKind, Profile);
+impl_from_text!(choice: FaultKind, Distribution, Scope, Direction, Pacing, KeyDistribution, LeaseKind, WatchKind, Profile, CongestionControl);
 impl_from_text!(number: u8, u32, u64, f64);
 impl_from_text!(verbatim: String, Amount);
 

@@ -12,14 +12,14 @@ use std::time::{Duration, Instant};
 use futures_util::future::BoxFuture;
 use itertools::Itertools;
 use run_folder::RunSpec;
-use run_folder::spec::ClientPlace;
+use run_folder::spec::{ClientPlace, CongestionControl};
 use tracing::debug;
 
 use self::agents::{CLIENT, expect, listen, spec, start_agents};
 use self::faults::{at_each_member, clear_stale_faults};
 use self::members::access_to;
 use super::network_location::{NetworkLocation, client_threads};
-use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform, Ports};
+use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
 use crate::agent::Agent;
 use crate::docker::{
@@ -59,8 +59,9 @@ pub struct Containers {
     /// Address of each member's client port, as seen from the clients.
     reached: Vec<SocketAddr>,
     checked: Mutex<Instant>,
+    congestion_control: Option<CongestionControl>,
     /// Kept because their connections must stay open as long as the containers run.
-    _sidecars: Vec<Sidecar>,
+    sidecars: Vec<Sidecar>,
     folder: DataDir,
 }
 
@@ -75,6 +76,8 @@ impl Cluster {
             image: Some(format!("{} ({})", found.image, found.image_id)),
             engine: Some(containers.engine.version().to_owned()),
             ports: containers.ports(),
+            congestion_control_problem: containers.set_congestion_control().err().map(|error| error.to_string()),
+            container_settings: found.settings.clone(),
             ..Self::new(containers.members()?, containers.client()?, containers)
         };
         cluster.wait_until_ready().await?;
@@ -148,16 +151,30 @@ impl Containers {
             client,
             reached,
             checked: Mutex::new(Instant::now()),
-            _sidecars: sidecars,
+            congestion_control: spec.cluster.congestion_control,
+            sidecars,
             folder,
         })
     }
 
+    /// Sets the congestion control in the containers that were created for this run.
+    fn set_congestion_control(&self) -> Result<()> {
+        let Some(algorithm) = self.congestion_control.and_then(CongestionControl::algorithm) else { return Ok(()) };
+        self.client.iter().try_for_each(|agent| agent.set_congestion_control(algorithm))?;
+        if self.adopted {
+            return Err(Error::run("Laggard does not change containers that are already running"));
+        }
+        self.members.iter().try_for_each(|agent| agent.set_congestion_control(algorithm))
+    }
+
+    /// Returns the host's path of the first member's first mount.
+    fn data_path(&self) -> Option<PathBuf> {
+        self.cluster.members.first()?.mounts.iter().find_map(|mount| mount.split(' ').nth(1)).map(PathBuf::from)
+    }
+
     /// Returns the kind of file system that holds the members' data, as far as the host can see it.
     fn data_file_system(&self) -> String {
-        let mounts = self.cluster.members.first().map(|member| &member.mounts[..]).unwrap_or_default();
-        let source = mounts.iter().find_map(|mount| mount.split(' ').nth(1)).map(PathBuf::from);
-        let seen = source.map(|source| crate::system::host_info::file_system(&source)).unwrap_or_default();
+        let seen = self.data_path().map(|source| crate::system::host_info::file_system(&source)).unwrap_or_default();
         if seen.is_empty() { self.engine.storage_driver().to_owned() } else { seen }
     }
 
@@ -198,7 +215,7 @@ impl Containers {
         let access = self.access.clone();
         let sockets = match &self.client {
             Some(agent) => Sockets::lent(agent.clone(), access),
-            None => Sockets::own(access),
+            None => Sockets::own(access).with_congestion_control(self.congestion_control),
         };
         NetworkLocation::with_sockets(sockets, CLIENT, client_threads())
     }
@@ -362,6 +379,12 @@ impl Platform for Containers {
     fn client_location(&self, member: usize) -> Result<Option<NetworkLocation>> {
         let sockets = Sockets::lent(self.members[member].clone(), self.access.clone());
         NetworkLocation::with_sockets(sockets, CLIENT, client_threads()).map(Some)
+    }
+
+    fn footprint(&self) -> Option<Footprint> {
+        let members = self.cluster.members.iter().map(|member| member.state.pid);
+        let agents = self.sidecars.iter().map(|sidecar| sidecar.pid);
+        Some(Footprint { processes: members.chain(agents).collect::<Option<_>>()?, data: self.data_path() })
     }
 
     fn may_be_misconfigured(&self) -> bool {

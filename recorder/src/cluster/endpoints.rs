@@ -101,6 +101,10 @@ impl Platform for Endpoints {
         false
     }
 
+    fn shows_connections(&self) -> bool {
+        false
+    }
+
     fn can_probe_peers(&self) -> bool {
         !self.processes.is_empty()
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 use futures_util::future::{BoxFuture, join_all};
 use itertools::iproduct;
 use run_folder::manifest::MemberHost;
+use run_folder::spec::CongestionControl;
 
 use super::network_location::{NetworkLocation, client_threads};
 use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform, Ports};
@@ -46,6 +47,7 @@ impl Cluster {
         programs: &[etcd::Program],
         logs: &Path,
         data: Option<&Path>,
+        congestion_control: Option<CongestionControl>,
     ) -> Result<Self> {
         let logs = DataDir::create(logs)?;
         let paths: Vec<_> = programs.iter().map(|program| program.path().to_owned()).collect();
@@ -82,7 +84,8 @@ impl Cluster {
                 own_address: host.forwarded_address().into(),
             });
         }
-        let client = NetworkLocation::with_sockets(Sockets::own(access), "client", client_threads())?;
+        let sockets = Sockets::own(access).with_congestion_control(congestion_control);
+        let client = NetworkLocation::with_sockets(sockets, "client", client_threads())?;
         let data_file_system = hosts.first().map(|host| host.facts.data_file_system.clone()).unwrap_or_default();
         let here = host_info::facts().id;
         let client_member = hosts.iter().position(|host| host.facts.machine.id == here);
@@ -92,6 +95,7 @@ impl Cluster {
             // A fault must not hit the connections by which it is controlled.
             ports: Ports { all: vec![CLIENT_PORT, PEER_PORT], ..Ports::default() },
             client_member,
+            congestion_control_problem: Some("Laggard does not change the settings of hosts".to_owned()),
             ..Self::new(members, client, Hosts { hosts, logs })
         };
         if let Err(error) = cluster.wait_until_ready().await {

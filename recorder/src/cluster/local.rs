@@ -6,10 +6,10 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use run_folder::spec::{CLIENTS, Conditions, Distribution, Effect};
+use run_folder::spec::{CLIENTS, ClusterSpec, Conditions, CongestionControl, Distribution, Effect};
 
 use super::network_location::{NetworkLocation, client_threads};
-use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform};
+use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platform};
 use crate::access::Access;
 use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
@@ -22,7 +22,7 @@ use crate::faults::fault_process::FaultProcess;
 use crate::faults::placement::Site;
 use crate::faults::protocol::ProcessKind;
 use crate::faults::queue::standing::StandingDelays;
-use crate::faults::{self, Mechanism};
+use crate::faults::{self, Mechanism, congestion_control};
 use crate::sandbox::network::{Host, Network};
 use crate::system::address::Address;
 use crate::system::data_dir::DataDir;
@@ -51,16 +51,23 @@ impl Cluster {
     /// until all know the same leader.
     pub async fn up(
         programs: &[etcd::Program],
-        conditions: &Conditions,
+        spec: &ClusterSpec,
         data: &Path,
         filled: Option<&FilledData>,
     ) -> Result<Self> {
-        let (local, members) = Local::start(programs, conditions, data, filled).await?;
+        let network = Network::build(programs.len() as u8)?;
+        let congestion_control_problem =
+            spec.congestion_control.and_then(CongestionControl::algorithm).and_then(|name| {
+                let mut hosts = network.members.iter().chain([&network.client]);
+                Some(hosts.try_for_each(|host| host.namespace.run(|| congestion_control::set(name))).err()?.to_string())
+            });
+        let (local, members) = Local::start(network, programs, &spec.conditions, data, filled).await?;
         let client = local.client_at(&local.network.client)?;
         let mut cluster = Self {
             flags: local.processes.flags(),
             data_file_system: host_info::file_system(data),
-            conditions: conditions.clone(),
+            conditions: spec.conditions.clone(),
+            congestion_control_problem,
             ..Self::new(members, client, local)
         };
         cluster.wait_until_ready().await?;
@@ -75,6 +82,7 @@ impl Local {
     /// They are started one after the other: a starting member asks its peers whether it is new, and two that ask each
     /// other before either answers wait for two seconds.
     async fn start(
+        network: Network,
         programs: &[etcd::Program],
         conditions: &Conditions,
         data: &Path,
@@ -84,7 +92,6 @@ impl Local {
         if let Some(filled) = filled {
             filled.restore(data.path(), &(0..programs.len()).map(member_name).collect::<Vec<_>>())?;
         }
-        let network = Network::build(programs.len() as u8)?;
         // Before the members start, so that all their own measurements include the delays.
         let delays = delay_links(&network, conditions)?;
         if !conditions.disk_latencies.is_empty() {
@@ -179,6 +186,10 @@ impl Platform for Local {
 
     fn authority(&self) -> Option<PathBuf> {
         Authority::certificate_file(self.data.path())
+    }
+
+    fn footprint(&self) -> Option<Footprint> {
+        Some(Footprint { processes: Vec::new(), data: Some(self.data.path().to_owned()) })
     }
 
     fn child_processes(&self) -> Option<&MemberProcesses> {

@@ -114,6 +114,16 @@ pub trait Platform: Debug + Send + Sync {
         true
     }
 
+    /// Whether a member's location lists the member's own TCP connections.
+    fn shows_connections(&self) -> bool {
+        true
+    }
+
+    /// Returns what the cluster uses of this machine; `None` if that is unknown, or if the members run elsewhere.
+    fn footprint(&self) -> Option<Footprint> {
+        None
+    }
+
     /// Returns the next step for a user who asked for another version of etcd than the members run.
     fn version_hint(&self) -> &'static str {
         "omit the version, or use a cluster that runs that version"
@@ -129,6 +139,15 @@ pub trait Platform: Debug + Send + Sync {
     fn member_hosts(&self) -> Vec<MemberHost> {
         Vec::new()
     }
+}
+
+/// What a cluster uses of this machine, so that the load of other programs can be told apart.
+#[derive(Debug)]
+pub struct Footprint {
+    /// Its processes that do not descend from the recorder.
+    pub processes: Vec<i32>,
+    /// A path on the disk with the members' data.
+    pub data: Option<PathBuf>,
 }
 
 /// How packets travel between members and clients, which decides where a fault can hold them.

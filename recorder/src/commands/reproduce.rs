@@ -4,7 +4,7 @@ use std::path::Path;
 
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
-use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, EtcdSpec, Mechanism};
+use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, CongestionControl, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
 
 use crate::app::{definition, secrets};
@@ -44,6 +44,7 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
         check_app(app, trust_app, &original)?;
     }
     let mut spec = manifest.spec.clone();
+    spec.cluster.congestion_control.get_or_insert(CongestionControl::Host);
     // Earlier releases recorded passwords within URLs.
     if let Some(app) = &mut spec.workload.app {
         secrets::hide_in_definition(app);

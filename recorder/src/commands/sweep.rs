@@ -5,6 +5,7 @@
 
 pub(crate) mod adaptive;
 mod default_plan;
+mod disturbed;
 mod estimate;
 mod job_file;
 mod parts;
@@ -115,8 +116,12 @@ pub fn record(typed: &SweepCommand) -> Result<u8> {
         default_plan::announce(&plan);
         places.cluster = default_plan::choose_cluster(&places, typed.dry_run)?;
     }
+    let keeps_host_tcp = resume::predates_congestion_control(&plan, earlier.as_ref().or(shared.as_ref()));
     choose(&places, plan.runs.iter().any(|run| run.spec.has_fault()))?
         .apply(plan.runs.iter_mut().map(|run| &mut run.spec))?;
+    if keeps_host_tcp {
+        plan.runs.iter_mut().for_each(|run| run.spec.cluster.congestion_control = None);
+    }
     let mut repeats = precision.map(|precision| Until::new(precision, &mut plan, earlier.as_ref()));
     plan.runs.iter().try_for_each(|run| value_size::check_request_limit(&run.spec))?;
     let specs = plan.runs.iter().map(|run| &run.spec);

@@ -76,6 +76,13 @@ pub(super) fn access(status: &ClusterStatus) -> Result<Access> {
     if status.backend == Backend::Docker { containers::access() } else { sandbox::access(addresses) }
 }
 
+fn warn_of_congestion_control(problem: &str) {
+    terminal::line(format_args!(
+        "warning: cannot set TCP's congestion control, so the members use this machine's: {}",
+        run_folder::message::one_line(problem)
+    ));
+}
+
 /// Prints which options of etcdctl a new cluster with these flags needs.
 fn print_access(flags: &[String]) {
     let options: Vec<_> = options_of_etcdctl(flags).map(|(option, value)| format!("{option}={value}")).collect();

@@ -44,6 +44,8 @@ pub struct FoundCluster {
     pub(crate) image_note: Option<String>,
     /// Arguments of the first member's program.
     pub flags: Vec<String>,
+    /// The first member's limits and variables that can change a result.
+    pub(crate) settings: BTreeMap<String, String>,
 }
 
 /// A member's container.
@@ -200,6 +202,7 @@ fn cluster_of(names: &Naming, listed: &[Listed]) -> Result<FoundCluster> {
         made_in: first.label(labels::MADE_IN).map(str::to_owned),
         image_note: None,
         flags: first.inspected.args.clone().unwrap_or_default(),
+        settings: super::settings::read(&first.inspected),
     })
 }
 

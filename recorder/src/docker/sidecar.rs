@@ -99,6 +99,8 @@ pub struct Sidecar {
     pub name: String,
     /// Its id.
     pub id: String,
+    /// Id of its first process, once its agent has connected.
+    pub pid: Option<i32>,
     output: Arc<Mutex<VecDeque<u8>>>,
     listening: tokio::task::JoinHandle<()>,
 }
@@ -146,7 +148,7 @@ impl Engine {
             let attached = self.call_to(&format!("to attach to container {name}"), attached).await?;
             let output = Arc::default();
             let listening = tokio::spawn(listen(attached, Arc::clone(&output)));
-            let sidecar = Sidecar { name: name.clone(), id: id.clone(), output, listening };
+            let sidecar = Sidecar { name: name.clone(), id: id.clone(), pid: None, output, listening };
             let started = self.call(self.docker.start_container(&id, None)).await;
             started.map_err(|failure| self.explain_sidecar(spec, "to start", &name, &failure))?;
             Ok(sidecar)

@@ -19,7 +19,10 @@ use super::netlink::{MSG_ERROR, Messages, REQUEST, attribute, send};
 const DUMP: u16 = 0x300;
 const MSG_DONE: u16 = 3;
 const SOCK_DIAG_BY_FAMILY: u16 = 20;
+const ACK: u16 = 4;
+const SOCK_DESTROY: u16 = 21;
 const INFO: u16 = 2;
+const CONGESTION_CONTROL: u16 = 4;
 /// All states except those without a remote end (closed, listening) or without a process (`TIME_WAIT`, half open).
 const STATES: u32 = 1 << 1 | 1 << 2 | 1 << 4 | 1 << 5 | 1 << 8 | 1 << 9 | 1 << 11;
 const ENTRY_BYTES: usize = 72;
@@ -31,7 +34,7 @@ const BYTES_RECEIVED: usize = 128;
 const BYTES_SENT: usize = 200;
 
 /// A TCP connection and its counters since it was made.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Connection {
     /// The kernel's identifier of the connection, which is never reused.
     pub cookie: u64,
@@ -51,6 +54,8 @@ pub struct Connection {
     pub rtt_us: u32,
     /// Whether its segments have TCP's timestamp option.
     pub has_timestamps: bool,
+    /// Name of its congestion control.
+    pub congestion_control: Option<String>,
 }
 
 /// Opens a socket on which the kernel lists the connections of the calling thread's network namespace.
@@ -69,16 +74,13 @@ pub fn list(lister: &OwnedFd) -> io::Result<Vec<Connection>> {
     let mut connections = Vec::new();
     let mut buffer = vec![0; 64 * 1024];
     for family in [libc::AF_INET, libc::AF_INET6] {
-        send(lister, &request(family as u8))?;
+        send(lister, &request(SOCK_DIAG_BY_FAMILY, DUMP, family, &[]))?;
         'answer: loop {
             let length = recv(lister.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
             for (kind, body) in Messages(&buffer[..length]) {
                 match kind {
                     MSG_DONE => break 'answer,
-                    MSG_ERROR => {
-                        let negative_errno = body.first_chunk().copied().map_or(0, i32::from_ne_bytes);
-                        return Err(io::Error::from_raw_os_error(-negative_errno));
-                    }
+                    MSG_ERROR => return Err(io::Error::from_raw_os_error(errno(body))),
                     _ => connections.extend(connection_of(body)),
                 }
             }
@@ -87,17 +89,47 @@ pub fn list(lister: &OwnedFd) -> io::Result<Vec<Connection>> {
     Ok(connections)
 }
 
-/// Builds a request for all TCP connections of an address family.
-fn request(family: u8) -> Vec<u8> {
+/// Aborts a connection in the socket's network namespace, unless it is gone already.
+///
+/// # Errors
+/// The kernel's error, for example when it lacks `CONFIG_INET_DIAG_DESTROY`.
+pub fn close(lister: &OwnedFd, connection: &Connection) -> io::Result<()> {
+    let ends = [connection.local, connection.remote];
+    let mut id: Vec<u8> = ends.iter().flat_map(|end| end.port().to_be_bytes()).collect();
+    for end in ends {
+        match end.ip() {
+            IpAddr::V4(address) => id.extend(address.octets().into_iter().chain([0; 12])),
+            IpAddr::V6(address) => id.extend(address.octets()),
+        }
+    }
+    // Any interface.
+    id.extend([0; 4]);
+    id.extend(connection.cookie.to_ne_bytes());
+    let family = if connection.local.is_ipv4() { libc::AF_INET } else { libc::AF_INET6 };
+    send(lister, &request(SOCK_DESTROY, ACK, family, &id))?;
+    let mut buffer = [0; 1024];
+    let length = recv(lister.as_raw_fd(), &mut buffer, MsgFlags::empty())?;
+    match Messages(&buffer[..length]).next().map_or(libc::EPROTO, |(_, body)| errno(body)) {
+        0 | libc::ENOENT | libc::ESTALE => Ok(()),
+        errno => Err(io::Error::from_raw_os_error(errno)),
+    }
+}
+
+fn errno(error_message: &[u8]) -> i32 {
+    -error_message.first_chunk().copied().map_or(0, i32::from_ne_bytes)
+}
+
+/// Builds a request about the TCP connection with this id, or with an empty id about all of an address family.
+fn request(kind: u16, flags: u16, family: i32, id: &[u8]) -> Vec<u8> {
     let mut message = Vec::new();
     message.extend(72_u32.to_ne_bytes());
-    message.extend(SOCK_DIAG_BY_FAMILY.to_ne_bytes());
-    message.extend((REQUEST | DUMP).to_ne_bytes());
+    message.extend(kind.to_ne_bytes());
+    message.extend((REQUEST | flags).to_ne_bytes());
     // Sequence number and port: the socket carries one exchange only.
     message.extend([0; 8]);
-    message.extend([family, libc::IPPROTO_TCP as u8, 1 << (INFO - 1), 0]);
+    message.extend([family as u8, libc::IPPROTO_TCP as u8, 1 << (INFO - 1) | 1 << (CONGESTION_CONTROL - 1), 0]);
     message.extend(STATES.to_ne_bytes());
-    // Any address and port.
+    message.extend(id);
     message.resize(72, 0);
     message
 }
@@ -127,6 +159,8 @@ fn connection_of(entry: &[u8]) -> Option<Connection> {
         received: number(BYTES_RECEIVED)?,
         rtt_us: info.get(RTT..RTT + 4)?.try_into().ok().map(u32::from_ne_bytes)?,
         has_timestamps: info.get(OPTIONS)? & OPTION_TIMESTAMPS != 0,
+        congestion_control: attribute(&entry[ENTRY_BYTES..], CONGESTION_CONTROL)
+            .map(|name| String::from_utf8_lossy(name).trim_end_matches('\0').to_owned()),
     })
 }
 
@@ -186,7 +220,7 @@ impl Traffic {
     pub fn between(readings: &[Reading], from_ns: i64, until_ns: i64, meant: &ConnectionFilter) -> Option<Self> {
         let mut readings = readings.iter().filter(|reading| (from_ns..=until_ns).contains(&reading.time_ns));
         let of = |reading: &Reading| -> Vec<Connection> {
-            reading.connections.iter().copied().filter(|one| meant.has(one)).collect()
+            reading.connections.iter().filter(|one| meant.has(one)).cloned().collect()
         };
         let at_first: BTreeMap<_, _> = of(readings.next()?).into_iter().map(|one| (one.cookie, one)).collect();
         let mut at_last = BTreeMap::new();
@@ -262,6 +296,7 @@ mod tests {
             received: 10 * sent,
             rtt_us: 100 * cookie as u32,
             has_timestamps: true,
+            congestion_control: None,
         }
     }
 
@@ -271,8 +306,8 @@ mod tests {
         let other = Connection { local: "10.0.0.1:2379".parse().unwrap(), ..connection(9, "10.0.0.9:5000", 0) };
         let readings = [
             look(0, &[connection(1, "10.0.0.2:4000", 100)]),
-            look(10, &[connection(1, "10.0.0.2:4000", 300), other]),
-            look(20, &[connection(1, "10.0.0.2:4000", 500), connection(2, "10.0.0.3:4000", 50), other]),
+            look(10, &[connection(1, "10.0.0.2:4000", 300), other.clone()]),
+            look(20, &[connection(1, "10.0.0.2:4000", 500), connection(2, "10.0.0.3:4000", 50), other.clone()]),
             // A closed connection counts with its last values.
             look(30, &[connection(2, "10.0.0.3:4000", 60), Connection { sent: 1000, ..other }]),
             look(40, &[connection(2, "10.0.0.3:4000", 900)]),

@@ -6,19 +6,22 @@ mod members;
 pub mod raw;
 mod signs;
 
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use member_logs::MemberLogs;
 use members::MemberSampler;
 use raw::MemberFiles;
 use run_folder::Sample;
+use run_folder::interference::Interference;
 use run_folder::sample::metric;
 
 use crate::cluster::Cluster;
 use crate::recording::RowSink;
 use crate::recording::ticker::{Slot, Ticker};
 use crate::system::clock::RunClock;
-use crate::system::host_info;
+use crate::system::interference::InterferenceMeter;
+use crate::system::{host_info, lock};
 
 const RECORDER_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -29,6 +32,7 @@ pub struct Samplers {
     members: MemberSampler,
     logs: Option<MemberLogs>,
     raw: Option<MemberFiles>,
+    meter: Option<Arc<Mutex<InterferenceMeter>>>,
 }
 
 impl Samplers {
@@ -50,8 +54,18 @@ impl Samplers {
             let location = &cluster.members[source.endpoint.unwrap_or(0)].location;
             tasks.push(location.spawn(members.clone().sample_metrics(source.clone(), ticker)).abort_handle());
         }
-        tasks.push(tokio::spawn(sample_recorder(clock, sink.clone())).abort_handle());
-        Self { tasks, members, logs: Some(MemberLogs::start(cluster, clock, sink, raw.as_ref())), raw }
+        let footprint = cluster.platform.footprint();
+        let meter =
+            footprint.map(|own| Arc::new(Mutex::new(InterferenceMeter::new(&own.processes, own.data.as_deref()))));
+        tasks.push(tokio::spawn(sample_recorder(clock, sink.clone(), meter.clone())).abort_handle());
+        Self { tasks, members, logs: Some(MemberLogs::start(cluster, clock, sink, raw.as_ref())), raw, meter }
+    }
+
+    /// Returns the load of other programs until now; `None` if it was not measured.
+    pub fn interference(&self, clock: RunClock) -> Option<Interference> {
+        let mut meter = lock(self.meter.as_ref()?);
+        meter.sample(clock.now_ns());
+        meter.interference()
     }
 
     /// Stops sampling once everything that the members have logged so far is recorded. Returns what could not be read,
@@ -72,7 +86,7 @@ impl Drop for Samplers {
     }
 }
 
-async fn sample_recorder(clock: RunClock, sink: RowSink) {
+async fn sample_recorder(clock: RunClock, sink: RowSink, meter: Option<Arc<Mutex<InterferenceMeter>>>) {
     let mut ticker = Ticker::new(Slot::Recorder, RECORDER_INTERVAL, clock, &sink);
     loop {
         ticker.tick().await;
@@ -84,8 +98,11 @@ async fn sample_recorder(clock: RunClock, sink: RowSink) {
         ];
         let steal = host_info::cpu_ticks().map(|(steal, _)| (metric::HOST_STEAL_S, host_info::ticks_to_s(steal)));
         let time_ns = clock.now_ns();
+        let load = meter.as_ref().and_then(|meter| lock(meter).sample(time_ns));
+        let other_cpus = load.map(|load| (metric::OTHER_CPUS, load.cpus));
+        let other_disk = load.and_then(|load| Some((metric::OTHER_DISK_BYTES_PER_S, load.disk_bytes_per_s?)));
         let sample =
             |(name, value): (&str, f64)| Sample { time_ns, member: None, metric: name.to_owned(), label: None, value };
-        sink.samples(values.into_iter().chain(steal).map(sample).collect());
+        sink.samples(values.into_iter().chain(steal).chain(other_cpus).chain(other_disk).map(sample).collect());
     }
 }

@@ -5,7 +5,8 @@ use std::path::Path;
 use nix::unistd::geteuid;
 use run_folder::RunSpec;
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, Effect, EtcdSpec, FaultSpec, Maintenance, Peer, Target, is_version,
+    Attachment, Backend, ClientPlace, ClusterSpec, CongestionControl, Effect, EtcdSpec, FaultSpec, Maintenance, Peer,
+    Target, is_version,
 };
 
 use crate::cli::{ClusterKind, Places};
@@ -32,6 +33,8 @@ pub struct Choice {
     backend: Backend,
     /// Names of the running containers; `None` when members are still to be created.
     members: Option<Vec<String>>,
+    /// Whether Laggard starts the members, or has started them.
+    is_own: bool,
     /// Number of hosts that get a member each; 0 if all are on this machine.
     hosts: u8,
     /// Mechanisms that work with the engine's kernel; empty for the sandbox, which tries them itself.
@@ -65,7 +68,8 @@ impl Choice {
         if places.endpoints.is_some() {
             refuse_options_for_own(places)?;
             let containers = if has_faults { containers_behind(places)? } else { None };
-            let found = containers.unwrap_or_else(|| Self { backend: Backend::Endpoints, ..Self::sandbox() });
+            let found =
+                containers.unwrap_or_else(|| Self { backend: Backend::Endpoints, is_own: false, ..Self::sandbox() });
             return Ok(Self { external: Some(places.clone()), ..found });
         }
         let mut etcd = plan::etcd::spec(&places.etcd.clone().with_environment())?;
@@ -96,6 +100,7 @@ impl Choice {
         Self {
             backend: Backend::Sandbox,
             members: None,
+            is_own: true,
             hosts: 0,
             mechanisms: Vec::new(),
             is_rootless: false,
@@ -135,6 +140,10 @@ impl Choice {
         let mut specs: Vec<_> = specs.collect();
         for spec in specs.iter_mut().filter(|spec| self.external.is_some() || spec.workload.app.is_some()) {
             external::keep_to_own_keys(&mut spec.workload);
+        }
+        let default = if self.is_own { CongestionControl::default() } else { CongestionControl::Host };
+        for spec in &mut specs {
+            spec.cluster.congestion_control.get_or_insert(default);
         }
         if let Some(places) = &self.external
             && self.backend == Backend::Endpoints
@@ -430,8 +439,16 @@ async fn look_at_engine(places: &Places) -> Result<Choice> {
         (None, _) => {}
     }
     let mechanisms = containers::mechanisms(&engine, &probe_folder(&places.dir)).await?;
+    let is_own = found.as_ref().is_none_or(|found| found.made_by_us);
     let members = found.map(|found| found.members.into_iter().map(|member| member.name).collect());
-    Ok(Choice { backend: Backend::Docker, members, mechanisms, is_rootless: engine.is_rootless(), ..Choice::sandbox() })
+    Ok(Choice {
+        backend: Backend::Docker,
+        members,
+        is_own,
+        mechanisms,
+        is_rootless: engine.is_rootless(),
+        ..Choice::sandbox()
+    })
 }
 
 /// Returns the folder for the socket of the container in which mechanisms are tried.

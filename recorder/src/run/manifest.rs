@@ -2,7 +2,7 @@
 
 use run_folder::known_faults;
 use run_folder::manifest::{self, Clock, Generator, Leaders, Manifest, Member, Rows, Status};
-use run_folder::spec::Attachment;
+use run_folder::spec::{Attachment, CongestionControl};
 
 use crate::cluster::Cluster;
 use crate::discovery::member_status::hexadecimal;
@@ -33,6 +33,7 @@ pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
         leaders: Leaders::default(),
         fault_targets: Vec::new(),
         host: host_info::facts(),
+        interference: None,
         generator: None,
         rows: Rows::default(),
         store: None,
@@ -67,6 +68,8 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
         voters: cluster.voters,
         outside_leaders: Vec::new(),
         conditions: cluster.measured_conditions.clone(),
+        congestion_control: None,
+        container_settings: cluster.container_settings.clone(),
         shared_endpoints: (0..cluster.members.len()).filter(|index| cluster.member_index.is_shared(*index)).collect(),
     };
     member_ids(manifest, cluster);
@@ -77,6 +80,21 @@ pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
             "etcd's data is on a tmpfs, where fsync does nothing, so write latency is unrealistically low".into(),
         );
     }
+}
+
+/// Adds the congestion control that the connections use, and a warning unless it is the requested one.
+pub(super) async fn congestion_control(manifest: &mut Manifest, cluster: &Cluster) {
+    manifest.cluster.congestion_control = cluster.measure_congestion_control().await;
+    let Some(requested) = manifest.spec.cluster.congestion_control.and_then(CongestionControl::algorithm) else {
+        return;
+    };
+    let problem = match manifest.congestion_control() {
+        Some(used) if used == requested => return,
+        Some(used) => format!("TCP's congestion control is {used} instead of {requested}"),
+        None => format!("TCP's congestion control is unknown, and may not be {requested}"),
+    };
+    let cause = cluster.congestion_control_problem.as_ref().map_or(String::new(), |cause| format!(" ({cause})"));
+    manifest.warnings.push(format!("{problem}, which changes the effect of heavy packet loss{cause}"));
 }
 
 /// Adds what is known of the cluster after the workload.

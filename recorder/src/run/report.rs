@@ -2,7 +2,7 @@
 
 use findings::text::fault::describe_faults;
 use findings::text::numbers::counted;
-use findings::text::{self, Subject};
+use findings::text::{self, Subject, interference};
 use run_folder::in_words::{beside_the_mix, imitation_caveat};
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
@@ -65,6 +65,7 @@ pub(super) fn print_result(folder: &RunFolder) -> Result<()> {
 fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     let hint = format!("`analyze verdict --pattern {}`", manifest.spec.label);
     if manifest.rows.operations > OPERATIONS_MAX {
+        interference::caveat(&[manifest], &[], &[]).into_iter().for_each(terminal::line);
         terminal::line(format_args!(
             "note: the run is too large to summarize automatically; run {hint} to see the results"
         ));
@@ -77,6 +78,7 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
         let fault = describe_faults(manifest, &run_folder::reader::faults(folder)?);
         terminal::line(text::fault_headline(&findings, Subject::new(kind, &fault, &manifest.spec)));
     }
+    interference::caveat(&[manifest], &[], &findings).into_iter().for_each(terminal::line);
     findings.retain(|finding| {
         has_fault || finding.is_harm() || !finding.quantity.is_about_requests() || finding.quantity.is_app()
     });
@@ -107,12 +109,16 @@ pub(super) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepPro
     let manifest = folder.manifest()?;
     let rate = manifest.generator.as_ref().map_or(0.0, |generator| generator.achieved_rate_per_s);
     let mut line = format!("{} {}: {rate:.0} ops/s", sweep_progress.numbered(), manifest.spec.label);
+    let disturbed = interference::describe(&manifest).map_or(String::new(), |load| format!("; disturbed: {load}"));
     let events = run_folder::reader::faults(folder)?;
     let (faults, warnings) = (manifest.spec.faults().count(), manifest.warnings.len());
     if faults > FAULTS_NAMED {
         let warnings =
             if warnings > 0 { format!(", {warnings} warnings in the run's manifest.json") } else { String::new() };
-        terminal::line(format_args!("{line}; {faults} faults confirmed{warnings} ({})", sweep_progress.outlook()));
+        terminal::line(format_args!(
+            "{line}; {faults} faults confirmed{warnings}{disturbed} ({})",
+            sweep_progress.outlook()
+        ));
         return Ok(());
     }
     for (number, fault) in manifest.spec.faults().enumerate() {
@@ -127,7 +133,7 @@ pub(super) fn print_result_in_sweep(folder: &RunFolder, sweep_progress: SweepPro
     for warning in &manifest.warnings {
         line += &format!("; warning: {warning}");
     }
-    terminal::line(format_args!("{line} ({})", sweep_progress.outlook()));
+    terminal::line(format_args!("{line}{disturbed} ({})", sweep_progress.outlook()));
     Ok(())
 }
 

@@ -167,6 +167,7 @@ impl Scenario<'_> {
         manifest: &mut Manifest,
     ) -> Result<()> {
         let Outcome { trouble, workload_end_ns, mut injected, healed } = outcome;
+        manifest.interference = observers.samplers.as_ref().and_then(|samplers| samplers.interference(clock));
         drop((observers.progress, observers.probes, faults));
         self.cluster.platform.wait_for_logs().await;
         if let Some(samplers) = observers.samplers {

@@ -101,10 +101,12 @@ async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &Run
     let cluster = match members {
         ClusterSource::Programs(programs) => {
             let filled = filled_data(planned, programs).filter(FilledData::exists);
-            return Cluster::up(programs, &planned.spec.cluster.conditions, &data, filled.as_ref()).await;
+            return Cluster::up(programs, &planned.spec.cluster, &data, filled.as_ref()).await;
         }
         ClusterSource::Hosts(hosts, programs) => {
-            return Cluster::on_hosts(hosts, programs, &data, planned.places.data_dir.as_deref()).await;
+            let congestion_control = planned.spec.cluster.congestion_control;
+            return Cluster::on_hosts(hosts, programs, &data, planned.places.data_dir.as_deref(), congestion_control)
+                .await;
         }
         ClusterSource::Endpoints(addressed) => {
             let mut cluster =

@@ -1,11 +1,23 @@
 //! Reads facts about the machine for the manifest and the samples.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
 use procfs::process::Process;
 use run_folder::manifest::Host;
 use sha2::{Digest, Sha256};
+
+/// The variables of Go's runtime that members inherit.
+pub const GO_VARIABLES: [&str; 2] = ["GOMAXPROCS", "GODEBUG"];
+
+/// Kernel settings that apply in a new network namespace too. Its other TCP settings are the kernel's defaults.
+const SETTING_FILES: [(&str, &str); 4] = [
+    ("tcp_rmem", "/proc/sys/net/ipv4/tcp_rmem"),
+    ("tcp_wmem", "/proc/sys/net/ipv4/tcp_wmem"),
+    ("cpu_governor", "/sys/devices/system/cpu/cpu0/cpufreq/scaling_governor"),
+    ("transparent_hugepages", "/sys/kernel/mm/transparent_hugepage/enabled"),
+];
 
 /// Returns the machine's facts; those that cannot be read stay empty.
 pub fn facts() -> Host {
@@ -18,7 +30,16 @@ pub fn facts() -> Host {
         memory_bytes: field("/proc/meminfo", "MemTotal").trim_end_matches(" kB").parse().unwrap_or(0) * 1024,
         load_average: [load_average(); 2],
         steal_percent: 0.0,
+        settings: inherited_settings(),
     }
+}
+
+fn inherited_settings() -> BTreeMap<String, String> {
+    let files = SETTING_FILES.map(|(name, file)| (name, fs::read_to_string(file).ok()));
+    let variables = GO_VARIABLES.map(|name| (name, std::env::var(name).ok()));
+    let nice = Process::myself().and_then(|process| process.stat()).ok().map(|stat| stat.nice.to_string());
+    let settings = files.into_iter().chain(variables).chain([("nice", nice)]);
+    settings.filter_map(|(name, value)| Some((name.to_owned(), value?.trim().replace('\t', " ")))).collect()
 }
 
 /// Returns a number that tells this machine from others, and does not reveal its name or id. Both go into it, because

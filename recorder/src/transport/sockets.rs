@@ -11,6 +11,7 @@ use std::{io, net};
 
 use futures_util::future::BoxFuture;
 use nix::sys::socket::{setsockopt, sockopt};
+use run_folder::spec::CongestionControl;
 use tokio::net::{TcpSocket, TcpStream, UnixStream};
 use tokio_util::either::Either;
 
@@ -45,6 +46,8 @@ pub struct Sockets {
     access: Access,
     /// `TCP_USER_TIMEOUT` of connections.
     user_timeout: Option<Duration>,
+    /// `TCP_CONGESTION` of connections.
+    congestion_control: Option<CongestionControl>,
 }
 
 impl Sockets {
@@ -66,6 +69,11 @@ impl Sockets {
     /// Makes the kernel close a connection when sent data, or the SYN, stay unacknowledged for `user_timeout`.
     pub(super) fn with_user_timeout(self, user_timeout: Option<Duration>) -> Self {
         Self { user_timeout, ..self }
+    }
+
+    /// Asks for a congestion control on each socket, for clients in a network whose routes are not Laggard's.
+    pub fn with_congestion_control(self, congestion_control: Option<CongestionControl>) -> Self {
+        Self { congestion_control, ..self }
     }
 
     /// Whether the sockets belong to an agent's namespace instead of the calling thread's.
@@ -123,6 +131,10 @@ impl Sockets {
         let socket = self.tcp(address)?;
         if let Some(timeout) = self.user_timeout {
             setsockopt(&socket, sockopt::TcpUserTimeout, &(timeout.as_millis() as u32))?;
+        }
+        if let Some(algorithm) = self.congestion_control.and_then(CongestionControl::algorithm) {
+            // Only root may choose every algorithm. The run measures the result, and warns if it differs.
+            let _ = setsockopt(&socket, sockopt::TcpCongestion, &algorithm.into());
         }
         socket.connect(address).await
     }

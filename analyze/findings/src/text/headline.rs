@@ -194,7 +194,7 @@ pub(super) fn open_questions<'a>(findings: impl Iterator<Item = &'a Finding>) ->
     join(&titles, 3, "or")
 }
 
-fn capitalized(text: &str) -> String {
+pub(super) fn capitalized(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map_or(String::new(), |first| first.to_uppercase().chain(letters).collect())
 }

@@ -4,9 +4,10 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 
 use findings::text::fault::describe_faults;
-use findings::text::{self, Subject};
+use findings::text::{self, Subject, interference};
 use findings::{Finding, Observations, Quantity, Reference};
 use polars::prelude::*;
+use run_folder::Manifest;
 use run_folder::in_words::imitation_caveat;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phase;
@@ -79,6 +80,7 @@ table_row! {
             "longest delay between a client learning of a write and a watcher receiving it; null without watchers";
         watch_missed: Option<u64>, "count",
             "writes that a watcher never received, counted per watcher; null without watchers";
+        disturbed: Option<u64>, "count", "runs during which other programs loaded the machine; null if there is none and some run was not measured";
     }
 }
 
@@ -169,6 +171,16 @@ fn count_saturated(group: &[&RunAnalysis]) -> usize {
     group.iter().filter_map(|run| run.listed.manifest.generator.as_ref()?.client_saturated.as_ref()).count()
 }
 
+fn manifests<'a>(runs: &[&'a RunAnalysis]) -> Vec<&'a Manifest> {
+    runs.iter().map(|run| &run.listed.manifest).collect()
+}
+
+fn count_disturbed(group: &[&RunAnalysis]) -> Option<u64> {
+    let runs = manifests(group);
+    let disturbed = runs.iter().filter(|run| run.disturbed_by().is_some()).count() as u64;
+    (disturbed > 0 || runs.iter().all(|run| run.interference.is_some())).then_some(disturbed)
+}
+
 /// Returns the lines about the circumstances of runs, which follow their findings.
 fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str, String)> {
     let first = group[0];
@@ -179,6 +191,12 @@ fn circumstances(group: &[&RunAnalysis], has_effects: bool) -> Vec<(&'static str
         lines.push((
             "client saturated",
             format!("the load generator may have added latency or limited throughput in {saturated} of {runs}"),
+        ));
+    }
+    if let Some(disturbed) = count_disturbed(group).filter(|disturbed| *disturbed > 0) {
+        lines.push((
+            "disturbed",
+            format!("other programs loaded the machine in {disturbed} of {}", counted(group.len(), "run")),
         ));
     }
     if first.factors.fault.is_none() && has_effects {
@@ -232,6 +250,11 @@ fn verdict(analysis: &Analysis, group: &[&RunAnalysis], delta: &[DeltaRow], pool
         headline += " The recording is incomplete.";
         lines.push(("incomplete", gaps));
     }
+    let uses_baselines = effects.is_some_and(|row| row.compared == Compared::DuringBaseline);
+    let baselines = if uses_baselines { analysis.all_baselines(group) } else { Vec::new() };
+    if let Some(caveat) = interference::caveat(&manifests(group), &manifests(&baselines), &findings) {
+        headline = format!("{headline} {caveat}");
+    }
 
     let [throughput, p50, p90, p99] = ["ops_per_s", "response_p50_ms", "response_p90_ms", "response_p99_ms"]
         .map(|metric| Effect::new(effects, metric));
@@ -278,6 +301,7 @@ fn verdict(analysis: &Analysis, group: &[&RunAnalysis], delta: &[DeltaRow], pool
         response_p99_recovery: recovered.map(|row| row.response_p99_recovery),
         longest_gap_s: recovery.as_ref().and_then(|row| row.longest_gap_most_s),
         client_saturated: count_saturated(group) as u64,
+        disturbed: count_disturbed(group),
         kind: Some(kind).filter(|kind| !kind.is_empty()),
         clients: clients(group),
     };

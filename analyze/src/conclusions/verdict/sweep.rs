@@ -1,7 +1,7 @@
 //! Summarises a sweep: which of its faults matter, which is the worst, and whether its controls show no effect.
 
 use findings::Finding;
-use findings::text::enumerate;
+use findings::text::{enumerate, harmed_controls};
 use polars::prelude::{PlIndexSet, PolarsResult};
 use run_folder::manifest::Role;
 
@@ -66,7 +66,12 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
     if missing > 0 {
         headline += &format!(" The sweep is missing {}.", counted(missing, "run"));
     }
-    let sentences = [headline.clone(), tally(&experiments), control_sentence(&controls, has_other_controls)];
+    let sentences = [
+        headline.clone(),
+        tally(&experiments),
+        control_sentence(&controls, has_other_controls),
+        disturbed_sentence(all),
+    ];
     SweepVerdictRow {
         sweep: sweep.clone(),
         sentence: sentences.into_iter().filter(|sentence| !sentence.is_empty()).collect::<Vec<_>>().join(" "),
@@ -142,17 +147,20 @@ fn tally(experiments: &[&Verdict]) -> String {
     }
 }
 
+fn disturbed_sentence(all: &[&Verdict]) -> String {
+    let disturbed = labels(all, |verdict| verdict.row.disturbed.is_some_and(|runs| runs > 0));
+    if disturbed.is_empty() {
+        return String::new();
+    }
+    format!("Other programs disturbed runs of {}.", enumerate(&disturbed, NAMED_MAX))
+}
+
 fn control_sentence(controls: &[&Verdict], has_others: bool) -> String {
     let harmed = labels(controls, |verdict| verdict.harm().is_some());
     match labels(controls, |_| true).len() {
         0 if has_others => "The selection excludes the control runs, which check for false alarms.".to_owned(),
         0 => "There is no control run to check for false alarms.".to_owned(),
-        _ if !harmed.is_empty() => {
-            format!(
-                "Harm was found in control runs ({}), whose fault should have no effect; check for other causes.",
-                enumerate(&harmed, NAMED_MAX)
-            )
-        }
+        _ if !harmed.is_empty() => harmed_controls(&harmed),
         1 => "No harm was found in the control experiment, whose fault should have no effect.".to_owned(),
         all => format!("No harm was found in the {all} control experiments, whose faults should have no effect."),
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, SecondsFormat};
 use findings::text::fault;
+use findings::text::interference;
 use maud::{Markup, html};
 use run_folder::spec::{Backend, FaultSpec, KeyDistribution, WorkloadSpec};
 use run_folder::{Manifest, SweepManifest};
@@ -127,6 +128,9 @@ fn cluster(part: &Part) -> Markup {
         (fact("etcd", &values(part, |run| {
             known(run, "cluster.etcd_version", || format!("version {}", run.listed.manifest.cluster.etcd_version))
         })))
+        (fact("TCP congestion control", &values(part, |run| {
+            run.listed.manifest.congestion_control().unwrap_or_else(|| "unknown".to_owned())
+        })))
         (fact("Data file system", &values(part, |run| {
             match run.listed.manifest.cluster.data_file_system.as_str() {
                 "" => "unknown".to_owned(),
@@ -162,7 +166,18 @@ fn conditions(part: &Part) -> Markup {
         0 => "no sign of a saturated load generator".to_owned(),
         _ => format!("the load generator was saturated in {}", counted(saturated, "run")),
     }));
+    words.push(other_load(&Vec::from_iter(part.runs().map(|run| &run.listed.manifest))));
     fact("Host load", &words)
+}
+
+/// Says whether other programs disturbed the runs, as far as that was measured.
+fn other_load(runs: &[&Manifest]) -> String {
+    let measured: Vec<_> = runs.iter().filter_map(|run| run.interference.as_ref()).collect();
+    interference::describe_runs(runs, "run").unwrap_or_else(|| match runs.len() - measured.len() {
+        0 if measured.iter().all(|run| run.is_disk_measured) => "no disturbance by other programs was found".to_owned(),
+        0 => "other programs left the CPUs free; their use of the disk was not measured".to_owned(),
+        unmeasured => format!("the load of other programs was not measured in {}", counted(unmeasured, "run")),
+    })
 }
 
 fn keys(workload: &WorkloadSpec) -> String {

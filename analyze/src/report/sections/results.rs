@@ -54,7 +54,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         }));
     }
     let table = text::delta::by_label(labels, false)?;
-    let saturation = runs::saturation_note(part.analysis.listed());
+    let distortions = runs::distortion_notes(part.analysis.listed());
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &part.subject())?;
     Ok(Some(html! {
         p {
@@ -62,7 +62,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
              the whole run, the baseline runs are the reference."
         }
         (numbers.figure(&svg, "Latency and throughput relative to no fault; grey bands show normal variation."))
-        @for note in part.tables.notes.iter().chain(&saturation) { p .aside { (note) } }
+        @for note in part.tables.notes.iter().chain(&distortions) { p .aside { (note) } }
         details { summary { "Table of ratios" } (numbers.table(&table, "Latency and throughput with each fault, relative to no fault, with repeats pooled.")) }
     }))
 }

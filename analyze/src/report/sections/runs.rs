@@ -44,6 +44,7 @@ fn details(run: &RunAnalysis, verdicts: &[Verdict]) -> Result<Markup> {
                 " " (runs::fault_in_words(&run.listed))
                 @if changes > 0 { " " span .flag { "leader changed" } }
                 @if runs::client_saturated(manifest).is_some() { " " span .flag { "client saturated" } }
+                @if manifest.disturbed_by().is_some() { " " span .flag { "disturbed" } }
                 @if !manifest.warnings.is_empty() {
                     " " span .flag { (counted(manifest.warnings.len(), "warning")) }
                 }

@@ -16,8 +16,8 @@ use crate::plots::overview;
 use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::metric::{Metric, Statistic, Time};
-use crate::tables::seconds;
 use crate::tables::summary::SummaryRow;
+use crate::tables::{runs, seconds};
 use run_folder::phases::Phase;
 
 /// Widths of the plot on laptops and on phones.
@@ -42,6 +42,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     };
     Ok(Some(html! {
         p .answer { (headline) }
+        @for note in runs::distortion_notes(part.analysis.listed()) { p .aside { "Note: " (note) "." } }
         @if let Some((svgs, caption)) = plot(part, &verdicts)? { (numbers.responsive_figure(&svgs, &caption)) }
         (numbers.table(&table(part, &verdicts), "Response time in milliseconds, worst first."))
         @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }

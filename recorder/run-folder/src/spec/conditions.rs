@@ -2,7 +2,9 @@
 
 use std::fmt;
 
+use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
+use strum::IntoStaticStr;
 
 use super::us_as_typed;
 
@@ -23,6 +25,29 @@ pub struct Conditions {
     pub disk_latencies: Vec<DiskLatency>,
     /// The member that leads at the start.
     pub leader: Option<String>,
+}
+
+/// The congestion control that a run asks of TCP.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, ValueEnum, IntoStaticStr)]
+#[serde(rename_all = "snake_case")]
+#[strum(serialize_all = "snake_case")]
+pub enum CongestionControl {
+    /// The default of most Linux distributions; slows down when packets are lost
+    #[default]
+    Cubic,
+    /// Paces by the measured bandwidth, and tolerates more loss
+    Bbr,
+    /// The classic algorithm
+    Reno,
+    /// Whatever this machine uses
+    Host,
+}
+
+impl CongestionControl {
+    /// Returns the kernel's name for the algorithm; `None` for the host's.
+    pub fn algorithm(self) -> Option<&'static str> {
+        (self != Self::Host).then(|| self.into())
+    }
 }
 
 /// A named group of hosts.

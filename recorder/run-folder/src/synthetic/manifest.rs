@@ -45,6 +45,7 @@ pub(super) fn new(run: &Shape, now: DateTime<Utc>) -> Manifest {
             memory_bytes: 8 << 30,
             load_average: [0.5, 1.5],
             steal_percent: 0.1,
+            ..Host::default()
         },
         generator: Some(Generator {
             lag_p50_us: 7.0,
@@ -58,6 +59,7 @@ pub(super) fn new(run: &Shape, now: DateTime<Utc>) -> Manifest {
         }),
         rows: Rows::default(),
         store: None,
+        interference: None,
         silent_programs: Vec::new(),
         warnings: vec!["synthetic run, not recorded from a cluster".to_owned()],
     }

@@ -88,13 +88,14 @@ pub(super) async fn expect(
         Err(error) => return Err(error),
     };
     let mut agents = Vec::new();
-    for (((agent, process), sidecar), name) in come.into_iter().zip(&sidecars).zip(names) {
+    for (((agent, process), sidecar), name) in come.into_iter().zip(&mut sidecars).zip(names) {
         // The socket's folder is writable for a group, so another process could have connected.
         if engine.state(&sidecar.id).await?.pid != Some(process) {
             return Err(Error::run(format!(
                 "an unknown process ({process}) connected to the recorder, claiming to be its helper for {name}"
             )));
         }
+        sidecar.pid = Some(process);
         agents.push(agent);
     }
     Ok((agents, sidecars))

@@ -32,6 +32,14 @@ pub(super) fn plan(file: &PlanFile, asked: &Asked, earlier: Option<&SweepManifes
     }
 }
 
+/// Whether an older release began the sweep, with the host's congestion control, and the plan still asks for no other.
+pub(super) fn predates_congestion_control(plan: &SweepPlan, earlier: Option<&SweepManifest>) -> bool {
+    earlier.is_some_and(|earlier| {
+        let specs = earlier.runs.iter().map(|run| &run.spec);
+        specs.chain(plan.runs.iter().map(|run| &run.spec)).all(|spec| spec.cluster.congestion_control.is_none())
+    })
+}
+
 /// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders.
 /// `etcd_version` is that of the installed etcd, if it matters. Fails with a list of the differences, unless `--force`.
 pub(super) fn merge(

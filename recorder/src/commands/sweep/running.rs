@@ -13,12 +13,13 @@ use run_folder::sweep::{Attempt, SweepRun};
 use run_folder::{Manifest, RunFolder, SweepManifest};
 
 use super::adaptive::Ended;
+use super::disturbed::Reruns;
 use super::estimate::Estimator;
 use super::summary;
 use super::until::Until;
 use crate::cli::SweepCommand;
 use crate::plan::PlannedRun;
-use crate::plan::sweep::is_capacity_of;
+use crate::plan::sweep::{is_capacity_of, length_ms};
 use crate::run::invocation::{self, Batch, EndMessage};
 use crate::run::progress::{Estimate, SweepProgress};
 use crate::system::data_dir::DataDir;
@@ -53,7 +54,9 @@ pub(super) fn recover_run(results: &Path, run: &str) -> bool {
 /// of one run to the first operation of the next one's warm-up.
 fn times_between_runs_ns(sweep: &SweepManifest, results: &Path, since_unix_ns: i64) -> Vec<i64> {
     let attempts = sweep.runs.iter().flat_map(|run| &run.attempts);
-    let manifests = attempts.filter_map(|attempt| RunFolder::open(&results.join(&attempt.run)).ok()?.manifest().ok());
+    let superseded = RunFolder::list(&sweep.attempts_folder(results)).unwrap_or_default();
+    let folders = attempts.filter_map(|attempt| RunFolder::open(&results.join(&attempt.run)).ok()).chain(superseded);
+    let manifests = folders.filter_map(|folder| folder.manifest().ok());
     let span = |Manifest { clock, spec, .. }: Manifest| {
         let start_ns = clock.origin_unix_ns - clock::ms_to_ns(spec.workload.warm_up_ms);
         (clock.origin_unix_ns > 0 && clock.ended_unix_ns > 0).then_some((start_ns, clock.ended_unix_ns))
@@ -63,6 +66,10 @@ fn times_between_runs_ns(sweep: &SweepManifest, results: &Path, since_unix_ns: i
     let mut times_ns: Vec<_> = spans.windows(2).map(|pair| pair[1].0 - pair[0].1).collect();
     times_ns.sort_unstable();
     times_ns
+}
+
+fn read_manifest(results: &Path, run: &str) -> Option<Manifest> {
+    RunFolder::open(&results.join(run)).ok()?.manifest().ok()
 }
 
 pub(super) fn planned_run(typed: &SweepCommand, manifest: &SweepManifest, run: &SweepRun) -> PlannedRun {
@@ -86,6 +93,7 @@ pub(super) struct RunningSweep<'a> {
     began: Instant,
     began_unix_ns: i64,
     estimator: Estimator,
+    reruns: Reruns,
 }
 
 impl<'a> RunningSweep<'a> {
@@ -100,6 +108,10 @@ impl<'a> RunningSweep<'a> {
             began: Instant::now(),
             began_unix_ns: clock::unix_ns(),
             estimator: Estimator::default(),
+            reruns: Reruns::new(
+                !typed.keep_disturbed,
+                typed.places.own_data_dir().unwrap_or(&typed.places.dir).clone(),
+            ),
         }
     }
 
@@ -116,10 +128,13 @@ impl<'a> RunningSweep<'a> {
             self.time_left()
         ));
         self.outlook().iter().for_each(terminal::line);
+        if self.pending().iter().any(|run| matches!(run.spec.cluster.backend, Backend::Sandbox | Backend::Docker)) {
+            self.reruns.warn_if_busy();
+        }
         self.filled_databases = self.place_for_filled_databases()?;
         let mut supervisor = Supervisor::new()?;
         loop {
-            while let Some(batch) = self.next_batch() {
+            while let Some(batch) = self.next_rerun().or_else(|| self.next_batch()) {
                 let began = Instant::now();
                 let code = supervisor.run(|| invocation::record_batch(&batch))?;
                 self.read_results(&batch, began.elapsed())?;
@@ -188,7 +203,7 @@ impl<'a> RunningSweep<'a> {
     fn next_batch(&mut self) -> Option<Batch> {
         let mut runs: Vec<(PlannedRun, EndMessage)> = Vec::new();
         let mut first: Option<SweepRun> = None;
-        let failed = self.manifest.runs.iter().filter(|run| run.finished().is_none() && self.was_tried(run)).count();
+        let failed = self.count_failed();
         let expected = self.until.as_ref().map_or(&[][..], Until::expected);
         let total = self.manifest.runs.len() + expected.len();
         let pending: Vec<SweepRun> = self.pending().into_iter().cloned().collect();
@@ -222,6 +237,36 @@ impl<'a> RunningSweep<'a> {
             }
         }
         first.map(|_| Batch { runs })
+    }
+
+    /// Returns a second attempt at a disturbed run. Experiments wait for the end, by when the disturbance may be over. A
+    /// measurement of capacity cannot, because the rates of the following runs depend on it.
+    fn next_rerun(&mut self) -> Option<Batch> {
+        let pending = self.pending();
+        let has_only_capacity = self
+            .manifest
+            .runs
+            .iter()
+            .all(|run| if run.role == Role::Capacity { !pending.contains(&run) } else { run.attempts.is_empty() });
+        let is_candidate =
+            |run: &&SweepRun| if run.role == Role::Capacity { has_only_capacity } else { pending.is_empty() };
+        let candidates = self.manifest.runs.iter().filter(is_candidate).map(|run| run.number).collect();
+        let left = self.time_left();
+        let number = self.reruns.next(&candidates, left.ms)?;
+        let (index, run) = self.manifest.runs.iter().enumerate().find(|(_, run)| run.number == number)?;
+        terminal::line(format_args!("recording {} again, because it was disturbed", run.spec.label));
+        let progress = SweepProgress {
+            number: index + 1,
+            total: self.manifest.runs.len(),
+            failed: self.count_failed(),
+            left: left.plus(self.estimator.total([&run.spec].into_iter())),
+            after: left,
+        };
+        Some(Batch { runs: vec![(self.resolved(run).ok()?, EndMessage::OfSweep(progress))] })
+    }
+
+    fn count_failed(&self) -> usize {
+        self.manifest.runs.iter().filter(|run| run.finished().is_none() && self.was_tried(run)).count()
     }
 
     fn was_tried(&self, run: &SweepRun) -> bool {
@@ -266,7 +311,9 @@ impl<'a> RunningSweep<'a> {
 
     /// Reads the results of a batch, and marks its runs as tried.
     fn read_results(&mut self, batch: &Batch, elapsed: Duration) -> Result<()> {
-        let attempts: BTreeMap<_, _> = self.manifest.runs.iter().map(|run| (run.number, run.attempts.len())).collect();
+        let known: BTreeSet<_> =
+            self.manifest.runs.iter().flat_map(|run| &run.attempts).map(|attempt| attempt.run.clone()).collect();
+        let planned_ms: u64 = batch.runs.iter().map(|(planned, _)| length_ms(&planned.spec).max(1)).sum();
         self.manifest.ended_unix_ns = None;
         self.refresh()?;
         let mut finished = Vec::new();
@@ -274,13 +321,16 @@ impl<'a> RunningSweep<'a> {
             let number = planned.sweep.as_ref().map(|place| place.number);
             let Some(run) = self.manifest.runs.iter().find(|run| Some(run.number) == number) else { continue };
             let number = run.number;
-            if attempts.get(&number) == Some(&run.attempts.len()) {
+            let Some(attempt) = run.attempts.iter().rfind(|attempt| !known.contains(&attempt.run)) else {
                 // The batch ended before anything was recorded.
                 self.tried.insert(number, "nothing was recorded; see the error above".to_owned());
                 break;
-            }
+            };
             self.tried.insert(number, String::new());
-            if run.finished().is_none() {
+            let interference = read_manifest(self.results(), &attempt.run).and_then(|manifest| manifest.interference);
+            let share = length_ms(&planned.spec).max(1) as f64 / planned_ms as f64;
+            self.reruns.add(number, interference.as_ref(), elapsed.mul_f64(share).as_millis() as u64);
+            if attempt.status != Status::Finished {
                 // This run ended the batch, so the following ones were not tried.
                 break;
             }
@@ -309,7 +359,9 @@ impl<'a> RunningSweep<'a> {
             terminal::line(format_args!("time between runs: median {median_s:.1} s, max {longest_s:.1} s"));
         }
         if ended.is_none() {
-            summary::print(&self.manifest, &results);
+            let finished = self.manifest.runs.iter().filter_map(|run| read_manifest(&results, run.finished()?));
+            let caveats = self.reruns.report(&Vec::from_iter(finished), &self.manifest.attempts_folder(&results));
+            summary::print(&self.manifest, &results, &caveats);
         }
         for run in unfinished.iter().filter(|run| self.was_tried(run)) {
             let (reason, folder) = match run.attempts.last() {

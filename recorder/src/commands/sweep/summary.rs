@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use findings::Unit;
-use findings::recording::{RunSummary, client_findings, has_leader_change};
+use findings::recording::{RunSummary, client_findings, has_leader_change, observe_clients};
 use findings::summary::Counts;
 use findings::text::fault::describe_faults;
-use findings::text::{self, Subject, numbers};
+use findings::text::{self, Subject, interference, numbers};
+use findings::{Finding, Observations, Reference, Unit};
 use itertools::Itertools;
 use run_folder::manifest::Role;
 use run_folder::message::one_line;
@@ -100,6 +100,22 @@ impl Row {
 struct Summary {
     sentences: Vec<String>,
     rows: BTreeMap<String, Row>,
+    controls: BTreeMap<String, Control>,
+}
+
+/// The repeats of a control.
+#[derive(Debug, Default)]
+struct Control {
+    during: Vec<Observations>,
+    before: Vec<Observations>,
+    has_leader_change: bool,
+}
+
+impl Control {
+    fn shows_harm(&self) -> bool {
+        let findings = findings::assess(&self.during, Reference::Paired(&self.before), |_| None);
+        self.has_leader_change || findings.iter().any(Finding::is_harm)
+    }
 }
 
 impl Summary {
@@ -107,7 +123,8 @@ impl Summary {
         let folder = RunFolder::open(path)?;
         let manifest = folder.manifest()?;
         let run = RunSummary::read(&folder, &manifest)?;
-        let mark = if has_leader_change(&folder, &manifest)? { ", leader changed" } else { "" };
+        let leader_changed = has_leader_change(&folder, &manifest)?;
+        let mark = if leader_changed { ", leader changed" } else { "" };
         let name = format!("{}{mark}{}", manifest.spec.label, if role == Role::Control { " (control)" } else { "" });
         if with_sentence && run.phase(Phase::Before).is_some() {
             let (findings, kind) = client_findings(&folder, &manifest)?;
@@ -115,8 +132,19 @@ impl Summary {
             if findings.iter().any(|finding| finding.is_harm() || finding.is_suspect()) {
                 let fault = describe_faults(&manifest, &[]);
                 let subject = Subject::new(kind, &fault, &manifest.spec);
-                self.sentences.push(format!("{name}: {}", text::fault_headline(&findings, subject)));
+                let sentences = [
+                    Some(text::fault_headline(&findings, subject)),
+                    interference::caveat(&[&manifest], &[], &findings),
+                ];
+                self.sentences.push(format!("{name}: {}", sentences.iter().flatten().join(" ")));
             }
+        }
+        if role == Role::Control {
+            let (during, before, _) = observe_clients(&folder, &manifest)?;
+            let control = self.controls.entry(manifest.spec.label.to_string()).or_default();
+            control.during.push(during);
+            control.before.push(before);
+            control.has_leader_change |= leader_changed;
         }
         let row = self.rows.entry(name).or_default();
         row.is_experiment = role == Role::Experiment;
@@ -141,8 +169,8 @@ impl Summary {
     }
 }
 
-/// Prints the results of the finished runs, if there are any.
-pub(super) fn print(sweep: &SweepManifest, results: &Path) {
+/// Prints the results of the finished runs, if there are any, and below them the `caveats`.
+pub(super) fn print(sweep: &SweepManifest, results: &Path, caveats: &[String]) {
     let is_small = sweep.runs.iter().filter(|run| run.role == Role::Experiment).count() <= SENTENCES_MAX;
     let mut summary = Summary::default();
     for run in sweep.runs.iter().filter(|run| run.role != Role::Capacity) {
@@ -163,6 +191,12 @@ pub(super) fn print(sweep: &SweepManifest, results: &Path) {
     if sweep.runs.iter().any(|run| run.spec.workload.app.is_some() || run.spec.workload.has_others()) {
         terminal::line("Applications, leases, locks and watches are not in this table; see `analyze verdict`.");
     }
+    let harmed: Vec<_> =
+        summary.controls.iter().filter(|(_, control)| control.shows_harm()).map(|(label, _)| label).collect();
+    if !harmed.is_empty() {
+        terminal::line(text::harmed_controls(&harmed));
+    }
+    caveats.iter().for_each(terminal::line);
     terminal::line(format_args!("\nnext: {}", next_commands(sweep, results).join("\n      ")));
 }
 

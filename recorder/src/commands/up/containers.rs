@@ -70,7 +70,7 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
             terminal::line(note);
         }
         let is_ready = tokio::select! {
-            is_ready = wait_until_ready(&engine, &cluster, typed) => is_ready,
+            is_ready = prepare(&engine, &cluster, typed) => is_ready,
             _ = signals.wait_for(Option::is_some) => {
                 Err(Error::Interrupted("interrupted; the cluster was not started".into()))
             }
@@ -108,6 +108,21 @@ pub(super) fn print_addresses() -> Result<()> {
     }
     terminal::line("stop the cluster with `recorder down`; add --volumes to delete its data too");
     Ok(())
+}
+
+/// Sets the congestion control of new containers where that is possible, and waits until they are ready.
+async fn prepare(engine: &Engine, cluster: &FoundCluster, args: &UpCommand) -> Result<()> {
+    if let Some(algorithm) = args.conditions.congestion_control.unwrap_or_default().algorithm() {
+        // A separate session, so that removing its helper containers leaves the members.
+        let session = SessionLabel::of_this_process("congestion-control");
+        let folder = std::env::temp_dir().join(format!("laggard-up-{}", std::process::id()));
+        let set = |agent: &Agent| agent.set_congestion_control(algorithm).map(|()| Vec::new());
+        if let Err(error) = faults::at_each_member(engine, cluster, &session, &folder, set).await {
+            super::warn_of_congestion_control(&error.to_string());
+        }
+        engine.remove_session(&session).await?;
+    }
+    wait_until_ready(engine, cluster, args).await
 }
 
 /// Waits until all members know a leader, and checks their version.

@@ -304,6 +304,7 @@ fn what_changes_its_strength_is_judged_by_its_peak() {
 /// share.
 fn sending(acked: f64) -> Vec<Reading> {
     let connection = |second: u64| Connection {
+        congestion_control: None,
         cookie: 1,
         inode: 0,
         local: "10.0.0.2:2380".parse().unwrap(),

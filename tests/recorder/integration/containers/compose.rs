@@ -151,6 +151,8 @@ fn sweep_on(members: usize) {
         let manifest = folder.manifest().expect("the manifest is whole");
         assert_eq!(manifest.status, run_folder::Status::Finished);
         assert!(manifest.cluster.adopted && manifest.cluster.members.len() == members);
+        let host = std::fs::read_to_string("/proc/sys/net/ipv4/tcp_congestion_control").expect("Linux has it");
+        assert_eq!(manifest.congestion_control().as_deref(), Some(host.trim()), "measured, and not changed");
     }
     let shown = run(&mut place.recorder_beside_engine("faults show")).expect_code(0);
     assert_eq!(shown.stdout.lines().filter(|line| line.ends_with(": no fault")).count(), members, "{}", shown.stdout);

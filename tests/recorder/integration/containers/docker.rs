@@ -22,7 +22,7 @@ fn faults(place: &Workplace) -> Vec<String> {
 fn a_run_makes_its_own_containers_and_removes_them() {
     let Some(place) = ready() else { return };
     let options = "run delay30_mid --cluster docker --mechanism queue --fault delay --value 30ms --direction both \
-                   --at 2 --for 3 --duration 6 --warm-up 1 --rate 200 --attach target";
+                   --at 2 --for 3 --duration 6 --warm-up 1 --rate 200 --attach target --congestion-control reno";
     recorder(&place, options).expect_code(0);
     let recorded = Recorded::only_one_in(&place.results());
     recorded.assert_consistent();
@@ -33,6 +33,8 @@ fn a_run_makes_its_own_containers_and_removes_them() {
     let cluster = &recorded.manifest.cluster;
     assert_eq!((cluster.backend.as_str(), cluster.adopted, cluster.members.len()), ("docker", false, 3));
     assert!(cluster.image.is_some() && cluster.engine.is_some() && !cluster.etcd_version.is_empty(), "{cluster:?}");
+    assert_eq!(recorded.manifest.congestion_control().unwrap(), "reno");
+    assert!(recorded.manifest.interference.is_some());
     let fault = &recorded.faults[0];
     assert_eq!((fault.confirmed, fault.mechanism.as_str()), (Some(true), "queue"), "{fault:?}");
     assert!(fault.commands.contains("client: iptables -t mangle -A PREROUTING"), "{}", fault.commands);
@@ -82,6 +84,7 @@ fn a_kept_cluster_is_shown_used_and_ended() {
     assert!(made.stderr.contains("share etcd1's network namespace, so the fault on etcd1"), "{}", made.stderr);
     let recorded = Recorded::only_one_in(&place.results());
     assert!(recorded.manifest.cluster.adopted);
+    assert_eq!(recorded.manifest.congestion_control().unwrap(), "cubic", "`up` has set it");
     assert_eq!(recorded.manifest.spec.workload.client_at, ClientPlace::Member("etcd1".into()));
     assert_eq!(recorded.faults[0].confirmed, Some(true));
     assert_eq!((kept.ids(), helpers_left()), (ids, vec![]));

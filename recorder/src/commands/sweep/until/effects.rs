@@ -85,7 +85,7 @@ struct RunResult {
     all: Option<Level>,
     leader_changed: bool,
     /// As [`run_folder::Manifest::comparable`].
-    comparable: (WorkloadSpec, ClusterSpec, String),
+    comparable: (WorkloadSpec, ClusterSpec, String, Option<String>),
 }
 
 impl RunResult {
@@ -94,13 +94,13 @@ impl RunResult {
         let manifest = folder.manifest()?;
         let run = RunSummary::read(&folder, &manifest)?;
         let level = |phase| Level::new(&run, phase, measure);
-        let (workload, cluster, etcd_version) = manifest.comparable();
+        let (workload, cluster, etcd_version, congestion_control) = manifest.comparable();
         Ok(Self {
             before: level(Phase::Before),
             during: level(Phase::During),
             all: level(Phase::All),
             leader_changed: has_leader_change(&folder, &manifest)?,
-            comparable: (workload, cluster.clone(), etcd_version.to_owned()),
+            comparable: (workload, cluster.clone(), etcd_version.to_owned(), congestion_control),
         })
     }
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use run_folder::spec::{Backend, Conditions};
+use run_folder::spec::{Backend, ClusterSpec};
 use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 
@@ -37,7 +37,7 @@ pub(super) const CLIENT: &str = "client";
 /// connection closes earlier, the start is cancelled.
 pub(super) fn run_cluster(
     programs: &[etcd::Program],
-    conditions: &Conditions,
+    spec: &ClusterSpec,
     folder: &StateFolder,
     state: &State,
     listeners: Vec<TcpListener>,
@@ -51,7 +51,7 @@ pub(super) fn run_cluster(
         starter.set_nonblocking(true).map_err(failed)?;
         let mut starter = tokio::net::UnixStream::from_std(starter).map_err(failed)?;
         let starting = async {
-            let mut cluster = Cluster::up(programs, conditions, &state.data, None).await?;
+            let mut cluster = Cluster::up(programs, spec, &state.data, None).await?;
             cluster.establish_conditions().await.map(|()| cluster)
         };
         let cluster = tokio::select! {
@@ -60,6 +60,9 @@ pub(super) fn run_cluster(
             // Nothing is ever sent, so this is the end of the connection.
             _ = starter.read_u8() => return Err(interrupted("`recorder up` exiting")),
         };
+        if let Some(problem) = &cluster.congestion_control_problem {
+            crate::commands::up::warn_of_congestion_control(problem);
+        }
         listeners::forward(listeners, &cluster).await?;
         let (stop, mut stopped) = watch::channel(false);
         let served = Served { cluster: Arc::new(cluster), state: Arc::new(state.clone()), stop };

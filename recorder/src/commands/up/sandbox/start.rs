@@ -13,7 +13,7 @@ use nix::sys::signal::{SigmaskHow, Signal, kill, pthread_sigmask};
 use nix::sys::signalfd::SignalFd;
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, dup2_stderr, dup2_stdin, dup2_stdout, fork, setsid};
-use run_folder::spec::{ClusterSpec, Conditions};
+use run_folder::spec::ClusterSpec;
 
 use super::daemon::run_cluster;
 use super::listeners;
@@ -32,7 +32,7 @@ pub(super) const READY: u8 = b'R';
 /// The sandbox to start.
 struct Planned {
     programs: Vec<etcd::Program>,
-    conditions: Conditions,
+    cluster: ClusterSpec,
     /// Folder of the members' data.
     data: PathBuf,
     /// Its parent folder, if it was created for it.
@@ -45,6 +45,7 @@ impl Planned {
         let cluster = ClusterSpec {
             etcd: plan::etcd::spec(&options)?,
             conditions: plan::conditions::spec(&typed.conditions, typed.nodes)?,
+            congestion_control: Some(typed.conditions.congestion_control.unwrap_or_default()),
             ..ClusterSpec::sandbox(typed.nodes)
         };
         plan::conditions::check_election_timeout(&cluster)?;
@@ -53,7 +54,7 @@ impl Planned {
         let (option, place) = typed.data_dir.as_ref().map_or(("--dir", &typed.dir), |place| ("--data-dir", place));
         let made = !place.exists();
         let (data, place) = temporary_folder(option, place, "kept")?;
-        Ok(Self { programs, conditions: cluster.conditions, data, made: made.then_some(place) })
+        Ok(Self { programs, cluster, data, made: made.then_some(place) })
     }
 }
 
@@ -94,9 +95,10 @@ fn start(typed: &UpCommand, folder: &StateFolder, inherited: &[i32]) -> Result<u
         ForkResult::Parent { child } => {
             drop(daemons_end);
             let code = wait_until_ready(child, starter)?;
-            if code != 0 {
-                // Prints the daemon's log as this command's output.
-                terminal::line(folder.log());
+            // The daemon's errors and warnings are this command's output.
+            let log = folder.log();
+            if !log.is_empty() {
+                terminal::line(log);
             }
             Ok(code)
         }
@@ -130,7 +132,7 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
     };
     folder.write_state(&state)?;
     let ended = sandbox::run_inside(|| {
-        run_cluster(&planned.programs, &planned.conditions, folder, &state, listeners, starter)
+        run_cluster(&planned.programs, &planned.cluster, folder, &state, listeners, starter)
             .map_or_else(print_error, |()| 0)
     });
     // These errors are worded for runs, and offer to recover results that do not exist here.

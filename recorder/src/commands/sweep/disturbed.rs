@@ -1,0 +1,169 @@
+//! Decides which disturbed runs of a sweep are recorded again, and reports on them.
+//!
+//! The decisions never look at a run's result, because keeping the nicer of two results would bias the sweep.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use findings::text::interference::describe_load;
+use findings::text::numbers::counted;
+use findings::text::{enumerate, interference};
+use itertools::Itertools;
+use run_folder::Manifest;
+use run_folder::interference::Interference;
+
+use crate::system::interference::measure_now;
+use crate::system::terminal;
+
+/// Second attempts may add this share to the time of the first ones.
+const EXTRA_TIME_SHARE: f64 = 0.25;
+const LABELS_NAMED_MAX: usize = 5;
+
+/// The first attempt at a run.
+#[derive(Debug, Clone, Copy)]
+struct FirstAttempt {
+    took_ms: u64,
+    /// 0 if it was not disturbed, or not measured.
+    disturbed_ns: i64,
+}
+
+/// The runs that this process has recorded, by their numbers.
+#[derive(Debug)]
+pub(super) struct Reruns {
+    is_enabled: bool,
+    /// A path on the disk with the members' data.
+    data: PathBuf,
+    first_attempts: BTreeMap<usize, FirstAttempt>,
+    repeated: BTreeSet<usize>,
+    extra_ms: u64,
+    /// Whether a second attempt was left out because the machine was still busy.
+    is_still_busy: bool,
+}
+
+impl Reruns {
+    pub(super) fn new(is_enabled: bool, data: PathBuf) -> Self {
+        Self {
+            is_enabled,
+            data,
+            first_attempts: BTreeMap::new(),
+            repeated: BTreeSet::new(),
+            extra_ms: 0,
+            is_still_busy: false,
+        }
+    }
+
+    /// Warns if the machine is busy before the first run.
+    pub(super) fn warn_if_busy(&self) {
+        if let Some(load) = self.current_load() {
+            terminal::line(format_args!(
+                "warning: this machine is busy: {load} just now, which may distort the results\n\
+                 hint: stop them, or record on an idle machine"
+            ));
+        }
+    }
+
+    fn current_load(&self) -> Option<String> {
+        let Interference { cpus, episodes, .. } = measure_now(Some(&self.data))?;
+        let mut loads = episodes.iter().map(|episode| describe_load(episode.resource, episode.mean, cpus));
+        (!episodes.is_empty()).then(|| loads.join(", and "))
+    }
+
+    /// Adds an attempt at a run.
+    pub(super) fn add(&mut self, number: usize, interference: Option<&Interference>, took_ms: u64) {
+        if self.repeated.contains(&number) {
+            self.extra_ms += took_ms;
+        } else {
+            let disturbed_ns = interference.map_or(0, Interference::length_ns);
+            self.first_attempts.insert(number, FirstAttempt { took_ms, disturbed_ns });
+        }
+    }
+
+    /// Returns one of `candidates` to record again now, if any. `pending_ms` is the expected time of the runs that have
+    /// had no attempt yet.
+    pub(super) fn next(&mut self, candidates: &BTreeSet<usize>, pending_ms: u64) -> Option<usize> {
+        let number = self.choose(candidates, pending_ms)?;
+        self.is_still_busy = self.current_load().is_some();
+        if self.is_still_busy {
+            return None;
+        }
+        self.repeated.insert(number);
+        Some(number)
+    }
+
+    /// Returns the run that was disturbed the longest among those for which there is time.
+    fn choose(&self, candidates: &BTreeSet<usize>, pending_ms: u64) -> Option<usize> {
+        if !self.is_enabled || (pending_ms == 0 && self.was_always_busy()) {
+            return None;
+        }
+        let sweep_ms = pending_ms + self.first_attempts.values().map(|attempt| attempt.took_ms).sum::<u64>();
+        let left_ms = ((sweep_ms as f64 * EXTRA_TIME_SHARE) as u64).saturating_sub(self.extra_ms);
+        let eligible = self.first_attempts.iter().filter(|(number, attempt)| {
+            attempt.disturbed_ns > 0
+                && attempt.took_ms <= left_ms
+                && candidates.contains(number)
+                && !self.repeated.contains(number)
+        });
+        eligible.min_by_key(|(_, attempt)| Reverse(attempt.disturbed_ns)).map(|(number, _)| *number)
+    }
+
+    fn was_always_busy(&self) -> bool {
+        self.first_attempts.len() > 1 && self.first_attempts.values().all(|attempt| attempt.disturbed_ns > 0)
+    }
+
+    /// Returns the closing lines, given the sweep's finished runs and the folder of superseded attempts.
+    pub(super) fn report(&self, finished: &[Manifest], attempts_folder: &Path) -> Vec<String> {
+        let mut lines = Vec::new();
+        if !self.repeated.is_empty() {
+            lines.push(format!(
+                "note: recorded {} again; the attempts that do not count are in {}",
+                counted(self.repeated.len() as u64, "disturbed run"),
+                attempts_folder.display()
+            ));
+        }
+        let Some(load) = interference::describe_runs(&Vec::from_iter(finished), "run") else { return lines };
+        let disturbed = finished.iter().filter(|run| run.disturbed_by().is_some());
+        let labels: Vec<_> = disturbed.map(|run| run.spec.label.as_str()).unique().collect();
+        lines.push(format!("warning: {load}; this may distort {}", enumerate(&labels, LABELS_NAMED_MAX)));
+        if self.repeated.is_empty() && self.was_always_busy() {
+            lines.push("warning: this machine was busy throughout the sweep, so no run was recorded again".to_owned());
+        } else if self.is_still_busy {
+            lines.push("warning: this machine is still busy, so the sweep stopped recording runs again".to_owned());
+        }
+        lines.push("hint: record the sweep again on an idle machine".to_owned());
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns the runs that are repeated, given for how long each of some runs of 10 s was disturbed.
+    fn repeated(is_enabled: bool, disturbed_ns: &[i64]) -> Vec<usize> {
+        let mut reruns = Reruns::new(is_enabled, PathBuf::new());
+        let attempts = disturbed_ns.iter().map(|&disturbed_ns| FirstAttempt { took_ms: 10_000, disturbed_ns });
+        reruns.first_attempts = (1..).zip(attempts).collect();
+        let all = reruns.first_attempts.keys().copied().collect();
+        let mut order = Vec::new();
+        while let Some(number) = reruns.choose(&all, 0) {
+            reruns.repeated.insert(number);
+            reruns.add(number, None, 10_000);
+            order.push(number);
+        }
+        order
+    }
+
+    #[test]
+    fn repeats_the_most_disturbed_runs_within_a_quarter_of_the_time() {
+        assert_eq!(repeated(true, &[1, 0, 3, 0, 2, 0, 0, 0]), [3, 5]);
+        assert_eq!(repeated(true, &[0, 0, 3, 0, 0, 0, 0, 0]), [3], "each run at most once");
+        assert!(repeated(true, &[1, 0, 0]).is_empty(), "a second attempt would add a third");
+    }
+
+    #[test]
+    fn repeats_nothing_if_disabled_or_always_busy() {
+        assert!(repeated(false, &[1, 0, 0, 0]).is_empty());
+        assert!(repeated(true, &[1; 8]).is_empty());
+    }
+}

@@ -1,0 +1,94 @@
+//! Reads the kernel's counters of the CPUs and of one disk.
+
+use std::fs;
+use std::os::unix::fs::MetadataExt;
+use std::path::{Path, PathBuf};
+
+use nix::sched::{CpuSet, sched_getaffinity};
+use nix::sys::stat::{major, minor};
+use nix::unistd::Pid;
+
+use super::own_processes::{OwnUsage, counter};
+use crate::system::host_info::ticks_to_s;
+
+/// The unit of `/sys/block/*/stat`, whatever the size of the device's sectors.
+const SECTOR_BYTES: u64 = 512;
+
+/// Totals at one time.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Counters {
+    /// The kernel measures idle time exactly, whereas it only samples busy time at its ticks.
+    pub(super) idle_s: f64,
+    pub(super) steal_s: f64,
+    pub(super) own_cpu_s: f64,
+    pub(super) disk: Option<DiskCounters>,
+}
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct DiskCounters {
+    /// Read and written by anyone.
+    pub(super) device_bytes: u64,
+    /// Read and written by our processes, on any disk.
+    pub(super) own_bytes: u64,
+    /// In the page cache and not yet on a disk.
+    pub(super) dirty_bytes: u64,
+}
+
+/// The CPUs that this process may use, and the disk with the members' data.
+#[derive(Debug)]
+pub(super) struct Machine {
+    cpus: Vec<usize>,
+    disk_stat: Option<PathBuf>,
+}
+
+impl Machine {
+    pub(super) fn new(data: Option<&Path>) -> Self {
+        let allowed = sched_getaffinity(Pid::from_raw(0)).unwrap_or_default();
+        let cpus = (0..CpuSet::count()).filter(|cpu| allowed.is_set(*cpu) == Ok(true)).collect();
+        Self { cpus, disk_stat: data.and_then(disk_stat) }
+    }
+
+    pub(super) fn cpus(&self) -> usize {
+        self.cpus.len()
+    }
+
+    /// Returns `None` if `/proc/stat` is hidden, or lacks one of the CPUs.
+    pub(super) fn read(&self, own: OwnUsage) -> Option<Counters> {
+        let mut counters = Counters { own_cpu_s: ticks_to_s(own.cpu_ticks), ..Counters::default() };
+        let mut cpus_found = 0;
+        for line in fs::read_to_string("/proc/stat").ok()?.lines().skip(1).map_while(|line| line.strip_prefix("cpu")) {
+            let numbers: Vec<u64> = line.split(' ').flat_map(str::parse).collect();
+            let [cpu, _user, _nice, _system, idle, iowait, _irq, _softirq, steal, ..] = numbers[..] else {
+                return None;
+            };
+            if self.cpus.contains(&(cpu as usize)) {
+                cpus_found += 1;
+                counters.idle_s += ticks_to_s(idle + iowait);
+                counters.steal_s += ticks_to_s(steal);
+            }
+        }
+        counters.disk = own.disk_bytes.and_then(|own_bytes| self.read_disk(own_bytes));
+        // Some sandboxed kernels report zeros only.
+        (cpus_found == self.cpus.len() && counters.idle_s > 0.0).then_some(counters)
+    }
+
+    fn read_disk(&self, own_bytes: u64) -> Option<DiskCounters> {
+        let stat = fs::read_to_string(self.disk_stat.as_ref()?).ok()?;
+        let numbers: Vec<u64> = stat.split_ascii_whitespace().flat_map(str::parse).collect();
+        let [_, _, sectors_read, _, _, _, sectors_written, ..] = numbers[..] else { return None };
+        let memory = fs::read_to_string("/proc/meminfo").ok()?;
+        Some(DiskCounters {
+            device_bytes: (sectors_read + sectors_written) * SECTOR_BYTES,
+            own_bytes,
+            dirty_bytes: (counter(&memory, "\nDirty:")? + counter(&memory, "\nWriteback:")?) * 1024,
+        })
+    }
+}
+
+/// Returns the statistics of the whole disk under a path. File systems without a device of their own, such as tmpfs,
+/// overlayfs and btrfs, have none.
+fn disk_stat(path: &Path) -> Option<PathBuf> {
+    let device = std::path::absolute(path).ok()?.ancestors().find_map(|path| path.metadata().ok())?.dev();
+    let folder = fs::canonicalize(format!("/sys/dev/block/{}:{}", major(device), minor(device))).ok()?;
+    Some(folder.join(if folder.join("partition").exists() { "../stat" } else { "stat" }))
+}

@@ -1,0 +1,65 @@
+//! What the analyzer says about disturbed runs. The fixture has three runs of `make bench-interference`.
+
+use end_to_end::recorded::{Recorded, SWEEPS};
+use end_to_end::{Workplace, run};
+
+const NEIGHBOURS: &str = "tests/fixtures/neighbours.tar.zst";
+
+fn report(place: &Workplace) -> String {
+    let path = run(&mut place.analyze("report")).expect_code(0).stdout;
+    std::fs::read_to_string(place.path().join(path.trim())).unwrap()
+}
+
+/// The fault is on a link that no request needs. From 4.5 to 7 s, other programs spun on both CPUs or wrote to the disk.
+#[test]
+fn harm_is_reported_with_the_load_that_may_explain_it() {
+    let cases = [
+        ("all-cpus-during", "9.3 ms", "used 1.3 of 2 CPUs from 3.9 to 6.9 s"),
+        ("large-writes-during", "253 ms", "moved 399 MB/s on etcd's disk from 3.9 to 7.9 s"),
+    ];
+    for (label, p99, load) in cases {
+        let place = Workplace::with_runs(NEIGHBOURS, &[label]);
+        let verdict = place.table("verdict").remove(0);
+        assert_eq!(verdict["disturbed"], 1);
+        let headline = verdict["headline"].as_str().unwrap();
+        assert!(headline.contains(&format!("puts took {p99} or more")), "{headline}");
+        assert!(headline.ends_with(&format!("Other programs {load}. The slowdown may come from them.")), "{headline}");
+        assert!(report(&place).contains(headline));
+        let summary = run(&mut place.analyze("summary")).expect_code(0).stdout;
+        assert!(summary.contains("results may be distorted"), "{summary}");
+    }
+}
+
+#[test]
+fn gate_keeps_its_exit_code_and_names_the_load() {
+    let place = Workplace::with_runs(NEIGHBOURS, &["large-writes-during"]);
+    for (rule, code) in [("p50 <= 10s", 0), ("p50 <= 1us", 4)] {
+        for format in ["table", "markdown", "junit", "csv"] {
+            let printed = run(place.analyze("gate --format").args([format, "--rule", rule])).expect_code(code).stdout;
+            assert!(printed.contains("MB/s"), "{printed}");
+        }
+    }
+}
+
+#[test]
+fn disturbed_baseline_is_named() {
+    let place = Workplace::with_runs(SWEEPS, &["baseline", "loss5_full"]);
+    let disturbed = Workplace::with_runs(NEIGHBOURS, &["all-cpus-during"]);
+    let Recorded { folder, mut manifest, .. } = Recorded::labelled(&place.results(), "baseline");
+    manifest.interference = Recorded::only_one_in(&disturbed.results()).manifest.interference;
+    manifest.write(&folder.manifest_json()).unwrap();
+    let headline = place.table("verdict --pattern loss5_full")[0]["headline"].to_string();
+    assert!(headline.contains("baseline run") && headline.contains("may hide an effect"), "{headline}");
+}
+
+#[test]
+fn older_runs_are_not_measured_instead_of_undisturbed() {
+    let older = Workplace::with_runs(SWEEPS, &["loss5_mid"]);
+    let quiet = Workplace::with_runs(NEIGHBOURS, &["idle"]);
+    for table in ["list", "verdict"] {
+        assert!(older.table(table)[0].get("disturbed").unwrap().is_null());
+    }
+    assert_eq!(quiet.table("list")[0]["disturbed"], false);
+    assert!(report(&older).contains("the load of other programs was not measured"));
+    assert!(report(&quiet).contains("no disturbance by other programs was found"));
+}
