@@ -76,7 +76,7 @@ fn runs_are_compared_only_with_the_same_algorithm() {
     let mut manifest = cubic.manifest;
     manifest.cluster.congestion_control = reno.manifest.cluster.congestion_control;
     manifest.write(&cubic.folder.manifest_json()).unwrap();
-    assert!(place.table("verdict --pattern cubic")[0]["sentence"].to_string().contains("no baseline"));
+    assert!(place.table("verdict --pattern cubic")[0]["headline"].to_string().contains("no baseline"));
 }
 
 #[test]

@@ -173,7 +173,9 @@ fn one_way_cuts_and_a_cut_link_hit_that_way_and_that_link_only() {
     }
     let written =
         |from_s, to_s| value_at(&run, metric::REVISION, 0, to_s) - value_at(&run, metric::REVISION, 0, from_s);
-    assert!(written(2.2, 4.0) >= 1.0, "requests arrived though no answer did");
+    // Without acknowledgements, TCP sends only its congestion window: about ten requests with CUBIC.
+    let unanswered = value_at(&run, metric::REVISION, 0, 3.9) - 1.0 - ends_s(&run, "put", 0.0, 3.9).len() as f64;
+    assert!(unanswered >= 3.0, "{unanswered} requests arrived though no answer did");
     assert_eq!(written(7.3, 9.0), 0.0, "no request arrived");
     let connects = |member, from: &str| {
         let mut samples = run.samples(metric::PROBE_CONNECT_US, member);
