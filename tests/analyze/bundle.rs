@@ -1,8 +1,8 @@
 //! Bundles of recorded sweeps: every number is the same as in the folder.
 
 use end_to_end::recorded::{
-    FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, Recorded,
-    SWEEPS,
+    FIXTURE, FORMAT_1, FORMAT_3, FORMAT_4, FORMAT_5, FORMAT_6, FORMAT_7, FORMAT_8, FORMAT_9, FORMAT_10, FORMAT_11,
+    Recorded, SWEEPS,
 };
 use end_to_end::{Workplace, run};
 use serde_json::Value;
@@ -100,6 +100,7 @@ fn every_format_has_a_fixture_whose_manifest_is_read_without_loss() {
         (FORMAT_8, "bursts"),
         (FORMAT_9, "sites"),
         (FORMAT_10, "split"),
+        (FORMAT_11, "bbr"),
     ];
     assert_eq!(fixtures.len() as u32, run_folder::FORMAT_VERSION);
     for (version, (bundle, label)) in (1..).zip(fixtures) {

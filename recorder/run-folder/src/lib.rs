@@ -75,7 +75,7 @@ pub use writer::{AppWriter, FaultsWriter, OperationsWriter, SamplesWriter};
 /// watches, repeated requests, Kubernetes' leases, upgrades and replaced members; version 5 has members on several hosts,
 /// version 6 responses of members outside the endpoints, version 7 applications and further kinds of clients, and
 /// version 8 bursts of load. Each run is written in the lowest version that has all of it, so that older programs go on reading the others.
-pub const FORMAT_VERSION: u32 = 10;
+pub const FORMAT_VERSION: u32 = 11;
 /// The lowest version that is written.
 pub const BASE_FORMAT_VERSION: u32 = 2;
 

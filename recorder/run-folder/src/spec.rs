@@ -57,7 +57,9 @@ impl RunSpec {
         let changes_member = |fault: &FaultSpec| {
             matches!(fault.effect, Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace })
         };
-        if self.faults().any(|fault| matches!(fault.peer, Some(Peer::Zone { .. }))) {
+        if matches!(self.cluster.congestion_control, Some(CongestionControl::Bbr | CongestionControl::Reno)) {
+            11
+        } else if self.faults().any(|fault| matches!(fault.peer, Some(Peer::Zone { .. }))) {
             10
         } else if !self.cluster.conditions.is_empty() {
             9

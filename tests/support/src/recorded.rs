@@ -41,6 +41,8 @@ pub const FORMAT_8: &str = "tests/fixtures/format8.tar.zst";
 pub const FORMAT_9: &str = "tests/fixtures/format9.tar.zst";
 /// A run in which the links between two zones are cut, in format 10.
 pub const FORMAT_10: &str = "tests/fixtures/format10.tar.zst";
+/// A run with packet loss under BBR, in format 11.
+pub const FORMAT_11: &str = "tests/fixtures/format11.tar.zst";
 
 impl Workplace {
     /// A new one whose results are the runs with these labels in a bundle of this repository, and its sweeps.
