@@ -244,8 +244,8 @@ pictures: PLOT = $(ANALYZE) plot --dir notebooks/data/recorded.tar.zst
 pictures: needs-demo build ## Redraw the manual's example plots (records for 2 minutes); docs/results/ and docs/tune.md have their own commands
 	$(PLOT) --kind latency --pattern 'slowleader_mid5*' --output docs/pictures/latency.svg
 	$(PLOT) --kind cdf --pattern 'delay*_full' --pattern loss5_full --output docs/pictures/cdf.svg
-	$(PLOT) --kind delta --sweep 20261228_053207_follower --output docs/pictures/delta.svg
-	$(PLOT) --kind latency --by label,member --pattern delay50_follower_clients_round-robin --output docs/pictures/by-member.svg
+	$(PLOT) --kind delta --sweep 20261229_103126_follower --output docs/pictures/delta.svg
+	$(PLOT) --kind latency --by label,role --pattern delay50_follower_clients_round-robin --output docs/pictures/by-member.svg
 	tar -xf tests/fixtures/incidents/recorded.tar.zst -C $(TARGET) --exclude label.json fsync3-leader
 	$(ANALYZE) diagnose $(TARGET)/fsync3-leader --svg docs/pictures/diagnosis.svg
 	$(RECORDER) sweep docs/pictures/loss.toml --cluster sandbox --force --dir $(RESULTS)

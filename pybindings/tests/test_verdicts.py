@@ -7,6 +7,8 @@ import sys
 import pytest
 from conftest import FIXTURES, WORKSPACE, unpack
 
+import laggard
+
 CHECKER = WORKSPACE / "tests" / "support" / "check_verdicts.py"
 BUNDLES = [*sorted(FIXTURES.glob("*.tar.zst")), *FIXTURES.glob("sweeps/*.tar.zst"), *WORKSPACE.glob("notebooks/data/*.tar.zst")]
 
@@ -40,3 +42,9 @@ def test_checker_rejects_false_verdicts(label, headline, findings, expected, tmp
     (folder,) = unpack(FIXTURES / "cases.tar.zst", tmp_path).glob(f"*_{label}")
     found = checker["contradictions"](checker["read_run"](folder), checker["Verdict"](headline, findings))
     assert expected in "; ".join(found)
+
+
+def test_disturbed_run_is_named():
+    runs = laggard.open(FIXTURES / "neighbours.tar.zst", pattern="all-cpus-during")
+    assert "Other programs used 1.3 of 2 CPUs" in runs.verdict().to_pandas()["headline"][0]
+    assert "other programs used 1.3 of 2 CPUs" in str(runs.summary())
