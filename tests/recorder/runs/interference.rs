@@ -84,12 +84,10 @@ mod alone {
         let place = place_with_plan(6);
         let mut command = place.recorder("sweep plan.toml");
         let child = command.env_remove("LAGGARD_KEEP_DISTURBED").stderr(Stdio::piped()).spawn().unwrap();
-        let control = || {
-            let folders = RunFolder::list(&place.results()).ok()?;
-            folders.iter().find(|folder| folder.label().as_str() == "control")?.manifest().ok()
-        };
         wait_until("the control", Duration::from_secs(60), || {
-            control().is_some_and(|run| run.clock.origin_unix_ns > 0)
+            let folders = RunFolder::list(&place.results()).unwrap_or_default();
+            let mut runs = folders.iter().filter_map(|folder| folder.manifest().ok());
+            runs.any(|run| run.spec.fault.is_some() && run.clock.origin_unix_ns > 0)
         });
         with_busy_cpus(|| std::thread::sleep(Duration::from_millis(1500)));
         let finished = Finished::from(child.wait_with_output().unwrap()).expect_code(0);

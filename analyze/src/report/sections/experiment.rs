@@ -175,7 +175,7 @@ fn other_load(runs: &[&Manifest]) -> String {
     let measured: Vec<_> = runs.iter().filter_map(|run| run.interference.as_ref()).collect();
     interference::describe_runs(runs, "run").unwrap_or_else(|| match runs.len() - measured.len() {
         0 if measured.iter().all(|run| run.is_disk_measured) => "no disturbance by other programs was found".to_owned(),
-        0 => "other programs left the CPUs free; their use of the disk was not measured".to_owned(),
+        0 => "no disturbance of the CPUs was found; other use of the disk was not measured".to_owned(),
         unmeasured => format!("the load of other programs was not measured in {}", counted(unmeasured, "run")),
     })
 }

@@ -116,8 +116,10 @@ async fn prepare(engine: &Engine, cluster: &FoundCluster, args: &UpCommand) -> R
         // A separate session, so that removing its helper containers leaves the members.
         let session = SessionLabel::of_this_process("congestion-control");
         let folder = std::env::temp_dir().join(format!("laggard-up-{}", std::process::id()));
-        let set = |agent: &Agent| agent.set_congestion_control(algorithm).map(|()| Vec::new());
-        if let Err(error) = faults::at_each_member(engine, cluster, &session, &folder, set).await {
+        let setting = faults::at_each_member(engine, cluster, &session, &folder, |agent| {
+            agent.set_congestion_control(algorithm).map(|()| Vec::new())
+        });
+        if let Err(error) = setting.await {
             super::warn_of_congestion_control(&error.to_string());
         }
         engine.remove_session(&session).await?;

@@ -60,7 +60,7 @@ impl OwnProcesses {
 /// Two facts of `/proc/PID/stat`. The procfs crate parses all 52 fields, which delays requests in a debug build.
 struct ProcessTimes {
     parent: i32,
-    /// User and system time, including that of the children that it has waited for.
+    /// User and system time of the process, and of the children that it has waited for.
     cpu_ticks: u64,
 }
 
