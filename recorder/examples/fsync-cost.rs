@@ -140,7 +140,7 @@ fn held(
             Report::Cleared { counters, .. } => {
                 return Ok((Times::of(times), counters[0].hold_sum_ns as f64 / counters[0].held as f64));
             }
-            Report::Failed { message, .. } => return Err(Error::run(message)),
+            Report::Failed { error, .. } => return Err(error),
             Report::Prepared | Report::Applied { .. } => {}
         }
     }

@@ -48,9 +48,8 @@ pub fn take_options(typed: &AccessOptions, prefix: &str) -> Result<()> {
         let is_asked = io::stdin().is_terminal();
         let password = if is_asked { rpassword::prompt_password(prompt).ok() } else { None };
         options.password = Some(Secret(password.ok_or_else(|| {
-            Error::usage(format!(
-                "--user: cannot prompt for the password without a terminal\nhint: set {prefix}_PASSWORD"
-            ))
+            Error::usage("--user: cannot prompt for the password without a terminal")
+                .hint(format!("set {prefix}_PASSWORD"))
         })?));
     }
     // Set once: there is one command line.

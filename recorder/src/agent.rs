@@ -54,7 +54,7 @@ impl Agent {
 
     /// Tests whether a fault mechanism works, without affecting any packet.
     pub fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
-        self.ask(&Request::Try(mechanism)).map(drop).map_err(|error| Error::environment(error.to_string()))
+        self.ask(&Request::Try(mechanism)).map(drop).map_err(Error::environment)
     }
 
     /// Sets TCP's congestion control in the namespace, which must be one that Laggard created.
@@ -96,7 +96,7 @@ impl Agent {
         let connection = lock(&self.connection);
         match connection.send(request).and_then(|()| connection.receive_within::<Reply>(ANSWER_TIMEOUT)) {
             Ok(Some((Ok(lines), lent))) => Ok((lines, lent)),
-            Ok(Some((Err(message), _))) => Err(self.failed(&message)),
+            Ok(Some((Err(error), _))) => Err(self.failed(error)),
             Ok(None) => Err(self.failed("the connection closed unexpectedly")),
             Err(error) if error.kind() == io::ErrorKind::TimedOut => {
                 // A late answer would be taken for the answer to the next request.
@@ -104,22 +104,22 @@ impl Agent {
                 self.is_silent.store(true, Ordering::Relaxed);
                 Err(self.failed(SILENT))
             }
-            Err(error) => Err(self.failed(&error.to_string())),
+            Err(error) => Err(self.failed(error.to_string())),
         }
     }
 
-    fn failed(&self, problem: &str) -> Error {
-        Error::run(format!("the recorder's helper process for {} failed: {problem}", self.name))
+    fn failed(&self, problem: impl Into<Error>) -> Error {
+        Error::run(problem).context(format_args!("the recorder's helper process for {} failed", self.name))
     }
 }
 
 impl SocketLender for Agent {
     fn socket(&self) -> io::Result<OwnedFd> {
-        self.borrow(&Request::Socket).map_err(io::Error::other)
+        self.borrow(&Request::Socket).map_err(|error| io::Error::other(error.one_line()))
     }
 
     fn lister(&self) -> io::Result<OwnedFd> {
-        self.borrow(&Request::Lister).map_err(io::Error::other)
+        self.borrow(&Request::Lister).map_err(|error| io::Error::other(error.one_line()))
     }
 }
 
@@ -157,10 +157,10 @@ impl Listener {
                 let missing: Vec<_> = names.iter().zip(&come).filter(|(_, come)| come.is_none()).collect();
                 let missing: Vec<_> = missing.iter().map(|(name, _)| name.as_str()).collect();
                 return Err(Error::run(format!(
-                    "timed out waiting for the recorder's helper container for {} to start\n\
-                     hint: check that Docker responds (`docker ps`), then try again",
+                    "timed out waiting for the recorder's helper container for {} to start",
                     missing.join(", ")
-                )));
+                ))
+                .hint("check that Docker responds (`docker ps`), then try again"));
             }
             let failed = |error: io::Error| {
                 Error::run(format!("cannot communicate with the recorder's helper container: {error}"))

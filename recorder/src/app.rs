@@ -80,11 +80,11 @@ impl App {
         self.location
             .run(async move { startup.run().await })
             .await?
-            .map_err(|message| Error::Run(secrets::mask_text(&message)))
+            .map_err(|error| Error::run(error).map_message(|message| secrets::mask_text(&message)))
     }
 
     /// Changes when the application cannot be recorded any longer.
-    pub fn failure(&self) -> watch::Receiver<Option<String>> {
+    pub fn failure(&self) -> watch::Receiver<Option<Error>> {
         self.startup.reporter.failure()
     }
 
@@ -106,10 +106,10 @@ impl App {
         let active = match spec.elected() {
             Some((program, election)) => reporter.active().map(|name| (program, name.copy)).ok_or_else(|| {
                 Error::run(format!(
-                    "cannot find the member that the application uses ('--target used'): there is no active {}\n\
-                     hint: use --target with a member name instead",
+                    "cannot find the member that the application uses ('--target used'): there is no active {}",
                     election.role
                 ))
+                .hint("use --target with a member name instead")
             })?,
             None => (&spec.programs[0], 0),
         };
@@ -117,10 +117,8 @@ impl App {
         let addresses: Vec<_> = cluster.members.iter().map(|member| member.client_address.tcp()).collect();
         let found = self.location.run(async move { used_member::find(&process_ids, &addresses) }).await?;
         found.map_err(|problem| {
-            Error::run(format!(
-                "cannot find the member that the application uses ('--target used'): {problem}\n\
-                 hint: use --target with a member name instead"
-            ))
+            Error::run(format!("cannot find the member that the application uses ('--target used'): {problem}"))
+                .hint("use --target with a member name instead")
         })
     }
 

@@ -21,7 +21,6 @@ use std::time::Duration;
 use etcd_client::StatusResponse;
 use futures_util::stream::{FuturesUnordered, StreamExt};
 use run_folder::manifest::MeasuredConditions;
-use run_folder::message::one_line;
 use run_folder::spec::{Conditions, Scope};
 use tracing::debug;
 
@@ -150,7 +149,7 @@ impl Cluster {
     /// Shuts down what the run started, and returns what failed, in sentences.
     pub async fn end(mut self) -> Vec<String> {
         debug!("stopping the cluster");
-        self.platform.end().await.iter().map(|problem| one_line(problem)).collect()
+        self.platform.end().await
     }
 
     /// Returns the index of the current leader: the one that a majority reports for one term, else the one reported for

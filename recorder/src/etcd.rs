@@ -61,10 +61,10 @@ impl Program {
                 let other = installed::all().iter().find(|other| asked.is_none() && other.version == version);
                 other.cloned().ok_or_else(|| {
                     Error::environment(format!(
-                        "{program} is etcd {}, but --etcd-version or $ETCD_VERSION requires {version}\n\
-                         hint: set --etcd or $ETCD to the path of that version's binary",
+                        "{program} is etcd {}, but --etcd-version or $ETCD_VERSION requires {version}",
                         program.version
                     ))
+                    .hint("set --etcd or $ETCD to the path of that version's binary")
                 })
             }
             _ => Ok(program),
@@ -72,11 +72,10 @@ impl Program {
         if program.is_too_old() {
             let [major, minor, _] = OLDEST_VERSION;
             return Err(Error::environment(format!(
-                "{program} is etcd {}, but {major}.{minor} or later is required\n\
-                 hint: {}, or set --etcd to the path of a newer binary",
-                program.version,
-                installed::how_to()
-            )));
+                "{program} is etcd {}, but {major}.{minor} or later is required",
+                program.version
+            ))
+            .hint(format!("{}, or set --etcd to the path of a newer binary", installed::how_to())));
         }
         Ok(program)
     }
@@ -86,9 +85,8 @@ impl Program {
         let on_path = programs::find("etcd").map(|path| Self::at(&path)).transpose()?;
         let usable = on_path.filter(|program| !program.is_too_old());
         usable.or_else(|| installed::all().first().cloned()).ok_or_else(|| {
-            Error::environment(format!(
-                "cannot find a supported etcd on PATH\n\
-                 hint: install it (Debian 12, Ubuntu 24.04 or later: `apt install etcd-server`), {}, or set --etcd or \
+            Error::environment("cannot find a supported etcd on PATH").hint(format!(
+                "install it (Debian 12, Ubuntu 24.04 or later: `apt install etcd-server`), {}, or set --etcd or \
                  $ETCD to its path",
                 installed::how_to()
             ))
@@ -106,9 +104,8 @@ impl Program {
         let path = asked.canonicalize().ok().or_else(|| programs::find(asked.to_str()?));
         let asked = asked.display();
         Self::at(&path.ok_or_else(|| {
-            Error::environment(format!(
-                "cannot find the program {asked}\nhint: set --etcd or $ETCD to the path of an etcd binary"
-            ))
+            Error::environment(format!("cannot find the program {asked}"))
+                .hint("set --etcd or $ETCD to the path of an etcd binary")
         })?)
     }
 
@@ -116,17 +113,13 @@ impl Program {
     fn at(path: &Path) -> Result<Self> {
         let output = Command::new(path).arg("--version").stdin(Stdio::null()).output();
         let output = output.map_err(|error| {
-            Error::environment(format!(
-                "cannot run {}: {error}\nhint: set --etcd to the path of a working etcd binary",
-                path.display()
-            ))
+            Error::environment(format!("cannot run {}: {error}", path.display()))
+                .hint("set --etcd to the path of a working etcd binary")
         })?;
         let text = String::from_utf8_lossy(&output.stdout);
         let version = text.lines().find_map(|line| line.strip_prefix("etcd Version: ")).ok_or_else(|| {
-            Error::environment(format!(
-                "{} is not etcd\nhint: set --etcd to the path of an etcd binary",
-                path.display()
-            ))
+            Error::environment(format!("{} is not etcd", path.display()))
+                .hint("set --etcd to the path of an etcd binary")
         })?;
         Ok(Self {
             path: path.to_owned(),

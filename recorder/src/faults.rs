@@ -39,7 +39,7 @@ const LINK_HEADER_BYTES: u32 = 14;
 /// where the fault would be placed.
 ///
 /// # Errors
-/// [`Error::Environment`] when the requested mechanism, or every mechanism, does not work.
+/// An environment error when the requested mechanism, or every mechanism, does not work.
 pub fn choose_mechanism(
     requested: Option<Mechanism>,
     effect: Effect,
@@ -55,21 +55,17 @@ pub fn choose_mechanism(
             Ok(()) => return Ok(*mechanism),
             Err(error) => {
                 tracing::debug!(?mechanism, %error, "mechanism is not available");
-                refused.push(error.to_string());
+                refused.push(error);
             }
         }
     }
-    // Only the last error keeps its hint on a separate line.
-    for message in refused.iter_mut().rev().skip(1) {
-        *message = run_folder::message::one_line(message);
-    }
-    Err(Error::environment(refused.join("; ")))
+    Err(Error::environment(Error::join(refused)))
 }
 
 /// Checks that the programs which a fault may need are installed, without running them.
 ///
 /// # Errors
-/// [`Error::Environment`] that says what to install.
+/// An environment error that says what to install.
 pub fn check_programs(requested: Option<Mechanism>, effect: Effect) -> Result<()> {
     let candidates = requested.as_ref().map_or(kinds::mechanisms(effect), std::slice::from_ref);
     let check = |mechanism: &Mechanism| match mechanism {
@@ -89,9 +85,9 @@ pub fn try_here(mechanism: Mechanism) -> Result<()> {
         Mechanism::Signals | Mechanism::Request => Ok(()),
         Mechanism::Seccomp => seccomp::try_here(),
         Mechanism::Engine => Err(Error::environment(
-            "--mechanism engine only works on containers, but these members are plain processes\n\
-             hint: omit --mechanism",
-        )),
+            "--mechanism engine only works on containers, but these members are plain processes",
+        )
+        .hint("omit --mechanism")),
     }
 }
 

@@ -113,10 +113,8 @@ fn require_single_thread() -> Result<()> {
         }
         sleep(EXIT_CHECK_INTERVAL);
     }
-    Err(Error::environment(
-        "cannot start a run, because the recorder has a second thread\n\
-         hint: run it without an emulator or LD_PRELOAD; if you use neither, please report this as a bug",
-    ))
+    Err(Error::environment("cannot start a run, because the recorder has a second thread")
+        .hint("run it without an emulator or LD_PRELOAD; if you use neither, please report this as a bug"))
 }
 
 /// Forks the recording process, cleans up after it, and returns its exit code.

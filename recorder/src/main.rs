@@ -9,7 +9,7 @@ use recorder::commands::{
 };
 use recorder::etcd::action::MemberAction;
 use recorder::faults::{fault_process, leftovers, seccomp};
-use recorder::system::error::{Error, Result};
+use recorder::system::error::{ErrorKind, Result};
 use recorder::system::{debug_log, terminal};
 use recorder::{access, agent, app, plan};
 use run_folder::RunFolder;
@@ -31,7 +31,7 @@ fn main() -> ExitCode {
     match access::take_options(&cli.access, prefix).and_then(|()| execute(&cli.command)) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
-            if !matches!(error, Error::Said(_)) {
+            if !matches!(error.kind(), ErrorKind::AlreadyReported(_)) {
                 terminal::error(&error);
             }
             ExitCode::from(error.code())

@@ -57,7 +57,7 @@ struct Shared {
 pub struct Recording {
     sink: RowSink,
     thread: JoinHandle<run_folder::Result<Rows>>,
-    failure: watch::Receiver<Option<String>>,
+    failure: watch::Receiver<Option<Error>>,
     lock: RunLock,
 }
 
@@ -81,7 +81,7 @@ impl Recording {
             .spawn(move || {
                 let rows = writers.write_until_closed(&notes_in, &shared_inside);
                 if let Err(error) = &rows {
-                    failed.send_replace(Some(error.to_string()));
+                    failed.send_replace(Some(Error::run(error.message()).hints(error.hint())));
                 }
                 rows
             })
@@ -95,7 +95,7 @@ impl Recording {
     }
 
     /// Changes when writing has failed; the run should then end.
-    pub fn failure(&self) -> watch::Receiver<Option<String>> {
+    pub fn failure(&self) -> watch::Receiver<Option<Error>> {
         self.failure.clone()
     }
 
@@ -110,10 +110,8 @@ impl Recording {
         shared.closing.store(true, Ordering::SeqCst);
         let rows = match self.thread.join() {
             Ok(rows) => rows.map_err(Error::from),
-            Err(_) => Err(Error::run(
-                "the recording thread panicked, so the recorded data may be incomplete\n\
-                 hint: this is a bug; please report it",
-            )),
+            Err(_) => Err(Error::run("the recording thread panicked, so the recorded data may be incomplete")
+                .hint("this is a bug; please report it")),
         };
         let lost = shared.lost.load(Ordering::SeqCst);
         debug!(?rows, lost, "closed the tables");

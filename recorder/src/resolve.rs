@@ -16,7 +16,6 @@ use std::path::Path;
 
 use itertools::Itertools;
 use run_folder::RunSpec;
-use run_folder::message::one_line;
 use run_folder::spec::{Backend, EtcdSpec, is_version};
 
 pub use self::containers::select_containers_behind;
@@ -166,24 +165,25 @@ fn locate_endpoints(endpoints: &str, places: &Places, has_faults: bool) -> Resul
     let kind = (places.cluster != ClusterKind::Auto).then_some("--cluster");
     if let Some(option) = kind.into_iter().chain(places.etcd.typed()).next() {
         return Err(Error::usage(format!(
-            "{option} only applies to new clusters, so it cannot be used with --endpoints\nhint: use only one of them"
-        )));
+            "{option} only applies to new clusters, so it cannot be used with --endpoints"
+        ))
+        .hint("use only one of them"));
     }
     if has_faults && let Some(cluster) = containers::find_behind(&addresses::parse(endpoints)?, places)? {
         return Ok(Location::Containers(cluster));
     }
     let cluster = external::find(places)?;
     for note in &cluster.members.notes {
-        terminal::line(format_args!("warning: {}", one_line(note)));
+        terminal::line(format_args!("warning: {note}"));
     }
     Ok(Location::Endpoints(Box::new(cluster)))
 }
 
 fn count_hosts(hosts: &[String]) -> Result<u8> {
     if let Some(host) = hosts.iter().duplicates().next() {
-        return Err(Error::usage(format!(
-            "--hosts: {host} is listed twice\nhint: use a separate host for each member"
-        )));
+        return Err(
+            Error::usage(format!("--hosts: {host} is listed twice")).hint("use a separate host for each member")
+        );
     }
     if hosts.len() == 2 {
         terminal::line("warning: a two-member cluster loses quorum if either member fails; use 3 hosts");

@@ -118,9 +118,9 @@ fn become_init(parent_alive: OwnedFd) -> Result<()> {
     mount(Some("proc"), "/proc", Some("proc"), safe, none).map_err(|errno| match errno {
         Errno::EPERM => Error::environment(
             "cannot set up the sandbox: mounting /proc is not permitted, because parts of /proc are masked, as is \
-             usual in containers\n\
-             hint: start the container with `--security-opt systempaths=unconfined --security-opt seccomp=unconfined`",
-        ),
+             usual in containers",
+        )
+        .hint("start the container with `--security-opt systempaths=unconfined --security-opt seccomp=unconfined`"),
         errno => refused("mounting /proc", errno),
     })?;
     // iptables keeps its lock in `/run`; the host's is not writable without root, and must not be locked from here.
@@ -167,18 +167,16 @@ impl Kept {
 }
 
 fn namespaces_refused(problem: &str) -> Error {
-    Error::environment(format!(
-        "the sandbox needs user namespaces, which this machine does not allow ({problem})\n\
-         hint: run as root, or enable them with `sysctl -w kernel.apparmor_restrict_unprivileged_userns=0` (Ubuntu \
-         23.10 and later), `sysctl -w kernel.unprivileged_userns_clone=1` (older Debian) or `sysctl -w \
-         user.max_user_namespaces=10000`\n\
-         hint: in a container, allow unshare and mount in the seccomp profile"
-    ))
+    Error::environment(format!("the sandbox needs user namespaces, which this machine does not allow ({problem})"))
+        .hint(
+            "run as root, or enable them with `sysctl -w kernel.apparmor_restrict_unprivileged_userns=0` (Ubuntu 23.10 \
+         and later), `sysctl -w kernel.unprivileged_userns_clone=1` (older Debian) or `sysctl -w \
+         user.max_user_namespaces=10000`",
+        )
+        .hint("in a container, allow unshare and mount in the seccomp profile")
 }
 
 fn refused(what: &str, errno: Errno) -> Error {
-    Error::environment(format!(
-        "cannot set up the sandbox: {what} failed ({errno})\n\
-         hint: in a container, check that the seccomp profile allows this"
-    ))
+    Error::environment(format!("cannot set up the sandbox: {what} failed ({errno})"))
+        .hint("in a container, check that the seccomp profile allows this")
 }

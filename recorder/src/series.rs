@@ -137,7 +137,7 @@ impl Series {
                 Ok(reason) => terminal::line(format_args!("{run}: {}", one_line(&reason))),
                 // Only a warning, because the folder must not prevent another attempt.
                 Err(error) => {
-                    terminal::line(format_args!("warning: cannot recover {run}: {}", one_line(&error.to_string())));
+                    terminal::line(format_args!("warning: cannot recover {run}: {}", error.one_line()));
                     self.unrecoverable.insert(run.clone());
                 }
             }

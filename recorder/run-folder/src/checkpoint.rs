@@ -93,10 +93,9 @@ impl Checkpoint {
 
     fn parse(bytes: &[u8], path: &Path) -> Result<Self> {
         let damaged = || {
-            Error::corrupt(
+            Error::unrecoverable(
                 path,
-                "the checkpoint is damaged, so the operations saved before it cannot be recovered\n\
-                 hint: record the run again",
+                "the checkpoint is damaged, so the operations saved before it cannot be recovered",
             )
         };
         if bytes.len() < METADATA_AT + FOOTER_END_BYTES + CHECKSUM_BYTES || &bytes[..8] != MAGIC {
@@ -124,13 +123,9 @@ impl Checkpoint {
         if found == (self.table_checksum, self.table_bytes) {
             return Ok(());
         }
-        Err(Error::corrupt(
+        Err(Error::unrecoverable(
             path,
-            format!(
-                "the first {} rows cannot be recovered, because some are damaged or missing\n\
-                 hint: record the run again",
-                self.rows
-            ),
+            format!("the first {} rows cannot be recovered, because some are damaged or missing", self.rows),
         ))
     }
 }

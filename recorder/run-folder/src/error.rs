@@ -1,5 +1,6 @@
 //! Errors of reading and writing run folders. Each message names the file and the next step.
 
+use std::fmt;
 use std::path::{Path, PathBuf};
 
 /// Shorthand for results of this crate.
@@ -9,7 +10,6 @@ pub type Result<T> = std::result::Result<T, Error>;
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
     /// An I/O error of the operating system.
-    #[error("{}: {action}: {source}", path.display())]
     Io {
         /// The file or folder.
         path: PathBuf,
@@ -19,15 +19,15 @@ pub enum Error {
         source: std::io::Error,
     },
     /// A file exists, but its content breaks the format.
-    #[error("{}: {problem}", path.display())]
     Corrupt {
         /// The file.
         path: PathBuf,
-        /// What is wrong with it, and what to do about it.
+        /// What is wrong with it.
         problem: String,
+        /// What to do about it.
+        hint: Option<String>,
     },
     /// The folder was written by a newer Laggard.
-    #[error("{}: format version {found} is not supported (this program reads up to version {known})\nhint: update Laggard", path.display())]
     NewerFormat {
         /// The manifest.
         path: PathBuf,
@@ -37,22 +37,16 @@ pub enum Error {
         known: u32,
     },
     /// `recover` was called for a run whose recorder is still running.
-    #[error("{}: the run is still being recorded\n\
-         hint: wait for the recorder to exit or stop it, then run `recorder recover` again", path.display())]
     StillRecording {
         /// The run folder.
         path: PathBuf,
     },
     /// Another sweep records into the same results folder.
-    #[error("{}: another sweep is running in this folder\n\
-         hint: wait for it to finish, or use --dir to choose another folder", path.display())]
     SweepUnderWay {
         /// The results folder.
         path: PathBuf,
     },
     /// Another recorder makes the same part of a sweep.
-    #[error("{}: part {part} of this sweep is already running in this folder\n\
-         hint: wait for it to finish, or use --part to run another part", path.display())]
     PartUnderWay {
         /// The results folder.
         path: PathBuf,
@@ -60,7 +54,6 @@ pub enum Error {
         part: crate::Part,
     },
     /// `recover` was called for a complete run.
-    #[error("{}: nothing to recover (run status: {})", path.display(), crate::message::one_line(status))]
     NothingToRecover {
         /// The run folder.
         path: PathBuf,
@@ -68,7 +61,6 @@ pub enum Error {
         status: String,
     },
     /// A label that cannot be part of a folder name.
-    #[error("label {label:?} {problem}")]
     Label {
         /// The label as given.
         label: String,
@@ -103,6 +95,62 @@ impl Error {
 
     /// Returns the error for a file whose content breaks the format.
     pub fn corrupt(path: impl AsRef<Path>, problem: impl Into<String>) -> Self {
-        Self::Corrupt { path: path.as_ref().to_path_buf(), problem: problem.into() }
+        Self::Corrupt { path: path.as_ref().to_path_buf(), problem: problem.into(), hint: None }
+    }
+
+    /// As [`Self::corrupt`], with a next step for the user.
+    pub(crate) fn corrupt_with_hint(
+        path: impl AsRef<Path>,
+        problem: impl Into<String>,
+        hint: impl Into<String>,
+    ) -> Self {
+        Self::Corrupt { path: path.as_ref().to_path_buf(), problem: problem.into(), hint: Some(hint.into()) }
+    }
+
+    /// Returns the error for damage that no recovery can repair.
+    pub(crate) fn unrecoverable(path: impl AsRef<Path>, problem: impl Into<String>) -> Self {
+        Self::corrupt_with_hint(path, problem, "record the run again")
+    }
+
+    /// Returns what failed and why.
+    pub fn message(&self) -> String {
+        let (path, problem) = match self {
+            Self::Label { label, problem } => return format!("label {label:?} {problem}"),
+            Self::Io { path, action, source } => (path, format!("{action}: {source}")),
+            Self::Corrupt { path, problem, .. } => (path, problem.clone()),
+            Self::NewerFormat { path, found, known } => {
+                (path, format!("format version {found} is not supported (this program reads up to version {known})"))
+            }
+            Self::StillRecording { path } => (path, "the run is still being recorded".into()),
+            Self::SweepUnderWay { path } => (path, "another sweep is running in this folder".into()),
+            Self::PartUnderWay { path, part } => {
+                (path, format!("part {part} of this sweep is already running in this folder"))
+            }
+            Self::NothingToRecover { path, status } => {
+                (path, format!("nothing to recover (run status: {})", crate::message::one_line(status)))
+            }
+        };
+        format!("{}: {problem}", path.display())
+    }
+
+    /// Returns the next step for the user.
+    pub fn hint(&self) -> Option<&str> {
+        match self {
+            Self::Corrupt { hint, .. } => hint.as_deref(),
+            Self::NewerFormat { .. } => Some("update Laggard"),
+            Self::StillRecording { .. } => {
+                Some("wait for the recorder to exit or stop it, then run `recorder recover` again")
+            }
+            Self::SweepUnderWay { .. } => Some("wait for it to finish, or use --dir to choose another folder"),
+            Self::PartUnderWay { .. } => Some("wait for it to finish, or use --part to run another part"),
+            Self::Label { label, .. } if label.is_empty() => Some("use a name such as loss20_mid"),
+            Self::Io { .. } | Self::NothingToRecover { .. } | Self::Label { .. } => None,
+        }
+    }
+}
+
+impl fmt::Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&crate::message::with_hints(&self.message(), self.hint()))
     }
 }

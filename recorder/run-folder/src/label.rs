@@ -18,7 +18,7 @@ impl Label {
     pub fn new(label: impl Into<String>) -> Result<Self> {
         let label = label.into();
         let problem = if label.is_empty() {
-            "is empty\nhint: use a name such as loss20_mid"
+            "is empty"
         } else if label.len() > LABEL_CHARS_MAX {
             "is longer than 80 characters"
         } else if !label.chars().all(Self::may_hold) {

@@ -232,5 +232,5 @@ pub(crate) fn damaged(folder: &RunFolder, path: &Path, problem: String) -> Error
     } else {
         "the file cannot be rebuilt (no recovery journal is left), so record the run again".to_owned()
     };
-    Error::corrupt(path, format!("{problem}\nhint: {next_step}"))
+    Error::corrupt_with_hint(path, problem, next_step)
 }

@@ -42,10 +42,10 @@ pub(crate) fn recover_in_groups(folder: &RunFolder, group_rows: usize) -> Result
         lock::lock(journal, &folder.operations_journal(), is_taken)?;
     }
     if !folder.manifest_json().exists() {
-        return Err(Error::corrupt(
+        return Err(Error::corrupt_with_hint(
             folder.dir(),
-            "the folder has no manifest: the recorder was killed before it recorded anything\n\
-             hint: you can delete this folder",
+            "the folder has no manifest: the recorder was killed before it recorded anything",
+            "you can delete this folder",
         ));
     }
     // Read after the lock is taken: a recorder that was about to finish has done so.

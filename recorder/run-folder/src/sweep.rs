@@ -240,9 +240,10 @@ impl SweepManifest {
         if manifest.id == id {
             return Ok(manifest);
         }
-        Err(Error::corrupt(
+        Err(Error::corrupt_with_hint(
             &path,
-            format!("the file name does not match the sweep id {0:?}\nhint: rename the file to {0}.json", manifest.id),
+            format!("the file name does not match the sweep id {:?}", manifest.id),
+            format!("rename the file to {}.json", manifest.id),
         ))
     }
 

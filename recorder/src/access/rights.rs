@@ -3,7 +3,7 @@
 //! The versions are those whose `api/v3rpc/maintenance.go`, `key.go` and `member.go` ask for the role root. They are
 //! listed in `docs/endpoints.md` too.
 
-use run_folder::message::one_line;
+use crate::system::error::Error;
 use run_folder::shell::quoted;
 use run_folder::spec::Maintenance;
 
@@ -25,18 +25,22 @@ pub enum Request<'a> {
 
 impl Request<'_> {
     /// Returns the missing right and how to get it, if `reason` is etcd's denial of this request.
-    pub fn missing_right(self, reason: &str) -> Option<String> {
+    pub fn missing_right(self, reason: &str) -> Option<Error> {
         if !DENIALS.iter().any(|denial| reason.contains(denial)) {
             return None;
         }
         let (request, versions) = match self {
             Self::Keys(prefix) => {
                 let quoted_prefix = quoted(prefix);
-                return Some(format!(
-                    "the etcd user has no permission to read and write keys with the prefix {prefix} ({reason})\n\
-                     hint: run `etcdctl role grant-permission ROLE --prefix readwrite {quoted_prefix}`, or use \
-                     another --user"
-                ));
+                return Some(
+                    Error::new(format!(
+                        "the etcd user has no permission to read and write keys with the prefix {prefix} ({reason})"
+                    ))
+                    .hint(format!(
+                        "run `etcdctl role grant-permission ROLE --prefix readwrite {quoted_prefix}`, or use another \
+                     --user"
+                    )),
+                );
             }
             Self::Status => (
                 "reading a member's status",
@@ -56,16 +60,16 @@ impl Request<'_> {
                 ("changing the cluster's membership", "")
             }
         };
-        Some(format!(
-            "{request} needs the root role{versions} ({reason})\n\
-             hint: run `etcdctl user grant-role USER root`, or use another --user"
-        ))
+        Some(
+            Error::new(format!("{request} needs the root role{versions} ({reason})"))
+                .hint("run `etcdctl user grant-role USER root`, or use another --user"),
+        )
     }
 
     /// Adds the missing right to `reason` if it is a denial, and returns any other reason as it is.
     pub fn explain(self, reason: String) -> String {
         match self.missing_right(&reason) {
-            Some(advice) => one_line(&advice),
+            Some(advice) => advice.one_line(),
             None => reason,
         }
     }

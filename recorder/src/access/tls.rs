@@ -47,14 +47,11 @@ pub enum TlsProblem {
     #[error("the member closed the connection: it is down or does not use TLS (try an http:// address)")]
     Closed,
     /// The member expects TLS, and the client sent plain text.
-    #[error(
-        "the member requires TLS\n\
-         hint: use --cacert FILE with the cluster's CA certificate, or --insecure-skip-tls-verify"
-    )]
+    #[error("the member requires TLS")]
     Expected,
     /// One side refused the other's protocol or certificate.
-    #[error("{0}")]
-    Refused(String),
+    #[error("{}", .0.message())]
+    Refused(Error),
 }
 
 impl TlsProblem {
@@ -62,6 +59,17 @@ impl TlsProblem {
     pub fn from_io(error: &io::Error) -> Option<Self> {
         let cause = error.get_ref()?;
         cause.downcast_ref::<Self>().cloned().or_else(|| Some(Self::Refused(problem(cause.downcast_ref()?))))
+    }
+}
+
+impl From<TlsProblem> for Error {
+    fn from(problem: TlsProblem) -> Self {
+        match problem {
+            TlsProblem::Closed => Self::new(problem.to_string()),
+            TlsProblem::Expected => Self::new(problem.to_string())
+                .hint("use --cacert FILE with the cluster's CA certificate, or --insecure-skip-tls-verify"),
+            TlsProblem::Refused(error) => error,
+        }
     }
 }
 
@@ -131,8 +139,8 @@ fn config(options: &AccessOptions) -> Result<ClientConfig> {
             let pair = SingleCertAndKey::from(client_pair(certificate, key, &provider)?);
             Ok(builder.with_client_cert_resolver(Arc::new(pair)))
         }
-        (Some(_), None) => Err(Error::usage("--cert needs a private key\nhint: add --key FILE")),
-        (None, Some(_)) => Err(Error::usage("--key needs a certificate\nhint: add --cert FILE")),
+        (Some(_), None) => Err(Error::usage("--cert needs a private key").hint("add --key FILE")),
+        (None, Some(_)) => Err(Error::usage("--key needs a certificate").hint("add --cert FILE")),
     }
 }
 
@@ -154,25 +162,23 @@ fn client_pair(certificate_file: &Path, key_file: &Path, provider: &CryptoProvid
     let key = private_key(key_file, provider)?;
     if key.public_key().is_some_and(|public| !certificate.has_public_key(&public)) {
         return Err(Error::usage(format!(
-            "--key {} does not match the first certificate in --cert {}\n\
-             hint: use the key that the certificate was issued for",
+            "--key {} does not match the first certificate in --cert {}",
             key_file.display(),
             certificate_file.display()
-        )));
+        ))
+        .hint("use the key that the certificate was issued for"));
     }
     Ok(CertifiedKey::new(chain, key))
 }
 
 fn private_key(file: &Path, provider: &CryptoProvider) -> Result<Arc<dyn SigningKey>> {
-    let refused = |problem: &str| Error::usage(format!("--key {}: {problem}", file.display()));
     let text = std::fs::read(file).map_err(|error| unreadable("--key", file, &error))?;
     let key = match PrivateKeyDer::from_pem_slice(&text) {
         Ok(key) => key,
         // The word is in the label of PKCS#8, and in a header of the older formats.
         Err(_) if String::from_utf8_lossy(&text).contains("ENCRYPTED") => {
-            return Err(refused(
-                "encrypted keys are not supported\nhint: decrypt the key with `openssl pkey -in FILE -out NEW`",
-            ));
+            return Err(Error::usage(format!("--key {}: encrypted keys are not supported", file.display()))
+                .hint("decrypt the key with `openssl pkey -in FILE -out NEW`"));
         }
         Err(pem::Error::NoItemsFound) => return Err(unreadable("--key", file, &"it contains no private key")),
         Err(error) => return Err(unreadable("--key", file, &error)),
@@ -180,10 +186,8 @@ fn private_key(file: &Path, provider: &CryptoProvider) -> Result<Arc<dyn Signing
     // As in etcdctl, the content tells the format, whatever the label says.
     let key = PrivateKeyDer::try_from(key.secret_der().to_vec()).unwrap_or(key);
     provider.key_provider.load_private_key(key).map_err(|_| {
-        refused(
-            "the key is corrupt or of an unsupported type\n\
-             hint: use RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519",
-        )
+        Error::usage(format!("--key {}: the key is corrupt or of an unsupported type", file.display()))
+            .hint("use RSA with 2048 to 8192 bits, P-256, P-384, P-521 or Ed25519")
     })
 }
 
@@ -196,47 +200,43 @@ fn certificates(option: &str, file: &Path) -> Result<Vec<CertificateDer<'static>
 }
 
 fn unreadable(option: &str, file: &Path, problem: &dyn std::fmt::Display) -> Error {
-    Error::usage(format!("cannot load {option} {}: {problem}\nhint: use a readable file in PEM format", file.display()))
+    Error::usage(format!("cannot load {option} {}: {problem}", file.display()))
+        .hint("use a readable file in PEM format")
 }
 
 /// Returns what is wrong with a TLS connection, and the option that may mend it.
-fn problem(error: &TlsError) -> String {
+fn problem(error: &TlsError) -> Error {
     match error {
         TlsError::InvalidCertificate(certificate) => match certificate {
             CertificateError::Expired | CertificateError::ExpiredContext { .. } => {
-                "the member's certificate has expired\nhint: renew it, or use --insecure-skip-tls-verify".into()
+                Error::new("the member's certificate has expired").hint("renew it, or use --insecure-skip-tls-verify")
             }
             CertificateError::NotValidYet | CertificateError::NotValidYetContext { .. } => {
-                "the member's certificate is not valid yet\nhint: check the clocks of both machines".into()
+                Error::new("the member's certificate is not valid yet").hint("check the clocks of both machines")
             }
             CertificateError::NotValidForName => "the member's certificate was issued for a different host".into(),
-            CertificateError::NotValidForNameContext { expected, presented } => format!(
-                "the member's certificate is not valid for {}, only for {}\n\
-                 hint: connect using one of those names, or use --insecure-skip-tls-verify",
+            CertificateError::NotValidForNameContext { expected, presented } => Error::new(format!(
+                "the member's certificate is not valid for {}, only for {}",
                 expected.to_str(),
                 presented.join(", ")
-            ),
-            CertificateError::UnknownIssuer => "the member's certificate is signed by an unknown authority\n\
-                 hint: use --cacert FILE with the cluster's CA certificate"
-                .into(),
-            CertificateError::Other(other) if other.0.is::<Rejection>() => other.0.to_string(),
-            other => format!(
-                "cannot verify the member's certificate ({other})\n\
-                 hint: use --insecure-skip-tls-verify to skip verification"
-            ),
+            ))
+            .hint("connect using one of those names, or use --insecure-skip-tls-verify"),
+            CertificateError::UnknownIssuer => Error::new("the member's certificate is signed by an unknown authority")
+                .hint("use --cacert FILE with the cluster's CA certificate"),
+            CertificateError::Other(other) if let Some(rejection) = other.0.downcast_ref::<Rejection>() => {
+                Error::new(rejection.to_string()).hint(rejection.hint())
+            }
+            other => Error::new(format!("cannot verify the member's certificate ({other})"))
+                .hint("use --insecure-skip-tls-verify to skip verification"),
         },
         TlsError::InvalidMessage(InvalidMessage::InvalidContentType) => {
-            "the member does not use TLS\nhint: use an http:// address, or omit the TLS options".into()
+            Error::new("the member does not use TLS").hint("use an http:// address, or omit the TLS options")
         }
         TlsError::AlertReceived(AlertDescription::CertificateRequired) => {
-            "the member requires a client certificate\nhint: add --cert FILE and --key FILE".into()
+            Error::new("the member requires a client certificate").hint("add --cert FILE and --key FILE")
         }
-        TlsError::AlertReceived(alert) => {
-            format!(
-                "the member rejected the TLS connection ({alert:?})\n\
-                 hint: use --cert and --key with a certificate from a CA that the member trusts"
-            )
-        }
-        other => format!("TLS error: {other}"),
+        TlsError::AlertReceived(alert) => Error::new(format!("the member rejected the TLS connection ({alert:?})"))
+            .hint("use --cert and --key with a certificate from a CA that the member trusts"),
+        other => Error::new(format!("TLS error: {other}")),
     }
 }

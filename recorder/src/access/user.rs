@@ -45,9 +45,8 @@ impl User {
             (Some((name, password)), None) => (name, Secret(password.to_owned())),
             (None, Some(password)) => (user.as_str(), password.clone()),
             (Some(_), Some(_)) => {
-                return Err(Error::usage(
-                    "--user already includes a password\nhint: omit --password and unset ETCDCTL_PASSWORD",
-                ));
+                return Err(Error::usage("--user already includes a password")
+                    .hint("omit --password and unset ETCDCTL_PASSWORD"));
             }
             // From ETCDCTL_USER alone: a member that asks for a user says what to do.
             (None, None) => return Ok(None),

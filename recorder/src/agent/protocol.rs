@@ -31,17 +31,17 @@ impl Hello {
         let here = Self::from_here(&self.name);
         if self.boot_id != here.boot_id {
             return Err(Error::environment(
-                "cannot time faults accurately: the Docker engine runs in a VM or on another machine, so it does not \
-                 share the recorder's clock\n\
-                 hint: run the recorder on the same machine as the Docker engine",
-            ));
+                "cannot time faults accurately: the Docker engine runs in a VM or on another machine, so it does \
+                 not share the recorder's clock",
+            )
+            .hint("run the recorder on the same machine as the Docker engine"));
         }
         if self.build != here.build {
             return Err(Error::environment(format!(
-                "the helper container for {} runs a different build of the recorder ({}) than this process ({})\n\
-                 hint: if the recorder was just rebuilt, run the command again",
+                "the helper container for {} runs a different build of the recorder ({}) than this process ({})",
                 self.name, self.build, here.build
-            )));
+            ))
+            .hint("if the recorder was just rebuilt, run the command again"));
         }
         Ok(())
     }
@@ -77,4 +77,4 @@ pub enum Request {
 }
 
 /// An agent's answer: lines of text, or the reason of a failure. A requested file descriptor is attached.
-pub type Reply = std::result::Result<Vec<String>, String>;
+pub type Reply = Result<Vec<String>>;

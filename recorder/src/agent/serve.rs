@@ -26,7 +26,7 @@ pub fn serve(folder: &Path, name: &str, keep_offloads: bool) -> Result<u8> {
     while let Ok(Some(request)) = recorder.receive() {
         let (reply, lent): (Reply, _) = match answer(&request) {
             Ok((lines, lent)) => (Ok(lines), lent),
-            Err(error) => (Err(error.to_string()), None),
+            Err(error) => (Err(error), None),
         };
         if recorder.send_with(&reply, lent.as_slice()).is_err() {
             break;

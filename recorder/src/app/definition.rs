@@ -9,7 +9,7 @@ use run_folder::spec::{AppSpec, Copies, ProbeSpec, ProgramSpec};
 
 use super::launcher::find_program;
 use super::{log, placeholders};
-use crate::system::error::{Error, Result, ValueError};
+use crate::system::error::{Error, Result};
 
 /// The names and files of the applications that come with the recorder.
 pub const SHIPPED: [(&str, &str); 3] = [
@@ -29,19 +29,18 @@ pub fn shipped() -> impl Iterator<Item = AppSpec> {
 }
 
 /// Reads the value of `--app`: a shipped application, a file, or a command. Returns whether it is a command.
-pub fn load(source: &str) -> Result<(AppSpec, bool), ValueError> {
+pub fn load(source: &str) -> Result<(AppSpec, bool), Error> {
     if let Some((name, text)) = SHIPPED.iter().find(|(name, _)| *name == source) {
-        return Ok((parse(name, text).map_err(ValueError::new)?, false));
+        return Ok((parse(name, text)?, false));
     }
     let path = Path::new(source);
     // A command may end in the name of its configuration file.
     if source.ends_with(".toml") && (path.exists() || !source.contains(' ')) {
         let spec = run_folder::input::read_text(path, FILE_MIB_MAX)
-            .map_err(|error| error.to_string())
+            .map_err(|error| Error::new(error.to_string()))
             .and_then(|text| parse(&plain_name(source.trim_end_matches(".toml")), &text))
-            .map_err(|problem| {
-                ValueError::new(format!("{source}: {problem}"))
-                    .hint("run `recorder app patroni` to see an example application file")
+            .map_err(|error| {
+                error.context(source).hint("run `recorder app patroni` to see an example application file")
             })?;
         return Ok((spec, false));
     }
@@ -52,23 +51,21 @@ pub fn load(source: &str) -> Result<(AppSpec, bool), ValueError> {
 }
 
 /// Parses the value of `--probe` or `--ready`: a URL, or a command.
-pub fn probe(text: &str) -> Result<ProbeSpec, ValueError> {
+pub fn probe(text: &str) -> Result<ProbeSpec, Error> {
     let probe = if is_url(text) {
         ProbeSpec { name: text.to_owned(), url: Some(text.to_owned()), ..ProbeSpec::default() }
     } else {
         ProbeSpec { name: text.to_owned(), command: split_command(text)?, ..ProbeSpec::default() }
     };
-    check_probe(&probe).map_err(ValueError::new)?;
+    check_probe(&probe)?;
     Ok(probe)
 }
 
 /// Checks the value of `--event`.
-pub fn check_pattern(pattern: &str) -> Result<(), String> {
+pub fn check_pattern(pattern: &str) -> Result<()> {
     if log::compile(pattern)?.is_match(b"") {
-        return Err(format!(
-            "the pattern {pattern:?} matches an empty line\n\
-             hint: use a pattern that matches only the event's log lines"
-        ));
+        return Err(Error::new(format!("the pattern {pattern:?} matches an empty line"))
+            .hint("use a pattern that matches only the event's log lines"));
     }
     Ok(())
 }
@@ -78,16 +75,14 @@ fn is_url(text: &str) -> bool {
 }
 
 /// Splits a command into words as a shell would, without running one.
-fn split_command(text: &str) -> Result<Vec<String>, ValueError> {
-    let words = shlex::split(text).ok_or_else(|| ValueError::new("the command has an unclosed quote"))?;
+fn split_command(text: &str) -> Result<Vec<String>, Error> {
+    let words = shlex::split(text).ok_or_else(|| Error::new("the command has an unclosed quote"))?;
     if let Some(operator) = words.iter().find(|word| ["|", "||", "&", "&&", ">", "<", "2>&1"].contains(&word.as_str()))
     {
-        return Err(ValueError::new(format!(
-            "`{operator}` is not supported, because the command is not run in a shell"
-        ))
-        .hint("put the command in a shell script"));
+        return Err(Error::new(format!("`{operator}` is not supported, because the command is not run in a shell"))
+            .hint("put the command in a shell script"));
     }
-    check_command(&words).map_err(ValueError::new)?;
+    check_command(&words)?;
     Ok(words)
 }
 
@@ -101,7 +96,7 @@ fn is_name_character(c: char) -> bool {
     c.is_ascii_alphanumeric() || "-_.".contains(c)
 }
 
-fn parse(default_name: &str, text: &str) -> Result<AppSpec, String> {
+fn parse(default_name: &str, text: &str) -> Result<AppSpec> {
     let text = text.trim_start_matches('\u{feff}');
     let mut spec: AppSpec = toml::from_str(text).map_err(|error| {
         let start = error.span().map_or(0, |span| span.start);
@@ -119,7 +114,7 @@ fn parse(default_name: &str, text: &str) -> Result<AppSpec, String> {
 }
 
 /// Checks everything that does not depend on the machine.
-pub fn check(spec: &AppSpec) -> Result<(), String> {
+pub fn check(spec: &AppSpec) -> Result<()> {
     if spec.programs.is_empty() {
         return Err("at least one [[program]] block is required".into());
     }
@@ -127,7 +122,7 @@ pub fn check(spec: &AppSpec) -> Result<(), String> {
         [("programs", spec.programs.len()), ("probes", spec.probes.len()), ("events", spec.events.len())]
     {
         if count > ITEMS_MAX {
-            return Err(format!("too many {what}: found {count}, but the limit is {ITEMS_MAX}"));
+            return Err(Error::new(format!("too many {what}: found {count}, but the limit is {ITEMS_MAX}")));
         }
     }
     check_unique("programs", spec.programs.iter().map(|program| &program.name))?;
@@ -136,37 +131,37 @@ pub fn check(spec: &AppSpec) -> Result<(), String> {
         return Err("only one [[program]] can define an `election`".into());
     }
     if spec.too_slow.ms == 0 || spec.too_slow.ms > spec.deadline.ms {
-        return Err(format!(
+        return Err(Error::new(format!(
             "`too-slow` ({}) must be greater than 0 and must not exceed `deadline` ({})",
             spec.too_slow, spec.deadline
-        ));
+        )));
     }
     for pattern in &spec.path {
         glob::Pattern::new(pattern).map_err(|error| format!("invalid pattern {pattern:?} in `path`: {}", error.msg))?;
     }
     check_variables(&spec.env)?;
-    spec.setup.iter().try_for_each(|command| check_command(command)).map_err(|problem| format!("setup: {problem}"))?;
+    spec.setup.iter().try_for_each(|command| check_command(command)).map_err(|error| error.context("setup"))?;
     for (name, pattern) in &spec.events {
-        check_pattern(pattern).map_err(|problem| format!("event {name:?}: {problem}"))?;
+        check_pattern(pattern).map_err(|error| error.context(format_args!("event {name:?}")))?;
     }
     for program in &spec.programs {
-        check_program(program).map_err(|problem| format!("program {:?}: {problem}", program.name))?;
+        check_program(program).map_err(|error| error.context(format_args!("program {:?}", program.name)))?;
     }
     for probe in &spec.probes {
         let checked = if probe.name.is_empty() { Err("`name` is required".into()) } else { check_probe(probe) };
-        checked.map_err(|problem| format!("probe {:?}: {problem}", probe.name))?;
+        checked.map_err(|error| error.context(format_args!("probe {:?}", probe.name)))?;
     }
     Ok(())
 }
 
-fn check_unique<'a>(what: &str, names: impl Iterator<Item = &'a String>) -> Result<(), String> {
+fn check_unique<'a>(what: &str, names: impl Iterator<Item = &'a String>) -> Result<()> {
     match names.sorted().tuple_windows().find(|(name, next)| name == next) {
-        Some((name, _)) => Err(format!("two {what} are named {name:?}, but names must be unique")),
+        Some((name, _)) => Err(Error::new(format!("two {what} are named {name:?}, but names must be unique"))),
         None => Ok(()),
     }
 }
 
-fn check_program(program: &ProgramSpec) -> Result<(), String> {
+fn check_program(program: &ProgramSpec) -> Result<()> {
     if !program.name.chars().all(is_name_character) {
         return Err("the name can only contain letters, digits, '-', '_' and '.'".into());
     }
@@ -175,22 +170,26 @@ fn check_program(program: &ProgramSpec) -> Result<(), String> {
     check_variables(&program.env)?;
     for (name, content) in &program.files {
         if !name.replace("{copy}", "0").chars().all(is_name_character) {
-            return Err(format!(
+            return Err(Error::new(format!(
                 "file {name:?}: the name can only contain letters, digits, '-', '_', '.' and {{copy}}"
-            ));
+            )));
         }
-        placeholders::check(content).map_err(|problem| format!("file {name:?}: {problem}"))?;
+        placeholders::check(content).map_err(|error| error.context(format_args!("file {name:?}")))?;
     }
     if let Some(election) = &program.election {
         [&election.active].into_iter().chain(&election.inactive).try_for_each(|pattern| check_pattern(pattern))?;
     }
-    program.ready.iter().try_for_each(check_probe).map_err(|problem| format!("ready: {problem}"))
+    program.ready.iter().try_for_each(check_probe).map_err(|error| error.context("ready"))
 }
 
-fn check_probe(probe: &ProbeSpec) -> Result<(), String> {
+fn check_probe(probe: &ProbeSpec) -> Result<()> {
     check_copies(probe.copies)?;
     if probe.rate.is_some_and(|rate| !RATE_PER_S.contains(&rate)) {
-        return Err(format!("`rate` must be between {} and {} per second", RATE_PER_S.start(), RATE_PER_S.end()));
+        return Err(Error::new(format!(
+            "`rate` must be between {} and {} per second",
+            RATE_PER_S.start(),
+            RATE_PER_S.end()
+        )));
     }
     let has_http_keys = probe.method.is_some() || !probe.headers.is_empty() || !probe.body.is_empty();
     match (&probe.url, probe.command.is_empty()) {
@@ -198,31 +197,31 @@ fn check_probe(probe: &ProbeSpec) -> Result<(), String> {
             let mut texts = [url, &probe.body].into_iter().chain(probe.headers.values());
             texts.try_for_each(|text| placeholders::check(text).map(drop))
         }
-        (Some(url), true) => Err(format!("the URL {url:?} must start with http:// or https://")),
+        (Some(url), true) => Err(Error::new(format!("the URL {url:?} must start with http:// or https://"))),
         (None, false) if has_http_keys => Err("`method`, `headers` and `body` can only be used with `url`".into()),
         (None, false) => check_command(&probe.command),
         _ => Err("exactly one of `url` and `command` is required".into()),
     }
 }
 
-fn check_command(words: &[String]) -> Result<(), String> {
+fn check_command(words: &[String]) -> Result<()> {
     if words.first().is_none_or(String::is_empty) {
         return Err("the command is empty".into());
     }
     words.iter().try_for_each(|word| placeholders::check(word).map(drop))
 }
 
-fn check_copies(copies: Copies) -> Result<(), String> {
+fn check_copies(copies: Copies) -> Result<()> {
     if (1..=ITEMS_MAX).contains(&copies.count(1)) {
         Ok(())
     } else {
-        Err(format!("`copies` must be between 1 and {ITEMS_MAX}"))
+        Err(Error::new(format!("`copies` must be between 1 and {ITEMS_MAX}")))
     }
 }
 
-fn check_variables(variables: &BTreeMap<String, String>) -> Result<(), String> {
+fn check_variables(variables: &BTreeMap<String, String>) -> Result<()> {
     for (name, value) in variables {
-        placeholders::check(value).map_err(|problem| format!("env: {name}: {problem}"))?;
+        placeholders::check(value).map_err(|error| error.context(format_args!("env: {name}")))?;
     }
     Ok(())
 }
@@ -273,7 +272,7 @@ pub fn check_installed(spec: &AppSpec) -> Result<()> {
     } else {
         spec.install.clone()
     };
-    Err(Error::environment(format!("--app {}: command not found: {missing}\nhint: {hint}", spec.name)))
+    Err(Error::environment(format!("--app {}: command not found: {missing}", spec.name)).hint(hint))
 }
 
 #[cfg(test)]
@@ -307,7 +306,7 @@ mod tests {
             "[events]\nall = '.*'",
         ];
         let errors = endings.map(|ending| parse("mine", &format!("{program}{ending}")).unwrap_err());
-        insta::assert_snapshot!(errors.join("\n"));
+        insta::assert_snapshot!(errors.iter().join("\n"));
     }
 
     proptest! {

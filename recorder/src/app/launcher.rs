@@ -118,12 +118,12 @@ impl Launcher {
         Ok(Self { spec: spec.clone(), placeholders, environment, identity, dir })
     }
 
-    pub(super) fn expand(&self, text: &str, copy: usize) -> Result<String, String> {
+    pub(super) fn expand(&self, text: &str, copy: usize) -> Result<String> {
         self.placeholders.expand(text, copy)
     }
 
     /// Writes the files of one copy into the application's folder.
-    pub(super) fn write_files(&self, files: &BTreeMap<String, String>, copy: usize) -> Result<(), String> {
+    pub(super) fn write_files(&self, files: &BTreeMap<String, String>, copy: usize) -> Result<()> {
         for (name, content) in files {
             let path = self.dir.join(self.expand(name, copy)?);
             std::fs::write(&path, self.expand(content, copy)?)
@@ -139,7 +139,7 @@ impl Launcher {
         words: &[String],
         variables: &BTreeMap<String, String>,
         copy: usize,
-    ) -> Result<PreparedCommand, String> {
+    ) -> Result<PreparedCommand> {
         let mut words: Vec<OsString> =
             words.iter().map(|word| self.expand(word, copy).map(OsString::from)).try_collect()?;
         // A program that is not found may be one that a setup command builds. The keeper reports it otherwise.
@@ -204,7 +204,7 @@ impl PreparedCommand {
     }
 
     /// Runs the command. The error has its exit code and the fatal line, or else the beginning, of its error output.
-    pub(super) async fn run_to_end(&self) -> Result<(), String> {
+    pub(super) async fn run_to_end(&self) -> Result<()> {
         let run = async {
             let mut process = self.spawn(Stdio::null(), Stdio::piped())?;
             let mut stderr = process.keeper.stderr.take().expect("it is piped");
@@ -219,8 +219,8 @@ impl PreparedCommand {
         };
         match run.await.map_err(|error| error.to_string())? {
             (status, _) if status.success() => Ok(()),
-            (status, message) if message.is_empty() => Err(describe_exit(status)),
-            (status, message) => Err(format!("{}: {message}", describe_exit(status))),
+            (status, message) if message.is_empty() => Err(Error::new(describe_exit(status))),
+            (status, message) => Err(Error::new(format!("{}: {message}", describe_exit(status)))),
         }
     }
 }

@@ -15,6 +15,7 @@ use super::output::strip_colours;
 use super::reporter::{InstanceName, Reporter};
 use super::secrets::{self, Ending};
 use crate::system::clock::{monotonic_ns, unix_ns};
+use crate::system::error::{Error, Result};
 use crate::system::{lock, log_tail};
 
 /// Limit on the beginning of a log that is kept. Writing more would slow down the disk that etcd uses.
@@ -35,11 +36,11 @@ static OPERATION_KEY: LazyLock<Regex> =
     LazyLock::new(|| compile(r#""laggard_operation""#).expect("a literal is a valid pattern"));
 
 /// Compiles a pattern for log lines, which need not be UTF-8. The error is one line.
-pub(super) fn compile(pattern: &str) -> Result<Regex, String> {
+pub(super) fn compile(pattern: &str) -> Result<Regex> {
     RegexBuilder::new(pattern).unicode(false).build().map_err(|error| {
         let error = error.to_string();
         let cause = error.lines().last().unwrap_or_default().trim_start_matches("error: ");
-        format!("invalid regular expression {pattern:?}: {cause}")
+        Error::new(format!("invalid regular expression {pattern:?}: {cause}"))
     })
 }
 
@@ -63,12 +64,12 @@ pub(super) struct Patterns {
 }
 
 impl Patterns {
-    pub(super) fn new(events: &BTreeMap<String, String>, election: Option<&Election>) -> Result<Self, String> {
+    pub(super) fn new(events: &BTreeMap<String, String>, election: Option<&Election>) -> Result<Self> {
         Ok(Self {
             events: events
                 .iter()
                 .map(|(name, pattern)| Ok((name.clone(), compile(pattern)?)))
-                .collect::<Result<_, String>>()?,
+                .collect::<Result<_>>()?,
             active: election.map(|election| compile(&election.active)).transpose()?,
             inactive: election.and_then(|election| election.inactive.as_deref()).map(compile).transpose()?,
         })
@@ -93,7 +94,7 @@ pub(super) struct ReportedOperation {
 }
 
 impl ReportedOperation {
-    fn parse(line: &[u8], now_unix_s: f64) -> Result<Self, String> {
+    fn parse(line: &[u8], now_unix_s: f64) -> Result<Self> {
         let operation: Self = serde_json::from_slice(line).map_err(|error| error.to_string())?;
         if (operation.start_unix_s - now_unix_s).abs() > OPERATION_AGE_S_MAX {
             return Err("start_unix_s must be a recent Unix timestamp in seconds".into());
@@ -141,7 +142,7 @@ impl Log {
         name: InstanceName,
         patterns: Arc<Patterns>,
         reporter: Arc<Reporter>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self> {
         let path = folder.join(format!("{}-{}.log", name.program, name.copy));
         let file = File::create(&path).map_err(|error| format!("cannot write {}: {error}", path.display()))?;
         let content =
@@ -174,19 +175,24 @@ impl Log {
             lock(&self.content).push(secrets::mask(&line, ending))?;
             // A program that is killed may leave half a line.
             if let Some(problem) = problem.filter(|_| is_complete) {
-                self.reporter.fail(format!(
-                    "{} printed an invalid operation record ({problem}){}\n\
-                     hint: print one JSON object per line, with the keys laggard_operation, start_unix_s, duration_s \
-                     and (on failure) error",
-                    self.name,
-                    self.quote_end()
-                ));
+                self.reporter.fail(
+                    Error::new(format!(
+                        "{} printed an invalid operation record ({}){}",
+                        self.name,
+                        problem.one_line(),
+                        self.quote_end()
+                    ))
+                    .hint(
+                        "print one JSON object per line, with the keys laggard_operation, start_unix_s, duration_s and \
+                     (on failure) error",
+                    ),
+                );
             }
         }
     }
 
     /// Reports what a line means. Fails for a malformed operation.
-    fn inspect(&self, line: &[u8]) -> Result<(), String> {
+    fn inspect(&self, line: &[u8]) -> Result<()> {
         if OPERATION_KEY.is_match(line) {
             self.reporter.operation(&self.name, ReportedOperation::parse(line, unix_ns() as f64 / 1e9)?);
             return Ok(());
@@ -267,16 +273,16 @@ mod tests {
 
     const NOW_S: f64 = 1.8e9;
 
-    fn parse(line: &str) -> Result<ReportedOperation, String> {
+    fn parse(line: &str) -> Result<ReportedOperation> {
         ReportedOperation::parse(line.as_bytes(), NOW_S)
     }
 
     #[test]
     fn times_in_other_units_are_refused() {
         let in_ms = parse(r#"{"laggard_operation":"put","start_unix_s":1800000000000,"duration_s":0.1}"#);
-        assert_eq!(in_ms.unwrap_err(), "start_unix_s must be a recent Unix timestamp in seconds");
+        assert_eq!(in_ms.unwrap_err().message(), "start_unix_s must be a recent Unix timestamp in seconds");
         let in_ns = parse(r#"{"laggard_operation":"put","start_unix_s":1800000000,"duration_s":2000000}"#);
-        assert_eq!(in_ns.unwrap_err(), "duration_s must be between 0 and 86400 seconds");
+        assert_eq!(in_ns.unwrap_err().message(), "duration_s must be between 0 and 86400 seconds");
     }
 
     #[test]

@@ -41,7 +41,7 @@ impl Output {
     /// Returns the reading end, and the program's standard output and standard error.
     pub(super) fn open() -> io::Result<(Self, Stdio, Stdio)> {
         let (terminal, stdout) = open_terminal().map_err(|error| {
-            io::Error::other(format!("cannot open a pseudo-terminal: {error}\nhint: check that /dev/pts is mounted"))
+            io::Error::other(format!("cannot open a pseudo-terminal: {error}; check that /dev/pts is mounted"))
         })?;
         let (pipe, stderr) = io::pipe()?;
         let streams = vec![OwnedFd::from(terminal).into(), OwnedFd::from(pipe).into()];

@@ -14,7 +14,7 @@ use super::log::compile;
 use super::secrets;
 use crate::cluster::Cluster;
 use crate::system::access_options::AccessOptions;
-use crate::system::error::Error;
+use crate::system::error::{Error, Result};
 use crate::system::lock;
 
 /// The value of `{prefix}`. Keys below it are removed from a cluster that outlives the run.
@@ -65,7 +65,7 @@ enum Piece<'a> {
     Port(&'a str, Option<usize>),
 }
 
-fn parse(text: &str) -> Result<Vec<Piece<'_>>, String> {
+fn parse(text: &str) -> Result<Vec<Piece<'_>>> {
     let mut pieces = Vec::new();
     let mut position = 0;
     for found in BRACES.find_iter(text.as_bytes()) {
@@ -78,11 +78,9 @@ fn parse(text: &str) -> Result<Vec<Piece<'_>>, String> {
             [b'{', b'{', ..] => Piece::Text(inner),
             _ => parse_name(inner).ok_or_else(|| {
                 let names = Variable::VARIANTS.join(", ");
-                format!(
-                    "unknown placeholder {braces}\n\
-                     hint: valid names include {names}, port.NAME, endpoint.0 and endpoints.space\n\
-                     hint: write {{{braces}}} for literal braces"
-                )
+                Error::new(format!("unknown placeholder {braces}"))
+                    .hint(format!("valid names include {names}, port.NAME, endpoint.0 and endpoints.space"))
+                    .hint(format!("write {{{braces}}} for literal braces"))
             })?,
         });
     }
@@ -154,15 +152,18 @@ pub(super) fn check_values(text: &str, members: usize) -> Result<(), Error> {
     Ok(())
 }
 
-fn check_member(member: usize, members: usize) -> Result<(), String> {
+fn check_member(member: usize, members: usize) -> Result<()> {
     if member < members {
         return Ok(());
     }
-    Err(format!("a placeholder refers to member {member}, but the members are numbered 0 to {}", members - 1))
+    Err(Error::new(format!(
+        "a placeholder refers to member {member}, but the members are numbered 0 to {}",
+        members - 1
+    )))
 }
 
 /// Checks the placeholders of a text, and returns whether it has any.
-pub(super) fn check(text: &str) -> Result<bool, String> {
+pub(super) fn check(text: &str) -> Result<bool> {
     Ok(parse(text)?.iter().any(|piece| !matches!(piece, Piece::Text(_))))
 }
 
@@ -208,7 +209,7 @@ impl Placeholders {
     }
 
     /// Fills in a text for one copy. Must be called in the clients' network, where it finds free ports.
-    pub(super) fn expand(&self, text: &str, copy: usize) -> Result<String, String> {
+    pub(super) fn expand(&self, text: &str, copy: usize) -> Result<String> {
         let pieces = parse(text)?.into_iter().map(|piece| match piece {
             Piece::Text(text) => Ok(text.to_owned()),
             Piece::Variable(variable) => Ok(self.value(variable, copy)),
@@ -247,7 +248,7 @@ impl Placeholders {
         }
     }
 
-    fn port(&self, name: &str, copy: usize) -> Result<u16, String> {
+    fn port(&self, name: &str, copy: usize) -> Result<u16> {
         let mut ports = lock(&self.ports);
         let key = (name.to_owned(), copy);
         if let Some(port) = ports.get(&key) {

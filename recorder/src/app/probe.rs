@@ -17,6 +17,7 @@ use super::log::excerpt;
 use super::reporter::Reporter;
 use crate::access::{Access, Protocol};
 use crate::system::clock::RunClock;
+use crate::system::error::{Error, Result};
 use crate::transport::http;
 use crate::transport::sockets::Sockets;
 
@@ -61,12 +62,7 @@ impl Schedule {
 }
 
 impl Probe {
-    pub(super) async fn new(
-        spec: &ProbeSpec,
-        copy: usize,
-        members: usize,
-        launcher: &Launcher,
-    ) -> Result<Self, String> {
+    pub(super) async fn new(spec: &ProbeSpec, copy: usize, members: usize, launcher: &Launcher) -> Result<Self> {
         let (action, default_rate) = match &spec.url {
             Some(url) => (http_action(&launcher.expand(url, copy)?, spec, copy, launcher).await?, HTTP_RATE),
             None => (Action::Command(launcher.prepare(&spec.command, &Default::default(), copy)?), COMMAND_RATE),
@@ -77,7 +73,7 @@ impl Probe {
     }
 
     /// Sends one request. The error says why it failed.
-    pub(super) async fn send(&self) -> Result<(), String> {
+    pub(super) async fn send(&self) -> Result<()> {
         match &self.action {
             Action::Command(command) => command.run_to_end().await,
             Action::Http { request, addresses, sockets } => send_http(request, addresses, sockets).await,
@@ -110,7 +106,7 @@ impl Probe {
         let (outcome, detail) = tokio::select! {
             sent = self.send() => match sent {
                 Ok(()) => (AppOutcome::Ok, None),
-                Err(problem) => (AppOutcome::Failed, Some(excerpt(problem.as_bytes()))),
+                Err(problem) => (AppOutcome::Failed, Some(excerpt(problem.one_line().as_bytes()))),
             },
             () = schedule.clock.sleep_until(due_ns + schedule.deadline_ns) => (AppOutcome::TimedOut, None),
             () = schedule.stopping() => (AppOutcome::Interrupted, None),
@@ -132,7 +128,7 @@ impl Probe {
     }
 }
 
-async fn http_action(url: &str, spec: &ProbeSpec, copy: usize, launcher: &Launcher) -> Result<Action, String> {
+async fn http_action(url: &str, spec: &ProbeSpec, copy: usize, launcher: &Launcher) -> Result<Action> {
     let uri: Uri = url.parse().map_err(|error| format!("invalid URL {url}: {error}"))?;
     let authority = uri.authority().ok_or_else(|| format!("the URL {url} has no host name"))?;
     let is_tls = uri.scheme_str() == Some("https");
@@ -141,7 +137,7 @@ async fn http_action(url: &str, spec: &ProbeSpec, copy: usize, launcher: &Launch
     let addresses: Vec<SocketAddr> =
         tokio::net::lookup_host((host, port)).await.map_err(|error| format!("{host}: {error}"))?.collect();
     let tls_addresses = addresses.iter().filter(|_| is_tls).map(|address| ((*address).into(), host.to_owned()));
-    let access = Access::unverified(tls_addresses.collect()).map_err(|error| error.to_string())?;
+    let access = Access::unverified(tls_addresses.collect())?;
 
     let mut request = Request::builder()
         .method(spec.method.as_deref().unwrap_or("GET"))
@@ -157,7 +153,7 @@ async fn http_action(url: &str, spec: &ProbeSpec, copy: usize, launcher: &Launch
 }
 
 /// Sends a request to the first address that accepts a connection: `localhost` has two.
-async fn send_http(request: &Request<Bytes>, addresses: &[SocketAddr], sockets: &Sockets) -> Result<(), String> {
+async fn send_http(request: &Request<Bytes>, addresses: &[SocketAddr], sockets: &Sockets) -> Result<()> {
     let mut problem = "the host name did not resolve to any address".to_owned();
     for address in addresses {
         match sockets.open((*address).into(), Protocol::Http).await {
@@ -165,9 +161,13 @@ async fn send_http(request: &Request<Bytes>, addresses: &[SocketAddr], sockets: 
             Ok(stream) => {
                 let response = http::send(stream, request.clone()).await;
                 let status = response.map_err(|error| error.to_string())?.status();
-                return if status.as_u16() < 400 { Ok(()) } else { Err(format!("status {}", status.as_u16())) };
+                return if status.as_u16() < 400 {
+                    Ok(())
+                } else {
+                    Err(Error::new(format!("status {}", status.as_u16())))
+                };
             }
         }
     }
-    Err(problem)
+    Err(Error::new(problem))
 }

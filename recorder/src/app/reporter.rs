@@ -13,6 +13,7 @@ use super::log::ReportedOperation;
 use super::secrets;
 use crate::recording::RowSink;
 use crate::system::clock::{RunClock, monotonic_ns};
+use crate::system::error::Error;
 use crate::system::lock;
 
 /// Limit on the rows that the programs cause in one run, which bounds the disk space that they take.
@@ -38,7 +39,7 @@ impl fmt::Display for InstanceName {
 pub(super) struct Reporter {
     sink: RowSink,
     state: Mutex<State>,
-    failure: watch::Sender<Option<String>>,
+    failure: watch::Sender<Option<Error>>,
 }
 
 #[derive(Debug, Default)]
@@ -79,15 +80,15 @@ impl Reporter {
         lock(&self.state).stage = Stage::Ended;
     }
 
-    pub(super) fn failure(&self) -> watch::Receiver<Option<String>> {
+    pub(super) fn failure(&self) -> watch::Receiver<Option<Error>> {
         self.failure.subscribe()
     }
 
     /// Fails the run. Only the first message counts.
-    pub(super) fn fail(&self, message: String) {
+    pub(super) fn fail(&self, error: impl Into<Error>) {
         self.failure.send_if_modified(|failure| {
             let is_first = failure.is_none();
-            failure.get_or_insert(secrets::mask_text(&message));
+            failure.get_or_insert(error.into().map_message(|message| secrets::mask_text(&message)));
             is_first
         });
     }
@@ -130,12 +131,10 @@ impl Reporter {
             Stage::Recording { .. } | Stage::Ended => None,
         };
         if let Some(when) = when {
-            let hint = if status.success() {
-                "\nhint: the program must stay in the foreground and keep running until the run finishes"
-            } else {
-                ""
-            };
-            self.fail(format!("{instance} exited ({how}) {when}{log_end}{hint}"));
+            let hint = status
+                .success()
+                .then_some("the program must stay in the foreground and keep running until the run finishes");
+            self.fail(Error::run(format!("{instance} exited ({how}) {when}{log_end}")).hints(hint));
         }
         let row = AppRow { detail: Some(how), ..instance.row(AppKind::Exit) };
         self.record(&mut state, row, at_monotonic_ns);
@@ -171,11 +170,13 @@ impl Reporter {
         if state.rows <= ROWS_MAX {
             self.sink.app(AppRow { intended_ns: at_ns, end_ns: at_ns + row.end_ns, ..row });
         } else {
-            self.fail(format!(
-                "the application exceeded the limit of {ROWS_MAX} operations and events (the last was {:?})\n\
-                 hint: use a more specific event pattern, lower the operation rate, or shorten the run",
-                row.name
-            ));
+            self.fail(
+                Error::new(format!(
+                    "the application exceeded the limit of {ROWS_MAX} operations and events (the last was {:?})",
+                    row.name
+                ))
+                .hint("use a more specific event pattern, lower the operation rate, or shorten the run"),
+            );
         }
     }
 }

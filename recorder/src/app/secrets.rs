@@ -12,6 +12,7 @@ use run_folder::spec::{AppSpec, ProbeSpec};
 
 use super::{definition, placeholders, url_passwords};
 use crate::access;
+use crate::system::error::{Error, Result};
 use crate::system::lock;
 
 /// Environment variables whose names end like this hold secrets.
@@ -127,24 +128,19 @@ pub fn mask_text(text: &str) -> String {
 }
 
 /// Returns the value of `{secret.NAME}`.
-pub(super) fn lookup(name: &str) -> Result<String, String> {
+pub(super) fn lookup(name: &str) -> Result<String> {
     let number = name.strip_prefix("URL_").and_then(|rest| rest.strip_suffix("_PASSWORD"));
     if number.is_some_and(|number| number.parse::<usize>().is_ok()) {
         // It had any length in its URL.
         return lock(&FROM_URLS).get(name).cloned().or_else(|| std::env::var(name).ok()).ok_or_else(|| {
-            format!(
-                "{{secret.{name}}} stands for a password in a URL, which was not recorded\n\
-                 hint: set the environment variable {name} to that password, as it was written in the URL"
-            )
+            Error::new(format!("{{secret.{name}}} stands for a password in a URL, which was not recorded"))
+                .hint(format!("set the environment variable {name} to that password, as it was written in the URL"))
         });
     }
     NAMED.get(name).cloned().ok_or_else(|| {
-        format!(
-            "no usable value for the placeholder {{secret.{name}}}\n\
-             hint: set the environment variable {name} to a value of at least {BYTES_MIN} characters\n\
-             hint: the variable's name must end in one of {}",
-            SUFFIXES.join(", ")
-        )
+        Error::new(format!("no usable value for the placeholder {{secret.{name}}}"))
+            .hint(format!("set the environment variable {name} to a value of at least {BYTES_MIN} characters"))
+            .hint(format!("the variable's name must end in one of {}", SUFFIXES.join(", ")))
     })
 }
 

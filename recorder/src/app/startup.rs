@@ -4,7 +4,6 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use run_folder::message::one_line;
 use run_folder::spec::{AppSpec, ProbeSpec, ProgramSpec};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -13,6 +12,7 @@ use super::launcher::Launcher;
 use super::log::{Log, Patterns};
 use super::probe::Probe;
 use super::reporter::{InstanceName, Reporter};
+use crate::system::error::{Error, Result};
 use crate::system::lock;
 
 const READY_POLL: Duration = Duration::from_millis(200);
@@ -32,22 +32,22 @@ pub(super) struct Startup {
 
 impl Startup {
     /// Must run in the clients' network. The error is a message for the user.
-    pub(super) async fn run(&self) -> Result<(), String> {
+    pub(super) async fn run(&self) -> Result<()> {
         let mut failure = self.reporter.failure();
         tokio::select! {
             biased;
-            Ok(failure) = failure.wait_for(Option::is_some) => Err(failure.clone().unwrap_or_default()),
-            () = self.instances.stopping() => Err("the run was interrupted or failed before the application was ready".to_owned()),
+            Ok(failure) = failure.wait_for(Option::is_some) => Err(failure.clone().expect("it was awaited")),
+            () = self.instances.stopping() => Err("the run was interrupted or failed before the application was ready".into()),
             started = self.start_all(Instant::now() + self.spec.ready_timeout.duration()) => started,
         }
     }
 
-    async fn start_all(&self, deadline: Instant) -> Result<(), String> {
+    async fn start_all(&self, deadline: Instant) -> Result<()> {
         for command in &self.spec.setup {
             let name = &command[0];
             let command = self.launcher.prepare(command, &Default::default(), 0)?;
             match timeout_at(deadline, command.run_to_end()).await {
-                Ok(ended) => ended.map_err(|problem| format!("the setup command {name} failed: {problem}"))?,
+                Ok(ended) => ended.map_err(|error| error.context(format_args!("the setup command {name} failed")))?,
                 Err(_) => return Err(self.not_ready(&format!("the setup command {name} did not exit"), "")),
             }
         }
@@ -58,7 +58,7 @@ impl Startup {
             for copy in 0..spec.copies.count(self.members) {
                 let what = format!("the application probe {:?} did not succeed", spec.name);
                 let probe = self.wait_for(spec, copy, deadline).await.map_err(|problem| {
-                    self.not_ready(&what, &format!(" ({}){}", one_line(&problem), self.instances.first_log_end()))
+                    self.not_ready(&what, &format!(" ({}){}", problem.one_line(), self.instances.first_log_end()))
                 })?;
                 lock(&self.probes).push(Arc::new(probe));
             }
@@ -66,7 +66,7 @@ impl Startup {
         Ok(())
     }
 
-    async fn start_program(&self, program: &ProgramSpec, deadline: Instant) -> Result<(), String> {
+    async fn start_program(&self, program: &ProgramSpec, deadline: Instant) -> Result<()> {
         let patterns = Arc::new(Patterns::new(&self.spec.events, program.election.as_ref())?);
         let copies = program.copies.count(self.members);
         let mut started = Vec::new();
@@ -80,7 +80,7 @@ impl Startup {
         for instance in &started {
             let Some(ready) = &program.ready else { break };
             if let Err(problem) = self.wait_for(ready, instance.name.copy, deadline).await {
-                let details = format!(" ({}){}", one_line(&problem), instance.log_end());
+                let details = format!(" ({}){}", problem.one_line(), instance.log_end());
                 return Err(self.not_ready(&format!("{} was not ready", instance.name), &details));
             }
         }
@@ -95,9 +95,9 @@ impl Startup {
     }
 
     /// Repeats a probe until it succeeds. The error is its last failure.
-    async fn wait_for(&self, spec: &ProbeSpec, copy: usize, deadline: Instant) -> Result<Probe, String> {
+    async fn wait_for(&self, spec: &ProbeSpec, copy: usize, deadline: Instant) -> Result<Probe> {
         let probe = Probe::new(spec, copy, self.members, &self.launcher).await?;
-        let mut problem = "no response".to_owned();
+        let mut problem = Error::new("no response");
         while Instant::now() < deadline {
             // A program may accept a connection while it starts, and never respond on it.
             match timeout_at(deadline.min(Instant::now() + self.spec.too_slow.duration()), probe.send()).await {
@@ -110,10 +110,8 @@ impl Startup {
         Err(problem)
     }
 
-    fn not_ready(&self, what: &str, details: &str) -> String {
-        format!(
-            "{what} within {}{details}\nhint: increase --ready-timeout if the application needs more time to start",
-            self.spec.ready_timeout
-        )
+    fn not_ready(&self, what: &str, details: &str) -> Error {
+        Error::new(format!("{what} within {}{details}", self.spec.ready_timeout))
+            .hint("increase --ready-timeout if the application needs more time to start")
     }
 }

@@ -8,7 +8,7 @@ mod app_harm;
 use std::str::FromStr;
 
 pub use self::app_harm::AppHarm;
-use crate::system::error::ValueError;
+use crate::system::error::Error;
 use crate::system::units::{Micros, Percent};
 
 /// What runs are compared by.
@@ -67,29 +67,29 @@ pub enum SearchTarget {
 }
 
 impl FromStr for SearchTarget {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         if text.starts_with("app.") {
             return text.parse().map(Self::App);
         }
         let Some((name, time)) = text.split_once('=') else {
             let Ok(Percent(percent)) = text.parse() else {
-                return Err(ValueError::new(
+                return Err(Error::new(
                     "expected a percentage of throughput, such as 50%, or a response time, such as p99=100ms",
                 ));
             };
             if percent <= 0.0 || percent >= 100.0 {
-                return Err(ValueError::new("the percentage must be above 0% and below 100%"));
+                return Err(Error::new("the percentage must be above 0% and below 100%"));
             }
             return Ok(Self::Throughput { share: percent / 100.0 });
         };
         let measure = Measure::ALL.into_iter().find(|known| known.name() == name);
         let Some(Measure::ResponseTime { name, quantile }) = measure else {
-            return Err(ValueError::new(format!("unknown percentile {name:?}")).hint("use p50, p90, p99 or p99.9"));
+            return Err(Error::new(format!("unknown percentile {name:?}")).hint("use p50, p90, p99 or p99.9"));
         };
         match time.parse()? {
-            Micros(0) => Err(ValueError::new("the response time must be greater than 0")),
+            Micros(0) => Err(Error::new("the response time must be greater than 0")),
             Micros(time_us) => Ok(Self::ResponseTime { name, quantile, ms: time_us as f64 / 1e3 }),
         }
     }

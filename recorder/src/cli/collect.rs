@@ -7,7 +7,7 @@ use clap::{ArgGroup, Args};
 use telemetry::time::{Clock, Timestamp, parse_duration};
 
 use crate::system::clock;
-use crate::system::error::ValueError;
+use crate::system::error::Error;
 use crate::system::units::Millis;
 
 pub(super) const HELP: &str = "\
@@ -67,9 +67,9 @@ pub struct CollectCommand {
 pub struct PastTime(pub i64);
 
 impl FromStr for PastTime {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let days_ns =
             text.strip_suffix('d').and_then(|days| parse_duration(&format!("{}h", days.parse::<f64>().ok()? * 24.0)));
         let cause = match (Timestamp::parse(text), days_ns.or(parse_duration(text))) {
@@ -78,7 +78,7 @@ impl FromStr for PastTime {
             (Some(_), _) => "the timestamp has no time zone",
             (None, None) => "expected a timestamp or a duration",
         };
-        Err(ValueError::new(cause)
+        Err(Error::new(cause)
             .hint("use a timestamp such as 2026-03-02T01:00:00Z or 2026-03-02T03:00:00+02:00, or 12h for 12 hours ago"))
     }
 }

@@ -5,7 +5,7 @@ use run_folder::spec::{CongestionControl, Zone};
 
 use super::keys::options;
 use super::values::FromText;
-use crate::system::error::ValueError;
+use crate::system::error::Error;
 use crate::system::units::Micros;
 
 const ZONE_NAME_BYTES_MAX: usize = 63;
@@ -54,7 +54,7 @@ pub struct Latency {
 }
 
 impl FromText for Latency {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         let (place, time) = text.split_once('=').map_or((None, text), |(place, time)| (Some(place.trim()), time));
         let Micros(time_us) = time.trim().parse()?;
         Ok(Self { place: place.map(str::to_owned), time_us })
@@ -62,16 +62,16 @@ impl FromText for Latency {
 }
 
 impl FromText for Zone {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         let hint = "use NAME=HOST,..., for example east=etcd0,etcd1,clients";
         let Some((name, hosts)) = text.split_once('=') else {
-            return Err(ValueError::new(format!("zone {text:?} has no members")).hint(hint));
+            return Err(Error::new(format!("zone {text:?} has no members")).hint(hint));
         };
         let name = name.trim();
         let is_plain = name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_');
         if !is_plain || !(1..=ZONE_NAME_BYTES_MAX).contains(&name.len()) {
             let cause = format!("a zone name must consist of 1 to {ZONE_NAME_BYTES_MAX} letters, digits, '-' or '_'");
-            return Err(ValueError::new(cause).hint(hint));
+            return Err(Error::new(cause).hint(hint));
         }
         Ok(Self { name: name.to_owned(), hosts: hosts.split(',').map(|host| host.trim().to_owned()).collect() })
     }

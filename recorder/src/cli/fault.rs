@@ -14,7 +14,7 @@ use run_folder::spec::{
 use super::values::parse_option;
 use super::{AUTO, SharedOptions, name_of};
 use crate::faults::kinds;
-use crate::system::error::{OptionError, ValueError};
+use crate::system::error::{Error, OptionError};
 use crate::system::units::{Amount, Micros, Millis};
 
 const MOVE_LEADER: Effect = Effect::Maintain { task: Maintenance::MoveLeader };
@@ -157,9 +157,9 @@ impl FaultArgs {
 pub struct ExtraFault(pub FaultSpec);
 
 impl FromStr for ExtraFault {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let fault = parse_fault(text, Target::Follower);
         fault.map(Self).map_err(|error| with_example(error, "delay 20ms target=etcd2 at=5s for=10s"))
     }
@@ -170,12 +170,12 @@ impl FromStr for ExtraFault {
 pub struct Task(pub FaultSpec);
 
 impl FromStr for Task {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let error = match parse_fault(text, Target::Follower) {
             Ok(fault) if fault.effect.is_maintenance() => return Ok(Self(fault)),
-            Ok(fault) => ValueError::new(format!("{} is a fault, not a maintenance task", fault.effect.kind()))
+            Ok(fault) => Error::new(format!("{} is a fault, not a maintenance task", fault.effect.kind()))
                 .hint("use --fault or --also to inject it"),
             Err(error) => error,
         };
@@ -184,21 +184,17 @@ impl FromStr for Task {
 }
 
 /// Parses a fault of `recorder tune --survive`, which hits the leader by default.
-pub fn parse_disturbance(text: &str) -> Result<FaultSpec, ValueError> {
+pub fn parse_disturbance(text: &str) -> Result<FaultSpec, Error> {
     parse_fault(text, Target::Leader).map_err(|error| with_example(error, "pause for=1s"))
 }
 
-/// The message quotes the whole argument already, so a cause that is a sentence needs no `value:` in front.
-fn without_value_name(error: OptionError) -> ValueError {
-    if error.option == "value" && error.has_colon {
-        ValueError { cause: error.cause, hint: error.hint }
-    } else {
-        error.into()
-    }
+/// The message quotes the whole argument already, so it needs no `value:` in front.
+fn without_value_name(error: OptionError) -> Error {
+    if error.option == "value" { error.without_name() } else { error.into() }
 }
 
-fn with_example(error: ValueError, example: &str) -> ValueError {
-    if error.hint.is_some() {
+fn with_example(error: Error, example: &str) -> Error {
+    if error.has_hints() {
         error
     } else {
         error.hint(format!("the format is KIND [VALUE] [SETTING=VALUE ...], as in '{example}'"))
@@ -206,9 +202,9 @@ fn with_example(error: ValueError, example: &str) -> ValueError {
 }
 
 /// Parses `KIND [VALUE] [OPTION=VALUE ...]`.
-fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueError> {
+fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, Error> {
     let mut words = text.split_whitespace();
-    let kind = words.next().ok_or_else(|| ValueError::new("the value is empty"))?;
+    let kind = words.next().ok_or_else(|| Error::new("the value is empty"))?;
     let mut args = FaultArgs {
         kind: choice("kind", kind)?,
         value: None,
@@ -231,7 +227,7 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueErr
             Some(pair) => pair,
             None if word == "follow-leader" => (word, "true"),
             None if args.value.is_none() => ("value", word),
-            None => return Err(ValueError::new(format!("unexpected second value {word:?}"))),
+            None => return Err(Error::new(format!("unexpected second value {word:?}"))),
         };
         match name {
             "value" => args.value = Some(value.into()),
@@ -250,7 +246,7 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueErr
                 args.follow_leader = value.parse().map_err(|_| invalid_choice(name, value, "true, false"))?
             }
             _ => {
-                return Err(ValueError::new(format!("unknown setting {name:?}")).hint(
+                return Err(Error::new(format!("unknown setting {name:?}")).hint(
                     "use value, target, at, for, jitter, distribution, scope, peer, direction, mechanism, shape or \
                      follow-leader",
                 ));
@@ -260,15 +256,15 @@ fn parse_fault(text: &str, default_target: Target) -> Result<FaultSpec, ValueErr
     let fault = args
         .spec()
         .map_err(without_value_name)?
-        .ok_or_else(|| ValueError::new("a fault with this value would have no effect"))?;
+        .ok_or_else(|| Error::new("a fault with this value would have no effect"))?;
     Ok(FaultSpec { at_ms: at.0, for_ms: lasting.map(|lasting| lasting.0), ..fault })
 }
 
-fn choice<T: ValueEnum>(name: &str, value: &str) -> Result<T, ValueError> {
+fn choice<T: ValueEnum>(name: &str, value: &str) -> Result<T, Error> {
     T::from_str(value, false)
         .map_err(|_| invalid_choice(name, value, &T::value_variants().iter().map(name_of).join(", ")))
 }
 
-fn invalid_choice(name: &str, value: &str, choices: &str) -> ValueError {
-    ValueError::new(format!("invalid {name} {value:?}")).hint(format!("possible values: {choices}"))
+fn invalid_choice(name: &str, value: &str, choices: &str) -> Error {
+    Error::new(format!("invalid {name} {value:?}")).hint(format!("possible values: {choices}"))
 }

@@ -16,7 +16,7 @@ use run_folder::spec::{Mechanism, OnTimeout};
 
 use super::values::{FromText, optional_choice};
 use super::{AUTO, EtcdOptions, Places, RunOptions, WAIT};
-use crate::system::error::{OptionError, ValueError};
+use crate::system::error::{Error, OptionError};
 
 /// The options of [`Places`] that a plan may vary; the others describe this machine.
 pub const ETCD_KEYS: [&str; 2] = ["etcd", "etcd-flag"];
@@ -86,7 +86,7 @@ pub(super) trait Field: Sized {
 fn parse_all<T>(
     id: &str,
     values: &[(&str, &str)],
-    parse: impl Fn(&str) -> Result<T, ValueError>,
+    parse: impl Fn(&str) -> Result<T, Error>,
 ) -> Result<Vec<T>, OptionError> {
     let arg = &ARGS[id];
     let key = arg.get_long().unwrap_or(id);
@@ -100,7 +100,10 @@ fn parse_all<T>(
     if texts.is_empty() {
         texts.extend(arg.get_default_values().iter().filter_map(|text| text.to_str()));
     }
-    texts.into_iter().map(|text| parse(text).map_err(|error| error.for_option(&format!("--{key}")))).collect()
+    texts
+        .into_iter()
+        .map(|text| parse(text).map_err(|error| OptionError::invalid(&format!("--{key}"), error)))
+        .collect()
 }
 
 impl<T: FromText> Field for Vec<T> {
@@ -124,7 +127,7 @@ impl<T: FromText> Field for T {
 impl Field for bool {
     fn read(id: &str, values: &[(&str, &str)]) -> Result<Self, OptionError> {
         let parse =
-            |text: &str| text.parse().map_err(|_| ValueError::new(format!("expected true or false, found {text:?}")));
+            |text: &str| text.parse().map_err(|_| Error::new(format!("expected true or false, found {text:?}")));
         Ok(parse_all(id, values, parse)?.pop().unwrap_or(false))
     }
 }

@@ -6,7 +6,7 @@ use clap::Args;
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::{ClusterKind, ClusterParser, EtcdOptions};
-use crate::system::error::{self, OptionError, ValueError};
+use crate::system::error::{self, Error, OptionError, Result};
 use crate::system::units::Size;
 use crate::transport::addresses::{self, Endpoint};
 
@@ -65,27 +65,26 @@ impl ExternalOptions {
     /// Parses `--metrics-endpoints`, and resolves its names.
     pub fn metrics_endpoints(&self) -> error::Result<Option<Vec<Endpoint>>> {
         let endpoints = self.metrics_endpoints.as_deref().map(addresses::parse_metrics).transpose();
-        endpoints.map_err(|problem| OptionError::invalid("--metrics-endpoints", problem.to_string()).into())
+        endpoints.map_err(|problem| OptionError::invalid("--metrics-endpoints", problem).into())
     }
 }
 
-fn parse_quota(text: &str) -> Result<u64, ValueError> {
+fn parse_quota(text: &str) -> Result<u64, Error> {
     match text.parse()? {
-        Size(0) => Err(ValueError::new("the quota must be greater than 0").hint("etcd's default is 2GiB")),
+        Size(0) => Err(Error::new("the quota must be greater than 0").hint("etcd's default is 2GiB")),
         Size(bytes) => Ok(bytes),
     }
 }
 
 /// Checks the name of a host.
-pub(crate) fn host_name(text: &str) -> Result<String, String> {
+pub(crate) fn host_name(text: &str) -> Result<String> {
     let name = text.trim();
     let has_port = name.split_once(':').is_some_and(|(_, port)| port.parse::<u16>().is_ok());
-    match name.is_empty() || name.starts_with('-') || name.contains(char::is_whitespace) || has_port {
-        true => Err("expected an SSH host name without a port\n\
-             hint: separate hosts with commas, as in node1,ubuntu@node2; set ports in ~/.ssh/config"
-            .into()),
-        false => Ok(name.to_owned()),
+    if name.is_empty() || name.starts_with('-') || name.contains(char::is_whitespace) || has_port {
+        return Err(Error::new("expected an SSH host name without a port")
+            .hint("separate hosts with commas, as in node1,ubuntu@node2; set ports in ~/.ssh/config"));
     }
+    Ok(name.to_owned())
 }
 
 impl Default for Places {

@@ -15,7 +15,7 @@ use super::aim::SearchTarget;
 use super::fault::{ExtraFault, Task};
 use super::name_of;
 use super::profiles::Profile;
-use crate::system::error::{OptionError, ValueError};
+use crate::system::error::{Error, OptionError};
 use crate::system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
 
 /// Shorter pulses have no exact edges.
@@ -25,13 +25,13 @@ const WEIGHT_MAX: u32 = 1_000_000;
 /// A type that an option of `recorder run` can have. To add one, put it into one of the lists below.
 pub trait FromText: Sized {
     /// Parses a value.
-    fn from_text(text: &str) -> Result<Self, ValueError>;
+    fn from_text(text: &str) -> Result<Self, Error>;
 }
 
 macro_rules! impl_from_text {
     ($parse:path: $($type:ty),*) => {$(
         impl FromText for $type {
-            fn from_text(text: &str) -> Result<Self, ValueError> {
+            fn from_text(text: &str) -> Result<Self, Error> {
                 $parse(text)
             }
         }
@@ -43,12 +43,12 @@ impl_from_text!(choice: FaultKind, Distribution, Scope, Direction, Pacing, KeyDi
 impl_from_text!(number: u8, u32, u64, f64);
 impl_from_text!(verbatim: String, Amount);
 
-fn choice<T: ValueEnum>(text: &str) -> Result<T, ValueError> {
+fn choice<T: ValueEnum>(text: &str) -> Result<T, Error> {
     T::from_str(text, false).map_err(|_| unknown_choice(text, T::value_variants().iter().map(name_of)))
 }
 
 /// Parses a choice, or the word `none` that stands for no choice.
-pub(super) fn optional_choice<T: ValueEnum>(text: &str, none: &str) -> Result<Option<T>, ValueError> {
+pub(super) fn optional_choice<T: ValueEnum>(text: &str, none: &str) -> Result<Option<T>, Error> {
     if text == none {
         return Ok(None);
     }
@@ -56,27 +56,27 @@ pub(super) fn optional_choice<T: ValueEnum>(text: &str, none: &str) -> Result<Op
     T::from_str(text, false).map(Some).map_err(|_| unknown_choice(text, names))
 }
 
-fn unknown_choice(text: &str, mut names: impl Iterator<Item = String>) -> ValueError {
-    ValueError::new(format!("invalid value {text:?}")).hint(format!("possible values: {}", names.join(", ")))
+fn unknown_choice(text: &str, mut names: impl Iterator<Item = String>) -> Error {
+    Error::new(format!("invalid value {text:?}")).hint(format!("possible values: {}", names.join(", ")))
 }
 
-fn number<T: FromStr<Err: std::fmt::Display>>(text: &str) -> Result<T, ValueError> {
-    text.parse().map_err(|error| ValueError::new(format!("invalid value {text:?}: {error}")))
+fn number<T: FromStr<Err: std::fmt::Display>>(text: &str) -> Result<T, Error> {
+    text.parse().map_err(|error| Error::new(format!("invalid value {text:?}: {error}")))
 }
 
-fn verbatim<T: for<'a> From<&'a str>>(text: &str) -> Result<T, ValueError> {
+fn verbatim<T: for<'a> From<&'a str>>(text: &str) -> Result<T, Error> {
     Ok(text.into())
 }
 
 impl FromText for PathBuf {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
-        if text.is_empty() { Err(ValueError::new("the value is empty")) } else { Ok(text.into()) }
+    fn from_text(text: &str) -> Result<Self, Error> {
+        if text.is_empty() { Err(Error::new("the value is empty")) } else { Ok(text.into()) }
     }
 }
 
 // Names of members are checked when the run is planned, because they depend on the cluster.
 impl FromText for Target {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         Ok(match text {
             "leader" => Self::Leader,
             "follower" => Self::Follower,
@@ -89,7 +89,7 @@ impl FromText for Target {
 }
 
 impl FromText for Peer {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         Ok(match text {
             "leader" => Self::Leader,
             "other-follower" => Self::OtherFollower,
@@ -99,7 +99,7 @@ impl FromText for Peer {
 }
 
 impl FromText for Attachment {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         Ok(match text {
             "round-robin" => Self::RoundRobin,
             "balanced" => Self::Balanced,
@@ -112,7 +112,7 @@ impl FromText for Attachment {
 }
 
 impl FromText for ClientPlace {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         Ok(match text {
             "host" => Self::Host,
             "own" => Self::Own,
@@ -123,7 +123,7 @@ impl FromText for ClientPlace {
 }
 
 impl FromText for Shape {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         let (form, times) = text.split_once(':').unwrap_or((text, ""));
         match (form, times.split_once('/')) {
             ("step", _) if times.is_empty() => Ok(Self::Step),
@@ -132,32 +132,32 @@ impl FromText for Shape {
                 let on_ms = positive_ms(on)?;
                 let off_ms = positive_ms(off)?;
                 if on_ms.min(off_ms) < PULSE_MIN_MS {
-                    return Err(ValueError::new(format!(
+                    return Err(Error::new(format!(
                         "the on and off times of a pulse must each be at least {PULSE_MIN_MS} ms"
                     )));
                 }
                 Ok(Self::Pulse { on_ms, off_ms })
             }
-            _ => Err(ValueError::new(format!("invalid shape {text:?}"))
+            _ => Err(Error::new(format!("invalid shape {text:?}"))
                 .hint("use step, ramp:TIME or pulse:ON/OFF, for example pulse:1s/4s")),
         }
     }
 }
 
-fn positive_ms(text: &str) -> Result<u64, ValueError> {
+fn positive_ms(text: &str) -> Result<u64, Error> {
     match text.parse()? {
-        Millis(0) => Err(ValueError::new(format!("the time must be greater than 0, found {text:?}"))),
+        Millis(0) => Err(Error::new(format!("the time must be greater than 0, found {text:?}"))),
         Millis(time_ms) => Ok(time_ms),
     }
 }
 
 impl FromText for Mix {
-    fn from_text(text: &str) -> Result<Self, ValueError> {
+    fn from_text(text: &str) -> Result<Self, Error> {
         let mut mix = Self::default();
         for part in text.split(',').map(str::trim) {
             let (kind, weight) = part.split_once('=').unwrap_or((part, "1"));
             let Ok(weight @ ..=WEIGHT_MAX) = weight.parse() else {
-                return Err(ValueError::new(format!(
+                return Err(Error::new(format!(
                     "a weight must be an integer from 0 to {WEIGHT_MAX}, found {weight:?}"
                 )));
             };
@@ -169,16 +169,16 @@ impl FromText for Mix {
                 "delete" => &mut mix.delete,
                 "list" => &mut mix.list,
                 _ => {
-                    return Err(ValueError::new(format!("unknown operation kind {kind:?}"))
+                    return Err(Error::new(format!("unknown operation kind {kind:?}"))
                         .hint("use put, get, get_serializable, txn, delete or list"));
                 }
             };
             if std::mem::replace(slot, weight) != 0 {
-                return Err(ValueError::new(format!("{kind} is listed twice")));
+                return Err(Error::new(format!("{kind} is listed twice")));
             }
         }
         if mix == Self::default() {
-            return Err(ValueError::new("at least one weight must be greater than 0"));
+            return Err(Error::new("at least one weight must be greater than 0"));
         }
         Ok(mix)
     }
@@ -200,16 +200,12 @@ impl Default for Nodes {
 }
 
 impl FromStr for Nodes {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let nodes = text.parse().ok().filter(|nodes| Self::RANGE.contains(nodes));
         nodes.map(Self).ok_or_else(|| {
-            ValueError::new(format!(
-                "expected {} to {} members, found {text:?}",
-                Self::RANGE.start(),
-                Self::RANGE.end()
-            ))
+            Error::new(format!("expected {} to {} members, found {text:?}", Self::RANGE.start(), Self::RANGE.end()))
         })
     }
 }
@@ -219,15 +215,15 @@ impl FromStr for Nodes {
 pub struct SampleInterval(pub u64);
 
 impl FromStr for SampleInterval {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         if text == "off" {
             return Ok(Self(0));
         }
         match text.parse() {
             Ok(Millis(interval_ms @ 100..=60_000)) => Ok(Self(interval_ms)),
-            _ => Err(ValueError::new(format!("invalid interval {text:?}")).hint("use a time from 100ms to 1m, or off")),
+            _ => Err(Error::new(format!("invalid interval {text:?}")).hint("use a time from 100ms to 1m, or off")),
         }
     }
 }
@@ -264,15 +260,13 @@ impl Lock {
 }
 
 impl FromStr for Lock {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let mut words = text.split_whitespace();
         let kind = words.next().unwrap_or_default();
         let Ok(mut lock) = choice(kind).map(Self::new) else {
-            return Err(
-                ValueError::new(format!("expected etcd, kubernetes or patroni, found {kind:?}")).hint(Self::HINT)
-            );
+            return Err(Error::new(format!("expected etcd, kubernetes or patroni, found {kind:?}")).hint(Self::HINT));
         };
         for word in words {
             match word.split_once('=') {
@@ -281,7 +275,7 @@ impl FromStr for Lock {
                 Some(("give-up", value)) => lock.give_up = Some(parse_option("give-up", value)?),
                 _ => {
                     let cause = format!("expected ttl=TIME, renew=TIME or give-up=TIME, found {word:?}");
-                    return Err(ValueError::new(cause).hint(Self::HINT));
+                    return Err(Error::new(cause).hint(Self::HINT));
                 }
             }
         }
@@ -291,5 +285,5 @@ impl FromStr for Lock {
 
 /// Parses a value, and names `option` in the error.
 pub fn parse_option<T: FromText>(option: &str, text: &str) -> Result<T, OptionError> {
-    T::from_text(text).map_err(|error| error.for_option(option))
+    T::from_text(text).map_err(|error| OptionError::invalid(option, error))
 }

@@ -59,9 +59,8 @@ impl Cluster {
             // A transfer fails while the member is catching up.
             if let Err(problem) = self.maintain(Maintenance::MoveLeader, member).await?.seen {
                 if Instant::now() > deadline {
-                    return Err(Error::run(format!(
-                        "--leader: cannot transfer leadership: {problem}\nhint: try a longer election timeout"
-                    )));
+                    return Err(Error::run(format!("--leader: cannot transfer leadership: {problem}"))
+                        .hint("try a longer election timeout"));
                 }
                 tokio::time::sleep(LEADER_POLL).await;
             }
@@ -116,15 +115,17 @@ impl Cluster {
 
 async fn measure_fsync(member: &Member, added_us: u64) -> Result<Option<MeasuredFsync>> {
     let measured = member.request(mean_fsync_us).await?.map_err(|problem| {
-        Error::run(format!("cannot confirm --disk-latency on {}: {problem}\nhint: try a lower latency", member.name))
+        Error::run(format!("cannot confirm --disk-latency on {}: {problem}", member.name)).hint("try a lower latency")
     })?;
     if let Some(measured_us) = measured.filter(|measured_us| *measured_us < SHARE_MIN * added_us as f64) {
         return Err(Error::run(format!(
-            "cannot confirm that --disk-latency {} is in effect: an fsync on {} took only {:.1} ms\n\
-             hint: check that --etcd names etcd itself, and that no flag such as --{NO_FSYNC} skips its fsync calls",
+            "cannot confirm that --disk-latency {} is in effect: an fsync on {} took only {:.1} ms",
             us_as_typed(added_us),
             member.name,
             measured_us / 1e3
+        ))
+        .hint(format!(
+            "check that --etcd names etcd itself, and that no flag such as --{NO_FSYNC} skips its fsync calls"
         )));
     }
     Ok(measured.map(|measured_us| MeasuredFsync { member: member.name.clone(), added_us, measured_us }))
@@ -133,7 +134,7 @@ async fn measure_fsync(member: &Member, added_us: u64) -> Result<Option<Measured
 /// Returns the mean time of the member's fsync calls during a few writes, by its histogram; `None` if it made none.
 async fn mean_fsync_us(sockets: Sockets, address: Address) -> std::result::Result<Option<f64>, String> {
     let source = MetricsSource::new(&sockets, address);
-    let mut client = client(&sockets, address).await.map_err(|error| error.to_string())?;
+    let mut client = client(&sockets, address).await.map_err(|error| error.one_line())?;
     let before = source.fetch(TIMEOUT).await?.text;
     for _ in 0..LEASES {
         let lease = within(TIMEOUT, client.lease_grant(LEASE_TTL_S, None)).await?;
@@ -151,9 +152,9 @@ fn fsync_total(page: &str, suffix: &str) -> f64 {
 fn round_trip_not_confirmed(ends: &[String], measured_us: Option<f64>, asked_us: u64) -> Error {
     let result = measured_us.map_or("did not finish".to_owned(), |us| format!("took {:.1} ms", us / 1e3));
     Error::run(format!(
-        "cannot confirm that --rtt {} is in effect: a TCP connect from {} {result}\n\
-         hint: try again when the machine is less busy",
+        "cannot confirm that --rtt {} is in effect: a TCP connect from {} {result}",
         us_as_typed(asked_us),
         ends.join(" to ")
     ))
+    .hint("try again when the machine is less busy")
 }

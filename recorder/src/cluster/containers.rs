@@ -76,7 +76,7 @@ impl Cluster {
             image: Some(format!("{} ({})", found.image, found.image_id)),
             engine: Some(containers.engine.version().to_owned()),
             ports: containers.ports(),
-            congestion_control_problem: containers.set_congestion_control().err().map(|error| error.to_string()),
+            congestion_control_problem: containers.set_congestion_control().err().map(|error| error.one_line()),
             container_settings: found.settings.clone(),
             ..Self::new(containers.members()?, containers.client()?, containers)
         };
@@ -238,7 +238,7 @@ impl Containers {
         for member in &self.cluster.members {
             let is_held = || process::engine::is_paused_by_fault(&member.id, &member.name);
             let was_held = is_held();
-            let state = self.engine.state(&member.name).await.map_err(|error| Error::run(error.to_string()))?;
+            let state = self.engine.state(&member.name).await.map_err(Error::run)?;
             // Paused by a fault of this run, which may have begun or ended meanwhile.
             if state.status == Status::Paused && state.id == member.id && (was_held || is_held()) {
                 continue;
@@ -260,7 +260,7 @@ impl Containers {
         // There is something to undo only if the fault process itself was killed.
         match process::engine::clear_left_at(&self.engine).await {
             Ok(undone) => problems.extend(undone.iter().map(|undone| format!("removed a leftover fault: {undone}"))),
-            Err(error) => problems.push(error.to_string()),
+            Err(error) => problems.push(error.one_line()),
         }
         let mut is_clean = true;
         for (member, agent) in self.cluster.members.iter().zip(&self.members) {
@@ -279,9 +279,9 @@ impl Containers {
         // Waits, so that another recorder can start its own. An engine that does not answer is reported below.
         let _ = self.engine.wait_for_sidecars(&self.session).await;
         if let Some(lock) = self.lock.take() {
-            problems.extend(self.engine.unlock(lock).await.err().map(|error| error.to_string()));
+            problems.extend(self.engine.unlock(lock).await.err().map(|error| error.one_line()));
         }
-        problems.extend(self.engine.remove_session(&self.session).await.err().map(|error| error.to_string()));
+        problems.extend(self.engine.remove_session(&self.session).await.err().map(|error| error.one_line()));
         problems
     }
 
@@ -302,7 +302,12 @@ impl Containers {
                 cleared.map(|(name, lines)| left(&name, &lines)).collect()
             }
             Err(error) => {
-                vec![format!("cannot check for leftover faults: {error}\nhint: list them with `recorder faults show`")]
+                vec![
+                    error
+                        .context("cannot check for leftover faults")
+                        .hint("list them with `recorder faults show`")
+                        .one_line(),
+                ]
             }
         }
     }
@@ -321,12 +326,12 @@ impl Platform for Containers {
                 Error::run("cannot inject a fault into the clients' network, because they do not run in a container")
             })?,
             Site::Router => {
-                return Err(Error::run(
-                    "this network fault is not supported for containers\nhint: use --cluster sandbox",
-                ));
+                return Err(
+                    Error::run("this network fault is not supported for containers").hint("use --cluster sandbox")
+                );
             }
             Site::Disk(_) => {
-                return Err(Error::run("disk faults are not supported for containers\nhint: use --cluster sandbox"));
+                return Err(Error::run("disk faults are not supported for containers").hint("use --cluster sandbox"));
             }
         };
         agent.fault_process()
@@ -336,11 +341,10 @@ impl Platform for Containers {
         match mechanism {
             // The connection to the engine exists, so it works.
             Mechanism::Engine | Mechanism::Request => Ok(()),
-            Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => Err(Error::environment(format!(
-                "--mechanism {} is not supported for containers\n\
-                 hint: use --mechanism engine, or --cluster sandbox",
-                mechanism.as_str()
-            ))),
+            Mechanism::Signals | Mechanism::Cgroup | Mechanism::Seccomp => {
+                Err(Error::environment(format!("--mechanism {} is not supported for containers", mechanism.as_str()))
+                    .hint("use --mechanism engine, or --cluster sandbox"))
+            }
             Mechanism::Netem | Mechanism::Queue => {
                 self.members.first().map_or(Ok(()), |agent| agent.try_mechanism(mechanism))
             }
@@ -354,7 +358,7 @@ impl Platform for Containers {
     fn act(&self, _member: usize, _action: MemberAction) -> BoxFuture<'_, Result<Option<ForcedKill>>> {
         // A restarted container has a new network namespace, without the recorder's agent.
         Box::pin(async {
-            Err(Error::run("cannot stop or restart a member in a container during a run\nhint: use --cluster sandbox"))
+            Err(Error::run("cannot stop or restart a member in a container during a run").hint("use --cluster sandbox"))
         })
     }
 
@@ -422,10 +426,8 @@ pub async fn abandon() -> Result<()> {
 pub fn check_size(members: usize, nodes: u8) -> Result<()> {
     match members == usize::from(nodes) {
         true => Ok(()),
-        false => Err(Error::usage(format!(
-            "--nodes: the running cluster has {members} members, not {nodes}\n\
-             hint: omit --nodes (or `nodes` in the plan), or use --cluster sandbox to start a separate cluster"
-        ))),
+        false => Err(Error::usage(format!("--nodes: the running cluster has {members} members, not {nodes}"))
+            .hint("omit --nodes (or `nodes` in the plan), or use --cluster sandbox to start a separate cluster")),
     }
 }
 
@@ -465,11 +467,7 @@ async fn reach(member: &MemberContainer) -> Result<SocketAddr> {
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
     let tried: Vec<_> = member.client_addresses().map(|address| address.to_string()).collect();
-    Err(Error::environment(format!(
-        "cannot reach {} from this machine at {}\n\
-         hint: publish its port {}, or use --client-at own to run the clients in a container",
-        member.name,
-        tried.join(" or "),
-        member.client_port
-    )))
+    Err(Error::environment(format!("cannot reach {} from this machine at {}", member.name, tried.join(" or "))).hint(
+        format!("publish its port {}, or use --client-at own to run the clients in a container", member.client_port),
+    ))
 }

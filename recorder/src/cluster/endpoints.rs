@@ -157,10 +157,8 @@ impl Cluster {
         debug!(endpoints = self.members.len(), ?silent, "endpoints checked");
         let seen: Vec<_> = answers.iter().flatten().collect();
         if seen.is_empty() && self.served_runs == 0 {
-            return Err(Error::environment(format!(
-                "no member responded ({})\nhint: check that etcd is running at these endpoints",
-                silent.join("; ")
-            )));
+            return Err(Error::environment(format!("no member responded ({})", silent.join("; ")))
+                .hint("check that etcd is running at these endpoints"));
         }
         let mut notes: Vec<_> = silent
             .iter()
@@ -170,9 +168,8 @@ impl Cluster {
             let problem = "none of the responding members has a leader, so writes cannot succeed";
             if self.served_runs == 0 {
                 let silent = if silent.is_empty() { String::new() } else { format!(" ({})", silent.join("; ")) };
-                return Err(Error::environment(format!(
-                    "{problem}{silent}\nhint: check the members with `recorder status` and the same --endpoints"
-                )));
+                return Err(Error::environment(format!("{problem}{silent}"))
+                    .hint("check the members with `recorder status` and the same --endpoints"));
             }
             notes.push(problem.into());
         }
@@ -200,7 +197,7 @@ impl Cluster {
             identities.push((member.name.as_str(), seen.identity()));
         }
         if let Some(problem) = identity::problem(&identities) {
-            return Err(Error::usage(format!("--endpoints: {problem}")));
+            return Err(Error::usage(problem).context("--endpoints"));
         }
         Ok(())
     }
@@ -229,9 +226,9 @@ pub fn check(endpoints: &[Endpoint], allow_remote: bool) -> Result<()> {
     }
     match endpoints.iter().find(|endpoint| !allow_remote && !endpoint.address.is_local()) {
         Some(Endpoint { name, address, .. }) => Err(Error::usage(format!(
-            "--endpoints: refusing to send load to {name}, because {address} is not on this machine\n\
-             hint: use --allow-remote if the load will not disturb other users of that cluster"
-        ))),
+            "--endpoints: refusing to send load to {name}, because {address} is not on this machine"
+        ))
+        .hint("use --allow-remote if the load will not disturb other users of that cluster")),
         None => Ok(()),
     }
 }

@@ -56,10 +56,10 @@ impl Cluster {
         if let Some(host) = hosts.iter().find(|host| host.address().is_loopback()) {
             let name = host.name.split('=').next().unwrap_or_default();
             return Err(Error::usage(format!(
-                "--hosts {name}: SSH connects to the loopback address {}, which the other members cannot reach\n\
-                 hint: add the host's network address, as in {name}=192.0.2.7",
+                "--hosts {name}: SSH connects to the loopback address {}, which the other members cannot reach",
                 host.address()
-            )));
+            ))
+            .hint(format!("add the host's network address, as in {name}=192.0.2.7")));
         }
         let flags = programs.first().map_or(&[][..], etcd::Program::flags);
         let at = |port: u16| addresses.iter().map(move |address| SocketAddr::from((*address, port)));
@@ -111,10 +111,10 @@ impl Cluster {
         for (from, to) in iproduct!(&self.members, &self.members) {
             let connected = from.location.sockets().time_connect(to.peer_address, REACH_TIMEOUT).await;
             if !matches!(connected, Ok((_, Some(_)))) {
-                return Some(Error::environment(format!(
-                    "{} cannot reach {} at {}\nhint: open ports {CLIENT_PORT} and {PEER_PORT} between the hosts",
-                    from.name, to.name, to.peer_address
-                )));
+                return Some(
+                    Error::environment(format!("{} cannot reach {} at {}", from.name, to.name, to.peer_address))
+                        .hint(format!("open ports {CLIENT_PORT} and {PEER_PORT} between the hosts")),
+                );
             }
         }
         None
@@ -127,11 +127,11 @@ impl Cluster {
             let sockets = self.client.sockets().clone();
             let connecting = async move { sockets.time_connect(address, REACH_TIMEOUT).await };
             if !matches!(self.client.run(connecting).await?, Ok((_, Some(_)))) {
-                return Err(Error::environment(format!(
-                    "{}: the clients cannot connect to {address}\n\
-                     hint: open that port to this machine, or use --client-at {} to run the clients on a member's host",
-                    member.name, self.members[0].name
-                )));
+                return Err(Error::environment(format!("{}: the clients cannot connect to {address}", member.name))
+                    .hint(format!(
+                        "open that port to this machine, or use --client-at {} to run the clients on a member's host",
+                        self.members[0].name
+                    )));
             }
         }
         Ok(())
@@ -146,7 +146,7 @@ impl Platform for Hosts {
     fn try_mechanism(&self, mechanism: Mechanism) -> Result<()> {
         for host in &self.hosts {
             if let Some(reason) = host.facts.refused.get(mechanism.as_str()) {
-                return Err(Error::environment(format!("{}: {reason}", host.name)));
+                return Err(Error::environment(reason.clone()).context(&host.name));
             }
         }
         Ok(())

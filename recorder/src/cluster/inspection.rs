@@ -62,7 +62,7 @@ impl Cluster {
         if !unknown.is_empty() {
             let problem = format!("--metrics-endpoints: {}, which is not in --endpoints", unknown.join(", "));
             if scrapes.iter().all(|(_, page)| page.is_err()) {
-                return Err(Error::usage(format!("{problem}\nhint: list the same members in both options")));
+                return Err(Error::usage(problem).hint("list the same members in both options"));
             }
             self.warn(format!("{problem}; ignoring those metrics"));
         }

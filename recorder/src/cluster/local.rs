@@ -59,7 +59,7 @@ impl Cluster {
         let congestion_control_problem =
             spec.congestion_control.and_then(CongestionControl::algorithm).and_then(|name| {
                 let mut hosts = network.members.iter().chain([&network.client]);
-                Some(hosts.try_for_each(|host| host.namespace.run(|| congestion_control::set(name))).err()?.to_string())
+                Some(hosts.try_for_each(|host| host.namespace.run(|| congestion_control::set(name))).err()?.one_line())
             });
         let (local, members) = Local::start(network, programs, &spec.conditions, data, filled).await?;
         let client = local.client_at(&local.network.client)?;
@@ -229,7 +229,7 @@ fn delay_links(network: &Network, conditions: &Conditions) -> Result<Vec<Standin
             // A fixed seed, because the cluster may serve several runs.
             let started = host.namespace.run(|| StandingDelays::start(&senders, (index * hosts.len()) as u64));
             delays.push(started.map_err(|error| {
-                Error::environment(format!("--rtt: cannot delay packets with NFQUEUE on this machine: {error}"))
+                Error::environment(error).context("--rtt: cannot delay packets with NFQUEUE on this machine")
             })?);
         }
     }

@@ -77,7 +77,7 @@ impl Cluster {
 
     fn child_processes(&self) -> Result<&MemberProcesses> {
         self.platform.child_processes().ok_or_else(|| {
-            Error::run("members can only be upgraded or replaced in a sandbox\nhint: use --cluster sandbox")
+            Error::run("members can only be upgraded or replaced in a sandbox").hint("use --cluster sandbox")
         })
     }
 
@@ -203,7 +203,7 @@ impl Cluster {
             let attempt = match self.leader().await.map(|leader| self.members.get(leader?)) {
                 Ok(Some(leader)) => ask(leader, move |client| try_to_promote(client, id)).await?,
                 Ok(None) => Err("the cluster has no leader".into()),
-                Err(error) => Err(error.to_string()),
+                Err(error) => Err(error.one_line()),
             };
             if attempt.is_ok() || began.elapsed() > COPY_TIMEOUT {
                 return Ok(attempt);

@@ -64,16 +64,16 @@ impl Member {
     /// Requests its status from its own network namespace.
     pub async fn status(&self, timeout: Duration) -> std::result::Result<StatusResponse, String> {
         let answer = self.request(move |sockets, address| async move {
-            let mut client = client(&sockets, address).await.map_err(|error| error.to_string())?;
+            let mut client = client(&sockets, address).await.map_err(|error| error.one_line())?;
             client::status(&mut client, timeout).await
         });
-        answer.await.unwrap_or_else(|error| Err(error.to_string()))
+        answer.await.unwrap_or_else(|error| Err(error.one_line()))
     }
 
     /// Requests its status and its member list from its own network namespace.
     pub async fn ask(&self) -> std::result::Result<Answer, String> {
         let answer = self.request(|sockets, address| async move { query::ask(&sockets, address).await });
-        answer.await.unwrap_or_else(|error| Err(error.to_string()))
+        answer.await.unwrap_or_else(|error| Err(error.one_line()))
     }
 
     /// The URL of [`Member::client_address`].

@@ -124,10 +124,8 @@ impl NetworkLocation {
 }
 
 fn cannot_enter(error: std::io::Error) -> Error {
-    Error::environment(format!(
-        "cannot start programs in the clients' network namespace: {error}\n\
-         hint: use --client-at host or --cluster sandbox"
-    ))
+    Error::environment(format!("cannot start programs in the clients' network namespace: {error}"))
+        .hint("use --client-at host or --cluster sandbox")
 }
 
 #[cfg(test)]

@@ -52,18 +52,17 @@ impl QuotaWatch {
         for member in &mut self.0 {
             let Some(status) = member.status().await else { continue };
             if let Some(Shortage { problem, next_step }) = member.shortage(&status) {
-                return Err(Error::environment(format!("cannot start writing: {problem}\nhint: {next_step}")));
+                return Err(Error::environment(format!("cannot start writing: {problem}")).hint(next_step));
             }
             if db_size(&status) + bytes_to_write > member.quota.allowed_bytes() {
                 return Err(Error::usage(format!(
-                    "{options}: puts and transactions would write {}, but the database on {} is already {}; {}\n\
-                     hint: reduce the amount of data written, or {}",
+                    "{options}: puts and transactions would write {}, but the database on {} is already {}; {}",
                     bytes_in_words(bytes_to_write),
                     member.name,
                     bytes_in_words(db_size(&status)),
-                    member.quota.reason(),
-                    member.quota.next_step()
-                )));
+                    member.quota.reason()
+                ))
+                .hint(format!("reduce the amount of data written, or {}", member.quota.next_step())));
             }
         }
         Ok(())
@@ -75,7 +74,7 @@ impl QuotaWatch {
         let mut checks: JoinSet<_> = self.0.into_iter().map(WatchedMember::run_out).collect();
         match checks.join_next().await {
             Some(Ok(Shortage { problem, next_step })) => {
-                Error::run(format!("the run was stopped: {problem}\nhint: {next_step}"))
+                Error::run(format!("the run was stopped: {problem}")).hint(next_step)
             }
             Some(Err(error)) => Error::run(format!("cannot monitor the database size: {error}")),
             None => std::future::pending().await,

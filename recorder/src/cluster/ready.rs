@@ -92,10 +92,11 @@ impl Cluster {
             while member.request(has_provisional_version).await? {
                 if Instant::now() > deadline {
                     return Err(Error::run(format!(
-                        "{} did not report the cluster version within {} s\nhint: check that all members are up",
+                        "{} did not report the cluster version within {} s",
                         member.name,
                         READY_TIMEOUT.as_secs()
-                    )));
+                    ))
+                    .hint("check that all members are up"));
                 }
                 tokio::time::sleep(READY_POLL).await;
             }
@@ -135,11 +136,8 @@ impl Cluster {
             .map(|(member, _)| member.name.as_str())
             .collect();
         if !learners.is_empty() {
-            return Err(Error::environment(format!(
-                "{}: learners do not accept writes\n\
-                 hint: promote each learner with `etcdctl member promote ID`, or remove it from the cluster",
-                learners.join(", ")
-            )));
+            return Err(Error::environment(format!("{}: learners do not accept writes", learners.join(", ")))
+                .hint("promote each learner with `etcdctl member promote ID`, or remove it from the cluster"));
         }
         let Some(list) = answers.iter().flatten().find_map(|answer| answer.list.as_ref()) else { return Ok(()) };
         self.voters = count_voters(answers.iter().flatten());
@@ -172,7 +170,7 @@ impl Cluster {
         for (member, _) in self.members.iter().zip(statuses).filter(|(_, status)| status.is_err()) {
             let asked = member.request(|sockets, address| async move { refusal::tls_problem(&sockets, address).await });
             if let Some(problem) = asked.await? {
-                return Err(Error::environment(format!("{}: {problem}", member.name)));
+                return Err(Error::environment(problem).context(&member.name));
             }
         }
         Ok(())
@@ -186,7 +184,7 @@ impl Cluster {
         });
         for (member, answer) in self.members.iter().zip(join_all(tried).await) {
             if let Some(problem) = answer? {
-                return Err(Error::environment(format!("{}: {problem}", member.name)));
+                return Err(Error::environment(problem).context(&member.name));
             }
         }
         Ok(())
@@ -196,7 +194,7 @@ impl Cluster {
     pub(super) fn check_for_users<T>(&self, answers: &[std::result::Result<T, String>]) -> Result<()> {
         let refused = self.members.iter().zip(answers).find_map(|(member, answer)| {
             let reason = answer.as_ref().err()?;
-            Some(format!("{}: {}", member.name, refusal::user_problem(reason)?))
+            Some(refusal::user_problem(reason)?.context(&member.name))
         });
         refused.map_or(Ok(()), |refused| Err(Error::environment(refused)))
     }

@@ -89,11 +89,8 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
 
 fn open_run(folder: &Path) -> Result<RunFolder> {
     if !folder.is_dir() {
-        return Err(Error::run(format!(
-            "the run folder {} has disappeared\n\
-             hint: do not move or delete anything there while the benchmark is running",
-            folder.display()
-        )));
+        return Err(Error::run(format!("the run folder {} has disappeared", folder.display()))
+            .hint("do not move or delete anything there while the benchmark is running"));
     }
     Ok(RunFolder::open(folder)?)
 }

@@ -45,17 +45,14 @@ pub fn record(command: &Command) -> Result<Option<u8>> {
     let member = (0..places.hosts.len()).find(|member| member_name(member) == client);
     if member.is_none() && client.strip_prefix("etcd").is_some_and(|number| number.parse::<u8>().is_ok()) {
         let last = member_name(places.hosts.len() - 1);
-        return Err(Error::usage(format!(
-            "--client-at: unknown member {client:?}\nhint: the members are etcd0 to {last}"
-        )));
+        return Err(Error::usage(format!("--client-at: unknown member {client:?}"))
+            .hint(format!("the members are etcd0 to {last}")));
     }
     let options = places.etcd.clone().with_environment();
     let of_members = plan::etcd::spec(&options)?;
     if (0..places.hosts.len()).any(|member| of_members.program(&member_name(member)).is_some()) {
-        return Err(Error::usage(
-            "--etcd: per-member versions are not supported when the clients run on another host\n\
-             hint: use the same --etcd for all members",
-        ));
+        return Err(Error::usage("--etcd: per-member versions are not supported when the clients run on another host")
+            .hint("use the same --etcd for all members"));
     }
     let program = plan::etcd::program_of_all(&options);
     let remote = RemoteCommand {

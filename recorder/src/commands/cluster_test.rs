@@ -18,7 +18,6 @@ mod watch;
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
-use run_folder::message::one_line;
 use tokio::sync::watch::Receiver;
 
 use crate::cli::ClusterKind;
@@ -44,7 +43,7 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
     }
     let mut skipped = typed.skip.clone();
     if CheckName::value_variants().iter().all(|check| skipped.contains(check)) {
-        return Err(Error::usage("--skip excludes every check\nhint: remove at least one check from --skip"));
+        return Err(Error::usage("--skip excludes every check").hint("remove at least one check from --skip"));
     }
     let cluster = TestedCluster::find(typed)?;
     if !cluster.is_ours && !typed.kill_member && !skipped.contains(&CheckName::MemberFailure) {
@@ -66,7 +65,7 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
         let signals = signals::install_counting()?;
         tokio::select! {
             code = test_and_remove(typed, &skipped, &cluster, signals.clone()) => code,
-            () = wait_for_second_signal(signals) => Err(Error::Interrupted(describe_remains(&cluster))),
+            () = wait_for_second_signal(signals) => Err(aborted(&cluster)),
         }
     });
     // At the second signal, actions on members are not awaited.
@@ -115,7 +114,7 @@ async fn run_checks(
             }
             check_version(&test, typed, cluster).await
         } => version?,
-        () = wait_for_signals(signals.clone(), 1) => return Err(Error::Interrupted(interruption(&signals))),
+        () = wait_for_signals(signals.clone(), 1) => return Err(Error::interrupted(interruption(&signals))),
     };
     // A write error is returned at the end, after the test's keys and its lock are removed.
     let mut printed = Ok(());
@@ -157,7 +156,7 @@ async fn run_checks(
         && let Err(error) = engine.unlock(lock).await
     {
         // Not fatal: the next recorder removes the lock.
-        terminal::line(format_args!("warning: {}", one_line(&error.to_string())));
+        terminal::line(format_args!("warning: {}", error.one_line()));
     }
     let answering = test.answering().await;
     let report = TestReport::new(cluster, version.as_deref(), &results, &answering);
@@ -166,7 +165,7 @@ async fn run_checks(
         printed = terminal::data(serde_json::to_string_pretty(&report).expect("it has only string keys"));
     }
     let outcome = match (signals.borrow().is_empty(), report.passed) {
-        (false, _) => Err(Error::Interrupted(interruption(&signals))),
+        (false, _) => Err(Error::interrupted(interruption(&signals))),
         (true, true) => Ok(0),
         (true, false) => Ok(exit_code::RUN_FAILED),
     };
@@ -180,24 +179,22 @@ async fn check_version(test: &TestContext, typed: &TestCommand, cluster: &Tested
     for (member, answer) in test.ask_all().await {
         match answer {
             Ok(status) => versions.push((&member.name, status.version().to_owned())),
-            Err(why) => silent.push(format!("{}: {}", member.name, one_line(&why))),
+            Err(why) => silent.push(format!("{}: {}", member.name, why)),
         }
     }
     // If no member of a running cluster answers, the checks report it.
     if versions.is_empty() && cluster.kept.is_none() {
-        return Err(Error::environment(format!(
-            "--endpoints: no endpoint responded\n  {}\nhint: check the addresses and that etcd is running",
-            silent.join("\n  ")
-        )));
+        return Err(Error::environment(format!("--endpoints: no endpoint responded\n  {}", silent.join("\n  ")))
+            .hint("check the addresses and that etcd is running"));
     }
     if let Some(asked) = typed.etcd.clone().with_environment().version
         && let Some((name, other)) = versions.iter().find(|(_, version)| version != asked.trim_start_matches('v'))
     {
-        let instead =
-            if cluster.is_ours { "\nhint: stop the cluster with `recorder down`, or omit the version" } else { "" };
+        let hint = cluster.is_ours.then_some("stop the cluster with `recorder down`, or omit the version");
         return Err(Error::environment(format!(
-            "{name} runs etcd {other}, but --etcd-version or $ETCD_VERSION requires {asked}{instead}"
-        )));
+            "{name} runs etcd {other}, but --etcd-version or $ETCD_VERSION requires {asked}"
+        ))
+        .hints(hint));
     }
     Ok(versions.into_iter().next().map(|(_, version)| version))
 }
@@ -279,13 +276,9 @@ fn interruption(signals: &Signals) -> String {
 }
 
 /// Describes what is left when the test was ended at once.
-fn describe_remains(cluster: &TestedCluster) -> String {
-    let mut text = "aborted without cleaning up; the test keys will expire within minutes".to_owned();
-    if cluster.kept.is_some() {
-        text += "\nhint: a killed member may still be down; check `recorder status` and use `recorder restart MEMBER`";
-    }
-    if cluster.is_ours {
-        text += "\nhint: remove the cluster with `recorder test --cleanup`";
-    }
-    text
+fn aborted(cluster: &TestedCluster) -> Error {
+    let restart = "a killed member may still be down; check `recorder status` and use `recorder restart MEMBER`";
+    Error::interrupted("aborted without cleaning up; the test keys will expire within minutes")
+        .hints(cluster.kept.is_some().then_some(restart))
+        .hints(cluster.is_ours.then_some("remove the cluster with `recorder test --cleanup`"))
 }

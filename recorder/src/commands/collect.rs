@@ -54,6 +54,6 @@ fn create_folder(folder: &Path) -> Result<bool> {
 
 fn write_file(path: &Path, bytes: &[u8]) -> Result<()> {
     run_folder::output::write(path, bytes).map_err(|error| {
-        Error::run(format!("--output: cannot write {}: {error}\nhint: choose another folder", path.display()))
+        Error::run(format!("--output: cannot write {}: {error}", path.display())).hint("choose another folder")
     })
 }

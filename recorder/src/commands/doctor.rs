@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use run_folder::known_faults::{self, version_numbers};
-use run_folder::message::one_line;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -74,7 +73,7 @@ pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     for app in definition::shipped() {
         match definition::check_installed(&app) {
             Ok(()) => print("application", &Finding::Yes(format!("--app {}", app.name)))?,
-            Err(error) => print("application", &Finding::Missing(error.to_string()))?,
+            Err(error) => print("application", &Finding::Missing(error.one_line()))?,
         };
     }
     // The other tests run in the sandbox; its exit code shows whether everything required works there.
@@ -85,9 +84,9 @@ pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
         })
     };
     match sandbox::run_inside(inside) {
-        Ok(exit_code::RUN_FAILED) => return Err(Error::Said(exit_code::RUN_FAILED)),
+        Ok(exit_code::RUN_FAILED) => return Err(Error::already_reported(exit_code::RUN_FAILED)),
         Ok(code) => ready &= code == 0,
-        Err(error) => ready &= print("namespaces", &Finding::Needed(error.to_string()))?,
+        Err(error) => ready &= print("namespaces", &Finding::Needed(error.one_line()))?,
     }
     terminal::data(if ready {
         "runs can be recorded here"
@@ -103,7 +102,7 @@ fn etcd(options: &EtcdOptions) -> Finding {
     let program = plan::etcd::program_of_all(&options);
     let chosen = match etcd::Program::find(program.as_deref(), options.version.as_deref()) {
         Ok(program) => program.version,
-        Err(error) => return Finding::Needed(error.to_string()),
+        Err(error) => return Finding::Needed(error.one_line()),
     };
     let mut others: Vec<_> = installed::all().iter().map(|program| program.version.clone()).collect();
     others.retain(|version| *version != chosen);
@@ -127,7 +126,7 @@ fn etcd(options: &EtcdOptions) -> Finding {
 /// Runs `what` in a child process and returns its result. A process that had threads may not be able to enter a user
 /// namespace until the kernel has removed them completely.
 fn tried<T: Serialize + DeserializeOwned>(what: impl FnOnce() -> Result<T>) -> Result<std::result::Result<T, String>> {
-    subprocess::find_out(|| Ok(what().map_err(|error| error.to_string())))
+    subprocess::find_out(|| Ok(what().map_err(|error| error.one_line())))
 }
 
 /// Returns the Docker engine's properties, and whether it has the images for runs in containers.
@@ -147,8 +146,10 @@ fn examine_inside() -> Result<u8> {
     let (netem, queue) = (faults::try_here(Mechanism::Netem), faults::try_here(Mechanism::Queue));
     let finding = |own: &Result<()>, works: &str, other: &Result<()>, instead: &str| match (own, other) {
         (Ok(()), _) => Finding::Yes(works.to_owned()),
-        (Err(error), Ok(())) => Finding::Missing(format!("unavailable, so {instead} will be used instead: {error}")),
-        (Err(error), Err(_)) => Finding::Needed(error.to_string()),
+        (Err(error), Ok(())) => {
+            Finding::Missing(format!("unavailable, so {instead} will be used instead: {}", error.one_line()))
+        }
+        (Err(error), Err(_)) => Finding::Needed(error.one_line()),
     };
     let works = "the kernel can delay and drop packets";
     ready &= print("netem", &finding(&netem, works, &queue, "NFQUEUE"))?;
@@ -164,7 +165,7 @@ fn print(what: &str, finding: &Finding) -> Result<bool> {
         Finding::Needed(text) => ("NO", text),
         Finding::Missing(text) => ("no", text),
     };
-    terminal::data(format_args!("{what:<11} {mark:<4} {}", one_line(text)))?;
+    terminal::data(format_args!("{what:<11} {mark:<4} {}", text))?;
     Ok(!matches!(finding, Finding::Needed(_)))
 }
 
@@ -179,7 +180,7 @@ pub(super) fn fsync_us(places: &Places) -> Result<u64> {
     let (option, dir) = places.own_data_dir().map_or(("--dir", &places.dir), |dir| ("--data-dir", dir));
     fsync_ms(dir).map(|time_ms| (time_ms * 1e3) as u64).map_err(|error| {
         let dir = dir.display();
-        Error::run(format!("{option} {dir}: cannot measure fsync latency: {error}\nhint: choose a writable folder"))
+        Error::run(format!("{option} {dir}: cannot measure fsync latency: {error}")).hint("choose a writable folder")
     })
 }
 

@@ -1,7 +1,5 @@
 //! `recorder doctor --hosts` and `recorder hosts clean`: what hosts can do, and removing what was copied there.
 
-use run_folder::message::one_line;
-
 use crate::cli::EtcdOptions;
 use crate::hosts::{self, Host};
 use crate::system::clock::monotonic_ns;
@@ -62,8 +60,9 @@ fn print(host: &Host, etcd: &str) -> Result<()> {
         ),
     ];
     let refused = &host.facts.refused;
-    lines
-        .extend(refused.iter().map(|(mechanism, why)| (mechanism.as_str(), format!("unavailable: {}", one_line(why)))));
+    lines.extend(
+        refused.iter().map(|(mechanism, why)| (mechanism.as_str(), format!("unavailable: {}", why.one_line()))),
+    );
     if refused.contains_key("netem") && !refused.contains_key("queue") {
         lines.push(("packets", "without netem, network faults need --scope peers or --direction ingress".into()));
     }

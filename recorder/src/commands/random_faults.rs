@@ -13,7 +13,6 @@ pub mod random_timeline;
 mod report;
 
 use run_folder::manifest::Role;
-use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::{Label, SweepManifest};
 
@@ -139,7 +138,7 @@ impl RunningTimelines<'_> {
         }
         let outcome = match run.folder {
             Some(folder) => {
-                outcome::judge(&folder, &data).unwrap_or_else(|error| Outcome::of_problem(one_line(&error.to_string())))
+                outcome::judge(&folder, &data).unwrap_or_else(|error| Outcome::of_problem(error.one_line()))
             }
             None => Outcome::of_problem("nothing was recorded; see the error above".to_owned()),
         };

@@ -46,20 +46,18 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
 fn check_reproducible(original: &RunFolder, manifest: &Manifest) -> Result<()> {
     if let Some(imported) = &manifest.imported {
         return Err(Error::usage(format!(
-            "cannot reproduce {}: it was imported from {}, and the older scripts do not record all settings\n\
-             hint: record a similar run with `recorder run`",
+            "cannot reproduce {}: it was imported from {}, and the older scripts do not record all settings",
             original.name(),
             imported.source
-        )));
+        ))
+        .hint("record a similar run with `recorder run`"));
     }
     match &manifest.status {
         Status::Finished => {}
         Status::Running => {
             let dir = original.dir().display();
-            return Err(Error::usage(format!(
-                "cannot reproduce {dir}: the run has not finished\nhint: if it crashed, run `recorder recover {}`",
-                quoted(&dir.to_string())
-            )));
+            return Err(Error::usage(format!("cannot reproduce {dir}: the run has not finished"))
+                .hint(format!("if it crashed, run `recorder recover {}`", quoted(&dir.to_string()))));
         }
         Status::Failed { reason, .. } => {
             terminal::line(format_args!("warning: the original run failed: {}", one_line(reason)));
@@ -96,10 +94,10 @@ fn spec_to_repeat(original: &RunFolder, manifest: &Manifest, places: &Places) ->
 fn choose_kind(spec: &mut RunSpec, manifest: &Manifest, places: &Places) -> Result<ClusterKind> {
     match (places.cluster.clone(), spec.cluster.backend) {
         (requested, _) if places.endpoints.is_some() || !places.hosts.is_empty() => Ok(requested),
-        (ClusterKind::Auto, Backend::Hosts) => Err(Error::usage(
-            "the original run used remote hosts, and their names were not recorded\n\
-             hint: use --hosts HOST,HOST,HOST or --cluster sandbox",
-        )),
+        (ClusterKind::Auto, Backend::Hosts) => {
+            Err(Error::usage("the original run used remote hosts, and their names were not recorded")
+                .hint("use --hosts HOST,HOST,HOST or --cluster sandbox"))
+        }
         (ClusterKind::Auto, Backend::Sandbox) => Ok(ClusterKind::Sandbox),
         (ClusterKind::Auto, Backend::Endpoints) => Err(not_ours(manifest)),
         (requested, Backend::Endpoints) => {
@@ -130,26 +128,22 @@ fn warn_of_other_version(planned: &PlannedRun, manifest: &Manifest) -> Result<()
 fn check_app(app: &AppSpec, is_trusted: bool, original: &RunFolder) -> Result<()> {
     let manifest = original.manifest_json();
     definition::check(app)
-        .map_err(|problem| Error::usage(format!("{}: spec.workload.app: {problem}", manifest.display())))?;
+        .map_err(|error| Error::usage(error).context(format_args!("{}: spec.workload.app", manifest.display())))?;
     if is_trusted
         || definition::shipped().any(|shipped| AppSpec { ready_timeout: app.ready_timeout, ..shipped } == *app)
     {
         return Ok(());
     }
-    Err(Error::usage(format!(
-        "this run uses a custom application, whose commands would run with your privileges\n\
-         hint: review spec.workload.app in {}, then use --trust-app",
-        manifest.display()
-    )))
+    Err(Error::usage("this run uses a custom application, whose commands would run with your privileges")
+        .hint(format!("review spec.workload.app in {}, then use --trust-app", manifest.display())))
 }
 
 /// Returns the error for a cluster that the recorder did not create: its manifest does not describe how to create it.
 fn not_ours(manifest: &Manifest) -> Error {
     let urls = manifest.cluster.members.iter().map(|member| member.client_url.trim_start_matches("http://"));
     let endpoints = quoted(&urls.collect::<Vec<_>>().join(","));
-    Error::usage(format!(
-        "the original run used an external cluster, so you must choose where to reproduce it\n\
-         hint: use --endpoints {endpoints} for the same addresses, or --cluster sandbox for a local {}-member cluster",
+    Error::usage("the original run used an external cluster, so you must choose where to reproduce it").hint(format!(
+        "use --endpoints {endpoints} for the same addresses, or --cluster sandbox for a local {}-member cluster",
         manifest.spec.cluster.nodes
     ))
 }

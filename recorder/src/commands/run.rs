@@ -31,11 +31,11 @@ fn measure_capacity(planned: &PlannedRun) -> Result<RunFolder> {
     requirements::check_all([&planned.spec], &planned.places)?;
     let measuring = PlannedRun { spec: capacity_run(&planned.spec), reproduces: None, ..planned.clone() };
     let outcome = Launcher::new()?.record(&Batch::single(measuring, EndMessage::Totals))?;
-    let message = "cannot apply --load, because measuring the cluster's capacity did not complete\n\
-         hint: see the messages above, or use --rate instead of --load";
+    let error = Error::new("cannot apply --load, because measuring the cluster's capacity did not complete")
+        .hint("see the messages above, or use --rate instead of --load");
     match (outcome.code, outcome.finished.first()) {
         (0, Some(folder)) => Ok(RunFolder::open(folder)?),
-        (exit_code::INTERRUPTED, _) => Err(Error::Interrupted(message.into())),
-        _ => Err(Error::run(message)),
+        (exit_code::INTERRUPTED, _) => Err(Error::interrupted(error)),
+        _ => Err(error),
     }
 }

@@ -37,14 +37,13 @@ pub fn show(typed: &StatusCommand) -> Result<u8> {
     };
     let interval_us = parse_option::<units::Micros>("--watch", interval)?.0;
     if interval_us < INTERVAL_MS_MIN * 1000 {
-        return Err(Error::usage(format!(
-            "--watch interval {interval} is too short\nhint: use {INTERVAL_MS_MIN}ms or more"
-        )));
+        return Err(Error::usage(format!("--watch interval {interval} is too short"))
+            .hint(format!("use {INTERVAL_MS_MIN}ms or more")));
     }
     if typed.output.is_none() && matches!(typed.format, StatusFormat::Mermaid | StatusFormat::Graphviz) {
-        return Err(Error::usage(
-            "--watch needs an output file for the mermaid and graphviz formats\nhint: use --output FILE",
-        ));
+        return Err(
+            Error::usage("--watch needs an output file for the mermaid and graphviz formats").hint("use --output FILE")
+        );
     }
     let runtime = super::runtime()?;
     let code = runtime.block_on(watch::watch(typed, Duration::from_micros(interval_us), source));
@@ -78,7 +77,7 @@ fn print(status: &ClusterStatus, typed: &StatusCommand) -> Result<u8> {
 fn write(text: &str, file: Option<&Path>) -> Result<()> {
     let Some(file) = file else { return terminal::data(text) };
     output::write(file, format!("{text}\n").as_bytes()).map_err(|error| {
-        Error::run(format!("--output: cannot write {}: {error}\nhint: choose another file", file.display()))
+        Error::run(format!("--output: cannot write {}: {error}", file.display())).hint("choose another file")
     })
 }
 

@@ -209,8 +209,8 @@ impl Tuning<'_> {
             )),
             _ => {
                 if self.tried.is_empty() {
-                    terminal::line(
-                        "error: no run finished within --budget\nhint: fix any errors above, or raise --budget",
+                    terminal::error(
+                        &Error::new("no run finished within --budget").hint("fix any errors above, or raise --budget"),
                     );
                 }
                 Ok(exit_code::NOT_ANSWERED)

@@ -46,7 +46,7 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
     match typed.cluster {
         UpKind::Sandbox => match sandbox::bring_up(typed)? {
             0 => Ok(()),
-            code => Err(Error::Said(code)),
+            code => Err(Error::already_reported(code)),
         },
         UpKind::Docker => match conditions::spec(&typed.conditions, typed.nodes)?.options().first() {
             Some((option, _)) => Err(conditions::needs_sandbox(&format!("--{option}"), "--cluster docker").into()),
@@ -87,7 +87,7 @@ pub(super) fn access(cluster: &ClusterKind, status: &ClusterStatus) -> Result<Ac
 fn warn_of_congestion_control(problem: &str) {
     terminal::line(format_args!(
         "warning: cannot set TCP's congestion control, so the members use this machine's: {}",
-        run_folder::message::one_line(problem)
+        problem
     ));
 }
 
@@ -189,5 +189,5 @@ fn find<T>(
 
 /// Returns the error for an action without a running cluster.
 pub(super) fn nothing_up() -> Error {
-    Error::environment("no cluster is running\nhint: start one with `recorder up`")
+    Error::environment("no cluster is running").hint("start one with `recorder up`")
 }

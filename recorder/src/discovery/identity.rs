@@ -1,5 +1,6 @@
 //! Checks whether members form one cluster, from the ids that they report.
 
+use crate::system::error::Error;
 /// The ids that a member reports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Identity {
@@ -18,39 +19,40 @@ pub fn are_alone(members: &[Identity]) -> bool {
 }
 
 /// Returns why these members do not form one cluster; `None` when they do, or when nothing contradicts it.
-pub fn problem(members: &[(&str, Identity)]) -> Option<String> {
+pub fn problem(members: &[(&str, Identity)]) -> Option<Error> {
     let names = |of: &dyn Fn(&Identity) -> bool| {
         let names: Vec<_> = members.iter().filter(|(_, its)| of(its)).map(|(name, _)| *name).collect();
         names.join(", ")
     };
     if are_alone(&members.iter().map(|(_, its)| *its).collect::<Vec<_>>()) {
-        return Some(format!(
-            "{} are not one cluster: each lists itself as the only member\n\
-             hint: start them with an --initial-cluster that lists all members (in a Compose `environment` list, \
-             write ETCD_INITIAL_CLUSTER=..., not ETCD_INITIAL_CLUSTER: ...)\n\
-             hint: if these addresses all belong to a single member, use only one of them",
-            names(&|_| true)
-        ));
+        return Some(Error::new(format!("{} are not one cluster: each lists itself as the only member", names(&|_| true))).hint("start them with an --initial-cluster that lists all members (in a Compose `environment` list, write \
+             ETCD_INITIAL_CLUSTER=..., not ETCD_INITIAL_CLUSTER: ...)").hint("if these addresses all belong to a single member, use only one of them"));
     }
     let (_, first) = members.first()?;
     if members.iter().any(|(_, its)| its.cluster != first.cluster) {
-        return Some(format!(
-            "{} and {} belong to different clusters\nhint: list the members of only one cluster",
-            names(&|its| its.cluster == first.cluster),
-            names(&|its| its.cluster != first.cluster)
-        ));
+        return Some(
+            Error::new(format!(
+                "{} and {} belong to different clusters",
+                names(&|its| its.cluster == first.cluster),
+                names(&|its| its.cluster != first.cluster)
+            ))
+            .hint("list the members of only one cluster"),
+        );
     }
     let twice = members.iter().enumerate().find_map(|(at, (_, its))| {
         members[..at].iter().any(|(_, earlier)| its.member != 0 && earlier.member == its.member).then_some(its.member)
     })?;
-    Some(format!("{} are the same member\nhint: list each member only once", names(&|its| its.member == twice)))
+    Some(
+        Error::new(format!("{} are the same member", names(&|its| its.member == twice)))
+            .hint("list each member only once"),
+    )
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn judged(members: &[(&str, u64, u64, usize)]) -> Option<String> {
+    fn judged(members: &[(&str, u64, u64, usize)]) -> Option<Error> {
         let members = members.iter().map(|(name, member, cluster, listed)| {
             (*name, Identity { member: *member, cluster: *cluster, listed: *listed })
         });
@@ -77,7 +79,7 @@ mod tests {
         ];
         for (members, expected) in cases {
             let problem = judged(members).expect(expected);
-            assert!(problem.starts_with(expected), "{problem}");
+            assert!(problem.message().starts_with(expected), "{problem}");
         }
     }
 }

@@ -15,10 +15,6 @@ use crate::system::is_own_address;
 
 /// The end of the path of the database that every member keeps open, and no gateway or proxy has.
 const DATABASE: &str = "member/snap/db";
-const NO_PROCESS: &str = "cannot inject a fault: no process on this machine is listening on this address\n\
-     hint: run the recorder on the member's host";
-const OTHER_USER: &str =
-    "the process listening on this address belongs to another user\nhint: run the recorder as that user or as root";
 
 /// A member's process.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -39,48 +35,58 @@ impl LocalProcess {
 /// Returns the members' processes that listen at these addresses. Fails if one is not proven to be a member.
 pub fn listening_at(addresses: impl Iterator<Item = Address>) -> Result<Vec<LocalProcess>> {
     let sockets = tcp_sockets(Process::myself(), TcpState::Listen);
-    let processes = addresses.map(|address| {
-        process_at(address, &sockets).map_err(|problem| Error::environment(format!("{address}: {problem}")))
-    });
+    let processes = addresses
+        .map(|address| process_at(address, &sockets).map_err(|error| Error::environment(error).context(address)));
     processes.collect()
 }
 
-fn process_at(address: Address, sockets: &[TcpNetEntry]) -> std::result::Result<LocalProcess, String> {
+fn process_at(address: Address, sockets: &[TcpNetEntry]) -> Result<LocalProcess> {
     let id = match address {
         Address::Tcp(address) => tcp_listener(address, sockets)?,
         Address::Unix(socket) => unix_listener(socket)?,
     };
     // With hidepid, another user's process is not visible at all.
-    let process = Process::new(id).map_err(|_| OTHER_USER)?;
-    let files = open_files(&process).ok_or(OTHER_USER)?;
-    let name = process.stat().map_err(|_| NO_PROCESS)?.comm;
+    let process = Process::new(id).map_err(|_| other_user())?;
+    let files = open_files(&process).ok_or_else(other_user)?;
+    let name = process.stat().map_err(|_| no_process())?.comm;
     let has_database = files.iter().any(|file| matches!(file, FDTarget::Path(path) if path.ends_with(DATABASE)));
-    let problem = match (name.starts_with("etcd"), has_database) {
+    let (problem, hint) = match (name.starts_with("etcd"), has_database) {
         (true, true) => return Ok(LocalProcess { id, listeners: listeners(&files, sockets) }),
-        (true, false) => "has no database, so it is a gateway or proxy\nhint: use the members' own addresses",
-        (false, true) => "embeds etcd, so a fault would affect the whole program\nhint: use --cluster sandbox",
-        (false, false) => "is not etcd\nhint: if it forwards connections, run the recorder on the member's host",
+        (true, false) => ("has no database, so it is a gateway or proxy", "use the members' own addresses"),
+        (false, true) => ("embeds etcd, so a fault would affect the whole program", "use --cluster sandbox"),
+        (false, false) => ("is not etcd", "if it forwards connections, run the recorder on the member's host"),
     };
-    Err(format!("{name} (process {id}) is listening on this address but {problem}, or record without a fault"))
+    Err(Error::new(format!("{name} (process {id}) is listening on this address but {problem}"))
+        .hint(format!("{hint}, or record without a fault")))
 }
 
-fn tcp_listener(address: SocketAddr, sockets: &[TcpNetEntry]) -> std::result::Result<i32, &'static str> {
+fn no_process() -> Error {
+    Error::new("cannot inject a fault: no process on this machine is listening on this address")
+        .hint("run the recorder on the member's host")
+}
+
+fn other_user() -> Error {
+    Error::new("the process listening on this address belongs to another user")
+        .hint("run the recorder as that user or as root")
+}
+
+fn tcp_listener(address: SocketAddr, sockets: &[TcpNetEntry]) -> Result<i32> {
     let listener = sockets.iter().find(|socket| {
         let ip = socket.local_address.ip();
         // A socket that listens on all addresses has only those of this machine.
         let is_ip = ip == address.ip() || ip.is_unspecified() && is_own_address(address.ip());
         socket.local_address.port() == address.port() && is_ip
     });
-    let listener = listener.ok_or(NO_PROCESS)?;
+    let listener = listener.ok_or_else(no_process)?;
     let owner = processes().find(|process| open_files(process).is_some_and(|files| has_socket(&files, listener)));
-    owner.map(|process| process.pid).ok_or(OTHER_USER)
+    owner.map(|process| process.pid).ok_or_else(other_user)
 }
 
-fn unix_listener(socket: UnixAddr) -> std::result::Result<i32, &'static str> {
-    let stream = socket.path().and_then(|path| UnixStream::connect(path).ok()).ok_or(NO_PROCESS)?;
+fn unix_listener(socket: UnixAddr) -> Result<i32> {
+    let stream = socket.path().and_then(|path| UnixStream::connect(path).ok()).ok_or_else(no_process)?;
     // The id is 0 for a process outside this PID namespace.
     let peer = getsockopt(&stream, sockopt::PeerCredentials).ok().filter(|peer| peer.pid() != 0);
-    Ok(peer.ok_or(NO_PROCESS)?.pid())
+    Ok(peer.ok_or_else(no_process)?.pid())
 }
 
 fn listeners(files: &[FDTarget], sockets: &[TcpNetEntry]) -> Vec<SocketAddr> {

@@ -8,7 +8,6 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use futures_util::future::join_all;
-use run_folder::message::one_line;
 use telemetry::metrics::{Metric, samples_with_prefix};
 
 use crate::access::TlsProblem;
@@ -148,10 +147,10 @@ pub async fn fetch_named(endpoints: &[Endpoint]) -> Result<Vec<Scrape>> {
     let scrapes: Vec<_> = sources.into_iter().zip(pages).collect();
     if scrapes.iter().all(|(_, page)| page.is_err()) {
         return Err(Error::environment(format!(
-            "--metrics-endpoints: none of the endpoints returned etcd metrics ({})\n\
-             hint: use the addresses in the members' --listen-metrics-urls",
+            "--metrics-endpoints: none of the endpoints returned etcd metrics ({})",
             problems(&scrapes).join("; ")
-        )));
+        ))
+        .hint("use the addresses in the members' --listen-metrics-urls"));
     }
     Ok(scrapes)
 }
@@ -175,7 +174,7 @@ pub fn describe(error: &(dyn StdError + 'static)) -> String {
     let mut causes = std::iter::successors(Some(error), |&error| error.source());
     match causes.find_map(|cause| cause.downcast_ref::<std::io::Error>()) {
         Some(error) => {
-            TlsProblem::from_io(error).map_or_else(|| error.kind().to_string(), |tls| one_line(&tls.to_string()))
+            TlsProblem::from_io(error).map_or_else(|| error.kind().to_string(), |tls| Error::from(tls).one_line())
         }
         None if error.is::<hyper::Error>() => "no valid HTTP/1.1 response".to_owned(),
         None => error.to_string(),

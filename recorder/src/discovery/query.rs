@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use etcd_client::{MemberListResponse, StatusResponse};
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use run_folder::message::one_line;
 
 use super::identity::Identity;
 use super::refusal;
 use crate::system::address::Address;
+use crate::system::error::Error;
 use crate::transport::client::{client, member_id, status, within};
 use crate::transport::sockets::Sockets;
 
@@ -44,7 +44,7 @@ impl Answer {
 
 /// Requests a member's status, connecting included, and its member list.
 pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> {
-    let mut client = client(sockets, address).await.map_err(|error| error.to_string())?;
+    let mut client = client(sockets, address).await.map_err(|error| error.one_line())?;
     let asked = Instant::now();
     let status = match status(&mut client, ANSWER_TIMEOUT).await {
         Ok(status) => status,
@@ -52,8 +52,8 @@ pub async fn ask(sockets: &Sockets, address: Address) -> Result<Answer, String> 
         Err(problem) if asked.elapsed() >= ANSWER_TIMEOUT => return Err(problem),
         Err(problem) => {
             return Err(match refusal::user_problem(&problem) {
-                Some(advice) => one_line(&advice),
-                None => refusal::tls_problem(sockets, address).await.map_or(problem, |tls| one_line(&tls.to_string())),
+                Some(advice) => advice.one_line(),
+                None => refusal::tls_problem(sockets, address).await.map_or(problem, |tls| Error::from(tls).one_line()),
             });
         }
     };

@@ -8,6 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use crate::access::rights::Request;
 use crate::access::{Protocol, TlsProblem};
 use crate::system::address::Address;
+use crate::system::error::{Error, Result};
 use crate::transport::client::{client, reason};
 use crate::transport::sockets::Sockets;
 
@@ -42,29 +43,26 @@ pub async fn tls_problem(sockets: &Sockets, address: Address) -> Option<TlsProbl
 
 /// Returns why a member refuses this client for good: it expects TLS, other certificates, another user, or a user with the
 /// right to `key`. All keys of the command begin as this one.
-pub async fn refusal(sockets: &Sockets, address: Address, key: &[u8]) -> Option<String> {
+pub async fn refusal(sockets: &Sockets, address: Address, key: &[u8]) -> Option<Error> {
     let reason = try_key(sockets, address, key).await.err()?;
     match access_problem(&reason, key) {
         Some(problem) => Some(problem),
-        None => tls_problem(sockets, address)
-            .await
-            .filter(|problem| *problem != TlsProblem::Closed)
-            .map(|problem| problem.to_string()),
+        None => tls_problem(sockets, address).await.filter(|problem| *problem != TlsProblem::Closed).map(Error::from),
     }
 }
 
-fn access_problem(reason: &str, key: &[u8]) -> Option<String> {
+fn access_problem(reason: &str, key: &[u8]) -> Option<Error> {
     let shared = key.iter().rposition(|byte| *byte == b'/').unwrap_or(0);
     let missing_right = Request::Keys(&String::from_utf8_lossy(&key[..=shared])).missing_right(reason);
     missing_right.or_else(|| user_problem(reason))
 }
 
 /// Returns what to do if a member's answer to a status request asks for a user, another one, or one with more rights.
-pub fn user_problem(reason: &str) -> Option<String> {
+pub fn user_problem(reason: &str) -> Option<Error> {
     if NEEDS_USER.iter().any(|part| reason.contains(part)) {
-        Some(format!("etcd requires authentication ({reason})\nhint: add --user NAME"))
+        Some(Error::new(format!("etcd requires authentication ({reason})")).hint("add --user NAME"))
     } else if reason.contains(WRONG_USER) {
-        Some(format!("etcd rejected the login ({reason})\nhint: check the name and password in --user"))
+        Some(Error::new(format!("etcd rejected the login ({reason})")).hint("check the name and password in --user"))
     } else {
         Request::Status.missing_right(reason)
     }
@@ -73,7 +71,7 @@ pub fn user_problem(reason: &str) -> Option<String> {
 /// Tries whether a member lets the user read and write a key, without changing it; returns the member's error message, if
 /// any.
 async fn try_key(sockets: &Sockets, address: Address, key: &[u8]) -> Result<(), String> {
-    let mut client = client(sockets, address).await.map_err(|error| error.to_string())?;
+    let mut client = client(sockets, address).await.map_err(|error| error.one_line())?;
     // No key has this version, so the put is only checked.
     let never = Compare::version(key, CompareOp::Less, 0);
     let txn = Txn::new().when([never]).and_then([TxnOp::put(key, "", None)]).or_else([TxnOp::get(key, None)]);

@@ -103,13 +103,15 @@ impl Engine {
     pub(super) fn explain(&self, what: &str, failure: &Failure) -> Error {
         Error::environment(match failure {
             Failure::Refused { message, .. } => {
-                format!("the Docker engine at {} refused {what}: {}", self.socket(), message.trim())
+                Error::new(format!("the Docker engine at {} refused {what}: {}", self.socket(), message.trim()))
             }
-            Failure::Silent(reason) => format!(
-                "the Docker engine at {} did not respond to a request {what} ({reason})\n\
-                 hint: check that it is running (`docker info`, `systemctl status docker`) and try again; `recorder \
-                 down` removes any leftovers",
+            Failure::Silent(reason) => Error::new(format!(
+                "the Docker engine at {} did not respond to a request {what} ({reason})",
                 self.socket()
+            ))
+            .hint(
+                "check that it is running (`docker info`, `systemctl status docker`) and try again; `recorder down` \
+                 removes any leftovers",
             ),
         })
     }

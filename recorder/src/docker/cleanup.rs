@@ -151,10 +151,10 @@ impl Engine {
         while self.inspect(id).await?.is_some() {
             if Instant::now() > deadline {
                 return Err(Error::environment(format!(
-                    "timed out after {} s waiting for container {id} to be removed\n\
-                     hint: check `docker inspect {id}`, and restart Docker if the container is stuck",
+                    "timed out after {} s waiting for container {id} to be removed",
                     SETTLE_TIMEOUT.as_secs()
-                )));
+                ))
+                .hint(format!("check `docker inspect {id}`, and restart Docker if the container is stuck")));
             }
             tokio::time::sleep(SETTLE_POLL).await;
         }
@@ -176,9 +176,9 @@ impl Engine {
             if Instant::now() > deadline {
                 let users = self.users_of(id).await;
                 return Err(Error::environment(format!(
-                    "network {name} is still used by container {users}, which the recorder did not create\n\
-                     hint: remove that container, then run `recorder down` again"
-                )));
+                    "network {name} is still used by container {users}, which the recorder did not create"
+                ))
+                .hint("remove that container, then run `recorder down` again"));
             }
             tokio::time::sleep(SETTLE_POLL).await;
         }

@@ -43,17 +43,19 @@ impl Engine {
                 Liveness::Unknown => {
                     return Err(Error::environment(format!(
                         "the containers {} are locked by another recorder that was started in a different container \
-                         or namespace\n\
-                         hint: wait for it to finish; if it is no longer running, remove the lock with `docker rm \
-                         {name}`",
+                         or namespace",
                         cluster.naming
+                    ))
+                    .hint(format!(
+                        "wait for it to finish; if it is no longer running, remove the lock with `docker rm {name}`"
                     )));
                 }
             }
         }
         Err(Error::environment(format!(
-            "cannot lock the cluster: another process keeps creating the lock container {name}\nhint: try again"
-        )))
+            "cannot lock the cluster: another process keeps creating the lock container {name}"
+        ))
+        .hint("try again"))
     }
 
     /// Unlocks a cluster.

@@ -180,11 +180,11 @@ fn choose(clusters: Vec<Vec<Member>>, selection: &Selection) -> Result<Naming> {
                 Err(Error::environment(format!("--cluster docker:{name}: no Docker container is running etcd")))
             }
             _ => Err(Error::usage(format!(
-                "--cluster docker:{name}: {}; available clusters:{}\n\
-                 hint: use the name of a Compose project or container from this list",
+                "--cluster docker:{name}: {}; available clusters:{}",
                 if named.is_empty() { "there is no such cluster" } else { "the name matches several clusters" },
                 list(&clusters)
-            ))),
+            ))
+            .hint("use the name of a Compose project or container from this list")),
         };
     }
     let own = Naming::etcd();
@@ -199,10 +199,10 @@ fn choose(clusters: Vec<Vec<Member>>, selection: &Selection) -> Result<Naming> {
     match &up[..] {
         [] => Ok(own),
         [cluster] => Ok(naming(names(cluster))),
-        several => Err(Error::environment(format!(
-            "several etcd clusters are running in containers:{}\nhint: choose one with --cluster docker:NAME",
-            list(several)
-        ))),
+        several => {
+            Err(Error::environment(format!("several etcd clusters are running in containers:{}", list(several)))
+                .hint("choose one with --cluster docker:NAME"))
+        }
     }
 }
 

@@ -54,11 +54,10 @@ impl Engine {
         {
             let all: Vec<_> = listed.iter().map(|member| member.name.as_str()).collect();
             return Err(Error::environment(format!(
-                "refusing to remove containers that the recorder did not create: {}\n\
-                 hint: to remove them yourself, run {}",
-                all.join(", "),
-                first.remover()
-            )));
+                "refusing to remove containers that the recorder did not create: {}",
+                all.join(", ")
+            ))
+            .hint(format!("to remove them yourself, run {}", first.remover())));
         }
         let cluster = [labels::is(labels::MADE_BY, labels::RECORDER), labels::is(labels::CLUSTER, &names.cluster())];
         for container in self.containers_with(&cluster).await? {
@@ -85,8 +84,6 @@ impl Engine {
 
 /// Returns the error for a cluster that another recorder uses.
 pub(super) fn in_use(names: &Naming, pid: i32) -> Error {
-    Error::environment(format!(
-        "another recorder (process {pid}) is using the containers {names}\n\
-         hint: wait for it to finish, or stop it with `kill {pid}`"
-    ))
+    Error::environment(format!("another recorder (process {pid}) is using the containers {names}"))
+        .hint(format!("wait for it to finish, or stop it with `kill {pid}`"))
 }

@@ -49,10 +49,9 @@ impl Engine {
         let Some((name, host)) = context.flatten() else { return Self::connect_to(None).await };
         let connected = Self::connect_to(Some(&host)).await;
         connected.map_err(|error| {
-            Error::environment(format!(
-                "cannot use Docker context {name} ({host}): {error}\n\
-                 hint: switch to the default context with `docker context use default`"
-            ))
+            Error::environment(error)
+                .context(format_args!("cannot use Docker context {name} ({host})"))
+                .hint("switch to the default context with `docker context use default`")
         })
     }
 
@@ -123,11 +122,8 @@ fn context(settings: &Path, asked: Option<String>) -> Result<Option<(String, Str
     let meta = contexts.find(|meta| meta["Name"] == name.as_str());
     match meta.as_ref().and_then(|meta| meta["Endpoints"]["docker"]["Host"].as_str()) {
         Some(host) => Ok(Some((name, host.to_owned()))),
-        None => Err(Error::environment(format!(
-            "cannot find Docker context {name} in {}\n\
-             hint: run `docker context use default`, or unset DOCKER_CONTEXT",
-            settings.display()
-        ))),
+        None => Err(Error::environment(format!("cannot find Docker context {name} in {}", settings.display()))
+            .hint("run `docker context use default`, or unset DOCKER_CONTEXT")),
     }
 }
 
@@ -141,12 +137,11 @@ fn named_socket(host: &str) -> Result<PathBuf> {
         Some(("unix", path)) => Ok(PathBuf::from(path)),
         Some(_) => Err(Error::environment(format!(
             "DOCKER_HOST={host} is a network address, but injecting and timing faults needs a Docker engine on this \
-             machine\n\
-             hint: unset DOCKER_HOST, or set it to a local socket such as unix://{SOCKET}"
-        ))),
-        None => Err(Error::environment(format!(
-            "DOCKER_HOST={host} is not a valid address\nhint: set it to a local socket such as unix://{SOCKET}"
-        ))),
+             machine"
+        ))
+        .hint(format!("unset DOCKER_HOST, or set it to a local socket such as unix://{SOCKET}"))),
+        None => Err(Error::environment(format!("DOCKER_HOST={host} is not a valid address"))
+            .hint(format!("set it to a local socket such as unix://{SOCKET}"))),
     }
 }
 
@@ -165,29 +160,29 @@ async fn try_socket(path: &Path, named: bool) -> Result<()> {
     let place = format!("unix://{}", path.display());
     let connecting = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::UnixStream::connect(path)).await;
     let Ok(connected) = connecting else {
-        return Err(Error::environment(format!(
-            "timed out connecting to the Docker engine at {place}\nhint: restart Docker"
-        )));
+        return Err(
+            Error::environment(format!("timed out connecting to the Docker engine at {place}")).hint("restart Docker")
+        );
     };
     let Err(error) = connected else { return Ok(()) };
     let other = "or use --cluster sandbox, which does not need Docker";
     Err(Error::environment(match error.kind() {
-        ErrorKind::PermissionDenied => format!(
-            "cannot connect to the Docker engine at {place}: permission denied\n\
-             hint: join the docker group (`sudo usermod -aG docker $USER`, then log in again), {other}"
-        ),
-        ErrorKind::NotFound | ErrorKind::ConnectionRefused | ErrorKind::NotADirectory if named => format!(
-            "no Docker engine is listening at DOCKER_HOST={place}: {error}\n\
-             hint: start Docker, or unset DOCKER_HOST, {other}"
-        ),
-        ErrorKind::NotFound | ErrorKind::ConnectionRefused => format!(
-            "no Docker engine is running at {place}: {error}\n\
-             hint: start it (`sudo systemctl start docker`), install it (Debian, Ubuntu: `apt install docker.io`), \
-             {other}"
-        ),
-        _ => format!(
-            "cannot connect to the Docker engine at {place}: {error}\nhint: set DOCKER_HOST to its socket, {other}"
-        ),
+        ErrorKind::PermissionDenied => {
+            Error::new(format!("cannot connect to the Docker engine at {place}: permission denied"))
+                .hint(format!("join the docker group (`sudo usermod -aG docker $USER`, then log in again), {other}"))
+        }
+        ErrorKind::NotFound | ErrorKind::ConnectionRefused | ErrorKind::NotADirectory if named => {
+            Error::new(format!("no Docker engine is listening at DOCKER_HOST={place}: {error}"))
+                .hint(format!("start Docker, or unset DOCKER_HOST, {other}"))
+        }
+        ErrorKind::NotFound | ErrorKind::ConnectionRefused => Error::new(format!(
+            "no Docker engine is running at {place}: {error}"
+        ))
+        .hint(format!(
+            "start it (`sudo systemctl start docker`), install it (Debian, Ubuntu: `apt install docker.io`), {other}"
+        )),
+        _ => Error::new(format!("cannot connect to the Docker engine at {place}: {error}"))
+            .hint(format!("set DOCKER_HOST to its socket, {other}")),
     }))
 }
 
@@ -201,10 +196,8 @@ async fn first_answer<T>(
         Ok(Err(error)) => Failure::from(error).message().to_owned(),
         Err(_) => format!("no response within {} s", CONNECT_TIMEOUT.as_secs()),
     };
-    Err(Error::environment(format!(
-        "{socket} did not return a valid Docker API response: {reason}\n\
-         hint: restart Docker, or set DOCKER_HOST to its socket"
-    )))
+    Err(Error::environment(format!("{socket} did not return a valid Docker API response: {reason}"))
+        .hint("restart Docker, or set DOCKER_HOST to its socket"))
 }
 
 fn check_version(socket: &str, version: &SystemVersion) -> Result<()> {
@@ -213,13 +206,13 @@ fn check_version(socket: &str, version: &SystemVersion) -> Result<()> {
     match parts {
         Some(parts) if parts >= API_MIN => Ok(()),
         _ => Err(Error::environment(format!(
-            "the Docker engine at {socket} is too old (version {}, API {}); 20.10 (API {}.{}) or later is required\n\
-             hint: upgrade Docker, or use --cluster sandbox, which does not need it",
+            "the Docker engine at {socket} is too old (version {}, API {}); 20.10 (API {}.{}) or later is required",
             version.version.as_deref().unwrap_or("unknown"),
             if api.is_empty() { "unknown" } else { api },
             API_MIN.0,
             API_MIN.1
-        ))),
+        ))
+        .hint("upgrade Docker, or use --cluster sandbox, which does not need it")),
     }
 }
 
@@ -256,7 +249,7 @@ mod tests {
         assert_eq!(context(folder, Some("far".into())).unwrap(), named("far"));
         assert_eq!(context(folder, Some("default".into())).unwrap(), None);
         let error = context(folder, Some("gone".into())).unwrap_err();
-        assert!(matches!(error, Error::Environment(_)), "{error}");
+        assert!(error.kind() == crate::system::error::ErrorKind::Environment, "{error}");
         assert!(error.to_string().starts_with("cannot find Docker context gone in "), "{error}");
         write("config.json", "{");
         assert_eq!(context(folder, None).unwrap(), None);

@@ -258,12 +258,11 @@ fn check_complete(names: &Naming, listed: &[Listed]) -> Result<()> {
     }
     let there: Vec<_> = listed.iter().map(|member| member.name.as_str()).collect();
     Err(Error::environment(format!(
-        "some of the cluster's containers are missing: found {}, but not {}\n\
-         hint: remove the remaining containers (run {}), or use --cluster sandbox",
+        "some of the cluster's containers are missing: found {}, but not {}",
         there.join(", "),
-        missing.join(", "),
-        listed[0].remover()
-    )))
+        missing.join(", ")
+    ))
+    .hint(format!("remove the remaining containers (run {}), or use --cluster sandbox", listed[0].remover())))
 }
 
 /// Returns the cluster's size according to a member: from the recorder's label, or from etcd's configuration.
@@ -318,9 +317,8 @@ fn check_running(listed: &[Listed]) -> Result<()> {
     let what: Vec<_> = idle.iter().map(|member| format!("{} {}", member.name, member.state)).collect();
     let names: Vec<_> = idle.iter().map(|member| member.name.as_str()).collect();
     let verb = if idle.iter().all(|member| member.state.status == super::Status::Paused) { "unpause" } else { "start" };
-    Err(Error::environment(format!(
-        "container {}\nhint: run `docker {verb} {}`, or remove the whole cluster (run {})",
-        what.join(", "),
+    Err(Error::environment(format!("container {}", what.join(", "))).hint(format!(
+        "run `docker {verb} {}`, or remove the whole cluster (run {})",
         names.join(" "),
         one.remover()
     )))
@@ -345,11 +343,12 @@ fn common_network(listed: &[Listed]) -> Result<(String, String)> {
     }
     common.into_iter().next().ok_or_else(|| {
         Error::environment(format!(
-            "containers {} do not share an IPv4 Docker network, so a fault cannot be limited to one of them\n\
-             hint: attach them to one network, as in compose/docker-compose-etcd.yml; `network_mode: host` is not \
-             supported",
+            "containers {} do not share an IPv4 Docker network, so a fault cannot be limited to one of them",
             listed.iter().map(|member| member.name.as_str()).join(", ")
         ))
+        .hint(
+            "attach them to one network, as in compose/docker-compose-etcd.yml; `network_mode: host` is not supported",
+        )
     })
 }
 
@@ -376,9 +375,8 @@ fn member_of(listed: &Listed, network: &str) -> Result<MemberContainer> {
         id: listed.id.clone(),
         address: *addresses.get(network).ok_or_else(|| {
             let name = &listed.name;
-            Error::environment(format!(
-                "container {name} has no address in network {network}\nhint: check `docker logs {name}`"
-            ))
+            Error::environment(format!("container {name} has no address in network {network}"))
+                .hint(format!("check `docker logs {name}`"))
         })?,
         addresses,
         published_client: published(container, client_port),

@@ -36,9 +36,9 @@ impl Engine {
         let of_version = match of_version {
             Some(version) if version_numbers(version).is_none() => {
                 return Err(Error::usage(format!(
-                    "cannot choose a Docker image for etcd {version} without a full version number\n\
-                     hint: use a version such as 3.7.4, or --image"
-                )));
+                    "cannot choose a Docker image for etcd {version} without a full version number"
+                ))
+                .hint("use a version such as 3.7.4, or --image"));
             }
             Some(version) => {
                 let own = format!("{}:{version}", name_and_tag(OWN_IMAGE).0);
@@ -56,8 +56,10 @@ impl Engine {
             if self.image_id(&image).await?.is_none() {
                 self.pull(&image).await.map_err(|reason| {
                     Error::environment(format!(
-                        "{origin} {image}: the image is not available locally and cannot be pulled: {reason}\n\
-                         hint: pull or build it, or omit {origin} to use the default image (`make images` builds \
+                        "{origin} {image}: the image is not available locally and cannot be pulled: {reason}"
+                    ))
+                    .hint(format!(
+                        "pull or build it, or omit {origin} to use the default image (`make images` builds \
                          {OWN_IMAGE})"
                     ))
                 })?;
@@ -73,8 +75,10 @@ impl Engine {
             }
             self.pull(PUBLIC_IMAGE).await.map_err(|reason| {
                 Error::environment(format!(
-                    "image {PUBLIC_IMAGE} is not available locally and cannot be pulled: {reason}\n\
-                     hint: run `make images` to build {OWN_IMAGE} as a fallback, or choose an image with --image or \
+                    "image {PUBLIC_IMAGE} is not available locally and cannot be pulled: {reason}"
+                ))
+                .hint(format!(
+                    "run `make images` to build {OWN_IMAGE} as a fallback, or choose an image with --image or \
                      $ETCD_IMAGE"
                 ))
             })?;
@@ -122,7 +126,7 @@ impl Engine {
         match self.image_id(image).await {
             Ok(Some(_)) => Ok(()),
             Ok(None) => Err("the image is still missing after the pull".into()),
-            Err(error) => Err(error.to_string()),
+            Err(error) => Err(error.one_line()),
         }
     }
 }

@@ -131,10 +131,8 @@ impl Engine {
         let made_in = unique();
         let name = format!("laggard-{}-{}-{made_in}", spec.role.as_ref(), spec.cluster.cluster());
         if self.image_id(&spec.image).await?.is_none() {
-            return Err(Error::environment(format!(
-                "Docker image {} is not available locally\nhint: build it with `make images`",
-                spec.image
-            )));
+            return Err(Error::environment(format!("Docker image {} is not available locally", spec.image))
+                .hint("build it with `make images`"));
         }
         debug!(name, network = ?spec.network, "starting a sidecar");
         let body = self.sidecar_body(spec, &made_in)?;
@@ -212,18 +210,18 @@ impl Engine {
         let message = failure.message();
         if message.contains("bind source path does not exist") {
             return Error::environment(format!(
-                "the Docker engine at {} cannot access this machine's files ({message})\n\
-                 hint: run Docker directly on this machine, not in a VM or another container",
+                "the Docker engine at {} cannot access this machine's files ({message})",
                 self.socket()
-            ));
+            ))
+            .hint("run Docker directly on this machine, not in a VM or another container");
         }
         if let SidecarNetwork::Of(member) = &spec.network
             && (failure.is_not_found() || failure.is_conflict() || message.contains("non running container"))
         {
             return Error::environment(format!(
-                "cannot attach {name} to the network of container {member}, which is not running: {message}\n\
-                 hint: check `docker ps --all`, and start it with `docker start {member}`"
-            ));
+                "cannot attach {name} to the network of container {member}, which is not running: {message}"
+            ))
+            .hint(format!("check `docker ps --all`, and start it with `docker start {member}`"));
         }
         self.explain(&format!("{what} container {name}"), failure)
     }
@@ -244,9 +242,10 @@ fn lent(path: &Path, inside: &str, read_only: bool) -> Result<Mount> {
     let path = path.canonicalize().map_err(|error| unreadable(path, &error))?;
     let path = path.into_os_string().into_string().map_err(|path| {
         Error::environment(format!(
-            "cannot mount {} into a container: the path is not valid UTF-8\nhint: move or rename it",
+            "cannot mount {} into a container: the path is not valid UTF-8",
             Path::new(&path).display()
         ))
+        .hint("move or rename it")
     })?;
     Ok(Mount {
         typ: Some(MountType::BIND),

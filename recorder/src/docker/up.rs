@@ -7,7 +7,6 @@ use bollard::models::{
     PortBinding, RestartPolicy, RestartPolicyNameEnum, VolumeCreateRequest,
 };
 use bollard::query_parameters::CreateContainerOptionsBuilder;
-use run_folder::message::one_line;
 use run_folder::spec::EtcdSpec;
 use tracing::debug;
 
@@ -90,7 +89,7 @@ impl Engine {
         if created.is_err() {
             let mine = [labels::is(labels::MADE_IN, &creation.made_in)];
             if let Err(error) = self.remove_labelled(&mine, true).await {
-                let error = one_line(&error.to_string());
+                let error = error.one_line();
                 terminal::line(format_args!("warning: cannot remove the partially created cluster: {error}"));
             }
         }
@@ -103,18 +102,18 @@ impl Engine {
         let its = container.config.and_then(|config| config.labels).unwrap_or_default();
         let ours = labels::are_ours(&its);
         Ok(Some(Error::environment(match SessionLabel::liveness(&its) {
-            Liveness::Alive(pid) if ours => format!(
-                "a container named {name} already exists and is in use by another recorder (process {pid})\n\
-                 hint: wait for it to finish, or stop it with `kill {pid}`"
-            ),
-            _ if ours => format!(
-                "a container named {name} already exists in a cluster that the recorder created earlier\n\
-                 hint: remove that cluster with `recorder down`"
-            ),
-            _ => format!(
-                "a container named {name} already exists and was not created by the recorder\n\
-                 hint: remove it with `docker rm --force {name}`, or rename it with `docker rename {name} NAME`"
-            ),
+            Liveness::Alive(pid) if ours => Error::new(format!(
+                "a container named {name} already exists and is in use by another recorder (process {pid})"
+            ))
+            .hint(format!("wait for it to finish, or stop it with `kill {pid}`")),
+            _ if ours => Error::new(format!(
+                "a container named {name} already exists in a cluster that the recorder created earlier"
+            ))
+            .hint("remove that cluster with `recorder down`"),
+            _ => Error::new(format!("a container named {name} already exists and was not created by the recorder"))
+                .hint(format!(
+                    "remove it with `docker rm --force {name}`, or rename it with `docker rename {name} NAME`"
+                )),
         })))
     }
 }
@@ -160,9 +159,9 @@ impl Creation<'_> {
         found.ok_or_else(|| {
             let names = &spec.naming;
             Error::environment(format!(
-                "another process removed or replaced the containers {names} while the cluster was starting\n\
-                 hint: try again"
+                "another process removed or replaced the containers {names} while the cluster was starting"
             ))
+            .hint("try again")
         })
     }
 
@@ -179,10 +178,10 @@ impl Creation<'_> {
         };
         let made = engine.call(engine.docker.create_network(request)).await;
         let made = made.map_err(|failure| match failure.message() {
-            message if message.contains("address pool") => Error::environment(format!(
-                "Docker has no free address range for a new network ({message})\n\
-                 hint: remove unused networks with `docker network prune`"
-            )),
+            message if message.contains("address pool") => {
+                Error::environment(format!("Docker has no free address range for a new network ({message})"))
+                    .hint("remove unused networks with `docker network prune`")
+            }
             _ => engine.explain(&format!("to create network {name}"), &failure),
         })?;
         Ok(made.id)
@@ -201,16 +200,14 @@ impl Creation<'_> {
             };
             if !labels::are_ours(&volume.labels) {
                 return Err(Error::environment(format!(
-                    "a volume named {name} already exists and was not created by the recorder\n\
-                     hint: if you no longer need its data, remove it with `docker volume rm {name}`"
-                )));
+                    "a volume named {name} already exists and was not created by the recorder"
+                ))
+                .hint(format!("if you no longer need its data, remove it with `docker volume rm {name}`")));
             }
             let nodes = volume.labels.get(labels::NODES).cloned().unwrap_or_default();
             if nodes != self.spec.nodes.to_string() {
-                return Err(Error::environment(format!(
-                    "volume {name} holds data from a {nodes}-member cluster\n\
-                     hint: use --nodes {nodes}, or delete the data with `recorder down --volumes`"
-                )));
+                return Err(Error::environment(format!("volume {name} holds data from a {nodes}-member cluster"))
+                    .hint(format!("use --nodes {nodes}, or delete the data with `recorder down --volumes`")));
             }
             there.push(name);
         }
@@ -224,10 +221,10 @@ impl Creation<'_> {
                 Ok(())
             }
             _ => Err(Error::environment(format!(
-                "cannot reuse the previous cluster's data: only some of its volumes remain ({})\n\
-                 hint: delete them with `recorder down --volumes`",
+                "cannot reuse the previous cluster's data: only some of its volumes remain ({})",
                 there.join(", ")
-            ))),
+            ))
+            .hint("delete them with `recorder down --volumes`")),
         }
     }
 
@@ -300,9 +297,9 @@ impl Creation<'_> {
         let message = failure.message();
         if lacks_etcd(message) {
             return Error::environment(format!(
-                "cannot start container {member}: image {image} has no etcd on its PATH ({message})\n\
-                 hint: choose another image with --image"
-            ));
+                "cannot start container {member}: image {image} has no etcd on its PATH ({message})"
+            ))
+            .hint("choose another image with --image");
         }
         self.engine.explain(&format!("to start container {member}"), failure)
     }

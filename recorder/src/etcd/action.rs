@@ -88,15 +88,14 @@ pub enum Condition {
 impl MemberAction {
     /// Refuses an action that is impossible for a member in this condition.
     pub fn check(self, member: &str, condition: Condition) -> Result<()> {
-        let refused = |problem: &str| Err(Error::usage(format!("{member} {problem}")));
         match (self, condition) {
             (Self::Kill | Self::Pause | Self::Resume, Condition::Ended) => {
-                refused(&format!("is not running\nhint: start it with `recorder restart {member}`"))
+                Err(Error::usage(format!("{member} is not running"))
+                    .hint(format!("start it with `recorder restart {member}`")))
             }
-            (Self::Pause, Condition::Paused) => {
-                refused(&format!("is already paused\nhint: resume it with `recorder resume {member}`"))
-            }
-            (Self::Resume, Condition::Running) => refused("is not paused"),
+            (Self::Pause, Condition::Paused) => Err(Error::usage(format!("{member} is already paused"))
+                .hint(format!("resume it with `recorder resume {member}`"))),
+            (Self::Resume, Condition::Running) => Err(Error::usage(format!("{member} is not paused"))),
             _ => Ok(()),
         }
     }

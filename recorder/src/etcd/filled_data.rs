@@ -50,9 +50,8 @@ impl FilledData {
     /// Copies it to `members`.
     pub(crate) fn restore(&self, members: &Path, names: &[String]) -> Result<()> {
         copy_each(&self.0, members, names).map_err(|error| {
-            Error::run(format!(
-                "cannot copy the prefilled database: {error}\nhint: use --data-dir to choose another location"
-            ))
+            Error::run(format!("cannot copy the prefilled database: {error}"))
+                .hint("use --data-dir to choose another location")
         })
     }
 }

@@ -50,9 +50,9 @@ impl Program {
                 Some(gates) if name == FEATURE_GATES => *gates += &format!(",{value}"),
                 Some(_) => {
                     return Err(Error::usage(format!(
-                        "--etcd-flag {name} is set twice, under two names that etcd uses for the same setting\n\
-                         hint: remove one of them"
-                    )));
+                        "--etcd-flag {name} is set twice, under two names that etcd uses for the same setting"
+                    ))
+                    .hint("remove one of them"));
                 }
                 None => {
                     flags.insert(name, value);
@@ -77,18 +77,16 @@ impl Program {
                     let advice = self.advise(candidate, value)?;
                     let version = &self.version;
                     return Err(Error::usage(format!(
-                        "--etcd-flag {name}: etcd {version} rejected the value: {reason}\nhint: {advice}"
-                    )));
+                        "--etcd-flag {name}: etcd {version} rejected the value: {reason}"
+                    ))
+                    .hint(advice));
                 }
             }
         }
         match find_gate(&self.output(&["--help"])?, plain) {
             Some(gate) => Ok((FEATURE_GATES.to_owned(), format!("{gate}={value}"))),
-            None => Err(Error::usage(format!(
-                "--etcd-flag {name}: etcd {} has no such flag\nhint: run `{} --help` to list its flags",
-                self.version,
-                quoted(&self.to_string())
-            ))),
+            None => Err(Error::usage(format!("--etcd-flag {name}: etcd {} has no such flag", self.version))
+                .hint(format!("run `{} --help` to list its flags", quoted(&self.to_string())))),
         }
     }
 
@@ -125,12 +123,10 @@ impl Program {
         let mut args: Vec<_> = flags.iter().map(String::as_str).collect();
         args.extend(["--logger=zap", "--data-dir=/dev/null"]);
         match etcd_flags::refusal(&self.output(&args)?) {
-            Some(reason) => Err(Error::usage(format!(
-                "--etcd-flag: etcd {} rejected {}: {reason}\n\
-                 hint: change these flags, or add any flag that etcd's message asks for",
-                self.version,
-                flags.join(" ")
-            ))),
+            Some(reason) => {
+                Err(Error::usage(format!("--etcd-flag: etcd {} rejected {}: {reason}", self.version, flags.join(" ")))
+                    .hint("change these flags, or add any flag that etcd's message asks for"))
+            }
             None => Ok(()),
         }
     }

@@ -5,7 +5,6 @@ use std::sync::OnceLock;
 
 use itertools::Itertools;
 use run_folder::known_faults::version_numbers;
-use run_folder::message::one_line;
 
 use super::Program;
 use crate::system::error::{Error, Result};
@@ -27,10 +26,7 @@ pub fn all() -> &'static [Program] {
             match Program::at(&path) {
                 Ok(program) => found.push(program),
                 // Another version may be chosen in its place.
-                Err(error) => terminal::line(format_args!(
-                    "warning: skipping an installed etcd: {}",
-                    one_line(&error.to_string())
-                )),
+                Err(error) => terminal::line(format_args!("warning: skipping an installed etcd: {}", error.one_line())),
             }
         }
         found.sort_by_key(|program| std::cmp::Reverse(version_numbers(&program.version)));
@@ -51,7 +47,7 @@ pub fn newest_of(version: &str) -> Result<Program> {
         } else {
             format!("installed: {}", others.join(", "))
         };
-        Error::environment(format!("etcd {asked} is not installed ({found})\nhint: {}", how_to()))
+        Error::environment(format!("etcd {asked} is not installed ({found})")).hint(how_to())
     })
 }
 

@@ -85,20 +85,20 @@ impl Process {
     }
 
     /// Returns how the member or its supervisor ended, if one has.
-    pub(super) fn ended(&mut self) -> Option<String> {
+    pub(super) fn ended(&mut self) -> Option<Error> {
         if let Some(end) = self.supervisor_ended() {
-            return Some(format!("{}: {end}{}", self.name, self.last_log_lines()));
+            return Some(Error::run(format!("{}: {end}{}", self.name, self.last_log_lines())));
         }
         let status = self.child.try_wait().ok().flatten()?;
         let name = &self.name;
         let log = self.last_log_lines();
         Some(match self.free_bytes_if_disk_full() {
-            Some(free_bytes) => format!(
-                "{name} exited ({status}), and its disk is full ({} free){log}\n\
-                 hint: free up space, or use another --data-dir",
+            Some(free_bytes) => Error::new(format!(
+                "{name} exited ({status}), and its disk is full ({} free){log}",
                 bytes_in_words(free_bytes)
-            ),
-            None => format!("{name} exited ({status}){log}"),
+            ))
+            .hint("free up space, or use another --data-dir"),
+            None => Error::new(format!("{name} exited ({status}){log}")),
         })
     }
 

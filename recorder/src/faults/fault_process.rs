@@ -51,7 +51,7 @@ impl FaultProcess {
                 debug!(?report, "received");
                 take(report);
             }
-            take(Report::Failed { id: None, message: ENDED.into() });
+            take(Report::Failed { id: None, error: ENDED.into() });
         };
         self.reader =
             Some(std::thread::Builder::new().name("fault-reports".into()).spawn(pass_on).map_err(cannot_start)?);

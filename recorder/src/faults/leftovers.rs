@@ -3,8 +3,6 @@
 
 use std::time::Duration;
 
-use run_folder::message::one_line;
-
 use super::netem;
 use super::process::cgroup::Groups;
 use super::process::engine;
@@ -64,9 +62,8 @@ fn say(cleared: Result<Vec<String>>) {
         Ok(lines) => lines
             .iter()
             .for_each(|line| terminal::line(format_args!("note: cleaned up after a killed fault injector: {line}"))),
-        Err(error) => terminal::line(format_args!(
-            "warning: cannot clean up after a killed fault injector: {}",
-            one_line(&error.to_string())
-        )),
+        Err(error) => {
+            terminal::line(format_args!("warning: cannot clean up after a killed fault injector: {}", error.one_line()))
+        }
     }
 }

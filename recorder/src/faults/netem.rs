@@ -280,9 +280,10 @@ impl super::Fault for NetemFault {
         match waiting(&drained) {
             0 => Ok((done_ns, counters)),
             left => Err(Error::run(format!(
-                "{left} packets were still queued {} s after the fault and were dropped\nhint: use a milder fault",
+                "{left} packets were still queued {} s after the fault and were dropped",
                 DRAIN_MAX.as_secs()
-            ))),
+            ))
+            .hint("use a milder fault")),
         }
     }
 }

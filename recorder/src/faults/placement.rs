@@ -21,28 +21,27 @@ pub enum Site {
     Disk(usize),
 }
 
-const UNREACHABLE_CLIENT: &str = "without netem, a fault cannot affect packets sent to clients on the host\n\
-     hint: use --scope peers or --direction ingress\n\
-     hint: alternatively, run the clients in a container with --client-at own (not available with --hosts)";
-const SEVERAL_RATES: &str = "--mechanism queue cannot limit a member's total outgoing bandwidth in this cluster: \
-     each receiver would get the full rate\n\
-     hint: limit one link (--peer), client traffic (--scope clients), or incoming traffic (--direction ingress)";
-
 /// Refuses what a mechanism does not support between containers: holding packets from clients on the host, or sharing a
 /// rate among receivers.
 ///
 /// # Errors
-/// [`Error::Usage`] with what it supports.
+/// A usage error with what it supports.
 pub fn check_in_containers(fault: &FaultSpec, mechanism: Mechanism, client: &ClientPlace) -> Result<()> {
     if mechanism != Mechanism::Queue {
         return Ok(());
     }
     let is_rate = matches!(fault.effect, Effect::Rate { .. });
     if is_rate && fault.direction != Direction::Ingress && fault.scope != Scope::Clients && fault.peer.is_none() {
-        return Err(Error::usage(SEVERAL_RATES));
+        return Err(Error::usage(
+            "--mechanism queue cannot limit a member's total outgoing bandwidth in this cluster: each receiver would \
+             get the full rate",
+        )
+        .hint("limit one link (--peer), client traffic (--scope clients), or incoming traffic (--direction ingress)"));
     }
     match holds_at_client(fault) && *client == ClientPlace::Host {
-        true => Err(Error::usage(UNREACHABLE_CLIENT)),
+        true => Err(Error::usage("without netem, a fault cannot affect packets sent to clients on the host")
+            .hint("use --scope peers or --direction ingress")
+            .hint("alternatively, run the clients in a container with --client-at own (not available with --hosts)")),
         false => Ok(()),
     }
 }
@@ -56,7 +55,7 @@ pub fn holds_at_client(fault: &FaultSpec) -> bool {
 /// leader and there is none.
 ///
 /// # Errors
-/// [`Error::Run`] for a link between a member and itself.
+/// A run error for a link between a member and itself.
 pub fn resolve(fault: &FaultSpec, names: &[String], leader: Option<usize>) -> Result<Option<(Vec<usize>, Vec<usize>)>> {
     let Some(targets) = target::resolve(&fault.target, names, leader) else { return Ok(None) };
     let Some(peer) = &fault.peer else { return Ok(Some((targets, Vec::new()))) };
@@ -66,9 +65,9 @@ pub fn resolve(fault: &FaultSpec, names: &[String], leader: Option<usize>) -> Re
     peers.retain(|peer| !targets.contains(peer));
     if peers.is_empty() {
         let name = &names[first_peer];
-        return Err(Error::run(format!(
-            "{name} is both the target and the peer of the fault\nhint: choose another --peer"
-        )));
+        return Err(
+            Error::run(format!("{name} is both the target and the peer of the fault")).hint("choose another --peer")
+        );
     }
     Ok(Some((targets, peers)))
 }

@@ -45,7 +45,7 @@ trait ProcessFault {
 /// Prepares a fault on members.
 ///
 /// # Errors
-/// [`Error::Run`] and [`Error::Environment`] that name the member and the problem.
+/// A run error or an environment error that name the member and the problem.
 pub(super) fn prepare(injection: &Injection) -> Result<ProcessFaults> {
     let processes = injection.subjects.processes();
     let faults = match injection.mechanism {

@@ -8,6 +8,7 @@ use run_folder::spec::{Effect, Shape};
 use serde::{Deserialize, Serialize};
 
 use super::Mechanism;
+use crate::system::error::Error;
 
 /// Lengths of IP headers without options.
 pub(super) const IPV4_HEADER_BYTES: u64 = 20;
@@ -217,7 +218,7 @@ pub enum Report {
         /// Which injection; absent when all are affected.
         id: Option<u32>,
         /// Why.
-        message: String,
+        error: Error,
     },
 }
 

@@ -12,7 +12,6 @@ pub mod standing;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use run_folder::message::one_line;
 use run_folder::spec::{Effect, Shape};
 
 use self::rules::{Chains, Filter};
@@ -29,9 +28,8 @@ const TRIAL: u32 = 4000;
 pub fn try_here() -> Result<()> {
     QueueFault::prepare(&trial(Hook::Forward)).and_then(|mut fault| fault.drain().and_then(|_| fault.remove())).map_err(
         |error| {
-            Error::environment(format!(
-                "cannot intercept packets for network faults, because NFQUEUE is not available: {error}"
-            ))
+            Error::environment(error)
+                .context("cannot intercept packets for network faults, because NFQUEUE is not available")
         },
     )
 }
@@ -40,10 +38,9 @@ pub fn try_here() -> Result<()> {
 pub fn try_ipv6_here() -> Result<()> {
     let chains = Chains::new(TRIAL, trial(Hook::Loopback).subjects.packets()).for_ipv6();
     chains.map_or(Ok(()), |chains| Rules::create(chains)?.remove()).map_err(|error| {
-        Error::environment(format!(
-            "the members have IPv6 addresses, but this machine cannot intercept IPv6 packets: {error}\n\
-             hint: run `modprobe ip6table_mangle`, or use --fault pause"
-        ))
+        Error::environment(error)
+            .context("the members have IPv6 addresses, but this machine cannot intercept IPv6 packets")
+            .hint("run `modprobe ip6table_mangle`, or use --fault pause")
     })
 }
 
@@ -168,7 +165,7 @@ impl QueueFault {
         match chains.for_ipv6().map(Rules::create) {
             Some(Ok(rules)) => fault.rules.push(rules),
             // Machines without IPv6 need no such rules. For members with IPv6 addresses, `try_ipv6_here` has passed.
-            Some(Err(error)) => fault.commands.push(format!("# no rules for IPv6: {}", one_line(&error.to_string()))),
+            Some(Err(error)) => fault.commands.push(format!("# no rules for IPv6: {}", error.one_line())),
             None => {}
         }
         // Queues are bound before the rules are hooked, so that no packet is lost at the start.

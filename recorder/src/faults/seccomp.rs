@@ -35,10 +35,12 @@ pub fn try_here() -> Result<()> {
     match trial() {
         Ok(()) => Ok(()),
         Err(error) => Err(Error::environment(format!(
-            "disk faults need seccomp user notification, which is not available: {error}\n\
-             hint: use Linux 5.5 or later on x86_64 or aarch64 with CONFIG_SECCOMP_FILTER; in a container, allow the \
-             seccomp system call"
-        ))),
+            "disk faults need seccomp user notification, which is not available: {error}"
+        ))
+        .hint(
+            "use Linux 5.5 or later on x86_64 or aarch64 with CONFIG_SECCOMP_FILTER; in a container, allow the \
+             seccomp system call",
+        )),
     }
 }
 

@@ -38,7 +38,7 @@ impl Tool {
     /// Makes these changes.
     ///
     /// # Errors
-    /// [`Error::Run`] with the program's message; the lines before the one that failed may be in force.
+    /// A run error with the program's message; the lines before the one that failed may be in force.
     pub(super) fn run(&self, lines: &str) -> Result<()> {
         self.start()?.run(lines)
     }

@@ -85,16 +85,15 @@ impl RemoteCommand {
         let (output, copy) = tokio::select! {
             copied = self.record_and_copy(&client, &folder, &setup, signals) => copied?,
             () = second_signal(all_signals) => {
-                return Err(Error::Interrupted(folder.with_location("aborted by a second interrupt")));
+                return Err(folder.with_location(Error::interrupted("aborted by a second interrupt")));
             }
         };
         terminal::line(format_args!("copied the results to {}", self.results.display()));
         copy.remove_original().await;
 
         let output = output.map_err(|error| {
-            Error::run(format!(
-                "{error}\nhint: if it left an unfinished run folder, run `recorder recover RUN_FOLDER` to repair it"
-            ))
+            Error::run(error)
+                .hint("if it left an unfinished run folder, run `recorder recover RUN_FOLDER` to repair it")
         })?;
         terminal::fail_if_unprinted(Ok(output.code), self.print_output(&output.stdout, &folder))
     }
@@ -135,16 +134,16 @@ impl RemoteCommand {
             Ok(copy) => return Ok((output, copy)),
             Err(cause) => cause,
         };
-        let copy_failed = format!("cannot copy the results to {}: {cause}", self.results.display());
+        let copy_failed = cause.context(format_args!("cannot copy the results to {}", self.results.display()));
         let problem = match output {
-            _ if client.session.check().await.is_err() => format!(
+            _ if client.session.check().await.is_err() => Error::new(format!(
                 "lost the SSH connection to {}; the hosts will stop their members and remove any faults automatically",
                 client.host()
-            ),
+            )),
             Ok(_) => copy_failed,
-            Err(error) => format!("{error}; {copy_failed}"),
+            Err(error) => Error::join(vec![error, copy_failed]),
         };
-        Err(Error::run(folder.with_location(&problem)))
+        Err(Error::run(folder.with_location(problem)))
     }
 
     /// Runs the recorder on the clients' host until it exits.

@@ -84,11 +84,9 @@ struct Link {
 }
 
 /// Why a host no longer serves a run.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug)]
 enum End {
-    #[error("{0}")]
-    MemberExited(String),
-    #[error("{LOST}")]
+    MemberExited(Error),
     ConnectionLost,
 }
 
@@ -119,10 +117,9 @@ impl Host {
         let (route, ours, process) = match route::from_environment(name)? {
             Some(route) if !route.etcd.ends_with(&etcd.sha256) => {
                 return Err(Error::usage(
-                    "with --client-at HOST, all runs must use the same etcd binary, which is copied from this \
-                     machine\n\
-                     hint: record each etcd version with a separate command",
-                ));
+                    "with --client-at HOST, all runs must use the same etcd binary, which is copied from this machine",
+                )
+                .hint("record each etcd version with a separate command"));
             }
             Some(route) => {
                 let connected = UnixStream::connect(route.socket.as_deref().unwrap_or(Path::new("")));
@@ -152,7 +149,7 @@ impl Host {
             return Err(Error::environment(format!("{name}: {why}{said}")));
         };
         let facts: Answer<HostFacts> = serde_json::from_value(facts).map_err(|error| failed(error.into()))?;
-        let facts = facts.map_err(|problem| Error::environment(format!("{name}: {problem}")))?;
+        let facts = facts.map_err(|problem| Error::environment(problem).context(name))?;
         let link = Arc::new(Link {
             out: Mutex::new(ours),
             next: AtomicU32::new(1),
@@ -226,7 +223,11 @@ impl Host {
         if self.expects_end.load(Ordering::Relaxed) {
             return Ok(());
         }
-        lock(&self.link.ended).as_ref().map_or(Ok(()), |ended| Err(self.failed(&ended.to_string())))
+        match &*lock(&self.link.ended) {
+            None => Ok(()),
+            Some(End::MemberExited(error)) => Err(self.failed(error.clone())),
+            Some(End::ConnectionLost) => Err(self.failed(LOST)),
+        }
     }
 
     /// The host's monotonic clock.
@@ -247,14 +248,14 @@ impl Host {
         let answer = match tokio::time::timeout(timeout, answer).await {
             Ok(Ok(answer)) => answer,
             Ok(Err(_)) => return Err(self.failed(LOST)),
-            Err(_) => return Err(self.failed(&format!("no response within {} s", timeout.as_secs()))),
+            Err(_) => return Err(self.failed(format!("no response within {} s", timeout.as_secs()))),
         };
-        let answer: Answer<T> = serde_json::from_value(answer).map_err(|error| self.failed(&error.to_string()))?;
+        let answer: Answer<T> = serde_json::from_value(answer).map_err(|error| self.failed(error.to_string()))?;
         if matches!(request, Request::Act(_)) {
             self.link.acted.store(self.link.next.load(Ordering::Relaxed), Ordering::Relaxed);
             lock(&self.link.ended).take_if(|ended| matches!(ended, End::MemberExited(_)));
         }
-        answer.map_err(|problem| self.failed(&problem))
+        answer.map_err(|problem| self.failed(problem))
     }
 
     /// Starts a fault process on the host.
@@ -268,7 +269,7 @@ impl Host {
     }
 
     fn relay_faults(&self, request: &Request) -> Result<FaultProcess> {
-        let failed = |error: io::Error| self.failed(&format!("cannot connect to the fault injector: {error}"));
+        let failed = |error: io::Error| self.failed(format!("cannot connect to the fault injector: {error}"));
         let (ours, theirs) = Connection::pair().map_err(failed)?;
         let theirs = Arc::new(theirs);
         let number = self.link.begin(Waiting::Fault(theirs.clone()), request);
@@ -305,15 +306,16 @@ impl Host {
         None
     }
 
-    fn failed(&self, problem: &str) -> Error {
-        Error::run(format!("{}: {problem}", self.name))
+    fn failed(&self, problem: impl Into<Error>) -> Error {
+        Error::run(problem).context(&self.name)
     }
 }
 
 impl RemoteObserver for Host {
     fn connections(&self) -> BoxFuture<'_, io::Result<(i64, Vec<TcpConnection>)>> {
         Box::pin(async {
-            let (time_ns, found) = self.ask(&Request::Connections).await.map_err(io::Error::other)?;
+            let (time_ns, found) =
+                self.ask(&Request::Connections).await.map_err(|error| io::Error::other(error.one_line()))?;
             Ok((self.link.clock.to_ours(time_ns), found))
         })
     }
@@ -321,7 +323,7 @@ impl RemoteObserver for Host {
     fn time_connect(&self, address: SocketAddr, timeout: Duration) -> BoxFuture<'_, io::Result<(i64, Option<f64>)>> {
         Box::pin(async move {
             let request = Request::Connect { address, timeout_ms: timeout.as_millis() as u64 };
-            let connected: Connected = self.ask(&request).await.map_err(io::Error::other)?;
+            let connected: Connected = self.ask(&request).await.map_err(|error| io::Error::other(error.one_line()))?;
             Ok((self.link.clock.to_ours(connected.start_ns), connected.took_us))
         })
     }
@@ -360,7 +362,7 @@ impl Link {
         for waiting in lock(&self.conversations).take().unwrap_or_default().into_values() {
             if let Waiting::Fault(connection) = waiting {
                 // An error means that the recorder listens no longer.
-                let _ = connection.send(&fault::Report::Failed { id: None, message: LOST.to_owned() });
+                let _ = connection.send(&fault::Report::Failed { id: None, error: LOST.into() });
                 connection.close();
             }
         }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::etcd::action::MemberAction;
+use crate::system::error::Error;
 
 /// One message of a conversation. The recorder begins each with a [`Request`] and a new number. Most end with one answer;
 /// that with a fault process goes on until both ends have sent a line without a message. In conversation 0 the recorder sends
@@ -22,7 +23,7 @@ pub(super) struct Line {
 }
 
 /// An answer, or the reason of a failure.
-pub(super) type Answer<T> = Result<T, String>;
+pub(super) type Answer<T> = Result<T, Error>;
 
 /// What the recorder asks of a host first.
 #[derive(Debug, Serialize, Deserialize)]
@@ -43,7 +44,7 @@ pub struct HostFacts {
     /// Whether the process runs as root.
     pub is_root: bool,
     /// Fault mechanisms that do not work there, with the reason.
-    pub refused: BTreeMap<String, String>,
+    pub refused: BTreeMap<String, Error>,
 }
 
 /// A request of the recorder.
@@ -87,7 +88,7 @@ pub(super) struct HostState {
     pub(super) monotonic_ns: i64,
     pub(super) unix_ns: i64,
     /// How the member ended, if it has.
-    pub(super) ended: Option<String>,
+    pub(super) ended: Option<Error>,
 }
 
 /// An attempt to connect.

@@ -36,12 +36,11 @@ pub fn is_client_host() -> bool {
 pub(super) fn from_environment(host: &str) -> Result<Option<Route>> {
     let Ok(text) = std::env::var(VARIABLE) else { return Ok(None) };
     let routes: BTreeMap<String, Route> = serde_json::from_str(&text).map_err(|error| {
-        Error::usage(format!("${VARIABLE} is invalid: {error}\nhint: unset it; it is for the recorder's internal use"))
+        Error::usage(format!("${VARIABLE} is invalid: {error}")).hint("unset it; it is for the recorder's internal use")
     })?;
     let route = routes.get(host).cloned();
     route.map(Some).ok_or_else(|| {
-        Error::usage(format!(
-            "${VARIABLE} has no entry for {host}\nhint: unset it; it is for the recorder's internal use"
-        ))
+        Error::usage(format!("${VARIABLE} has no entry for {host}"))
+            .hint("unset it; it is for the recorder's internal use")
     })
 }

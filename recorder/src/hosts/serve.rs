@@ -48,7 +48,7 @@ pub fn serve() -> Result<u8> {
         match begin(&asked.ok_or_else(|| no_input("expected a request from the recorder that connects over SSH"))?) {
             Ok(begun) => begun,
             Err(error) => {
-                send(0, &Answer::<()>::Err(error.to_string()));
+                send(0, &Answer::<()>::Err(error));
                 return Ok(0);
             }
         };
@@ -91,13 +91,10 @@ fn begin(asked: &Begin) -> Result<(UnixListener, DataDir)> {
     }
     for port in [CLIENT_PORT, PEER_PORT] {
         TcpListener::bind((address, port)).map_err(|error| match error.kind() {
-            io::ErrorKind::AddrNotAvailable => Error::environment(format!(
-                "{address} is not an address of this host\nhint: correct the address in --hosts, as in HOST=192.0.2.7"
-            )),
-            _ => Error::environment(format!(
-                "cannot listen on port {port}, which etcd needs: {error}\n\
-                 hint: stop the program that is using the port, or use another host"
-            )),
+            io::ErrorKind::AddrNotAvailable => Error::environment(format!("{address} is not an address of this host"))
+                .hint("correct the address in --hosts, as in HOST=192.0.2.7"),
+            _ => Error::environment(format!("cannot listen on port {port}, which etcd needs: {error}"))
+                .hint("stop the program that is using the port, or use another host"),
         })?;
     }
     let is_root = nix::unistd::geteuid().is_root();
@@ -105,8 +102,7 @@ fn begin(asked: &Begin) -> Result<(UnixListener, DataDir)> {
         // Where the programs for this are missing, there were no faults either.
         let _ = leftovers::clear(false);
     }
-    let tried =
-        |mechanism: &Mechanism| Some((mechanism.as_str().to_owned(), faults::try_here(*mechanism).err()?.to_string()));
+    let tried = |mechanism: &Mechanism| Some((mechanism.as_str().to_owned(), faults::try_here(*mechanism).err()?));
     let refused =
         Mechanism::value_variants().iter().filter(|mechanism| **mechanism != Mechanism::Engine).filter_map(tried);
     let facts = HostFacts {
@@ -120,9 +116,8 @@ fn begin(asked: &Begin) -> Result<(UnixListener, DataDir)> {
 }
 
 fn no_input(problem: &str) -> Error {
-    Error::usage(format!(
-        "cannot read standard input: {problem}\nhint: this command is internal; use `recorder run --hosts` instead"
-    ))
+    Error::usage(format!("cannot read standard input: {problem}"))
+        .hint("this command is internal; use `recorder run --hosts` instead")
 }
 
 /// Keeps two recorders, or two members of one cluster, from using a host at the same time.
@@ -135,9 +130,9 @@ fn lock_host() -> Result<UnixListener> {
             Err(_) if began.elapsed() < LOCK_TIMEOUT => std::thread::sleep(LOCK_POLL),
             Err(_) => {
                 return Err(Error::environment(
-                    "another recorder is using this host, or --hosts lists it twice under different names\n\
-                     hint: wait for the other recorder to finish, or remove the duplicate",
-                ));
+                    "another recorder is using this host, or --hosts lists it twice under different names",
+                )
+                .hint("wait for the other recorder to finish, or remove the duplicate"));
             }
         }
     }
@@ -159,12 +154,12 @@ fn take_in(
     }
     let request = match serde_json::from_value(message) {
         Ok(request) => request,
-        Err(error) => return send(number, &Answer::<()>::Err(error.to_string())),
+        Err(error) => return send(number, &Answer::<()>::Err(error.to_string().into())),
     };
     match request {
         Request::State => {
             let (monotonic_ns, unix_ns) = (monotonic_ns(), unix_ns());
-            let ended = member.get().and_then(|member| Some(member.check().err()?.to_string()));
+            let ended = member.get().and_then(|member| member.check().err());
             send(number, &Answer::Ok(HostState { monotonic_ns, unix_ns, ended }));
         }
         // It ends when the input does.
@@ -190,7 +185,7 @@ fn begin_faults(number: u32, started: Result<FaultProcess>, faults: &mut HashMap
     match started {
         Ok(fault) => drop(faults.insert(number, fault)),
         Err(error) => {
-            send(number, &faults::protocol::Report::Failed { id: None, message: error.to_string() });
+            send(number, &faults::protocol::Report::Failed { id: None, error });
             write(&Line { number, message: None });
         }
     }
@@ -211,9 +206,9 @@ fn act(member: &OnceLock<MemberProcesses>, tasks: &Receiver<(u32, Request)>, log
         match request {
             Request::Start(start) => {
                 let started = start_member(start, log.to_owned()).map(|started| member.get_or_init(|| started).id(0));
-                send(number, &started.map_err(|error| error.to_string()));
+                send(number, &started);
             }
-            Request::Act(action) => send(number, &act_on(member.get(), action).map_err(|error| error.to_string())),
+            Request::Act(action) => send(number, &act_on(member.get(), action)),
             _ => return,
         }
     }

@@ -157,7 +157,7 @@ impl Ssh {
     pub(super) async fn keep(&self) -> Result<Child<Arc<Session>>> {
         let mut command = self.session.clone().arc_command("cat");
         let waiting = command.stdin(Stdio::piped()).stdout(Stdio::null()).spawn().await;
-        waiting.map_err(|error| self.failed(&in_words(&error)))
+        waiting.map_err(|error| self.failed(in_words(&error)))
     }
 
     /// Runs a script on the host, and returns what it prints.
@@ -182,12 +182,12 @@ impl Ssh {
     async fn run_with(&self, script: &str, arguments: &[&str], input: Stdio, output: Stdio) -> Result<Vec<u8>> {
         let mut command = self.session.shell(format!("printf '{}'\n{script}", BEGINNING.escape_default()));
         let output = command.arg("sh").args(arguments).stdin(input).stdout(output).output().await;
-        let output = output.map_err(|error| self.failed(&in_words(&error)))?;
+        let output = output.map_err(|error| self.failed(in_words(&error)))?;
         if output.status.success() {
             return Ok(output.stdout);
         }
         match String::from_utf8_lossy(&output.stderr).trim() {
-            "" => Err(self.failed(&format!("a command failed ({})", output.status))),
+            "" => Err(self.failed(format!("a command failed ({})", output.status))),
             stderr => Err(self.failed(stderr)),
         }
     }
@@ -200,28 +200,32 @@ impl Ssh {
         let mut next = || lines.next().unwrap_or_default().to_owned();
         let (folder, data, machine, user, connection) = (next(), next(), next(), next(), next());
         if machine != std::env::consts::ARCH {
-            return Err(self.failed(&format!(
-                "cannot run this recorder on the host: its architecture is {machine}, not {}\n\
-                 hint: use hosts with the same architecture as this machine",
-                std::env::consts::ARCH
-            )));
+            return Err(self.failed(
+                Error::new(format!(
+                    "cannot run this recorder on the host: its architecture is {machine}, not {}",
+                    std::env::consts::ARCH
+                ))
+                .hint("use hosts with the same architecture as this machine"),
+            ));
         }
         let missing: Vec<_> = lines.collect();
         for program in [recorder, etcd] {
             if missing.contains(&program.sha256.as_str()) {
-                let file = File::open(&program.path).map_err(|error| self.failed(&error.to_string()))?;
+                let file = File::open(&program.path).map_err(|error| self.failed(error.to_string()))?;
                 debug!(host = %self.host, program = %program.path.display(), folder, "copying a program");
                 let copied = self.run(RECEIVE, &[&folder, &program.sha256], file.into()).await;
-                copied.map_err(|error| Error::environment(format!("cannot copy a program to {folder} on {error}")))?;
+                copied.map_err(|error| {
+                    error.map_message(|message| format!("cannot copy a program to {folder} on {message}"))
+                })?;
             }
         }
         let reached = connection.split(' ').nth(2).unwrap_or_default();
         let address = self.address.or_else(|| reached.parse().ok()).ok_or_else(|| {
             let host = &self.host;
-            self.failed(&format!(
-                "the host's SSH address is {reached:?}, but members need an IPv4 address\n\
-                 hint: add the address in --hosts, as in {host}=192.0.2.7"
-            ))
+            self.failed(
+                Error::new(format!("the host's SSH address is {reached:?}, but members need an IPv4 address"))
+                    .hint(format!("add the address in --hosts, as in {host}=192.0.2.7")),
+            )
         })?;
         let at = |program: &Program| Path::new(&folder).join(&program.sha256);
         Ok(Prepared { address, data: data.into(), etcd: at(etcd), recorder: at(recorder), needs_sudo: user == "sudo" })
@@ -230,7 +234,7 @@ impl Ssh {
     /// Forwards a port of this machine to the member, and returns how it is reached.
     pub(super) fn route(&self, prepared: &Prepared) -> Result<Route> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).and_then(|listener| listener.local_addr());
-        let forwarded = listener.map_err(|error| self.failed(&error.to_string()))?;
+        let forwarded = listener.map_err(|error| self.failed(error.to_string()))?;
         self.forward("-L", forwarded, format_args!("127.0.0.1:{CLIENT_PORT}"))?;
         let Prepared { address, data, etcd, .. } = prepared;
         Ok(Route { address: *address, forwarded, data: data.clone(), etcd: etcd.clone(), socket: None })
@@ -243,13 +247,13 @@ impl Ssh {
         let mut command = Command::new("ssh");
         command.arg("-S").arg(self.session.control_socket());
         command.args(["-O", "forward", way, &format!("{listening}:{connected}"), &self.host]);
-        let output = command.output().map_err(|error| self.failed(&error.to_string()))?;
+        let output = command.output().map_err(|error| self.failed(error.to_string()))?;
         match output.status.success() {
             true => Ok(String::from_utf8_lossy(&output.stdout).trim().parse().ok()),
-            false => Err(self.failed(&format!(
-                "SSH port forwarding failed: {}\nhint: check AllowTcpForwarding in the host's sshd configuration",
-                String::from_utf8_lossy(&output.stderr).trim()
-            ))),
+            false => Err(self.failed(
+                Error::new(format!("SSH port forwarding failed: {}", String::from_utf8_lossy(&output.stderr).trim()))
+                    .hint("check AllowTcpForwarding in the host's sshd configuration"),
+            )),
         }
     }
 
@@ -264,14 +268,14 @@ impl Ssh {
         if prepared.needs_sudo {
             command.args(["-n", &recorder]);
         }
-        let input = connection.try_clone().map_err(|error| self.failed(&error.to_string()))?;
+        let input = connection.try_clone().map_err(|error| self.failed(error.to_string()))?;
         command.arg("host").stdin(input).stdout(connection).stderr(log);
-        let child = command.spawn().await.map_err(|error| self.failed(&in_words(&error)))?;
+        let child = command.spawn().await.map_err(|error| self.failed(in_words(&error)))?;
         Ok(RemoteProcess { child: Mutex::new(Some(child)), _ssh: self.clone() })
     }
 
-    fn failed(&self, problem: &str) -> Error {
-        Error::environment(format!("{}: {problem}", self.host))
+    fn failed(&self, problem: impl Into<Error>) -> Error {
+        Error::environment(problem).context(&self.host)
     }
 }
 
@@ -329,7 +333,7 @@ fn cannot_connect(host: &str, error: &openssh::Error) -> Error {
     } else {
         format!("check that `ssh {} true` works without prompting", quoted(host))
     };
-    Error::environment(format!("cannot connect to {host} over SSH: {problem}\nhint: {advice}"))
+    Error::environment(format!("cannot connect to {host} over SSH: {problem}")).hint(advice)
 }
 
 /// Returns an error with its cause.

@@ -9,7 +9,7 @@ use crate::plan::PlannedRun;
 use crate::run::progress::{self, SweepProgress};
 use crate::run::source::ClusterSource;
 use crate::run::{self, report};
-use crate::system::error::{Error, Result};
+use crate::system::error::{ErrorKind, Result};
 use crate::system::signals::{self, Signals};
 use crate::system::{runtime, terminal};
 use run_folder::spec::FaultSpec;
@@ -105,11 +105,11 @@ impl Batch {
             if sweep_progress.is_some() {
                 progress::clear_line();
             }
-            let folder = result.map_err(|error| match (error, sweep_progress) {
-                (Error::Run(problem), Some(sweep_progress)) => {
-                    Error::Run(format!("{} {}: failed: {problem}", sweep_progress.numbered(), planned.spec.label))
+            let folder = result.map_err(|error| match sweep_progress {
+                Some(progress) if error.kind() == ErrorKind::Run => {
+                    error.context(format_args!("{} {}: failed", progress.numbered(), planned.spec.label))
                 }
-                (error, _) => error,
+                _ => error,
             })?;
             log.add(&folder)?;
             match end_message {

@@ -18,7 +18,8 @@ pub(super) fn lock_cluster(id: u64) -> Result<Option<UnixListener>> {
     if id == 0 {
         return Ok(None);
     }
-    let in_use = "another recorder on this host is using this cluster\nhint: wait for it to finish, then try again";
+    let in_use =
+        Error::new("another recorder on this host is using this cluster").hint("wait for it to finish, then try again");
     lock(&format!("laggard-cluster-{id:x}")).map(Some).ok_or_else(|| Error::environment(in_use))
 }
 
@@ -42,10 +43,8 @@ impl HostGuard {
     /// processes of this machine: each would remove the other's rules.
     pub(super) fn take(processes: &[LocalProcess], has_rules: bool) -> Result<Self> {
         let lock = lock("laggard-faults-on-processes").ok_or_else(|| {
-            Error::environment(
-                "another recorder is injecting faults into processes on this host\n\
-                 hint: wait for it to finish, then try again",
-            )
+            Error::environment("another recorder is injecting faults into processes on this host")
+                .hint("wait for it to finish, then try again")
         })?;
         if has_rules {
             faults::try_here(Mechanism::Queue)?;
@@ -55,9 +54,8 @@ impl HostGuard {
         for id in processes.iter().map(|process| process.id) {
             match ProcessStat::of(id) {
                 Some(stat) if stat.is_stopped() => {
-                    return Err(Error::environment(format!(
-                        "etcd process {id} is suspended\nhint: run `kill -CONT {id}` to resume it"
-                    )));
+                    return Err(Error::environment(format!("etcd process {id} is suspended"))
+                        .hint(format!("run `kill -CONT {id}` to resume it")));
                 }
                 stat => watched.extend(stat.map(|stat| (id, stat.start_ticks))),
             }

@@ -2,13 +2,11 @@
 
 use std::time::Duration;
 
-use run_folder::message::one_line;
-
 use super::Batch;
 use crate::access::Access;
 use crate::cluster::containers;
 use crate::run::source::ClusterSource;
-use crate::system::error::{Error, Result};
+use crate::system::error::{ErrorKind, Result};
 use crate::system::{signals, terminal};
 use crate::transport::addresses::Endpoint;
 use crate::workload::cleanup::{self, Left};
@@ -25,7 +23,7 @@ pub(super) async fn remove_earlier(batch: &Batch, members: &ClusterSource) {
         Ok(()) | Err(Left::Unserved(_)) => {}
         Err(Left::Unremoved(problem)) => terminal::line(format_args!(
             "warning: cannot remove keys left by an earlier run ({}); this run may read them",
-            one_line(&problem)
+            problem
         )),
     }
 }
@@ -47,13 +45,13 @@ pub(super) async fn remove_own(
     };
     match (recorded, removed) {
         // No member answered, so nothing was written.
-        (_, Ok(())) | (Err(Error::Environment(_)), Err(Left::Unserved(_))) => {}
+        (Err(error), Err(Left::Unserved(_))) if error.kind() == ErrorKind::Environment => {}
+        (_, Ok(())) => {}
         (_, Err(problem)) => {
             let prefix = key_prefix(batch);
             terminal::line(format_args!(
-                "warning: keys with the prefix {prefix} may remain in the cluster ({}); the next run will remove \
+                "warning: keys with the prefix {prefix} may remain in the cluster ({problem}); the next run will remove \
                  them, or you can run `etcdctl del --prefix {}`",
-                one_line(&problem.to_string()),
                 run_folder::shell::quoted(prefix)
             ));
         }
@@ -76,7 +74,7 @@ async fn remove_keys(batch: &Batch, members: &ClusterSource) -> std::result::Res
                     async |endpoints: &[Endpoint], access: &Access| cleanup::remove(endpoints, access, prefix).await;
                 // Another recorder that has them locked removes the keys, which are its own.
                 let removed = containers::members::while_locked(selection, remove).await;
-                removed.map_err(|error| Left::Unserved(error.to_string()))?.unwrap_or(Ok(()))
+                removed.map_err(|error| Left::Unserved(error.one_line()))?.unwrap_or(Ok(()))
             }
             ClusterSource::Programs(_) | ClusterSource::Containers(_) | ClusterSource::Hosts(..) => Ok(()),
         }

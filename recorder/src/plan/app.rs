@@ -23,13 +23,13 @@ pub(super) fn spec(shared: &SharedOptions) -> Result<Option<Box<AppSpec>>, Optio
         ]);
         return given.map_or(Ok(None), |option| Err(OptionError::new(option, "requires --app")));
     };
-    let (mut app, is_command) = definition::load(source).map_err(|error| error.for_option("--app"))?;
+    let (mut app, is_command) = definition::load(source).map_err(|error| OptionError::invalid("--app", error))?;
     if let Some(ready) = &shared.ready {
         if !is_command {
             return Err(OptionError::new("--ready", "can only be used when --app is a command")
                 .hint("in an application file, set `ready` in each [[program]]"));
         }
-        app.programs[0].ready = Some(definition::probe(ready).map_err(|error| error.for_option("--ready"))?);
+        app.programs[0].ready = Some(definition::probe(ready).map_err(|error| OptionError::invalid("--ready", error))?);
     }
     match shared.ready_timeout {
         Some(Millis(ms @ 1..=READY_TIMEOUT_MS_MAX)) => app.ready_timeout = Time { ms: ms as u32 },
@@ -37,7 +37,7 @@ pub(super) fn spec(shared: &SharedOptions) -> Result<Option<Box<AppSpec>>, Optio
         None => {}
     }
     for probe in &shared.probe {
-        app.probes.push(definition::probe(probe).map_err(|error| error.for_option("--probe"))?);
+        app.probes.push(definition::probe(probe).map_err(|error| OptionError::invalid("--probe", error))?);
     }
     for pattern in &shared.event {
         definition::check_pattern(pattern).map_err(|problem| OptionError::invalid("--event", problem))?;

@@ -23,10 +23,8 @@ pub fn program_of_all(options: &EtcdOptions) -> Option<PathBuf> {
 pub fn check_members(etcd: &EtcdSpec, nodes: u8) -> Result<()> {
     let names: Vec<_> = (0..nodes).map(member_name).collect();
     match etcd.members().find(|member| !names.iter().any(|name| name == member)) {
-        Some(unknown) => Err(Error::usage(format!(
-            "unknown member {unknown} in --etcd or --etcd-flag\nhint: the members are {}",
-            names.join(", ")
-        ))),
+        Some(unknown) => Err(Error::usage(format!("unknown member {unknown} in --etcd or --etcd-flag"))
+            .hint(format!("the members are {}", names.join(", ")))),
         None => Ok(()),
     }
 }
@@ -43,8 +41,8 @@ pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
     }
     for text in &options.flags {
         let (member, flag) = of_member(text).unwrap_or((None, text));
-        let (name, value) = etcd_flags::parse(flag)
-            .map_err(|problem| OptionError::invalid("--etcd-flag", problem.to_string()).value(text))?;
+        let (name, value) =
+            etcd_flags::parse(flag).map_err(|problem| OptionError::invalid("--etcd-flag", problem).value(text))?;
         if member.is_some() && [etcd_flags::TLS, etcd_flags::PEER_TLS, etcd_flags::USERS].contains(&name.as_str()) {
             return Err(OptionError::invalid("--etcd-flag", "this flag must be the same on all members")
                 .value(text)

@@ -29,7 +29,8 @@ pub(super) fn additional(options: &RunOptions) -> Result<Vec<FaultSpec>, OptionE
     let mut faults = Vec::new();
     for (option, fault) in also.chain(tasks) {
         faults.push(
-            resolve_names(fault.clone(), ["target", "peer"], &options.shared).map_err(|error| error.within(option))?,
+            resolve_names(fault.clone(), ["target", "peer"], &options.shared)
+                .map_err(|error| OptionError::invalid(option, error))?,
         );
     }
     Ok(faults)
@@ -59,7 +60,7 @@ fn check_members(fault: &FaultSpec, [target, peer]: [&str; 2], nodes: u8) -> Res
 
 /// Checks a disturbance of `recorder tune --survive`, for which the command chooses the start.
 pub(super) fn check_disturbance(fault: &FaultSpec, nodes: u8) -> Result<(), OptionError> {
-    check_members(fault, ["target", "peer"], nodes).map_err(|error| error.within("--survive"))?;
+    check_members(fault, ["target", "peer"], nodes).map_err(|error| OptionError::invalid("--survive", error))?;
     let kind = fault.effect.kind();
     let (cause, hint) = match fault {
         FaultSpec { effect: Effect::Kill, .. } => (
@@ -98,9 +99,8 @@ pub(super) fn check_windows(
         let option = if fault.effect.is_maintenance() { "--do" } else { "--also" };
         match names.first.filter(|_| index == 0) {
             Some(window) => check_window(fault, duration_ms, window, names.duration)?,
-            None => {
-                check_window(fault, duration_ms, ["at", "for"], names.duration).map_err(|error| error.within(option))?
-            }
+            None => check_window(fault, duration_ms, ["at", "for"], names.duration)
+                .map_err(|error| OptionError::invalid(option, error))?,
         }
         if let Some(earlier) = faults[..index].iter().position(|other| excludes(fault, other)) {
             let cause = format!(

@@ -2,7 +2,7 @@
 
 use std::cell::Cell;
 use std::collections::BTreeMap;
-use std::fmt::Display;
+
 use std::io::ErrorKind;
 use std::ops::Range;
 use std::path::Path;
@@ -111,12 +111,9 @@ impl PlanFile {
     /// Reads a plan file.
     pub fn read(path: &Path) -> Result<(Self, String)> {
         let text = run_folder::input::read_text(path, PLAN_MAX_MIB).map_err(|error| {
-            let hint = if error.kind() == ErrorKind::FileTooLarge {
-                "\nhint: use ranges instead of long lists, or split the plan"
-            } else {
-                ""
-            };
-            Error::usage(format!("cannot read the plan {}: {error}{hint}", path.display()))
+            let is_too_large = error.kind() == ErrorKind::FileTooLarge;
+            Error::usage(format!("cannot read the plan {}: {error}", path.display()))
+                .hints(is_too_large.then_some("use ranges instead of long lists, or split the plan"))
         })?;
         Ok((Self::parse(&path.display().to_string(), &text)?, text))
     }
@@ -145,8 +142,8 @@ impl PlanFile {
     }
 
     /// Returns an error at a line of the plan.
-    pub(super) fn error(&self, line: usize, problem: impl Display) -> Error {
-        Error::usage(format!("{}:{line}: {problem}", self.name))
+    pub(super) fn error(&self, line: usize, problem: impl Into<Error>) -> Error {
+        Error::usage(problem).context(format_args!("{}:{line}", self.name))
     }
 
     /// Returns the place of all runs' clients.
@@ -188,8 +185,9 @@ impl PlanFile {
                 },
                 "hosts" => {
                     for host in source.values("hosts", value)? {
-                        let name = host_name(&host.text)
-                            .map_err(|hint| plan.error(host.line, format!("hosts: {:?}: {hint}", host.text)))?;
+                        let name = host_name(&host.text).map_err(|error| {
+                            plan.error(host.line, error.context(format_args!("hosts: {:?}", host.text)))
+                        })?;
                         plan.hosts.push(name);
                     }
                 }
@@ -218,10 +216,8 @@ impl PlanFile {
             });
         }
         if plan.blocks.is_empty() {
-            return Err(Error::usage(format!(
-                "{name}: the plan has no [[experiment]] block\n\
-                 hint: run `recorder sweep --preset quick --print-plan` to see an example"
-            )));
+            return Err(Error::usage(format!("{name}: the plan has no [[experiment]] block"))
+                .hint("run `recorder sweep --preset quick --print-plan` to see an example"));
         }
         plan.blocks.sort_by_key(|block| (block.role == Role::Control, block.line));
         Ok(plan)
@@ -247,26 +243,28 @@ impl Source<'_> {
         self.line_ends.partition_point(|end| *end < at) + 1
     }
 
-    fn error(&self, span: Range<usize>, problem: &str) -> Error {
-        Error::usage(format!("{}:{}: {problem}", self.name, self.line(span.start)))
+    fn error(&self, span: Range<usize>, problem: impl Into<Error>) -> Error {
+        Error::usage(problem).context(format_args!("{}:{}", self.name, self.line(span.start)))
     }
 
     fn unknown(&self, span: Range<usize>, word: &str, known: &[&str]) -> Error {
         if word == "seed" {
             return self.error(
                 span,
-                "seed cannot be set inside a block\n\
-                 hint: move it to the top of the plan; each run's seed is derived from it",
+                Error::new("seed cannot be set inside a block")
+                    .hint("move it to the top of the plan; each run's seed is derived from it"),
             );
         }
         let likeness = |known: &&&str| strsim::jaro_winkler(word, known);
         let nearest = known.iter().max_by(|a, b| likeness(a).total_cmp(&likeness(b)));
         if let Some(nearest) = nearest.filter(|nearest| likeness(nearest) > LIKE) {
-            return self.error(span, &format!("unknown key {word:?}\nhint: did you mean {nearest:?}?"));
+            return self
+                .error(span, Error::new(format!("unknown key {word:?}")).hint(format!("did you mean {nearest:?}?")));
         }
         self.error(
             span,
-            &format!("unknown key {word:?}\nhint: valid keys here are {}", known.iter().sorted().join(", ")),
+            Error::new(format!("unknown key {word:?}"))
+                .hint(format!("valid keys here are {}", known.iter().sorted().join(", "))),
         )
     }
 
@@ -277,15 +275,15 @@ impl Source<'_> {
         };
         number
             .filter(|number| (min..=max).contains(number))
-            .ok_or_else(|| self.error(value.span(), &format!("{what} must be an integer from {min} to {max}")))
+            .ok_or_else(|| self.error(value.span(), format!("{what} must be an integer from {min} to {max}")))
     }
 
     fn common(&self, value: &Spanned<DeValue<'_>>) -> Result<Vec<Factor>> {
         let DeValue::Table(table) = value.get_ref() else {
             return Err(self.error(
                 value.span(),
-                "[run] must be a table of `recorder run` options\n\
-                 hint: write [run] in single brackets, followed by lines such as duration = \"30s\"",
+                Error::new("[run] must be a table of `recorder run` options")
+                    .hint("write [run] in single brackets, followed by lines such as duration = \"30s\""),
             ));
         };
         let known: Vec<&str> = RunOptions::keys().iter().copied().chain([WINDOW]).collect();
@@ -296,11 +294,9 @@ impl Source<'_> {
                 return Err(self.unknown(key.span(), name, &known));
             }
             if let DeValue::Array(_) | DeValue::Table(_) = value.get_ref() {
-                let problem = format!(
-                    "{name} cannot be a list or a range in [run]\n\
-                     hint: move it to an [[experiment]] block to get one run per value"
-                );
-                return Err(self.error(value.span(), &problem));
+                let problem = Error::new(format!("{name} cannot be a list or a range in [run]"))
+                    .hint("move it to an [[experiment]] block to get one run per value");
+                return Err(self.error(value.span(), problem));
             }
             common.push(Factor { name: name.to_owned(), values: vec![self.scalar(name, value)?] });
         }
@@ -316,9 +312,8 @@ impl Source<'_> {
         let not_tables = || {
             self.error(
                 value.span(),
-                &format!(
-                    "{word} must be an array of tables\nhint: start each block with [[{word}]], in double brackets"
-                ),
+                Error::new(format!("{word} must be an array of tables"))
+                    .hint(format!("start each block with [[{word}]], in double brackets")),
             )
         };
         let DeValue::Array(array) = value.get_ref() else { return Err(not_tables()) };
@@ -335,8 +330,8 @@ impl Source<'_> {
             if name == "version" {
                 return Err(self.error(
                     key.span(),
-                    "unknown key \"version\" in [[etcd]]\n\
-                     hint: use etcd = \"3.7\" to select a version; all other keys are etcd flags",
+                    Error::new("unknown key \"version\" in [[etcd]]")
+                        .hint("use etcd = \"3.7\" to select a version; all other keys are etcd flags"),
                 ));
             }
             Ok(Factor { values: self.values(&name, value)?, name })
@@ -351,8 +346,8 @@ impl Source<'_> {
             let name = key.get_ref().as_ref();
             match name {
                 "label" if matches!(value.get_ref(), DeValue::Array(_) | DeValue::Table(_)) => {
-                    let problem = "label must be a single string\n\
-                         hint: use a placeholder such as {value} to give each run its own label";
+                    let problem = Error::new("label must be a single string")
+                        .hint("use a placeholder such as {value} to give each run its own label");
                     return Err(self.error(value.span(), problem));
                 }
                 "label" => label = Some(self.scalar(name, value)?),
@@ -368,7 +363,8 @@ impl Source<'_> {
             }
         }
         let line = self.line(header.start);
-        let missing = "this block has no label\nhint: add one, for example label = \"delay{value.number}_{window}\"";
+        let missing =
+            Error::new("this block has no label").hint("add one, for example label = \"delay{value.number}_{window}\"");
         let varied = factors.iter().filter(|factor| factor.values.len() > 1);
         let template = varied.map(|Factor { name, .. }| format!("{name}{{{name}}}")).join("_");
         let label = label.or_else(|| (!template.is_empty()).then_some(Located { text: template, line }));
@@ -383,7 +379,7 @@ impl Source<'_> {
     fn values(&self, name: &str, value: &Spanned<DeValue<'_>>) -> Result<Vec<Located>> {
         match value.get_ref() {
             DeValue::Array(array) if array.is_empty() => {
-                Err(self.error(value.span(), &format!("{name} must not be an empty list")))
+                Err(self.error(value.span(), format!("{name} must not be an empty list")))
             }
             DeValue::Array(array) => array.iter().map(|value| self.scalar(name, value)).collect(),
             DeValue::Table(table) => self.range(name, value.span(), table),
@@ -393,7 +389,7 @@ impl Source<'_> {
 
     /// Returns the values of a range such as `{ from = "1ms", to = "100ms", count = 6, scale = "log" }`.
     fn range(&self, name: &str, span: Range<usize>, table: &DeTable<'_>) -> Result<Vec<Located>> {
-        let problem = |problem: &str| self.error(span.clone(), &format!("{name}: {problem}"));
+        let problem = |error: Error| self.error(span.clone(), error.context(name));
         let (mut from, mut to, mut count, mut scale) = (None, None, None, Scale::Linear);
         for (key, value) in in_order(table) {
             match key.get_ref().as_ref() {
@@ -408,7 +404,7 @@ impl Source<'_> {
                         "log" => Scale::Log,
                         other => {
                             let problem = format!("{name}: scale must be \"linear\" or \"log\", not {other:?}");
-                            return Err(self.error(value.span(), &problem));
+                            return Err(self.error(value.span(), problem));
                         }
                     };
                 }
@@ -417,19 +413,20 @@ impl Source<'_> {
         }
         let (Some(from), Some(to), Some(count)) = (from, to, count) else {
             return Err(problem(
-                "a range requires `from`, `to` and `count`\n\
-                 hint: use the form { from = \"1ms\", to = \"100ms\", count = 6 }, optionally with scale = \"log\"",
+                Error::new("a range requires `from`, `to` and `count`").hint(
+                    "use the form { from = \"1ms\", to = \"100ms\", count = 6 }, optionally with scale = \"log\"",
+                ),
             ));
         };
         self.range_values.set(self.range_values.get() + count);
         if self.range_values.get() > RANGE_VALUES_MAX {
-            return Err(problem(&format!(
-                "the plan's ranges expand to more than {RANGE_VALUES_MAX} values\n\
-                 hint: lower `count` in the ranges"
-            )));
+            return Err(problem(
+                Error::new(format!("the plan's ranges expand to more than {RANGE_VALUES_MAX} values"))
+                    .hint("lower `count` in the ranges"),
+            ));
         }
         let line = self.line(span.start);
-        let values = range::values(&from, &to, count, scale).map_err(|wrong| problem(&wrong))?;
+        let values = range::values(&from, &to, count, scale).map_err(problem)?;
         Ok(values.into_iter().map(|text| Located { text, line }).collect())
     }
 
@@ -444,7 +441,7 @@ impl Source<'_> {
                     "{name} must be a string, a decimal number or a boolean (or, in an [[experiment]], a list or a \
                      range)"
                 );
-                return Err(self.error(value.span(), &problem));
+                return Err(self.error(value.span(), problem));
             }
         };
         Ok(Located { text, line: self.line(value.span().start) })

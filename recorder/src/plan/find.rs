@@ -80,10 +80,10 @@ impl SearchPlan {
         };
         if label.as_str().len() + VALUE_CHARS_MAX > LABEL_CHARS_MAX {
             return Err(Error::usage(format!(
-                "label {} is too long: it would exceed {LABEL_CHARS_MAX} characters once the fault value is appended\n\
-                 hint: use a shorter label",
+                "label {} is too long: it would exceed {LABEL_CHARS_MAX} characters once the fault value is appended",
                 label
-            )));
+            ))
+            .hint("use a shorter label"));
         }
         let (_, first) = plan.run_at(mild, 0)?;
         if let SearchTarget::App(harm) = aim {

@@ -47,7 +47,7 @@ pub(super) fn lock(shared: &SharedOptions) -> Result<Option<LockSpec>, OptionErr
     };
     in_range("--candidates", candidates, 0, CANDIDATES_MAX)?;
     let lock = shared.lock.unwrap_or(Lock::new(LockKind::Etcd));
-    let lock = lock_spec(candidates, lock).map_err(|error| error.within("--lock"))?;
+    let lock = lock_spec(candidates, lock).map_err(|error| OptionError::invalid("--lock", error))?;
     Ok((candidates > 0).then_some(lock))
 }
 

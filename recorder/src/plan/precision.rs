@@ -3,7 +3,7 @@
 use std::fmt;
 
 use crate::cli::aim::Measure;
-use crate::system::error::{OptionError, ValueError};
+use crate::system::error::{Error, OptionError};
 use crate::system::units::Percent;
 
 /// The largest allowed distance from an effect to the ends of its 95 % interval.
@@ -17,15 +17,15 @@ pub struct Precision {
 impl Precision {
     /// Parses the value of `--until`, as in `p99 ±10%`; `+-10%` and `10%` mean the same.
     pub fn parse(text: &str) -> Result<Self, OptionError> {
-        Self::parse_value(text).map_err(|error| error.for_option("--until").value(format_args!("{text:?}")))
+        Self::parse_value(text).map_err(|error| OptionError::invalid("--until", error).value(format_args!("{text:?}")))
     }
 
-    fn parse_value(text: &str) -> Result<Self, ValueError> {
+    fn parse_value(text: &str) -> Result<Self, Error> {
         let name_end = text.find(|c: char| !(c.is_ascii_alphanumeric() || c == '.')).unwrap_or(text.len());
         let (name, width) = text.split_at(name_end);
         let known = Measure::ALL.map(Measure::name).join(", ");
         let measure = Measure::ALL.into_iter().find(|measure| measure.name() == name).ok_or_else(|| {
-            ValueError::new(format!("expected a metric ({known}) followed by a precision"))
+            Error::new(format!("expected a metric ({known}) followed by a precision"))
                 .hint("use a value such as --until 'p99 ±10%'")
         })?;
         let width = width.trim();
@@ -33,7 +33,7 @@ impl Precision {
         let Percent(percent) = width.parse()?;
         if percent == 0.0 {
             return Err(
-                ValueError::new("the precision must be greater than 0%").hint("use a value such as --until 'p99 ±10%'")
+                Error::new("the precision must be greater than 0%").hint("use a value such as --until 'p99 ±10%'")
             );
         }
         Ok(Self { measure, percent })

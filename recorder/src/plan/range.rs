@@ -1,5 +1,6 @@
 //! Expands ranges in plans to lists of rounded values.
 
+use crate::system::error::{Error, Result};
 use run_folder::units::{Quantity, Scale};
 
 /// Maximum number of values of one option; more are probably a mistake.
@@ -7,7 +8,7 @@ pub(super) const COUNT_MAX: u64 = 1_000;
 
 /// Returns `count` values (at least 2) between `from` and `to`, both included exactly, in the unit of `from`. The error
 /// lacks the name of the option.
-pub(super) fn values(from: &str, to: &str, count: u64, scale: Scale) -> Result<Vec<String>, String> {
+pub(super) fn values(from: &str, to: &str, count: u64, scale: Scale) -> Result<Vec<String>> {
     let quantity = |text: &str| {
         Quantity::parse_non_negative(text)
             .ok_or_else(|| format!("{text:?} is not a number with a unit, such as 20ms, 5%, 1mbit or 16"))
@@ -16,15 +17,15 @@ pub(super) fn values(from: &str, to: &str, count: u64, scale: Scale) -> Result<V
     // Zero may be typed without a unit.
     let first = if first.is_zero() { first.in_unit_of(last).unwrap_or(first) } else { first };
     let last = last.in_unit_of(first).ok_or_else(|| {
-        format!("from = {from:?} and to = {to:?} have incompatible units\nhint: use the same unit for both")
+        Error::new(format!("from = {from:?} and to = {to:?} have incompatible units"))
+            .hint("use the same unit for both")
     })?;
     if first.size() >= last.size() {
-        return Err(format!("from = {from:?} must be less than to = {to:?}"));
+        return Err(Error::new(format!("from = {from:?} must be less than to = {to:?}")));
     }
     if scale == Scale::Log && first.is_zero() {
-        return Err(format!(
-            "a logarithmic range cannot start at {from:?}\nhint: set `from` above 0, or use scale = \"linear\""
-        ));
+        return Err(Error::new(format!("a logarithmic range cannot start at {from:?}"))
+            .hint("set `from` above 0, or use scale = \"linear\""));
     }
     let mut values = vec![first];
     for at in 1..count - 1 {
@@ -32,11 +33,11 @@ pub(super) fn values(from: &str, to: &str, count: u64, scale: Scale) -> Result<V
     }
     values.push(last);
     if let Some(pair) = values.windows(2).find(|pair| pair[0].size() >= pair[1].size()) {
-        return Err(format!(
-            "count = {count} is too high for this range: adjacent values round to {} and {}\n\
-             hint: lower `count`, or widen the range",
+        return Err(Error::new(format!(
+            "count = {count} is too high for this range: adjacent values round to {} and {}",
             pair[0], pair[1]
-        ));
+        ))
+        .hint("lower `count`, or widen the range"));
     }
     Ok(values.iter().map(Quantity::to_string).collect())
 }
@@ -73,6 +74,6 @@ mod tests {
             ("1", "3", 5, Scale::Linear),
         ];
         let errors = cases.map(|(from, to, count, scale)| values(from, to, count, scale).expect_err(from));
-        insta::assert_snapshot!(errors.join("\n"));
+        insta::assert_snapshot!(errors.map(|error| error.to_string()).join("\n"));
     }
 }

@@ -19,7 +19,8 @@ pub fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
     } else {
         "--target leader and --scope all"
     };
-    Err(Error::usage(format!("{what} requires at least 2 members, but the cluster has only one\nhint: use {options}")))
+    Err(Error::usage(format!("{what} requires at least 2 members, but the cluster has only one"))
+        .hint(format!("use {options}")))
 }
 
 /// Checks a run on a new cluster, all of whose members are known.

@@ -130,10 +130,10 @@ fn check_total(file: &PlanFile, runs_per_repeat: usize, repeat: u32) -> Result<(
     let total = runs_per_repeat.saturating_mul(repeat as usize);
     if total > RUNS_MAX {
         return Err(Error::usage(format!(
-            "{}: the plan has at least {total} runs including baselines and repeats, but the limit is {RUNS_MAX}\n\
-             hint: use fewer values or repeats",
+            "{}: the plan has at least {total} runs including baselines and repeats, but the limit is {RUNS_MAX}",
             file.name
-        )));
+        ))
+        .hint("use fewer values or repeats"));
     }
     Ok(())
 }
@@ -219,19 +219,14 @@ fn check_labels(file: &PlanFile, kinds: &[(RunSpec, &Block)], baselines: &[(Role
     let mut seen = BTreeSet::new();
     for (spec, block) in kinds {
         if added.contains(&spec.label) || spec.label.as_str().starts_with(CAPACITY) {
-            let problem = format!(
-                "the label {} is reserved for runs that the sweep adds automatically\n\
-                 hint: choose a different label",
-                spec.label
-            );
+            let problem =
+                Error::new(format!("the label {} is reserved for runs that the sweep adds automatically", spec.label))
+                    .hint("choose a different label");
             return Err(file.error(block.label.line, problem));
         }
         if !seen.insert(&spec.label) {
-            let problem = format!(
-                "two different runs have the label {}\n\
-                 hint: add a placeholder such as {{value}} or {{target}} to make the labels unique",
-                spec.label
-            );
+            let problem = Error::new(format!("two different runs have the label {}", spec.label))
+                .hint("add a placeholder such as {value} or {target} to make the labels unique");
             return Err(file.error(block.label.line, problem));
         }
     }

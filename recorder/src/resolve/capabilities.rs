@@ -31,29 +31,31 @@ pub(super) fn check_in_containers(fault: &FaultSpec, cluster: &ContainerCluster,
 }
 
 /// Returns why a mechanism cannot produce an effect in these containers.
-fn container_obstacle(effect: Effect, mechanism: Mechanism, cluster: &ContainerCluster) -> Option<String> {
+fn container_obstacle(effect: Effect, mechanism: Mechanism, cluster: &ContainerCluster) -> Option<Error> {
     let kind = effect.kind();
     let name = mechanism.as_str();
     let candidates = kinds::mechanisms(effect);
     if !supports(Backend::Docker, mechanism) {
         let why = match effect {
             _ if candidates.contains(&Mechanism::Engine) => {
-                return Some(format!(
-                    "--mechanism {name} is not supported for containers\n\
-                     hint: use --mechanism engine for {kind} faults in containers, or use --cluster sandbox"
-                ));
+                return Some(Error::new(format!("--mechanism {name} is not supported for containers")).hint(format!(
+                    "use --mechanism engine for {kind} faults in containers, or use --cluster sandbox"
+                )));
             }
             Effect::Kill => "restarting a container resets its network setup",
             _ => "the recorder must start etcd itself to intercept its system calls",
         };
-        return Some(format!("{kind} faults are not supported in containers: {why}\nhint: use --cluster sandbox"));
+        return Some(
+            Error::new(format!("{kind} faults are not supported in containers: {why}")).hint("use --cluster sandbox"),
+        );
     }
     match mechanism {
         Mechanism::Request if effect.restarts() => Some(
-            "cannot restart members in containers during a run, because a restart resets the container's network \
-             setup\n\
-             hint: use --cluster sandbox"
-                .to_owned(),
+            Error::new(
+                "cannot restart members in containers during a run, because a restart resets the container's \
+                 network setup",
+            )
+            .hint("use --cluster sandbox"),
         ),
         Mechanism::Netem | Mechanism::Queue if !cluster.mechanisms.contains(&mechanism) => {
             let problem = if candidates == [mechanism] {
@@ -61,7 +63,7 @@ fn container_obstacle(effect: Effect, mechanism: Mechanism, cluster: &ContainerC
             } else {
                 format!("the Docker host's kernel does not support --mechanism {name}")
             };
-            Some(format!("{problem}\nhint: run `recorder doctor` to see what is supported"))
+            Some(Error::new(problem).hint("run `recorder doctor` to see what is supported"))
         }
         _ => None,
     }
@@ -70,69 +72,67 @@ fn container_obstacle(effect: Effect, mechanism: Mechanism, cluster: &ContainerC
 pub(super) fn check_on_hosts(fault: &FaultSpec) -> Result<()> {
     if let Effect::Maintain { task: Maintenance::Upgrade { .. } | Maintenance::Replace } = fault.effect {
         let kind = fault.effect.kind();
-        return Err(Error::usage(format!(
-            "--do {kind} is only supported for sandbox clusters\nhint: remove --hosts to run in a sandbox"
-        )));
+        return Err(Error::usage(format!("--do {kind} is only supported for sandbox clusters"))
+            .hint("remove --hosts to run in a sandbox"));
     }
     Ok(())
 }
 
 pub(super) fn check_at_endpoints(fault: &FaultSpec, cluster: &ExternalCluster) -> Result<()> {
-    if let Some(problem) = external_obstacle(fault).map(str::to_owned).or_else(|| external_mechanism_obstacle(fault)) {
+    if let Some(problem) = external_obstacle(fault).or_else(|| external_mechanism_obstacle(fault)) {
         let option = if fault.effect.is_maintenance() { "--do" } else { "--fault" };
-        return Err(Error::usage(format!("{option} {}: {problem}", fault.effect.kind())));
+        return Err(Error::usage(problem).context(format_args!("{option} {}", fault.effect.kind())));
     }
     if fault.effect.is_on_packets() { check_packets(fault, cluster) } else { Ok(()) }
 }
 
 /// Returns why a fault is impossible on processes that share a machine and that others have started.
-fn external_obstacle(fault: &FaultSpec) -> Option<&'static str> {
+fn external_obstacle(fault: &FaultSpec) -> Option<Error> {
     let is_between_members = fault.effect.is_on_packets() && fault.scope != Scope::Clients;
     let is_single_member = fault.peer.is_none() && !matches!(fault.target, Target::All | Target::AllButLeader);
     Some(match fault.effect {
-        Effect::Kill => "cannot restart members of an external cluster after killing them\nhint: use --fault pause",
-        effect if effect.restarts() => {
-            "cannot restart members of an external cluster\n\
-             hint: remove this maintenance task, and perform it manually during the run"
+        Effect::Kill => {
+            Error::new("cannot restart members of an external cluster after killing them").hint("use --fault pause")
         }
-        Effect::Fsync { .. } => {
-            "cannot slow the disk of a member that the recorder did not start\n\
-             hint: remove --endpoints, or use --fault cpu"
-        }
+        effect if effect.restarts() => Error::new("cannot restart members of an external cluster")
+            .hint("remove this maintenance task, and perform it manually during the run"),
+        Effect::Fsync { .. } => Error::new("cannot slow the disk of a member that the recorder did not start")
+            .hint("remove --endpoints, or use --fault cpu"),
         // A member that gets no response opens new connections, which look like the other members' connections.
-        Effect::Partition if is_between_members => {
-            "cannot partition external members that share a host, because they would reconnect and bypass the fault\n\
-             hint: use --scope clients to cut off only the clients, or use --fault pause"
-        }
+        Effect::Partition if is_between_members => Error::new(
+            "cannot partition external members that share a host, because they would reconnect and bypass the \
+                 fault",
+        )
+        .hint("use --scope clients to cut off only the clients, or use --fault pause"),
         _ if is_between_members && fault.direction != Direction::Egress => {
-            "cannot target the incoming peer traffic of external members that share a host\n\
-             hint: add --direction egress or --scope clients"
+            Error::new("cannot target the incoming peer traffic of external members that share a host")
+                .hint("add --direction egress or --scope clients")
         }
-        _ if is_between_members && !is_single_member => {
+        _ if is_between_members && !is_single_member => Error::new(
             "cannot target a single link or several members, because external members on one host share an IP \
-             address\n\
-             hint: use --target with a single member, without --peer"
-        }
+                 address",
+        )
+        .hint("use --target with a single member, without --peer"),
         _ => return None,
     })
 }
 
-fn external_mechanism_obstacle(fault: &FaultSpec) -> Option<String> {
+fn external_mechanism_obstacle(fault: &FaultSpec) -> Option<Error> {
     let candidates = kinds::mechanisms(fault.effect).iter().copied();
     let usable: Vec<_> = candidates.filter(|mechanism| supports(Backend::Endpoints, *mechanism)).collect();
     match fault.mechanism {
         _ if fault.effect.is_maintenance() => None,
         _ if usable.is_empty() => Some(
-            "not supported for external clusters: it requires netem, which would affect all loopback traffic on this \
-             host\n\
-             hint: use --fault loss, or remove --endpoints"
-                .to_owned(),
+            Error::new(
+                "not supported for external clusters: it requires netem, which would affect all loopback traffic on \
+                 this host",
+            )
+            .hint("use --fault loss, or remove --endpoints"),
         ),
-        Some(requested) if !usable.contains(&requested) => Some(format!(
-            "--mechanism {} is not supported for external clusters\nhint: use --mechanism {}",
-            requested.as_str(),
-            usable.iter().map(|mechanism| mechanism.as_str()).join(" or ")
-        )),
+        Some(requested) if !usable.contains(&requested) => Some(
+            Error::new(format!("--mechanism {} is not supported for external clusters", requested.as_str()))
+                .hint(format!("use --mechanism {}", usable.iter().map(|mechanism| mechanism.as_str()).join(" or "))),
+        ),
         _ => None,
     }
 }
@@ -144,20 +144,19 @@ fn check_packets(fault: &FaultSpec, cluster: &ExternalCluster) -> Result<()> {
     let has_socket_file = endpoints.iter().any(|endpoint| endpoint.address.tcp().is_none());
     let lacks_ports = cluster.members.processes.iter().any(|process| process.listeners.is_empty());
     if has_socket_file && fault.scope == Scope::Clients || lacks_ports {
-        return Err(Error::usage(format!(
-            "--fault {kind}: network faults do not work on Unix sockets\nhint: use --fault pause or --fault cpu"
-        )));
+        return Err(Error::usage(format!("--fault {kind}: network faults do not work on Unix sockets"))
+            .hint("use --fault pause or --fault cpu"));
     }
     match cluster.voters {
         0 => Err(Error::environment(format!(
-            "--fault {kind}: cannot determine the peer ports, because no member returned the member list in time\n\
-             hint: try again, or use a --user with permission to list members"
-        ))),
+            "--fault {kind}: cannot determine the peer ports, because no member returned the member list in time"
+        ))
+        .hint("try again, or use a --user with permission to list members")),
         voters if voters > endpoints.len() && fault.scope != Scope::Clients => Err(Error::usage(format!(
-            "--fault {kind}: a fault on peer traffic requires all {voters} members to run on this host and be listed \
-             in --endpoints\n\
-             hint: use --target NAME --scope clients to affect only client traffic"
-        ))),
+            "--fault {kind}: a fault on peer traffic requires all {voters} members to run on this host and be \
+             listed in --endpoints"
+        ))
+        .hint("use --target NAME --scope clients to affect only client traffic")),
         _ => Ok(()),
     }
 }

@@ -46,7 +46,7 @@ pub(super) fn find(places: &Places, search: Search) -> Result<Option<ContainerCl
                 signal = signals::first_signal(signals) => signal,
             };
             containers::abandon().await?;
-            Err(Error::Interrupted(format!("interrupted by {signal}; nothing was recorded")))
+            Err(Error::interrupted(format!("interrupted by {signal}; nothing was recorded")))
         })
     })
 }
@@ -90,7 +90,7 @@ async fn query_engine(places: &Places, search: Search) -> Result<Option<Containe
     containers::faults::clear_left_behind(&engine).await?;
     let running = find_running(&engine, &selection(places)?).await.map_err(|error| {
         if search.is_optional {
-            Error::environment(format!("{error}\nhint: use --cluster sandbox to run without the containers"))
+            Error::environment(error).hint("use --cluster sandbox to run without the containers")
         } else {
             error
         }

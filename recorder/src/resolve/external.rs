@@ -69,10 +69,10 @@ fn with_member_names(survey: &Survey) -> Vec<Endpoint> {
 fn find_processes(endpoints: &[Endpoint]) -> Result<Vec<LocalProcess>> {
     if let Some(shared) = endpoints.iter().find(|endpoint| endpoint.is_shared()) {
         return Err(Error::environment(format!(
-            "cannot select a fault target, because the endpoint {} routes to several members\n\
-             hint: list each member's own address in --endpoints, or run without a fault",
+            "cannot select a fault target, because the endpoint {} routes to several members",
             shared.name
-        )));
+        ))
+        .hint("list each member's own address in --endpoints, or run without a fault"));
     }
     local_process::listening_at(endpoints.iter().map(|endpoint| endpoint.address))
 }

@@ -35,7 +35,7 @@ impl ResolvedCluster {
             && let Some(error) = &external.process_error
             && specs.iter().any(|spec| spec.has_fault())
         {
-            return Err(Error::environment(error.to_string()));
+            return Err(Error::environment(error.clone()));
         }
         for spec in specs {
             if self.has_endpoints || spec.workload.app.is_some() {
@@ -69,10 +69,8 @@ impl ResolvedCluster {
             self.fit_etcd(cluster)?;
             plan::conditions::check_election_timeout(cluster)?;
         } else if !cluster.etcd.is_empty() {
-            return Err(Error::usage(
-                "cannot change the etcd version or flags of an external cluster\n\
-                 hint: remove the plan's [[etcd]] blocks, or remove --endpoints",
-            ));
+            return Err(Error::usage("cannot change the etcd version or flags of an external cluster")
+                .hint("remove the plan's [[etcd]] blocks, or remove --endpoints"));
         }
         Ok(())
     }
@@ -80,13 +78,14 @@ impl ResolvedCluster {
     fn check_size(&self, nodes: u8) -> Result<()> {
         let Some(size) = self.location.size().filter(|size| *size != nodes) else { return Ok(()) };
         match &self.location {
-            Location::Hosts(_) => Err(Error::usage(format!(
-                "--hosts lists {size} hosts, but the run has {nodes} members\nhint: list one host per member"
-            ))),
-            Location::Endpoints(_) => Err(Error::usage(format!(
-                "--nodes does not match the number of members in --endpoints ({size})\n\
-                 hint: remove --nodes (or `nodes` in the plan)"
-            ))),
+            Location::Hosts(_) => {
+                Err(Error::usage(format!("--hosts lists {size} hosts, but the run has {nodes} members"))
+                    .hint("list one host per member"))
+            }
+            Location::Endpoints(_) => {
+                Err(Error::usage(format!("--nodes does not match the number of members in --endpoints ({size})"))
+                    .hint("remove --nodes (or `nodes` in the plan)"))
+            }
             Location::Sandbox | Location::Containers(_) => containers::check_size(size.into(), nodes),
         }
     }
@@ -105,10 +104,8 @@ impl ResolvedCluster {
         })?;
         plan::etcd::check_members(&cluster.etcd, cluster.nodes)?;
         if self.location.running_members().is_some() && !cluster.etcd.is_empty() {
-            return Err(Error::usage(
-                "cannot change the etcd version or flags of containers that are already running\n\
-                 hint: use --cluster sandbox, or remove --etcd, --etcd-flag and any [[etcd]] blocks in the plan",
-            ));
+            return Err(Error::usage("cannot change the etcd version or flags of containers that are already running")
+                .hint("use --cluster sandbox, or remove --etcd, --etcd-flag and any [[etcd]] blocks in the plan"));
         }
         Ok(())
     }
@@ -118,10 +115,10 @@ impl ResolvedCluster {
         use ClientPlace::{Auto, Host, Own};
         match (&self.location, requested) {
             (Location::Sandbox, Auto) => Ok(Own),
-            (Location::Sandbox, Host) => Err(Error::usage(
-                "--client-at host: a sandbox cluster is not reachable from the host network\n\
-                 hint: remove --client-at, set it to a member name, or use --cluster docker",
-            )),
+            (Location::Sandbox, Host) => {
+                Err(Error::usage("--client-at host: a sandbox cluster is not reachable from the host network")
+                    .hint("remove --client-at, set it to a member name, or use --cluster docker"))
+            }
             // The queue shaper cannot be placed between the host and a container.
             (Location::Containers(cluster), Auto)
                 if !needs.host
@@ -130,19 +127,21 @@ impl ResolvedCluster {
                 Ok(Own)
             }
             (_, Auto | Host) => Ok(Host),
-            (Location::Containers(_), _) if needs.host => Err(Error::usage(
-                "--client-at: running --app in a container's network requires root\nhint: use --client-at host",
-            )),
+            (Location::Containers(_), _) if needs.host => {
+                Err(Error::usage("--client-at: running --app in a container's network requires root")
+                    .hint("use --client-at host"))
+            }
             (Location::Sandbox | Location::Containers(_), _) => Ok(requested.clone()),
             (Location::Hosts(_), _) => Err(Error::usage(
-                "--client-at: with --hosts, the clients of all runs must be on the same host\n\
-                 hint: set --client-at to a host name (in a plan, under [run]), or remove it to run the clients on \
-                 this host",
+                "--client-at: with --hosts, the clients of all runs must be on the same host",
+            )
+            .hint(
+                "set --client-at to a host name (in a plan, under [run]), or remove it to run the clients on this host",
             )),
-            (Location::Endpoints(_), _) => Err(Error::usage(
-                "--client-at cannot be used with --endpoints: the clients always run on this host\n\
-                 hint: remove --client-at",
-            )),
+            (Location::Endpoints(_), _) => {
+                Err(Error::usage("--client-at cannot be used with --endpoints: the clients always run on this host")
+                    .hint("remove --client-at"))
+            }
         }
     }
 
@@ -190,9 +189,8 @@ fn use_own_keys(workload: &mut WorkloadSpec) {
 }
 
 fn set_twice(option: &str) -> Error {
-    Error::usage(format!(
-        "{option} conflicts with a value that the run or plan already sets\nhint: set it in only one place"
-    ))
+    Error::usage(format!("{option} conflicts with a value that the run or plan already sets"))
+        .hint("set it in only one place")
 }
 
 /// Replaces the version of an upgrade by the exact one. Fails if it is not installed.
@@ -222,10 +220,8 @@ fn check_names(spec: &RunSpec, members: &[String]) -> Result<()> {
         named.push(("--client-at", name));
     }
     match named.into_iter().find(|(_, name)| !members.contains(name)) {
-        Some((option, name)) => Err(Error::usage(format!(
-            "{option}: unknown member {name:?}\nhint: the members are {}",
-            members.iter().join(", ")
-        ))),
+        Some((option, name)) => Err(Error::usage(format!("{option}: unknown member {name:?}"))
+            .hint(format!("the members are {}", members.iter().join(", ")))),
         None => Ok(()),
     }
 }

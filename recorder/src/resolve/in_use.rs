@@ -6,7 +6,6 @@ use etcd_client::ResponseHeader;
 use itertools::Itertools;
 use procfs::net::TcpState;
 use procfs::process::Process;
-use run_folder::message::one_line;
 
 use crate::cluster::containers::members::access_to;
 use crate::discovery::local_process::tcp_sockets;
@@ -27,11 +26,12 @@ pub(super) async fn refuse(cluster: &FoundCluster) -> Result<()> {
     }
     let Some(sign) = by_others(cluster).await else { return Ok(()) };
     Err(Error::environment(format!(
-        "the cluster in containers {} is in use by other clients: {sign}\n\
-         hint: use --cluster sandbox for a separate cluster, or --cluster docker to apply load and faults to this one \
-         anyway",
+        "the cluster in containers {} is in use by other clients: {sign}",
         cluster.naming.members(cluster.members.len() as u8)
-    )))
+    ))
+    .hint(
+        "use --cluster sandbox for a separate cluster, or --cluster docker to apply load and faults to this one anyway",
+    ))
 }
 
 /// Returns a sign that others use the cluster; `None` when there is none.
@@ -49,7 +49,7 @@ async fn by_others(cluster: &FoundCluster) -> Option<String> {
         Err(problem) => {
             terminal::line(format_args!(
                 "warning: cannot check whether other clients are writing to the containers: {}",
-                one_line(&problem)
+                problem
             ));
             None
         }
@@ -66,7 +66,7 @@ async fn count_writes(cluster: &FoundCluster) -> std::result::Result<i64, String
 
 /// Returns the revision of the first member that responds, or the last member's problem.
 async fn revision(cluster: &FoundCluster) -> std::result::Result<i64, String> {
-    let sockets = Sockets::own(access_to(cluster).map_err(|error| error.to_string())?);
+    let sockets = Sockets::own(access_to(cluster).map_err(|error| error.one_line())?);
     let mut last_problem = String::new();
     for member in &cluster.members {
         let answer = query::ask_by_any(&sockets, member.client_addresses()).await;

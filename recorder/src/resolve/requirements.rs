@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
-use run_folder::message::one_line;
 use run_folder::spec::{Backend, ClusterSpec, RunSpec};
 
 use crate::app::definition;
@@ -15,7 +14,7 @@ use crate::plan::{self, PlannedRun};
 use crate::resolve::{containers, external};
 use crate::run::source::{ClusterSource, RunningMembers};
 use crate::sandbox;
-use crate::system::error::{Error, Result};
+use crate::system::error::{Error, ErrorKind, Result};
 use crate::system::{etcd_flags, subprocess, terminal};
 
 /// Checks that a planned run can be made here, and creates the folders that it writes to.
@@ -58,21 +57,20 @@ fn check_mechanisms(specs: &[&RunSpec]) -> Result<()> {
             try_mechanisms(specs).inspect_err(terminal::error).map_or_else(|error| error.code(), |()| 0)
         })
     })?;
-    if code == 0 { Ok(()) } else { Err(Error::Said(code)) }
+    if code == 0 { Ok(()) } else { Err(Error::already_reported(code)) }
 }
 
 fn try_mechanisms(specs: &[&RunSpec]) -> Result<()> {
     let mut trials = BTreeMap::new();
     let mut try_once = |mechanism: Mechanism| {
-        let trial = trials
-            .entry(mechanism.as_str())
-            .or_insert_with(|| faults::try_here(mechanism).map_err(|error| error.to_string()));
-        trial.clone().map_err(Error::environment)
+        let trial =
+            trials.entry(mechanism.as_str()).or_insert_with(|| faults::try_here(mechanism).map_err(Error::environment));
+        trial.clone()
     };
     for spec in specs {
         let conditions = &spec.cluster.conditions;
         if conditions.round_trips.iter().any(|round_trip| round_trip.time_us > 0) {
-            try_once(Mechanism::Queue).map_err(|error| Error::environment(format!("--rtt: {error}")))?;
+            try_once(Mechanism::Queue).map_err(|error| error.context("--rtt"))?;
         }
         if !conditions.disk_latencies.is_empty() {
             try_once(Mechanism::Seccomp)?;
@@ -93,9 +91,9 @@ fn find_programs(planned: &PlannedRun, cache: &mut Cache) -> Result<ClusterSourc
     plan::value_size::check_request_limit(&planned.spec)?;
     if planned.places.keep_raw && planned.spec.workload.sample_interval().is_none() {
         return Err(Error::usage(
-            "--keep-raw cannot be used with --sample-interval off, which disables log and metrics collection\n\
-             hint: use only one of them",
-        ));
+            "--keep-raw cannot be used with --sample-interval off, which disables log and metrics collection",
+        )
+        .hint("use only one of them"));
     }
     if let Some(app) = &planned.spec.workload.app {
         definition::check_installed(app)?;
@@ -130,10 +128,10 @@ fn check_app_can_verify(cluster: &ClusterSpec) -> Result<()> {
     let has_tls = cluster.etcd.flags(&member_name(0)).get(etcd_flags::TLS).is_some_and(|value| *value != "false");
     if has_tls && cluster.backend != Backend::Sandbox {
         return Err(Error::usage(
-            "--tls with --app requires a sandbox cluster: elsewhere the members use self-signed certificates that the \
-             application cannot verify\n\
-             hint: use --cluster sandbox",
-        ));
+            "--tls with --app requires a sandbox cluster: elsewhere the members use self-signed certificates that \
+             the application cannot verify",
+        )
+        .hint("use --cluster sandbox"));
     }
     Ok(())
 }
@@ -147,10 +145,8 @@ pub fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<
 
 fn check_ip_command() -> Result<()> {
     if crate::system::programs::find("ip").is_none() {
-        return Err(Error::environment(
-            "the sandbox requires the `ip` command, which was not found on PATH\n\
-             hint: install iproute2 (Debian, Ubuntu: `apt install iproute2`)",
-        ));
+        return Err(Error::environment("the sandbox requires the `ip` command, which was not found on PATH")
+            .hint("install iproute2 (Debian, Ubuntu: `apt install iproute2`)"));
     }
     Ok(())
 }
@@ -165,15 +161,15 @@ pub fn etcd_flags<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Pla
         let has_flags = (0..cluster.nodes).any(|index| !cluster.etcd.flags(&member_name(index)).is_empty());
         if has_flags && matches!(cluster.backend, Backend::Sandbox | Backend::Hosts) {
             match etcd_programs(cluster, &options, &mut cache) {
-                Err(Error::Environment(problem)) => {
-                    missing.insert(problem);
+                Err(error) if error.kind() == ErrorKind::Environment => {
+                    missing.insert(error.one_line());
                 }
                 result => drop(result?),
             }
         }
     }
     for problem in missing {
-        terminal::line(format_args!("warning: cannot check the etcd flags: {}", one_line(&problem)));
+        terminal::line(format_args!("warning: cannot check the etcd flags: {problem}"));
     }
     Ok(())
 }
@@ -212,7 +208,7 @@ pub fn places(places: &Places) -> Result<()> {
 /// Checks and creates a folder that is written to from the sandbox, and returns its resolved path.
 pub fn place(option: &str, place: &Path) -> Result<PathBuf> {
     let message = |problem: String| {
-        format!("{option}: cannot use {}: {problem}\nhint: choose a different folder", place.display())
+        Error::new(format!("{option}: cannot use {}: {problem}", place.display())).hint("choose a different folder")
     };
     // Created first, because only an existing path can be resolved.
     let resolved = std::fs::create_dir_all(place).and_then(|()| place.canonicalize());

@@ -1,7 +1,6 @@
 //! Starts and stops the application of a run, and removes its keys from a cluster that outlives it.
 
 use run_folder::Manifest;
-use run_folder::message::one_line;
 
 use super::scenario::Scenario;
 use crate::app::{App, KEY_PREFIX, definition};
@@ -64,12 +63,11 @@ impl Scenario<'_> {
         let problem =
             match cluster.client.run(async move { cleanup::remove_at(&members, &sockets, KEY_PREFIX).await }).await {
                 Ok(removed) => removed.err()?.to_string(),
-                Err(error) => error.to_string(),
+                Err(error) => error.one_line(),
             };
         Some(format!(
-            "the application's keys may remain in the cluster ({}); run `etcdctl del --prefix {KEY_PREFIX}` to remove \
-             them",
-            one_line(&problem)
+            "the application's keys may remain in the cluster ({problem}); run `etcdctl del --prefix {KEY_PREFIX}` to remove \
+             them"
         ))
     }
 }

@@ -76,7 +76,7 @@ impl Observers {
             error = reported(recording.failure()) => error,
             Some(error) = OptionFuture::from(app.map(|app| reported(app.failure()))) => error,
             error = reported(self.stall_detector.trouble()) => error,
-            signal = first_signal(signals) => Error::Interrupted(format!("interrupted by {signal}")),
+            signal = first_signal(signals) => Error::interrupted(format!("interrupted by {signal}")),
         }
     }
 }
@@ -98,9 +98,9 @@ async fn quota_exhaustion(cluster: &Cluster) -> Error {
 }
 
 /// Waits for a failure that another task reports.
-async fn reported(mut failure: watch::Receiver<Option<String>>) -> Error {
+async fn reported(mut failure: watch::Receiver<Option<Error>>) -> Error {
     match failure.wait_for(Option::is_some).await {
-        Ok(failure) => Error::run(failure.clone().unwrap_or_default()),
+        Ok(failure) => failure.clone().expect("it was awaited"),
         // That task has ended without a failure.
         Err(_) => std::future::pending().await,
     }

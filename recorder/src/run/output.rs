@@ -1,7 +1,6 @@
 //! Creates the folder of a run, and completes or removes it at the end.
 
 use run_folder::manifest::{Manifest, Status};
-use run_folder::message::one_line;
 use run_folder::{RunFolder, RunSpec, older_files};
 use tracing::debug;
 
@@ -47,7 +46,7 @@ pub(super) fn abandon(
     manifest: Manifest,
     error: Error,
 ) -> Error {
-    if matches!(error, Error::Run(_)) && planned.sweep.is_some() {
+    if error.kind() == crate::system::error::ErrorKind::Run && planned.sweep.is_some() {
         return close(planned, folder, manifest, recording.finish(), Err(error)).expect_err("the run has failed");
     }
     drop(recording);
@@ -96,10 +95,8 @@ pub(super) fn close(
     manifest.warnings = manifest.warnings.iter().map(|warning| flatten(warning)).collect();
     let recorded = rows.and_then(|_| match lost {
         0 => Ok(()),
-        lost => Err(Error::run(format!(
-            "{lost} rows of the recording were lost because the disk could not keep up\n\
-             hint: lower the request rate, or use --dir to record to a faster disk"
-        ))),
+        lost => Err(Error::run(format!("{lost} rows of the recording were lost because the disk could not keep up"))
+            .hint("lower the request rate, or use --dir to record to a faster disk")),
     });
     let tables_whole = recorded.is_ok();
     // What ended the run comes first, because incomplete tables may follow from it.
@@ -132,13 +129,13 @@ pub(super) fn close(
 fn status_of(result: &Result<()>) -> Status {
     match result {
         Ok(()) => Status::Finished,
-        Err(error) => Status::Failed { reason: flatten(&error.to_string()), recovered: false },
+        Err(error) => Status::Failed { reason: flatten(&error.one_line()), recovered: false },
     }
 }
 
-/// Puts a message on one line for the manifest, with its hints and the log lines that it quotes.
+/// Puts a message on one line for the manifest, with the log lines that it quotes.
 fn flatten(message: &str) -> String {
-    one_line(message).replace(":\n  ", ": ").lines().map(str::trim).collect::<Vec<_>>().join(" | ")
+    message.replace(":\n  ", ": ").lines().map(str::trim).collect::<Vec<_>>().join(" | ")
 }
 
 #[cfg(test)]
@@ -147,7 +144,7 @@ mod tests {
 
     #[test]
     fn stored_failure_reason_is_one_line() {
-        let status = status_of(&Err(Error::run("etcd0 exited:\n  first\n  second\nhint: try again")));
+        let status = status_of(&Err(Error::run("etcd0 exited:\n  first\n  second").hint("try again")));
         let reason = "etcd0 exited: first | second; try again".to_owned();
         assert_eq!(status, Status::Failed { reason, recovered: false });
     }

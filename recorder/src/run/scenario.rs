@@ -60,10 +60,8 @@ impl Scenario<'_> {
             return Ok(leader.ok().flatten());
         }
         leader?.map(Some).ok_or_else(|| {
-            Error::run(
-                "the cluster lost its leader before the run started\n\
-                 hint: check that the cluster is healthy, then try again",
-            )
+            Error::run("the cluster lost its leader before the run started")
+                .hint("check that the cluster is healthy, then try again")
         })
     }
 
@@ -185,7 +183,7 @@ impl Scenario<'_> {
         healed?;
         workload_end_ns?;
         self.check_acknowledged()?;
-        unconfirmed.map_or(Ok(()), |problem| Err(Error::Run(problem)))
+        unconfirmed.map_or(Ok(()), |problem| Err(Error::run(problem)))
     }
 
     /// Fails if no operation was acknowledged before the first fault.

@@ -1,7 +1,6 @@
 //! Starts the cluster of a run, places its clients, and starts the processes that will inject faults.
 
 use run_folder::RunFolder;
-use run_folder::message::one_line;
 use run_folder::spec::{ClientPlace, RunSpec, Target};
 
 use crate::cluster::Cluster;
@@ -15,7 +14,7 @@ use crate::plan::bench::bytes_to_write;
 use crate::run::progress::SweepProgress;
 use crate::run::source::ClusterSource;
 use crate::run::timeline::Ready;
-use crate::system::error::{Error, Result};
+use crate::system::error::{Error, ErrorKind, Result};
 use crate::system::signals::{Signals, unless_interrupted};
 use crate::system::terminal;
 use crate::workload::database;
@@ -49,11 +48,13 @@ pub(super) async fn start(
             // Removes the containers created so far. If the engine has gone away, the next recorder removes them.
             containers::abandon()
                 .await
-                .unwrap_or_else(|error| terminal::line(format_args!("warning: {}", one_line(&error.to_string()))));
+                .unwrap_or_else(|error| terminal::line(format_args!("warning: {}", error.one_line())));
             Err(error)
         }
         // The sweep goes on, because a host that is not reached now may be reached later.
-        (Err(Error::Environment(problem)), ClusterSource::Hosts(..)) if is_later_in_sweep => Err(Error::Run(problem)),
+        (Err(error), ClusterSource::Hosts(..)) if is_later_in_sweep && error.kind() == ErrorKind::Environment => {
+            Err(Error::run(error))
+        }
         (started, _) => started,
     }
 }
@@ -169,10 +170,10 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
     match asked {
         Some(asked) if asked.trim_start_matches('v') != cluster.version => {
             let error = Error::environment(format!(
-                "the members run etcd {}, but --etcd-version or $ETCD_VERSION requires {asked}\nhint: {}",
-                cluster.version,
-                cluster.platform.version_hint()
-            ));
+                "the members run etcd {}, but --etcd-version or $ETCD_VERSION requires {asked}",
+                cluster.version
+            ))
+            .hint(cluster.platform.version_hint());
             end_cluster(cluster).await;
             Err(error)
         }
@@ -184,7 +185,7 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
 pub(crate) async fn end_cluster(cluster: Cluster) -> Vec<String> {
     let problems = cluster.end().await;
     for problem in &problems {
-        terminal::line(format_args!("warning: {}", one_line(problem)));
+        terminal::line(format_args!("warning: {problem}"));
     }
     problems
 }
@@ -196,10 +197,8 @@ async fn client_member(spec: &RunSpec, cluster: &Cluster) -> Result<Option<usize
         ClientPlace::Member(name) => names.iter().position(|known| known == name),
         ClientPlace::Target => {
             let leader = cluster.leader().await?.ok_or_else(|| {
-                Error::run(
-                    "the cluster lost its leader before the run started\n\
-                     hint: check that the cluster is healthy, then try again",
-                )
+                Error::run("the cluster lost its leader before the run started")
+                    .hint("check that the cluster is healthy, then try again")
             })?;
             first_targets(spec, &names, leader).first().copied()
         }

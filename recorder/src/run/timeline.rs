@@ -185,14 +185,14 @@ impl Run<'_> {
                 }
                 return Err(Error::run(format!(
                     "cannot inject fault {} ({}) on {} while fault {} ({}) is active there, because only one would \
-                     take effect\n\
-                     hint: schedule them one after the other, or use a different target, scope or direction",
+                     take effect",
                     number + 1,
                     fault.effect,
                     self.context.cluster.members[*member].name,
                     other.number + 1,
                     other.fault.effect
-                )));
+                ))
+                .hint("schedule them one after the other, or use a different target, scope or direction"));
             }
         }
         let window = Other { targets: targets.to_vec(), from_ns: self.context.clock.now_ns(), until_ns: i64::MAX };

@@ -29,7 +29,7 @@ impl NetNamespace {
         match made.join() {
             Ok(Ok(fd)) => Ok(Self(fd)),
             Ok(Err(error)) => Err(network_error(format!("cannot create a network namespace: {error}"))),
-            Err(_) => Err(network_error("a thread panicked while creating a network namespace".into())),
+            Err(_) => Err(network_error("a thread panicked while creating a network namespace")),
         }
     }
 
@@ -130,7 +130,7 @@ fn router_address(net: u8) -> Ipv4Addr {
 
 /// Runs `ip -batch` on `commands`, inside `host` or in the calling thread's namespace.
 fn ip_batch(commands: &str, host: Option<&Host>) -> Result<()> {
-    let not_there = || network_error("`ip` is not on PATH\nhint: install it with `apt install iproute2`".into());
+    let not_there = || network_error(Error::new("`ip` is not on PATH").hint("install it with `apt install iproute2`"));
     let mut ip = Command::new(crate::system::programs::find("ip").ok_or_else(not_there)?);
     ip.args(["-batch", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     if let Some(host) = host {
@@ -156,6 +156,6 @@ fn offloads_off(host: &Host, inner: &str, outer: &str) -> Result<()> {
     host.namespace.run(|| Offloads::off(inner).map(Offloads::stay_off).map_err(failed))
 }
 
-fn network_error(problem: String) -> Error {
-    Error::environment(format!("sandbox network setup failed: {problem}"))
+fn network_error(problem: impl Into<Error>) -> Error {
+    Error::environment(problem).context("sandbox network setup failed")
 }

@@ -31,10 +31,8 @@ impl DataDir {
     /// As [`DataDir::create`], for other data that must not outlive the recorder.
     pub fn create_for(what: &str, option: &str, path: &Path) -> Result<Self> {
         let failed = |error: std::io::Error| {
-            Error::run(format!(
-                "cannot store {what} in {}: {error}\nhint: use {option} to choose a different folder",
-                path.display()
-            ))
+            Error::run(format!("cannot store {what} in {}: {error}", path.display()))
+                .hint(format!("use {option} to choose a different folder"))
         };
         fs::create_dir_all(path).map_err(failed)?;
         let mut lock = File::create_new(path.join(LOCK_FILE)).map_err(failed)?;

@@ -1,43 +1,16 @@
-//! Errors of the recorder and their exit codes.
+//! The error type of the recorder, and its exit codes.
 
 mod option;
 
-use std::fmt::Display;
+use std::fmt::{self, Display};
 
 use itertools::Itertools;
-pub use option::{OptionError, ValueError};
-
-/// Separates a hint from the text before it.
-const HINT: &str = "\nhint: ";
+pub use option::OptionError;
+use run_folder::message::with_hints;
+use serde::{Deserialize, Serialize};
 
 /// Result type of the recorder.
 pub type Result<T, E = Error> = std::result::Result<T, E>;
-
-/// Why a command failed. Each message names the flag, the file or the member, and the next step.
-#[derive(Debug, thiserror::Error)]
-pub enum Error {
-    /// An invalid option.
-    #[error("{0}")]
-    Option(Box<OptionError>),
-    /// Other invalid input.
-    #[error("{0}")]
-    Usage(String),
-    /// Something is missing on this machine.
-    #[error("{0}")]
-    Environment(String),
-    /// The run failed or its results cannot be trusted; what was recorded is kept.
-    #[error("{0}")]
-    Run(String),
-    /// SIGINT, SIGTERM or SIGHUP ended the run; what was recorded is kept.
-    #[error("{0}")]
-    Interrupted(String),
-    /// A child process has printed the error and ended with this code.
-    #[error("exited with code {0}")]
-    Said(u8),
-    /// The run folder could not be written or read.
-    #[error(transparent)]
-    Folder(#[from] run_folder::Error),
-}
 
 /// Exit codes, as documented in `recorder --help`.
 pub mod exit_code {
@@ -53,42 +26,163 @@ pub mod exit_code {
     pub const INTERRUPTED: u8 = 130;
 }
 
-impl From<OptionError> for Error {
-    fn from(error: OptionError) -> Self {
-        Self::Option(Box::new(error))
-    }
+/// The class of an error, which decides the exit code.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+pub enum ErrorKind {
+    /// The input is invalid.
+    Usage,
+    /// Something is missing on this machine.
+    Environment,
+    /// The run failed or its results cannot be trusted; what was recorded is kept.
+    #[default]
+    Run,
+    /// SIGINT, SIGTERM or SIGHUP ended the run; what was recorded is kept.
+    Interrupted,
+    /// A child process has reported the error, and exited with this code.
+    AlreadyReported(u8),
+}
+
+/// What failed, why, and what the user can do about it.
+///
+/// Wrap an error with [`Error::context`], not with `format!`, so that its hints stay separate from its message.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Error {
+    // With defaults, the reply of a daemon that an earlier release started can be read.
+    #[serde(default)]
+    kind: ErrorKind,
+    message: String,
+    #[serde(default)]
+    hints: Vec<String>,
+    source: Option<Box<Error>>,
 }
 
 impl Error {
-    /// Returns a usage error.
-    pub fn usage(message: impl Into<String>) -> Self {
-        Self::Usage(message.into())
+    /// Returns an error whose kind the caller decides. It counts as a failed run until then.
+    pub fn new(message: impl Into<String>) -> Self {
+        Self { kind: ErrorKind::Run, message: message.into(), hints: Vec::new(), source: None }
     }
 
-    /// Returns an environment error.
-    pub fn environment(message: impl Into<String>) -> Self {
-        Self::Environment(message.into())
+    /// Makes a message or an error a usage error.
+    pub fn usage(error: impl Into<Self>) -> Self {
+        Self { kind: ErrorKind::Usage, ..error.into() }
     }
 
-    /// Returns the error of a failed run.
-    pub fn run(message: impl Into<String>) -> Self {
-        Self::Run(message.into())
+    /// Makes a message or an error an environment error.
+    pub fn environment(error: impl Into<Self>) -> Self {
+        Self { kind: ErrorKind::Environment, ..error.into() }
+    }
+
+    /// Makes a message or an error the failure of a run.
+    pub fn run(error: impl Into<Self>) -> Self {
+        Self { kind: ErrorKind::Run, ..error.into() }
+    }
+
+    /// Makes a message or an error the result of a signal.
+    pub fn interrupted(error: impl Into<Self>) -> Self {
+        Self { kind: ErrorKind::Interrupted, ..error.into() }
+    }
+
+    /// Returns the error of a child process that has reported it.
+    pub fn already_reported(code: u8) -> Self {
+        Self { kind: ErrorKind::AlreadyReported(code), ..Self::new(format!("exited with code {code}")) }
+    }
+
+    /// Combines the errors of alternatives that all failed. Only the last one's hints stay separate from the message.
+    pub fn join(mut errors: Vec<Self>) -> Self {
+        let Some(last) = errors.pop() else { return Self::new("there is nothing to try") };
+        last.map_message(|message| errors.iter().map(Self::one_line).chain([message]).join("; "))
+    }
+
+    /// Adds a next step for the user.
+    #[must_use]
+    pub fn hint(self, hint: impl Into<String>) -> Self {
+        self.hints([hint])
+    }
+
+    /// Adds any number of next steps, such as an optional one.
+    #[must_use]
+    pub fn hints(mut self, hints: impl IntoIterator<Item: Into<String>>) -> Self {
+        self.hints.extend(hints.into_iter().map(Into::into));
+        self
+    }
+
+    /// Makes this error the source of another one, which takes over its kind and its hints.
+    #[must_use]
+    pub fn context(mut self, message: impl Display) -> Self {
+        let hints = std::mem::take(&mut self.hints);
+        Self { kind: self.kind, message: message.to_string(), hints, source: Some(Box::new(self)) }
+    }
+
+    /// Rewrites the message, for details that do not fit the form `context: source`.
+    #[must_use]
+    pub fn map_message(self, rewrite: impl FnOnce(String) -> String) -> Self {
+        Self { message: rewrite(self.message()), source: None, ..self }
+    }
+
+    /// Returns the class of this error.
+    pub fn kind(&self) -> ErrorKind {
+        self.kind
+    }
+
+    /// Returns whether there is a next step.
+    pub fn has_hints(&self) -> bool {
+        !self.hints.is_empty()
     }
 
     /// Returns the exit code for this error.
     pub fn code(&self) -> u8 {
-        match self {
-            Self::Option(_)
-            | Self::Usage(_)
-            | Self::Folder(
-                run_folder::Error::Label { .. }
-                | run_folder::Error::SweepUnderWay { .. }
-                | run_folder::Error::PartUnderWay { .. },
-            ) => exit_code::USAGE,
-            Self::Environment(_) => exit_code::ENVIRONMENT,
-            Self::Run(_) | Self::Folder(_) => exit_code::RUN_FAILED,
-            Self::Interrupted(_) => exit_code::INTERRUPTED,
-            Self::Said(code) => *code,
+        match self.kind {
+            ErrorKind::Usage => exit_code::USAGE,
+            ErrorKind::Environment => exit_code::ENVIRONMENT,
+            ErrorKind::Run => exit_code::RUN_FAILED,
+            ErrorKind::Interrupted => exit_code::INTERRUPTED,
+            ErrorKind::AlreadyReported(code) => code,
+        }
+    }
+
+    /// Returns the message with its sources, without the hints.
+    pub fn message(&self) -> String {
+        match &self.source {
+            Some(source) => format!("{}: {}", self.message, source.message()),
+            None => self.message.clone(),
+        }
+    }
+
+    /// Returns the message with the hints after semicolons, for a warning, a table or a manifest.
+    pub fn one_line(&self) -> String {
+        [&self.message()].into_iter().chain(&self.hints).join("; ")
+    }
+}
+
+impl std::error::Error for Error {}
+
+/// The form for a terminal: the message, and a line for each hint.
+impl Display for Error {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&with_hints(&self.message(), &self.hints))
+    }
+}
+
+impl From<String> for Error {
+    fn from(message: String) -> Self {
+        Self::new(message)
+    }
+}
+
+impl From<&str> for Error {
+    fn from(message: &str) -> Self {
+        Self::new(message)
+    }
+}
+
+impl From<run_folder::Error> for Error {
+    fn from(error: run_folder::Error) -> Self {
+        use run_folder::Error::{Label, PartUnderWay, SweepUnderWay};
+        let converted = Self::new(error.message()).hints(error.hint());
+        if matches!(error, Label { .. } | SweepUnderWay { .. } | PartUnderWay { .. }) {
+            Self::usage(converted)
+        } else {
+            converted
         }
     }
 }
@@ -98,27 +192,15 @@ impl Error {
 pub fn all_done<T: Display, I: IntoIterator<Item = T>>(
     attempts: impl IntoIterator<Item = Result<I>>,
 ) -> Result<Vec<T>> {
-    let (mut done, mut failed) = (Vec::new(), Vec::new());
-    for attempt in attempts {
-        match attempt {
-            Ok(what) => done.extend(what),
-            Err(error) => failed.push(error),
-        }
-    }
-    let Some(first) = failed.first() else { return Ok(done) };
-    let messages = failed.iter().map(Error::to_string).collect_vec();
-    let mut message = messages.iter().filter_map(|message| message.split(HINT).next()).join("; ");
+    let (results, errors): (Vec<I>, Vec<Error>) = attempts.into_iter().partition_result();
+    let done: Vec<T> = results.into_iter().flatten().collect();
+    let Some(first) = errors.first() else { return Ok(done) };
+    let mut message = errors.iter().map(Error::message).join("; ");
     if !done.is_empty() {
         message += &format!(" (the other steps succeeded: {})", done.iter().join(", "));
     }
-    for hint in messages.iter().flat_map(|message| message.split(HINT).skip(1)).dedup() {
-        message += HINT;
-        message += hint;
-    }
-    Err(match first {
-        Error::Environment(_) => Error::Environment(message),
-        _ => Error::Run(message),
-    })
+    let error = Error::new(message).hints(errors.iter().flat_map(|error| &error.hints).dedup());
+    Err(if first.kind == ErrorKind::Environment { Error::environment(error) } else { error })
 }
 
 #[cfg(test)]
@@ -126,13 +208,21 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_fails_keeps_nothing_else_from_being_tried() {
+    fn context_keeps_the_kind_and_puts_hints_last() {
+        let error = Error::environment("no such file").hint("create it").context("cannot start").hint("or skip it");
+        assert_eq!(error.to_string(), "cannot start: no such file\nhint: create it\nhint: or skip it");
+        assert_eq!(error.one_line(), "cannot start: no such file; create it; or skip it");
+        assert_eq!(error.code(), exit_code::ENVIRONMENT);
+    }
+
+    #[test]
+    fn all_done_continues_after_errors_and_merges_their_hints() {
         let mut tried = 0;
         let error = all_done((0..4).map(|number| {
             tried += 1;
             match number % 2 {
                 0 => Ok(Some(format!("{number} is done"))),
-                _ => Err(Error::environment(format!("{number} is odd\nhint: add 1"))),
+                _ => Err(Error::environment(format!("{number} is odd")).hint("add 1")),
             }
         }));
         let error = error.unwrap_err();

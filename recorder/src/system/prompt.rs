@@ -59,7 +59,7 @@ impl Prompt {
                 Input::Signal => {
                     // After SIGHUP, the terminal is gone.
                     let _ = writeln!(self.terminal);
-                    return Err(Error::Interrupted("interrupted; nothing was started".into()));
+                    return Err(Error::interrupted("interrupted; nothing was started"));
                 }
             }
         }

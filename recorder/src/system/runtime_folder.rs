@@ -39,10 +39,10 @@ pub fn open(folder: &Path, what: &str) -> Result<()> {
     let found = std::fs::symlink_metadata(folder).map_err(failed)?;
     if !found.is_dir() || found.uid() != geteuid().as_raw() || found.mode() & 0o077 != 0 {
         return Err(Error::environment(format!(
-            "cannot store {what} in {}: it must be a folder that you own and that other users cannot access\n\
-             hint: remove it, or set XDG_RUNTIME_DIR to a folder that you own",
+            "cannot store {what} in {}: it must be a folder that you own and that other users cannot access",
             folder.display()
-        )));
+        ))
+        .hint("remove it, or set XDG_RUNTIME_DIR to a folder that you own"));
     }
     Ok(())
 }

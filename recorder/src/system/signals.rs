@@ -37,7 +37,7 @@ pub fn install() -> Result<Signals> {
 pub async fn unless_interrupted<T>(signals: &Signals, work: impl Future<Output = Result<T>>) -> Result<T> {
     tokio::select! {
         done = work => done,
-        signal = first_signal(signals.clone()) => Err(Error::Interrupted(format!("interrupted by {signal}"))),
+        signal = first_signal(signals.clone()) => Err(Error::interrupted(format!("interrupted by {signal}"))),
     }
 }
 

@@ -34,7 +34,7 @@ pub struct StallDetector {
     /// Nothing is ever sent; closing the channel ends the thread.
     end: Option<SyncSender<()>>,
     thread: Option<JoinHandle<Option<String>>>,
-    trouble: watch::Receiver<Option<String>>,
+    trouble: watch::Receiver<Option<Error>>,
 }
 
 impl StallDetector {
@@ -49,7 +49,7 @@ impl StallDetector {
                 // The clocks are read once more after the end, to cover the time since the last tick.
                 watching = ended.recv_timeout(TICK) == Err(RecvTimeoutError::Timeout);
                 if let Some(jump) = judge.look(Reading::now()) {
-                    found.send_replace(Some(jump.in_words(clock)));
+                    found.send_replace(Some(jump.to_error(clock)));
                     return judge.wall_clock_warning();
                 }
             }
@@ -61,7 +61,7 @@ impl StallDetector {
     }
 
     /// Changes when a sleep or a pause was detected; the run should then end.
-    pub fn trouble(&self) -> watch::Receiver<Option<String>> {
+    pub fn trouble(&self) -> watch::Receiver<Option<Error>> {
         self.trouble.clone()
     }
 
@@ -73,7 +73,7 @@ impl StallDetector {
                 Some("the stall detector failed, so it is unknown whether this host stalled during the run".into())
             })
         });
-        let trouble = self.trouble.borrow().clone().map(Error::Run);
+        let trouble = self.trouble.borrow().clone();
         (trouble, warning)
     }
 }
@@ -116,20 +116,18 @@ struct Jump {
 }
 
 impl Jump {
-    fn in_words(self, clock: RunClock) -> String {
+    fn to_error(self, clock: RunClock) -> Error {
         let at_s = clock.from_monotonic_ns(self.after_monotonic_ns) as f64 / 1e9;
         let for_s = self.for_ns as f64 / 1e9;
         if self.is_sleep {
-            return format!(
-                "the host went to sleep for {for_s:.1} s at {at_s:.1} s into the run\n\
-                 hint: disable sleep, then run again"
-            );
+            return Error::new(format!("the host went to sleep for {for_s:.1} s at {at_s:.1} s into the run"))
+                .hint("disable sleep, then run again");
         }
-        format!(
+        Error::new(format!(
             "the recorder stalled for {for_s:.1} s at {at_s:.1} s into the run, because it was suspended or starved \
-             of CPU\n\
-             hint: run again when the host is idle, and do not suspend the recorder or the host"
-        )
+             of CPU"
+        ))
+        .hint("run again when the host is idle, and do not suspend the recorder or the host")
     }
 }
 
@@ -221,7 +219,7 @@ mod tests {
         assert_eq!(judge(&[(200, 200, 200), (3_000, 3_000, 3_000)]), (Some(paused), None));
         let clock = RunClock::starting_in(Duration::ZERO);
         let at_start = Jump { after_monotonic_ns: -clock.from_monotonic_ns(0), ..paused };
-        insta::assert_snapshot!(at_start.in_words(clock), @"
+        insta::assert_snapshot!(at_start.to_error(clock), @"
         the recorder stalled for 3.0 s at 0.0 s into the run, because it was suspended or starved of CPU
         hint: run again when the host is idle, and do not suspend the recorder or the host
         ");

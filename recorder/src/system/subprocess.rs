@@ -75,18 +75,15 @@ impl Supervisor {
             match waitpid(child, Some(WaitPidFlag::WNOHANG)) {
                 Ok(WaitStatus::Exited(_, code)) => return Ok(u8::try_from(code).unwrap_or(u8::MAX)),
                 Ok(WaitStatus::Signaled(..)) if self.signals > 1 && self.kills => {
-                    return Err(Error::Interrupted(
+                    return Err(Error::interrupted(
                         "aborted by a second interrupt before cleanup finished, so the newest run folder may be \
-                         incomplete\n\
-                         hint: run `recorder recover RUN_FOLDER` to repair it"
-                            .into(),
-                    ));
+                             incomplete",
+                    )
+                    .hint("run `recorder recover RUN_FOLDER` to repair it"));
                 }
                 Ok(WaitStatus::Signaled(_, signal, _)) if self.kills => {
-                    return Err(Error::run(format!(
-                        "the recorder process was killed by {signal}\n\
-                         hint: if it left a run folder, run `recorder recover RUN_FOLDER` to repair it"
-                    )));
+                    return Err(Error::run(format!("the recorder process was killed by {signal}"))
+                        .hint("if it left a run folder, run `recorder recover RUN_FOLDER` to repair it"));
                 }
                 Ok(WaitStatus::Signaled(_, signal, _)) => {
                     crate::system::terminal::line(format_args!(
@@ -130,10 +127,10 @@ pub fn find_out<T: Serialize + DeserializeOwned>(inside: impl FnOnce() -> Result
         Ok(0)
     })?;
     match code {
-        0 if supervisor.interrupted() => Err(Error::Interrupted("interrupted; nothing was started".into())),
+        0 if supervisor.interrupted() => Err(Error::interrupted("interrupted; nothing was started")),
         0 => answer.receive().map_err(broken)?.ok_or_else(|| broken(io::ErrorKind::UnexpectedEof.into())),
         // The child has printed why.
-        code => Err(Error::Said(code)),
+        code => Err(Error::already_reported(code)),
     }
 }
 

@@ -31,9 +31,8 @@ pub fn data(text: impl std::fmt::Display) -> Result<()> {
 /// As [`data`], but returns `false` if the pipe is closed.
 pub fn data_if_open(text: impl std::fmt::Display) -> Result<bool> {
     run_folder::output::to_stdout(format!("{text}\n").as_bytes()).map_err(|error| {
-        Error::run(format!(
-            "cannot write to standard output: {error}\nhint: free up disk space, or redirect the output elsewhere"
-        ))
+        Error::run(format!("cannot write to standard output: {error}"))
+            .hint("free up disk space, or redirect the output elsewhere")
     })
 }
 

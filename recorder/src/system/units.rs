@@ -7,7 +7,7 @@ use itertools::Itertools;
 use run_folder::spec::ms_as_typed;
 use run_folder::units::{self, Quantity, Unit};
 
-use crate::system::error::ValueError;
+use crate::system::error::Error;
 
 /// A day is longer than any useful time, and keeps sums in nanoseconds far from overflow.
 pub const TIME_MS_MAX: u64 = 86_400_000;
@@ -74,49 +74,49 @@ impl Amount {
     }
 
     /// Returns it as a time in microseconds.
-    pub fn time_us(&self) -> Result<u64, ValueError> {
+    pub fn time_us(&self) -> Result<u64, Error> {
         self.check_time(self.number(&TIME)?)
     }
 
     /// Returns it as a percentage.
-    pub fn percent(&self) -> Result<f64, ValueError> {
+    pub fn percent(&self) -> Result<f64, Error> {
         let percent = self.number(&PERCENTAGE)?;
         if !(0.0..=100.0).contains(&percent) {
-            return Err(ValueError::new(format!("{self} is not between 0% and 100%")));
+            return Err(Error::new(format!("{self} is not between 0% and 100%")));
         }
         Ok(percent)
     }
 
     /// Returns it as a rate in bits per second.
-    pub fn bit_per_s(&self) -> Result<u64, ValueError> {
+    pub fn bit_per_s(&self) -> Result<u64, Error> {
         let rate = self.number(&BIT_RATE)?.round();
         // From the speed of a slow modem to more than any link here.
         if !(1e3..=1e12).contains(&rate) {
-            return Err(ValueError::new(format!("{self} is not between 1kbit and 1000gbit")));
+            return Err(Error::new(format!("{self} is not between 1kbit and 1000gbit")));
         }
         Ok(rate as u64)
     }
 
     /// Returns the number in the expected unit. Only 0 may lack a unit.
-    fn number(&self, expected: &Expected) -> Result<f64, ValueError> {
+    fn number(&self, expected: &Expected) -> Result<f64, Error> {
         let text = &self.text;
         let number = match self.quantity {
             Some(quantity) if quantity.is_bare() && quantity.is_zero() => Some(0.0),
             Some(quantity) if quantity.is_bare() => {
                 let with_unit = expected.suggestions.iter().map(|unit| format!("{text}{unit}")).join(" or ");
-                return Err(ValueError::new(format!("{text:?} has no unit")).hint(format!("use {with_unit}")));
+                return Err(Error::new(format!("{text:?} has no unit")).hint(format!("use {with_unit}")));
             }
             quantity => quantity.and_then(|quantity| quantity.number_in(expected.unit)),
         };
-        number.ok_or_else(|| ValueError::new(format!("{text:?} is not {}", expected.description)))
+        number.ok_or_else(|| Error::new(format!("{text:?} is not {}", expected.description)))
     }
 
-    fn check_time(&self, time_us: f64) -> Result<u64, ValueError> {
+    fn check_time(&self, time_us: f64) -> Result<u64, Error> {
         if !(0.0..=TIME_MS_MAX as f64 * 1e3).contains(&time_us) {
-            return Err(ValueError::new(format!("{:?} is not between 0 and 24 hours", self.text)));
+            return Err(Error::new(format!("{:?} is not between 0 and 24 hours", self.text)));
         }
         if time_us != 0.0 && time_us.round() == 0.0 {
-            return Err(ValueError::new(format!("{:?} is below the minimum of 1 microsecond", self.text)));
+            return Err(Error::new(format!("{:?} is below the minimum of 1 microsecond", self.text)));
         }
         Ok(time_us.round() as u64)
     }
@@ -127,9 +127,9 @@ impl Amount {
 pub struct Micros(pub u64);
 
 impl FromStr for Micros {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         Amount::from(text).time_us().map(Self)
     }
 }
@@ -139,9 +139,9 @@ impl FromStr for Micros {
 pub struct Millis(pub u64);
 
 impl FromStr for Millis {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let amount = Amount::from(text);
         let time_us = match amount.quantity {
             Some(seconds) if seconds.is_bare() => amount.check_time(seconds.number() * 1e6)?,
@@ -162,9 +162,9 @@ impl fmt::Display for Millis {
 pub struct Percent(pub f64);
 
 impl FromStr for Percent {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         Amount::from(text).percent().map(Self)
     }
 }
@@ -174,9 +174,9 @@ impl FromStr for Percent {
 pub struct Size(pub u64);
 
 impl FromStr for Size {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         Ok(Self(Amount::from(text).number(&SIZE)?.round() as u64))
     }
 }
@@ -186,16 +186,14 @@ impl FromStr for Size {
 pub struct ByteCount(pub u32);
 
 impl FromStr for ByteCount {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let is_fraction = units::parse_in(text, Unit::NONE).is_ok_and(|bytes| bytes.fract() != 0.0);
         match units::parse_in(text, Unit::BYTE) {
-            Ok(bytes) if bytes > f64::from(u32::MAX) => {
-                Err(ValueError::new("the size is too large for an etcd request"))
-            }
+            Ok(bytes) if bytes > f64::from(u32::MAX) => Err(Error::new("the size is too large for an etcd request")),
             Ok(bytes) if bytes >= 0.0 && !is_fraction => Ok(Self(bytes.round() as u32)),
-            _ => Err(ValueError::new("expected a number of bytes, or a size such as 1kB or 2MiB")),
+            _ => Err(Error::new("expected a number of bytes, or a size such as 1kB or 2MiB")),
         }
     }
 }

@@ -59,11 +59,11 @@ pub fn tcp_addresses(endpoints: &[Endpoint]) -> Option<Vec<SocketAddr>> {
 
 /// Parses the value of `--endpoints`. Names are resolved, IPv4 first.
 pub fn parse(text: &str) -> Result<Vec<Endpoint>> {
-    parse_list(&split_list(text), CLIENT_PORT).map_err(|problem| Error::usage(format!("--endpoints: {problem}")))
+    parse_list(&split_list(text), CLIENT_PORT).map_err(|error| Error::usage(error).context("--endpoints"))
 }
 
 /// Parses a list of addresses of metrics. Without a scheme they speak plain HTTP, even if clients need TLS.
-pub fn parse_metrics(text: &str) -> std::result::Result<Vec<Endpoint>, String> {
+pub fn parse_metrics(text: &str) -> Result<Vec<Endpoint>> {
     let entries: Vec<_> = split_list(text).into_iter().map(|entry| entry.trim_end_matches("/metrics")).collect();
     let mut endpoints = parse_list(&entries, METRICS_PORT)?;
     for endpoint in &mut endpoints {
@@ -72,20 +72,21 @@ pub fn parse_metrics(text: &str) -> std::result::Result<Vec<Endpoint>, String> {
     Ok(endpoints)
 }
 
-fn parse_list(entries: &[&str], default_port: u16) -> std::result::Result<Vec<Endpoint>, String> {
+fn parse_list(entries: &[&str], default_port: u16) -> Result<Vec<Endpoint>> {
     let advice = format!("use a list such as node1:{default_port},node2:{default_port}");
     if entries.is_empty() {
-        return Err(format!("the list is empty\nhint: {advice}"));
+        return Err(Error::new("the list is empty").hint(advice));
     }
     let mut endpoints: Vec<Endpoint> = Vec::new();
     for entry in entries {
-        let endpoint =
-            parse_endpoint(entry, default_port).map_err(|problem| format!("{entry:?} {problem}\nhint: {advice}"))?;
+        let endpoint = parse_endpoint(entry, default_port)
+            .map_err(|problem| Error::new(format!("{entry:?} {problem}")).hint(&advice))?;
         if let Some(known) = endpoints.iter().find(|known| known.address == endpoint.address) {
             return Err(if known.name == endpoint.name {
-                format!("{} is listed twice\nhint: remove the duplicate", known.name)
+                Error::new(format!("{} is listed twice", known.name)).hint("remove the duplicate")
             } else {
-                format!("{} and {} are the same address\nhint: remove one of them", known.name, endpoint.name)
+                Error::new(format!("{} and {} are the same address", known.name, endpoint.name))
+                    .hint("remove one of them")
             });
         }
         endpoints.push(endpoint);

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use etcd_client::{Client, ResponseHeader, StatusResponse};
-use run_folder::message::one_line;
 
 use super::sockets::Sockets;
 use super::unary::{Keepalive, UnaryClient};
 use crate::access::TlsProblem;
 use crate::system::address::Address;
 use crate::system::error;
+use crate::system::error::Error;
 use crate::system::terminal::printable;
 
 /// How etcd and its gRPC server begin their errors for a request that exceeds `--max-request-bytes`.
@@ -58,7 +58,7 @@ pub fn reason(error: &etcd_client::Error) -> String {
     while let Some(inner) = cause {
         if let Some(io) = inner.downcast_ref::<std::io::Error>() {
             match TlsProblem::from_io(io) {
-                Some(problem) => return one_line(&problem.to_string()),
+                Some(problem) => return Error::from(problem).one_line(),
                 None if io.kind() == std::io::ErrorKind::NotFound => return "no such socket".to_owned(),
                 None if io.get_ref().is_none() => return io.kind().to_string(),
                 None => {}

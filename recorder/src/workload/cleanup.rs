@@ -81,7 +81,7 @@ async fn serving(members: &[(String, Address)], sockets: &Sockets) -> Result<Vec
 async fn remove_pages(addresses: &[Address], sockets: &Sockets, prefix: &str) -> Result<(), String> {
     let mut members = Vec::new();
     for address in addresses {
-        let client = transport::client(sockets, *address).await.map_err(|error| error.to_string())?;
+        let client = transport::client(sockets, *address).await.map_err(|error| error.one_line())?;
         members.push(client.kv_client());
     }
     let mut asked = Failover::new(members);

@@ -95,10 +95,9 @@ impl<C: Clone> Failover<C> {
     pub(super) fn check_access(&self, option: &str) -> error::Result<()> {
         let Some(denial) = &self.denial else { return Ok(()) };
         Err(Error::run(format!(
-            "{option}: etcd denied a client's requests ({denial}), so the results do not reflect the cluster's \
-             health\n\
-             hint: check that the password and permissions of --user stay valid throughout the run"
-        )))
+            "{option}: etcd denied a client's requests ({denial}), so the results do not reflect the cluster's health"
+        ))
+        .hint("check that the password and permissions of --user stay valid throughout the run"))
     }
 
     /// Waits up to `timeout` for the response to a request to the current member.

@@ -66,7 +66,7 @@ pub async fn record(spec: &RunSpec, cluster: &Cluster, folder: &RunFolder, store
 /// Returns the keys' state and the revision at which all of it was read.
 async fn read(spec: &RunSpec, cluster: &Cluster) -> std::result::Result<(i64, Vec<FinalKey>), String> {
     let draws = OperationGenerator::new(spec.seed, &spec.workload);
-    let members = clients_of(cluster, None).await.map_err(|error| error.to_string())?;
+    let members = clients_of(cluster, None).await.map_err(|error| error.one_line())?;
     let reading = cluster.client.run(async move {
         let mut asked = Failover::new(members);
         let deadline = Instant::now() + TIMEOUT;
@@ -84,7 +84,7 @@ async fn read(spec: &RunSpec, cluster: &Cluster) -> std::result::Result<(i64, Ve
             }
         }
     });
-    reading.await.map_err(|error| error.to_string())?
+    reading.await.map_err(|error| error.one_line())?
 }
 
 /// Requests the hash of each member's data, from all members at once.
@@ -100,7 +100,7 @@ async fn hashes(cluster: &Cluster, revision: i64) -> Vec<MemberHash> {
 async fn hash(member: &Member, revision: i64) -> std::result::Result<MemberHash, String> {
     let (sockets, address) = (member.location.sockets().clone(), member.own_address);
     let asking = member.location.run(async move {
-        let client = transport::client(&sockets, address).await.map_err(|error| error.to_string())?;
+        let client = transport::client(&sockets, address).await.map_err(|error| error.one_line())?;
         let mut client = client.maintenance_client();
         let deadline = Instant::now() + HASH_TIMEOUT;
         loop {
@@ -115,5 +115,5 @@ async fn hash(member: &Member, revision: i64) -> std::result::Result<MemberHash,
             }
         }
     });
-    asking.await.map_err(|error| error.to_string())?
+    asking.await.map_err(|error| error.one_line())?
 }

@@ -72,9 +72,9 @@ pub(super) async fn check_ttl(cluster: &Cluster, option: &str, ttl_s: u32) -> Re
     });
     match granted_s.await? {
         Ok(granted_s) if granted_s > i64::from(ttl_s) => Err(Error::run(format!(
-            "{option} {ttl_s}s is below this cluster's minimum lease TTL, which depends on its election timeout\n\
-             hint: use a TTL of at least {granted_s}s"
-        ))),
+            "{option} {ttl_s}s is below this cluster's minimum lease TTL, which depends on its election timeout"
+        ))
+        .hint(format!("use a TTL of at least {granted_s}s"))),
         Ok(_) => Ok(()),
         Err(problem) => Err(Error::run(format!("{option}: cannot create a lease: {problem}"))),
     }

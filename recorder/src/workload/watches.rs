@@ -44,10 +44,8 @@ impl Workload for Watchers {
         }
         let revision = revision(setup.spec, setup.cluster).await?;
         let revision = revision.ok_or_else(|| {
-            Error::run(
-                "--watchers: cannot read the current revision from any member\n\
-                 hint: check that the cluster is healthy, then try again",
-            )
+            Error::run("--watchers: cannot read the current revision from any member")
+                .hint("check that the cluster is healthy, then try again")
         })?;
         let kind = match setup.spec.workload.watch_kind {
             WatchKind::Etcd => ClientKind::Plain,

@@ -24,9 +24,9 @@ pub(super) fn rebuild(folder: &RunFolder, journal: Option<&File>, group_rows: us
     let path = folder.operations_parquet();
     let Some(journal) = journal else {
         if folder.operations_checkpoint().exists() && reader::rows::<Operation>(folder, &path).is_err() {
-            return Err(Error::corrupt(
+            return Err(Error::unrecoverable(
                 folder.operations_journal(),
-                "the file is missing, so the run's operations cannot be recovered\nhint: record the run again",
+                "the file is missing, so the run's operations cannot be recovered",
             ));
         }
         return keep_or_make_empty::<Operation>(folder, &path);
@@ -105,18 +105,19 @@ impl Head {
 
     /// Returns an error if rows are missing between these and the journal's.
     fn check_meets(&self, tail: &Tail, folder: &RunFolder) -> Result<()> {
-        let lost = |problem| Err(Error::corrupt(folder.operations_journal(), problem));
+        let journal = folder.operations_journal();
         match tail.base {
-            Some(base) if base > self.rows => lost(format!(
-                "the run cannot be recovered: of its first {base} operations, only {} were saved",
-                self.rows
+            Some(base) if base > self.rows => Err(Error::corrupt(
+                journal,
+                format!("the run cannot be recovered: of its first {base} operations, only {} were saved", self.rows),
             )),
             // The journal is emptied only after a checkpoint, and only a row group makes a table longer than its start.
-            None if self.batches.is_none() && has_row_groups(&folder.operations_parquet()) => lost(
-                "the file is empty and the checkpoint is missing, so the recorded operations cannot be recovered\n\
-                 hint: record the run again"
-                    .to_owned(),
-            ),
+            None if self.batches.is_none() && has_row_groups(&folder.operations_parquet()) => {
+                Err(Error::unrecoverable(
+                    journal,
+                    "the file is empty and the checkpoint is missing, so the recorded operations cannot be recovered",
+                ))
+            }
             _ => Ok(()),
         }
     }
@@ -138,10 +139,7 @@ fn write(folder: &RunFolder, head: Head, tail: &Tail, group_rows: usize, found: 
     for batch in head.batches.into_iter().flatten() {
         let batch = batch.map_err(|error| damaged(&path, &error))?;
         let operations = Operation::rows(&batch).map_err(|column| {
-            Error::corrupt(
-                &path,
-                format!("column {column} is damaged and cannot be recovered\nhint: record the run again"),
-            )
+            Error::unrecoverable(&path, format!("column {column} is damaged and cannot be recovered"))
         })?;
         head_rows += operations.len() as u64;
         push(&operations)?;
@@ -182,5 +180,5 @@ fn keep_whole(folder: &RunFolder, path: &Path, rows_min: u64, found: &mut Found)
 }
 
 fn damaged(path: &Path, error: &impl std::fmt::Display) -> Error {
-    Error::corrupt(path, format!("the file is damaged and cannot be recovered: {error}\nhint: record the run again"))
+    Error::unrecoverable(path, format!("the file is damaged and cannot be recovered: {error}"))
 }

@@ -47,8 +47,8 @@ fn rows_and_columns_must_be_those_of_the_manifest_and_the_schema() {
     let mut manifest = folder.manifest().unwrap();
     manifest.rows.operations += 1;
     let error = reader::check(&folder, &manifest).unwrap_err();
-    let Error::Corrupt { problem, .. } = error else { panic!("{error}") };
-    insta::assert_snapshot!(problem, @"
+    let Error::Corrupt { problem, hint, .. } = error else { panic!("{error}") };
+    insta::assert_snapshot!(crate::message::with_hints(&problem, hint), @"
     the file has 856 rows, but the manifest lists 857
     hint: the file cannot be rebuilt (no recovery journal is left), so record the run again
     ");

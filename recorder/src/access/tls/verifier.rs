@@ -19,38 +19,37 @@ use super::certificate::Certificate;
 /// Reasons to refuse a member for which rustls has no error.
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 pub(super) enum Rejection {
-    #[error(
-        "the member's certificate is self-signed\n\
-         hint: pass that certificate to --cacert, or use --insecure-skip-tls-verify"
-    )]
+    #[error("the member's certificate is self-signed")]
     SelfSigned,
-    #[error(
-        "the member's certificate contains no host name\n\
-         hint: issue one with a subjectAltName, or use --insecure-skip-tls-verify"
-    )]
+    #[error("the member's certificate contains no host name")]
     NoHost,
-    #[error(
-        "the member's certificate is not valid for server authentication\n\
-         hint: issue one with serverAuth, or use --insecure-skip-tls-verify"
-    )]
+    #[error("the member's certificate is not valid for server authentication")]
     NotForServers,
-    #[error("the CA certificate has expired or is not valid yet\nhint: pass a valid CA certificate to --cacert")]
+    #[error("the CA certificate has expired or is not valid yet")]
     AuthorityOutOfDate,
     #[error(
         "the issuer of the member's certificate is not allowed to sign server certificates (it needs CA:TRUE and \
-         keyCertSign)\n\
-         hint: pass the member's own certificate to --cacert"
+         keyCertSign)"
     )]
     NoAuthority,
-    #[error(
-        "cannot check the CA's name constraints unless the member's certificate has CA:FALSE and serverAuth\n\
-         hint: pass the member's own certificate to --cacert"
-    )]
+    #[error("cannot check the CA's name constraints unless the member's certificate has CA:FALSE and serverAuth")]
     NameConstraints,
-    #[error(
-        "the CA certificate has an unknown critical extension\nhint: pass the member's own certificate to --cacert"
-    )]
+    #[error("the CA certificate has an unknown critical extension")]
     CriticalExtension,
+}
+
+impl Rejection {
+    pub(super) fn hint(&self) -> &'static str {
+        match self {
+            Self::SelfSigned => "pass that certificate to --cacert, or use --insecure-skip-tls-verify",
+            Self::NoHost => "issue one with a subjectAltName, or use --insecure-skip-tls-verify",
+            Self::NotForServers => "issue one with serverAuth, or use --insecure-skip-tls-verify",
+            Self::AuthorityOutOfDate => "pass a valid CA certificate to --cacert",
+            Self::NoAuthority | Self::NameConstraints | Self::CriticalExtension => {
+                "pass the member's own certificate to --cacert"
+            }
+        }
+    }
 }
 
 impl From<Rejection> for TlsError {

@@ -5,7 +5,7 @@ use std::str::FromStr;
 
 use findings::app::AppTotals;
 
-use crate::system::error::ValueError;
+use crate::system::error::Error;
 use crate::system::units::{Millis, Percent};
 
 /// Harm to an application, from the start of the fault to the end of the run. Gates use the same names.
@@ -26,9 +26,9 @@ pub enum AppHarm {
 }
 
 impl FromStr for AppHarm {
-    type Err = ValueError;
+    type Err = Error;
 
-    fn from_str(text: &str) -> Result<Self, ValueError> {
+    fn from_str(text: &str) -> Result<Self, Error> {
         let harm = match text.split_once('=').unwrap_or((text, "")) {
             ("app.exits", "") => Self::Exits,
             ("app.failovers", "") => Self::Failovers,
@@ -37,13 +37,13 @@ impl FromStr for AppHarm {
             ("app.overlap", time) if !time.is_empty() => Self::Overlap(time.parse()?),
             ("app.failed", share) if !share.is_empty() => Self::Failed(share.parse()?),
             _ => {
-                return Err(ValueError::new(format!("invalid search target {text:?}")).hint(
+                return Err(Error::new(format!("invalid search target {text:?}")).hint(
                     "use app.exits, app.failovers, app.events, app.inactive=5s, app.overlap=1s or app.failed=10%",
                 ));
             }
         };
         if matches!(harm, Self::Inactive(Millis(0)) | Self::Overlap(Millis(0))) || harm == Self::Failed(Percent(0.0)) {
-            return Err(ValueError::new("the limit must be above 0"));
+            return Err(Error::new("the limit must be above 0"));
         }
         Ok(harm)
     }

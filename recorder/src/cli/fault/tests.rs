@@ -5,7 +5,7 @@ use run_folder::spec::us_as_typed;
 
 use super::*;
 
-fn parse(text: &str) -> Result<FaultSpec, ValueError> {
+fn parse(text: &str) -> Result<FaultSpec, Error> {
     text.parse().map(|ExtraFault(fault)| fault)
 }
 
@@ -71,7 +71,7 @@ fn maintenance_has_no_planned_end() {
 fn move_leader_needs_a_follower() {
     for target in ["leader", "all", "all-but-leader"] {
         let error = format!("move-leader target={target}").parse::<Task>().unwrap_err();
-        assert_eq!(error.cause, "target: move-leader needs a single follower to transfer leadership to");
+        assert_eq!(error.message(), "target: move-leader needs a single follower to transfer leadership to");
     }
 }
 

@@ -15,7 +15,7 @@ use crate::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE};
 use crate::docker::{
     Capability, Engine, FoundCluster, Naming, Role, SessionLabel, Sidecar, SidecarNetwork, SidecarSpec,
 };
-use crate::system::error::{Error, Result};
+use crate::system::error::{Error, ErrorKind, Result};
 
 /// Name of the clients' own location.
 pub(super) const CLIENT: &str = "client";
@@ -78,12 +78,12 @@ pub(super) async fn expect(
     let waiting = tokio::task::spawn_blocking(move || listener.expect(&awaited, AGENTS_TIMEOUT));
     let come = match waiting.await.map_err(|error| Error::run(format!("an internal task failed: {error}")))? {
         Ok(come) => come,
-        Err(Error::Run(problem)) => {
+        Err(error) if error.kind() == ErrorKind::Run => {
             let mut said = String::new();
             for sidecar in &mut sidecars {
                 said += &sidecar.last_words().await;
             }
-            return Err(Error::Run(format!("{problem}{said}")));
+            return Err(error.map_message(|message| message + &said));
         }
         Err(error) => return Err(error),
     };
@@ -111,9 +111,8 @@ pub(super) fn spec(
     keep_offloads: bool,
 ) -> Result<SidecarSpec> {
     let executable = std::env::current_exe().ok().filter(|path| path.is_file()).ok_or_else(|| {
-        Error::environment(
-            "the recorder's executable was deleted or replaced while it was running\nhint: run the command again",
-        )
+        Error::environment("the recorder's executable was deleted or replaced while it was running")
+            .hint("run the command again")
     })?;
     let folder = folder.canonicalize().map_err(|error| Error::run(format!("{}: {error}", folder.display())))?;
     let command = [RECORDER_INSIDE, "agent", SOCKET_DIR_INSIDE, name].into_iter();

@@ -70,7 +70,7 @@ pub(super) fn clear_stale_faults(name: &str, agent: &Agent) -> Result<()> {
     }
     let shown = foreign[..foreign.len().min(FAULT_LINES_QUOTED)].join("\n  ");
     Err(Error::environment(format!(
-        "{name} has a network fault that Laggard did not inject and that would distort the results:\n  {shown}\n\
-         hint: remove it with `recorder faults clear --all`"
-    )))
+        "{name} has a network fault that Laggard did not inject and that would distort the results:\n  {shown}"
+    ))
+    .hint("remove it with `recorder faults clear --all`"))
 }

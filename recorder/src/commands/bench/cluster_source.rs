@@ -82,25 +82,21 @@ fn note_on_listeners(endpoints: &[Endpoint]) -> Option<String> {
 fn check_options(typed: &BenchCommand, status: &ClusterStatus) -> Result<()> {
     let members = status.members.len();
     if let Some(nodes) = typed.nodes.filter(|nodes| usize::from(*nodes) != members) {
-        return Err(Error::usage(format!(
-            "--nodes {nodes} does not match the running {members}-member cluster\n\
-             hint: omit --nodes, or stop the cluster with `recorder down`"
-        )));
+        return Err(Error::usage(format!("--nodes {nodes} does not match the running {members}-member cluster"))
+            .hint("omit --nodes, or stop the cluster with `recorder down`"));
     }
     let data_dir = typed.data_dir.as_ref().map(|_| "--data-dir");
     if let Some(option) = typed.etcd.typed().chain(data_dir).next() {
-        return Err(Error::usage(format!(
-            "{option} only applies to a new cluster, but a cluster is already running\n\
-             hint: omit {option} to benchmark the running cluster, or stop it with `recorder down`"
-        )));
+        return Err(Error::usage(format!("{option} only applies to a new cluster, but a cluster is already running"))
+            .hint(format!("omit {option} to benchmark the running cluster, or stop it with `recorder down`")));
     }
     let asked = typed.etcd.clone().with_environment().version;
     let found = status.members.iter().find_map(|row| row.version.as_deref());
     match (asked, found) {
         (Some(asked), Some(found)) if asked.trim_start_matches('v') != found => Err(Error::environment(format!(
-            "the running cluster uses etcd {found}, but --etcd-version or $ETCD_VERSION requires {asked}\n\
-             hint: stop the cluster with `recorder down`, or omit the version"
-        ))),
+            "the running cluster uses etcd {found}, but --etcd-version or $ETCD_VERSION requires {asked}"
+        ))
+        .hint("stop the cluster with `recorder down`, or omit the version")),
         _ => Ok(()),
     }
 }
@@ -111,10 +107,8 @@ fn running_members(kind: &ClusterKind, status: &ClusterStatus) -> Result<Running
         |row: &MemberStatusRow| Some(Endpoint::new(row.member.clone(), client_address(row, status.backend)?));
     let endpoints: Vec<_> = status.members.iter().filter_map(endpoint).collect();
     if endpoints.is_empty() {
-        return Err(Error::environment(
-            "a cluster exists, but none of its members is running\n\
-             hint: inspect it with `recorder status`, or remove it with `recorder down`",
-        ));
+        return Err(Error::environment("a cluster exists, but none of its members is running")
+            .hint("inspect it with `recorder status`, or remove it with `recorder down`"));
     }
     let version = status.members.iter().find_map(|row| row.version.clone()).unwrap_or_default();
     let enter = (status.backend == Backend::Sandbox).then_some(enter_running_sandbox as fn() -> Result<()>);
@@ -125,7 +119,7 @@ fn running_members(kind: &ClusterKind, status: &ClusterStatus) -> Result<Running
 fn enter_running_sandbox() -> Result<()> {
     let death_signal = ParentDeathSignal::of_this_process();
     up::sandbox::enter_clients()?
-        .ok_or_else(|| Error::environment("the sandbox is no longer running\nhint: start one with `recorder up`"))?;
+        .ok_or_else(|| Error::environment("the sandbox is no longer running").hint("start one with `recorder up`"))?;
     death_signal.restore()
 }
 

@@ -20,7 +20,7 @@ const MAX_VALUE_DIVISOR: f64 = 1e6;
 /// Checks that a log can be written to `file`, without creating it.
 pub(super) fn check(file: &Path) -> Result<()> {
     let refused =
-        |error| Error::usage(format!("--hdr: cannot write {}: {error}\nhint: choose another path", file.display()));
+        |error| Error::usage(format!("--hdr: cannot write {}: {error}", file.display())).hint("choose another path");
     output::check(file).map_err(refused)
 }
 
@@ -29,7 +29,7 @@ pub(super) fn check(file: &Path) -> Result<()> {
 pub(super) fn write(file: &Path, measured: &[Measured]) -> Result<()> {
     let intervals: Vec<_> = measured.iter().map(Interval::of).collect();
     let failed = |problem: &dyn std::fmt::Display| {
-        Error::run(format!("--hdr: cannot write {}: {problem}\nhint: choose another path", file.display()))
+        Error::run(format!("--hdr: cannot write {}: {problem}", file.display())).hint("choose another path")
     };
     let log = log(&intervals).map_err(|error| failed(&error))?;
     output::write(file, &log).map_err(|error| failed(&error))

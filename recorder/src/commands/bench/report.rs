@@ -176,9 +176,8 @@ impl Report {
         // The rows only say `refused`; the warnings quote etcd's reason.
         let too_large =
             self.warnings.iter().any(|warning| TOO_LARGE_MESSAGES.iter().any(|reason| warning.contains(reason)));
-        let hint =
-            if too_large { "\nhint: lower --value-size; the requests exceed etcd's --max-request-bytes" } else { "" };
-        Err(Error::run(format!("{}{hint}", problems.join("; "))))
+        let hint = too_large.then_some("lower --value-size; the requests exceed etcd's --max-request-bytes");
+        Err(Error::run(problems.join("; ")).hints(hint))
     }
 }
 

@@ -79,9 +79,9 @@ impl TestedCluster {
     /// Finds or starts the cluster. Must be called while the process has a single thread.
     pub(super) fn find(typed: &TestCommand) -> Result<Self> {
         let asked = nodes_asked(typed.nodes, std::env::var("NODES").ok())?;
-        let check_count = |count: usize, problem: &str| match asked {
+        let check_count = |count: usize, problem: Error| match asked {
             Some((nodes, by)) if usize::from(nodes) != count => {
-                Err(Error::usage(format!("{by} is {nodes}, but {problem}")))
+                Err(Error::usage(problem).map_message(|message| format!("{by} is {nodes}, but {message}")))
             }
             _ => Ok(()),
         };
@@ -97,9 +97,8 @@ impl TestedCluster {
                 let count = survey.responses.len();
                 check_count(
                     count,
-                    &format!(
-                        "--endpoints lists {count}\nhint: list every member in --endpoints, or omit the member count"
-                    ),
+                    Error::new(format!("--endpoints lists {count}"))
+                        .hint("list every member in --endpoints, or omit the member count"),
                 )?;
                 let nodes = survey.endpoints().into_iter().map(|endpoint| Node::external(endpoint, &access)).collect();
                 let reach = Reach::from_survey(&survey);
@@ -112,17 +111,15 @@ impl TestedCluster {
         };
         if typed.once {
             return Err(Error::usage(format!(
-                "--once needs a new cluster, but one is already running: {}\n\
-                 hint: omit --once to test the running cluster, or stop it with `recorder down`",
+                "--once needs a new cluster, but one is already running: {}",
                 status.about
-            )));
+            ))
+            .hint("omit --once to test the running cluster, or stop it with `recorder down`"));
         }
         let count = status.members.len();
-        let problem = format!(
-            "the size of the running cluster is {count}\n\
-                 hint: omit the member count, or stop the cluster with `recorder down`"
-        );
-        check_count(count, &problem)?;
+        let problem = Error::new(format!("the size of the running cluster is {count}"))
+            .hint("omit the member count, or stop the cluster with `recorder down`");
+        check_count(count, problem)?;
         terminal::line(format_args!("testing the running cluster (it will be left running): {}", status.about));
         for option in typed.etcd.typed().chain(typed.dir.as_ref().map(|_| "--dir")) {
             terminal::line(format_args!("warning: ignoring {option}, which only applies to a new cluster"));
@@ -143,9 +140,8 @@ impl TestedCluster {
         up::bring_up(&up, SESSION)?;
         let found = up::status(kind).and_then(|status| {
             let status = status.ok_or_else(|| {
-                Error::run(
-                    "the cluster exited immediately after starting\nhint: run `recorder doctor` to check this machine",
-                )
+                Error::run("the cluster exited immediately after starting")
+                    .hint("run `recorder doctor` to check this machine")
             })?;
             terminal::line(&status.about);
             Self::running(kind, status)
@@ -197,7 +193,7 @@ fn nodes_asked(typed: Option<u8>, variable: Option<String>) -> Result<Option<(u8
     match parse_node_count(&text) {
         Some(count) => Ok(Some((count, "$NODES"))),
         None => {
-            Err(Error::usage(format!("invalid $NODES value {text:?}\nhint: set it to 1, 2, 3, 5 or 7, or unset it")))
+            Err(Error::usage(format!("invalid $NODES value {text:?}")).hint("set it to 1, 2, 3, 5 or 7, or unset it"))
         }
     }
 }

@@ -95,7 +95,7 @@ impl TestContext {
         let refusals =
             cluster.nodes.iter().filter_map(|node| Some((node, node.address?))).map(async |(node, address)| {
                 let problem = refusal::refusal(sockets, address, self.prefix.as_bytes()).await?;
-                Some(format!("{}: {problem}", node.name))
+                Some(problem.context(&node.name))
             });
         match join_all(refusals).await.into_iter().flatten().next() {
             Some(problem) => Err(Error::environment(problem)),

@@ -38,11 +38,10 @@ impl MemberControl {
         let down = self.down.clone().lock_owned().await;
         let Some(member) = down.clone() else { return Ok(()) };
         self.act(MemberAction::Restart, member.clone(), down).await.map_err(|error| {
-            let seen = format!(
-                "killed by the test and failed to restart: {error}\nhint: run `recorder restart {}`",
-                quoted(&member)
-            );
-            CheckError::at(&member, "all members are running after the check", seen)
+            let seen = error
+                .context("killed by the test and failed to restart")
+                .hint(format!("run `recorder restart {}`", quoted(&member)));
+            CheckError::at(&member, "all members are running after the check", seen.one_line())
         })
     }
 

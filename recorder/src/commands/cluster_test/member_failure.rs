@@ -77,7 +77,7 @@ pub(super) async fn check(context: &CheckContext<'_>) -> Finding {
         tokio::time::sleep(STEADY).await;
         let asked = Instant::now();
         let killed = control.kill(&leader.name).await;
-        killed.map_err(|error| CheckError::NotMade(format!("cannot kill {}: {error}", leader.name)))?;
+        killed.map_err(|error| CheckError::NotMade(format!("cannot kill {}: {}", leader.name, error.one_line())))?;
         let killed = Instant::now();
         wait_for_writes(&others, last_acknowledged, killed, &leader.name).await?;
         tokio::time::sleep(STEADY).await;

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use run_folder::message::one_line;
 use serde::Serialize;
 
 use super::cluster_source::{Node, TestedCluster};
@@ -40,7 +39,7 @@ impl CheckResult {
     pub(super) fn of(check: CheckName, finding: Finding, took: Duration) -> Self {
         match finding {
             Ok(detail) => Self::new(check, Verdict::Passed, took, detail),
-            Err(CheckError::NotMade(why)) => Self::new(check, Verdict::NotMade, took, one_line(&why)),
+            Err(CheckError::NotMade(why)) => Self::new(check, Verdict::NotMade, took, why),
             Err(CheckError::Failed(failure)) => {
                 let at = if failure.members.is_empty() {
                     "cluster-wide".to_owned()
@@ -48,12 +47,7 @@ impl CheckResult {
                     format!("at {}", names(&failure.members))
                 };
                 let result = Self::new(check, Verdict::Failed, took, at);
-                Self {
-                    expected: Some(failure.expected),
-                    seen: Some(one_line(&failure.seen)),
-                    members: failure.members,
-                    ..result
-                }
+                Self { expected: Some(failure.expected), seen: Some(failure.seen), members: failure.members, ..result }
             }
         }
     }

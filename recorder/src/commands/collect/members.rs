@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use itertools::Itertools;
-use run_folder::message::one_line;
 use run_folder::spec::Backend;
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
@@ -44,17 +43,14 @@ pub(super) async fn collect(args: &CollectCommand) -> Result<()> {
         query::ask_all(&sockets, endpoints.iter().map(|endpoint| endpoint.address))
     );
     let scrapes = scrapes?;
-    let problems = one_line(&metrics::problems(&scrapes).join("; "));
+    let problems = metrics::problems(&scrapes).join("; ");
     if scrapes.iter().all(|(_, page)| page.is_err()) {
-        return Err(Error::environment(format!(
-            "--endpoints: cannot read metrics from any member: {problems}\n\
-             hint: check the addresses, --cacert, --cert and --key, or {}",
-            metrics::NEXT_STEP
-        )));
+        return Err(Error::environment(format!("--endpoints: cannot read metrics from any member: {problems}"))
+            .hint(format!("check the addresses, --cacert, --cert and --key, or {}", metrics::NEXT_STEP)));
     }
     for (endpoint, answer) in endpoints.iter().zip(&answers) {
         if let Err(problem) = answer {
-            terminal::line(format_args!("warning: cannot get the status of {}: {}", endpoint.name, one_line(problem)));
+            terminal::line(format_args!("warning: cannot get the status of {}: {problem}", endpoint.name));
         }
     }
     let names = save_member_list(&answers, args)?;
@@ -65,7 +61,7 @@ pub(super) async fn collect(args: &CollectCommand) -> Result<()> {
     let (sampled, ()) = tokio::join!(join_all(pages), collector.sample_status(samples, interval));
     collector.warn_of_missing(&sampled.into_iter().flatten().collect(), &problems);
     match collector.files.problems().first() {
-        Some(problem) => Err(Error::run(format!("--output: {problem}\nhint: choose another folder"))),
+        Some(problem) => Err(Error::run(format!("--output: {problem}")).hint("choose another folder")),
         None => Ok(()),
     }
 }

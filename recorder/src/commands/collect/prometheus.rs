@@ -50,7 +50,7 @@ struct Server {
 enum Failure {
     /// A shorter range may work.
     TooLarge(String),
-    Other(String),
+    Other(Error),
 }
 
 pub(super) async fn collect(url: &str, args: &CollectCommand) -> Result<()> {
@@ -80,10 +80,10 @@ pub(super) async fn collect(url: &str, args: &CollectCommand) -> Result<()> {
     }
     if files == 0 {
         return Err(Error::environment(format!(
-            "--prometheus: {} has no etcd samples in this time range\n\
-             hint: check --from, --to and --selector, and that the query etcd_server_has_leader returns data",
+            "--prometheus: {} has no etcd samples in this time range",
             server.endpoint.name
-        )));
+        ))
+        .hint("check --from, --to and --selector, and that the query etcd_server_has_leader returns data"));
     }
     Ok(())
 }
@@ -114,7 +114,7 @@ impl Server {
         let query = [("match[]", matchers), ("start", from_s.to_string()), ("end", to_s.to_string())];
         let (series, _) = self.get::<Vec<Labels>>("series", &query).await.map_err(|failure| match failure {
             // VictoriaMetrics rejects a mistyped selector with the status that Prometheus has for its limits.
-            Failure::TooLarge(problem) => self.error(Failure::Other(format!("{problem}\nhint: check --selector"))),
+            Failure::TooLarge(problem) => self.error(Failure::Other(Error::new(problem).hint("check --selector"))),
             failure => self.error(failure),
         })?;
         let targets: BTreeSet<_> = series.iter().map(target_matchers).collect();
@@ -130,9 +130,11 @@ impl Server {
         let response = match tokio::time::timeout(TIMEOUT, self.send(path, query)).await {
             Ok(Ok(response)) => response,
             Ok(Err(error)) if error.is::<LengthLimitError>() => return Err(Failure::TooLarge(error.to_string())),
-            Ok(Err(error)) => return Err(Failure::Other(format!("{}\nhint: check the URL", describe(&*error)))),
+            Ok(Err(error)) => return Err(Failure::Other(Error::new(describe(&*error)).hint("check the URL"))),
             Err(_) => {
-                return Err(Failure::Other(format!("no response within {} s\nhint: try again", TIMEOUT.as_secs())));
+                return Err(Failure::Other(
+                    Error::new(format!("no response within {} s", TIMEOUT.as_secs())).hint("try again"),
+                ));
             }
         };
         let status = response.status();
@@ -141,9 +143,9 @@ impl Server {
             let location = String::from_utf8_lossy(location.as_bytes());
             let target =
                 printable(location.split('?').next().and_then(|url| url.split("/api/v1/").next()).unwrap_or_default());
-            return Err(Failure::Other(format!(
-                "the server redirects to {target}\nhint: use that URL, unless it is a login page"
-            )));
+            return Err(Failure::Other(
+                Error::new(format!("the server redirects to {target}")).hint("use that URL, unless it is a login page"),
+            ));
         }
         match serde_json::from_slice(response.body()) {
             Ok(Response { data: Some(data), warnings, .. }) if status.is_success() => {
@@ -157,15 +159,15 @@ impl Server {
             }
             Ok(Response { error: Some(error), .. }) => {
                 let hint = if status == StatusCode::BAD_REQUEST { "check --selector" } else { "try again" };
-                Err(Failure::Other(format!("{}\nhint: {hint}", printable(&error))))
+                Err(Failure::Other(Error::new(printable(&error)).hint(hint)))
             }
             _ if matches!(status, StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
-                Err(Failure::Other(format!("HTTP status {status}\nhint: {LOGIN_HINT}")))
+                Err(Failure::Other(Error::new(format!("HTTP status {status}")).hint(LOGIN_HINT)))
             }
-            _ => Err(Failure::Other(format!(
-                "not a Prometheus API response (HTTP status {status})\n\
-                 hint: use the server's base URL, without /api/v1"
-            ))),
+            _ => Err(Failure::Other(
+                Error::new(format!("not a Prometheus API response (HTTP status {status})"))
+                    .hint("use the server's base URL, without /api/v1"),
+            )),
         }
     }
 
@@ -188,28 +190,27 @@ impl Server {
 
     fn error(&self, failure: Failure) -> Error {
         let problem = match failure {
-            Failure::TooLarge(problem) => {
-                format!("the server rejects even a one-second query: {problem}\nhint: raise the server's query limits")
-            }
+            Failure::TooLarge(problem) => Error::new(format!("the server rejects even a one-second query: {problem}"))
+                .hint("raise the server's query limits"),
             Failure::Other(problem) => problem,
         };
-        Error::environment(format!("--prometheus: {}: {problem}", self.endpoint.name))
+        Error::environment(problem).context(format_args!("--prometheus: {}", self.endpoint.name))
     }
 }
 
 /// Returns the server's address and the path of its URL. The error does not repeat the URL, which may have a password.
-fn parse_url(url: &str) -> Result<(Endpoint, String), String> {
+fn parse_url(url: &str) -> Result<(Endpoint, String)> {
     let uri = url.parse::<Uri>().ok().filter(|uri| matches!(uri.scheme_str(), Some("http" | "https")));
     let Some((uri, authority)) = uri.as_ref().and_then(|uri| Some((uri, uri.authority()?))) else {
-        return Err("invalid URL\nhint: use a URL such as http://localhost:9090".to_owned());
+        return Err(Error::new("invalid URL").hint("use a URL such as http://localhost:9090"));
     };
     if authority.as_str().contains('@') {
-        return Err(format!("credentials in the URL are not supported\nhint: {LOGIN_HINT}"));
+        return Err(Error::new("credentials in the URL are not supported").hint(LOGIN_HINT));
     }
     let scheme = uri.scheme_str().unwrap_or_default();
     let port = authority.port_u16().unwrap_or(if scheme == "https" { 443 } else { 80 });
     let endpoint = addresses::parse_endpoint(&format!("{scheme}://{}", authority.host()), port)
-        .map_err(|problem| format!("{} {problem}\nhint: check the URL", authority.host()))?;
+        .map_err(|problem| Error::new(format!("{} {problem}", authority.host())).hint("check the URL"))?;
     Ok((endpoint, uri.path().trim_end_matches('/').to_owned()))
 }
 

@@ -15,12 +15,12 @@ const ANSWER: u8 = 0x40;
 /// thread.
 ///
 /// # Errors
-/// [`Error::Environment`] when no sandbox can be created, [`Error::Interrupted`] after a signal.
+/// An environment error when no sandbox can be created, an interruption after a signal.
 pub(super) fn find() -> Result<Vec<Mechanism>> {
     let code = subprocess::find_out(|| {
         sandbox::run_inside(|| ANSWER | bits(|mechanism| faults::try_here(mechanism).is_ok()))
     })?;
-    if is_answer(code) { Ok(of_bits(code)) } else { Err(Error::Said(code)) }
+    if is_answer(code) { Ok(of_bits(code)) } else { Err(Error::already_reported(code)) }
 }
 
 /// Whether an exit code has the result of a test; that of a panic, 101, does not.

@@ -1,5 +1,6 @@
 //! Formats a search as text: a line for each value, then a table and the result.
 
+use run_folder::message::with_hints;
 use run_folder::units::Quantity;
 
 use super::bisect::{Bracket, Estimate, Search, Stop, Surprise, Verdict};
@@ -112,29 +113,30 @@ pub(super) fn verdict(plan: &SearchPlan, search: &Search, verdict: Verdict) -> (
     };
     let (mild, severe) = (plan.mild, plan.severe);
     let at_bounds = format!("{}, {}", at(mild), at(severe));
-    let text = match verdict {
+    let (text, hint) = match verdict {
         Verdict::Between(bracket, stop) => return (between(plan, bracket, stop, at), 0),
         Verdict::NotReached => {
-            let mut text = format!("{} between {mild} and {severe}: {at_bounds}", aim.never_happens());
-            if matches!(aim, SearchTarget::Throughput { .. }) && !plan.is_closed_loop() {
-                text += "\n\
-                     hint: at a fixed rate, throughput only drops when requests time out; omit --rate and --load, or \
-                     use --find p99=100ms";
+            let hint = if matches!(aim, SearchTarget::Throughput { .. }) && !plan.is_closed_loop() {
+                "at a fixed rate, throughput only drops when requests time out; omit --rate and --load, or use --find \
+                 p99=100ms"
             } else {
-                text += "\nhint: extend the search range to more severe values";
-            }
-            text
+                "extend the search range to more severe values"
+            };
+            (format!("{} between {mild} and {severe}: {at_bounds}", aim.never_happens()), hint)
         }
         Verdict::ReachedBefore => {
-            format!("{} even at {mild}: {at_bounds}\nhint: extend the search range to milder values", aim.happens())
+            (format!("{} even at {mild}: {at_bounds}", aim.happens()), "extend the search range to milder values")
         }
-        Verdict::Reversed => format!(
-            "cannot find where {}, because the mildest fault value had more impact than the most severe: {at_bounds}\n\
-             hint: record the range with `recorder sweep`, then run `analyze severity`",
-            aim.happens()
+        Verdict::Reversed => (
+            format!(
+                "cannot find where {}, because the mildest fault value had more impact than the most severe: \
+                 {at_bounds}",
+                aim.happens()
+            ),
+            "record the range with `recorder sweep`, then run `analyze severity`",
         ),
     };
-    (text, exit_code::NOT_ANSWERED)
+    (with_hints(&text, [hint]), exit_code::NOT_ANSWERED)
 }
 
 fn between(plan: &SearchPlan, bracket: Bracket, stop: Stop, at: impl Fn(Quantity) -> String) -> String {

@@ -40,7 +40,7 @@ pub(super) async fn watch(typed: &StatusCommand, interval: Duration, mut source:
             // A cluster that was recreated, as by docker-compose, is a different one.
             return Err(match is_first {
                 true => crate::commands::up::nothing_up(),
-                false => Error::environment("the cluster is no longer running\nhint: start one with `recorder up`"),
+                false => Error::environment("the cluster is no longer running").hint("start one with `recorder up`"),
             });
         };
         let changes = observer.compare(&status, Instant::now());

@@ -12,6 +12,7 @@ use findings::text::{enumerate, interference};
 use itertools::Itertools;
 use run_folder::Manifest;
 use run_folder::interference::Interference;
+use run_folder::message::with_hints;
 
 use crate::system::interference::measure_now;
 use crate::system::terminal;
@@ -56,10 +57,8 @@ impl Reruns {
     /// Warns if the machine is busy before the first run.
     pub(super) fn warn_if_busy(&self) {
         if let Some(load) = self.current_load() {
-            terminal::line(format_args!(
-                "warning: this machine is busy: {load} just now, which may distort the results\n\
-                 hint: stop them, or record on an idle machine"
-            ));
+            let warning = format!("warning: this machine is busy: {load} just now, which may distort the results");
+            terminal::line(with_hints(&warning, ["stop them, or record on an idle machine"]));
         }
     }
 

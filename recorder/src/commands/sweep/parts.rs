@@ -55,9 +55,9 @@ pub(super) fn check(repeat: u32, of: u32) -> Result<()> {
     match repeat < of {
         true => Err(Error::usage(format!(
             "cannot split the sweep into {of} parts: each part needs at least one repeat, but the sweep has only \
-             {repeat}\n\
-             hint: use --repeat {of} or more"
-        ))),
+             {repeat}"
+        ))
+        .hint(format!("use --repeat {of} or more"))),
         false => Ok(()),
     }
 }

@@ -35,9 +35,8 @@ pub(super) fn confirm_if_long(sweep: &SweepManifest, until: Option<&Until>) -> R
     let at_most = if later.is_empty() { "" } else { "up to " };
     let length = format!("this sweep has {at_most}{} runs, which will take about {time}", specs.len());
     if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
-        return Err(Error::usage(format!(
-            "{length}\nhint: use --yes to confirm, --dry-run to list the runs, or a lower --duration or --repeat"
-        )));
+        return Err(Error::usage(length)
+            .hint("use --yes to confirm, --dry-run to list the runs, or a lower --duration or --repeat"));
     }
     terminal::line(format_args!("{length}. Start? [y/N]"));
     let mut answer = String::new();

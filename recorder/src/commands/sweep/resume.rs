@@ -32,12 +32,10 @@ pub(super) fn find_earlier(args: &SweepCommand, name: &Label) -> Result<Option<S
                 .into())
         }
         Some(earlier) if args.resume => Ok(Some(earlier)),
-        Some(earlier) if earlier.ended_unix_ns.is_none() && !args.force && !args.dry_run => Err(Error::usage(format!(
-            "found unfinished sweep {} in {}\n\
-                 hint: use --resume to continue it, --force to start a new one, or a different --dir",
-            earlier.id,
-            results.display()
-        ))),
+        Some(earlier) if earlier.ended_unix_ns.is_none() && !args.force && !args.dry_run => {
+            Err(Error::usage(format!("found unfinished sweep {} in {}", earlier.id, results.display()))
+                .hint("use --resume to continue it, --force to start a new one, or a different --dir"))
+        }
         _ => Ok(None),
     }
 }
@@ -128,11 +126,11 @@ pub(super) fn merge(
             lines.push(format!("and {} more", count - LISTED_MAX));
         }
         return Err(Error::usage(format!(
-            "--resume: the plan has changed since sweep {} started:\n  {}\n\
-             hint: use --force to resume anyway, or omit --resume and use another --dir to start a new sweep",
+            "--resume: the plan has changed since sweep {} started:\n  {}",
             earlier.id,
             lines.join("\n  ")
-        )));
+        ))
+        .hint("use --force to resume anyway, or omit --resume and use another --dir to start a new sweep"));
     }
     Ok(SweepManifest { runs, ..earlier })
 }

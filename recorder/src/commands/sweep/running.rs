@@ -162,7 +162,7 @@ impl<'a> RunningSweep<'a> {
                     first.get_or_insert(run);
                 }
                 Err(error) => {
-                    self.tried.insert(run.number, error.to_string());
+                    self.tried.insert(run.number, error.one_line());
                 }
             }
         }

@@ -54,20 +54,16 @@ fn name_from_path(path: &Path) -> Result<Label> {
     let stem = path.file_stem().and_then(|stem| stem.to_str()).unwrap_or_default();
     let name: String = stem.chars().map(|c| if Label::may_hold(c) { c } else { '-' }).collect();
     Label::new(name).map_err(|_| {
-        Error::usage(format!(
-            "cannot derive a sweep name from the file name {}\nhint: rename the file, for example to plan.toml",
-            path.display()
-        ))
+        Error::usage(format!("cannot derive a sweep name from the file name {}", path.display()))
+            .hint("rename the file, for example to plan.toml")
     })
 }
 
 fn check_for_hosts(args: &SweepCommand, file: &PlanFile) -> Result<()> {
     let is_file = args.plan.as_ref().is_some_and(|plan| plan.is_file());
     if !(is_file || hosts::is_client_host()) && file.client_at().is_some() {
-        return Err(Error::usage(
-            "client-at: running clients on another host requires the plan to be a regular file\n\
-             hint: save the plan to a file and pass its path to `recorder sweep`",
-        ));
+        return Err(Error::usage("client-at: running clients on another host requires the plan to be a regular file")
+            .hint("save the plan to a file and pass its path to `recorder sweep`"));
     }
     if args.print.is_some() {
         let cause =

@@ -7,11 +7,11 @@ use findings::recording::{Recording, Sweep};
 use findings::text;
 use itertools::Itertools;
 use run_folder::manifest::Role;
-use run_folder::message::one_line;
 use run_folder::spec::FaultSpec;
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder, SweepManifest};
 
 use crate::system::columns::aligned;
+use crate::system::error::Error;
 use crate::system::{shell, terminal};
 
 /// A sweep with at most this many experiments gets a sentence for each.
@@ -28,7 +28,7 @@ pub(super) fn print(manifest: &SweepManifest, results: &Path, caveats: &[String]
             Err(error) => {
                 terminal::line(format_args!(
                     "warning: {name} is missing from the table: {}",
-                    one_line(&error.to_string())
+                    Error::from(error).one_line()
                 ));
             }
         }

@@ -12,6 +12,7 @@ mod effects;
 use std::path::Path;
 
 use findings::{Contrast, REPEATS_MAX};
+use run_folder::message::with_hints;
 use run_folder::{Label, SweepManifest};
 
 use self::effects::{Effects, EffectsReader};
@@ -177,14 +178,15 @@ impl Until {
             return true;
         }
         let advice = match needed {
-            Some(needed) => format!("\nhint: use --resume --repeat {needed} to continue"),
-            None => "\nhint: use a longer --duration or a looser --until".to_owned(),
+            Some(needed) => format!("use --resume --repeat {needed} to continue"),
+            None => "use a longer --duration or a looser --until".to_owned(),
         };
-        terminal::line(format_args!(
+        let message = format!(
             "reached the limit of {made} repeats before the effect on {name} was measured to within {precision}: {}\n\
-             the sweep {more}{advice}",
+             the sweep {more}",
             shown.join(", ")
-        ));
+        );
+        terminal::line(with_hints(&message, [advice]));
         false
     }
 

@@ -5,7 +5,6 @@ use std::time::{Duration, Instant};
 
 use diagnosis::Description;
 use futures_util::future::join_all;
-use run_folder::message::one_line;
 use run_folder::sample::etcd::WAL_FSYNC;
 use telemetry::metrics::probers::Probers;
 use telemetry::metrics::samples_with_prefix;
@@ -115,10 +114,8 @@ fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
         let connected = join_all(endpoints.iter().map(|endpoint| connect_us(endpoint.address))).await;
         let rtt_us = connected.into_iter().flatten().max().ok_or_else(|| {
             let names: Vec<_> = endpoints.iter().map(|endpoint| endpoint.name.as_str()).collect();
-            Error::environment(format!(
-                "--endpoints: cannot connect to {}\nhint: check the addresses and that etcd is running",
-                names.join(", ")
-            ))
+            Error::environment(format!("--endpoints: cannot connect to {}", names.join(", ")))
+                .hint("check the addresses and that etcd is running")
         })?;
         Ok(Seen { rtt_us, rtt_source: "from this machine to the farthest member", fsync_us })
     })
@@ -134,7 +131,7 @@ async fn peer_round_trip_us(sockets: &Sockets, endpoints: &[Endpoint], pages: &[
         terminal::line(format_args!(
             "warning: cannot get the members' version and peer URLs ({}), so the round-trip time may be \
              overestimated; if you know it, use --rtt instead of --endpoints",
-            one_line(problem.map_or("no member list was returned", String::as_str))
+            problem.map_or("no member list was returned", String::as_str)
         ));
     }
     Some(rtt_us)
@@ -167,7 +164,7 @@ async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[
         };
         terminal::line(format_args!(
             "warning: cannot read member metrics ({}), so {consequence}; {}",
-            one_line(&problems.join("; ")),
+            problems.join("; "),
             metrics::NEXT_STEP
         ));
     }

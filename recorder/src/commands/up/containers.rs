@@ -31,17 +31,15 @@ const READY_POLL: Duration = Duration::from_millis(100);
 /// Starts containers that stay up. If that fails, they are removed.
 pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
     if typed.etcd.program.is_some() || typed.data_dir.is_some() {
-        return Err(Error::usage(
-            "--etcd and --data-dir cannot be used with --cluster docker\n\
-             hint: use --image to choose the etcd version; containers store their data in Docker volumes",
-        ));
+        return Err(Error::usage("--etcd and --data-dir cannot be used with --cluster docker")
+            .hint("use --image to choose the etcd version; containers store their data in Docker volumes"));
     }
     if typed.etcd.is_tls || typed.etcd.has_users {
         return Err(Error::usage(
-            "this command does not support --tls or --users with --cluster docker, because existing volumes may hold \
-             data created with other settings\n\
-             hint: use --cluster sandbox",
-        ));
+            "this command does not support --tls or --users with --cluster docker, because existing volumes may \
+             hold data created with other settings",
+        )
+        .hint("use --cluster sandbox"));
     }
     block_on(async {
         let engine = Engine::connect().await?;
@@ -49,10 +47,8 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
         let naming = Naming::etcd();
         if let Some(found) = engine.find_cluster(&naming).await? {
             let names = found.naming.members(found.members.len() as u8);
-            return Err(Error::usage(format!(
-                "containers {names} are already running\n\
-                 hint: if the recorder created them, remove them with `recorder down`"
-            )));
+            return Err(Error::usage(format!("containers {names} are already running"))
+                .hint("if the recorder created them, remove them with `recorder down`"));
         }
         let mut signals = signals::install()?;
         let spec = UpSpec {
@@ -73,7 +69,7 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
         let is_ready = tokio::select! {
             is_ready = prepare(&engine, &cluster, typed) => is_ready,
             _ = signals.wait_for(Option::is_some) => {
-                Err(Error::Interrupted("interrupted; the cluster was not started".into()))
+                Err(Error::interrupted("interrupted; the cluster was not started"))
             }
         };
         if is_ready.is_err() {
@@ -88,12 +84,14 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
 pub(super) fn print_addresses() -> Result<()> {
     let cluster = block_on(async { Engine::connect().await?.find_cluster(&Naming::etcd()).await });
     let cluster = cluster.map_err(|error| {
-        Error::run(format!(
-            "cannot get the addresses of the new containers: {error}\n\
-             hint: they were left running; remove them with `recorder down`"
-        ))
+        Error::run(error)
+            .context("cannot get the addresses of the new containers")
+            .hint("they were left running; remove them with `recorder down`")
     })?;
-    let cluster = cluster.ok_or_else(|| Error::run("the containers started, but then disappeared\nhint: check `docker events --since 5m` for what removed them"))?;
+    let cluster = cluster.ok_or_else(|| {
+        Error::run("the containers started, but then disappeared")
+            .hint("check `docker events --since 5m` for what removed them")
+    })?;
     terminal::line(format_args!(
         "started a {}-member cluster in containers from image {}",
         cluster.members.len(),
@@ -121,7 +119,7 @@ async fn prepare(engine: &Engine, cluster: &FoundCluster, args: &UpCommand) -> R
             agent.set_congestion_control(algorithm).map(|()| Vec::new())
         });
         if let Err(error) = setting.await {
-            super::warn_of_congestion_control(&error.to_string());
+            super::warn_of_congestion_control(&error.one_line());
         }
         engine.remove_session(&session).await?;
     }
@@ -138,10 +136,10 @@ async fn wait_until_ready(engine: &Engine, cluster: &FoundCluster, typed: &UpCom
             let asked = typed.etcd.clone().with_environment().version;
             return match asked {
                 Some(asked) if asked.trim_start_matches('v') != version => Err(Error::environment(format!(
-                    "image {} contains etcd {version}, but --etcd-version or $ETCD_VERSION requires {asked}\n\
-                     hint: use --image to choose an image with that version",
+                    "image {} contains etcd {version}, but --etcd-version or $ETCD_VERSION requires {asked}",
                     cluster.image
-                ))),
+                ))
+                .hint("use --image to choose an image with that version")),
                 _ => Ok(()),
             };
         }
@@ -300,10 +298,8 @@ pub(super) fn endpoints(selection: &Selection, place: &str) -> Result<Option<Rea
         Ok(Some(Reached { endpoints, flags: cluster.made_by_us.then_some(cluster.flags), authority: None }))
     })?;
     if endpoints.is_some() && place != "client" {
-        return Err(Error::usage(format!(
-            "--at is not supported for containers\nhint: use `docker exec -it {} PROGRAM`",
-            quoted(place)
-        )));
+        return Err(Error::usage("--at is not supported for containers")
+            .hint(format!("use `docker exec -it {} PROGRAM`", quoted(place))));
     }
     Ok(endpoints)
 }

@@ -63,10 +63,8 @@ pub(in crate::commands) fn act(
     let member = resolve(member, &status)?.member.clone();
     let killed = if status.backend == Backend::Docker {
         if *typed == ClusterKind::Auto && !may_use_running_containers(Purpose::Act(action, &member))? {
-            return Err(Error::environment(
-                "cancelled: changing the running containers requires confirmation\n\
-                 hint: use --cluster docker to skip the confirmation, or start a sandbox with `recorder up`",
-            ));
+            return Err(Error::environment("cancelled: changing the running containers requires confirmation")
+                .hint("use --cluster docker to skip the confirmation, or start a sandbox with `recorder up`"));
         }
         let act = async { cluster::containers::members::act(&Engine::connect().await?, action, &member).await };
         block_on(act)?
@@ -87,23 +85,19 @@ fn resolve<'a>(typed: &str, status: &'a ClusterStatus) -> Result<&'a MemberStatu
     }
     if !matches!(typed, "leader" | "follower") {
         let names: Vec<_> = members.iter().map(|row| row.member.as_str()).collect();
-        return Err(Error::usage(format!(
-            "unknown member {typed:?}\nhint: use one of {}, leader or follower",
-            names.join(", ")
-        )));
+        return Err(Error::usage(format!("unknown member {typed:?}"))
+            .hint(format!("use one of {}, leader or follower", names.join(", "))));
     }
     if typed == "follower" && members.len() == 1 {
-        return Err(Error::usage("a single-member cluster has no follower\nhint: use `leader` or the member's name"));
+        return Err(Error::usage("a single-member cluster has no follower").hint("use `leader` or the member's name"));
     }
     // A member that has ended is not the leader, even if the others have not noticed yet.
     let leads =
         |row: &MemberStatusRow| Some(&row.member) == status.leader.as_ref() && row.condition != Some(Condition::Ended);
     let leader = members.iter().position(leads);
     let leader = leader.ok_or_else(|| {
-        Error::run(format!(
-            "cannot select the {typed}: the cluster currently has no leader\n\
-             hint: use a member name from `recorder status`"
-        ))
+        Error::run(format!("cannot select the {typed}: the cluster currently has no leader"))
+            .hint("use a member name from `recorder status`")
     })?;
     Ok(&members[if typed == "leader" { leader } else { target::follower(members.len(), leader) }])
 }
@@ -116,9 +110,8 @@ fn wait_until_back(cluster: &ClusterKind, member: &str) -> Result<MemberStatusRo
         let status = super::status(cluster)?.ok_or_else(nothing_up)?;
         let row = status.members.into_iter().find(|row| row.member == member);
         let row = row.ok_or_else(|| {
-            Error::run(format!(
-                "{member} is no longer a member of the cluster\nhint: list the members with `recorder status`"
-            ))
+            Error::run(format!("{member} is no longer a member of the cluster"))
+                .hint("list the members with `recorder status`")
         })?;
         if row.answers() && row.leader_id.is_some() {
             return Ok(row);

@@ -18,7 +18,6 @@ use nix::sched::{CloneFlags, setns};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::stat::{fstat, stat};
 use nix::unistd::Pid;
-use run_folder::message::one_line;
 use serde::de::DeserializeOwned;
 
 use crate::access::Access;
@@ -27,7 +26,7 @@ use crate::discovery::member_status::ClusterStatus;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::authority::Authority;
 use crate::faults::leftovers;
-use crate::system::error::{Error, Result, all_done};
+use crate::system::error::{Error, ErrorKind, Result, all_done};
 use crate::system::etcd_flags::{TLS, scheme};
 use crate::system::messages::Connection;
 use crate::system::{subprocess, terminal};
@@ -93,7 +92,7 @@ pub(super) fn down() -> Result<Option<()>> {
                         format!("stopped {members}; removed the sandbox, its forwarded ports and the data in {data}");
                 }
                 Err(error) => {
-                    let reason = one_line(&error.to_string());
+                    let reason = error.one_line();
                     terminal::line(format_args!("warning: killing the sandbox after a failed shutdown: {reason}"));
                     signal(&folder, Signal::SIGKILL);
                 }
@@ -110,9 +109,8 @@ pub(super) fn down() -> Result<Option<()>> {
         signal(&folder, Signal::SIGKILL);
         if !is_gone(&folder, STOP_TIMEOUT)? {
             let process = folder.state().map_or_else(String::new, |state| format!(" (process {})", state.process.pid));
-            return Err(Error::run(format!(
-                "the sandbox{process} did not exit after SIGKILL\nhint: check whether a debugger is attached to it"
-            )));
+            return Err(Error::run(format!("the sandbox{process} did not exit after SIGKILL"))
+                .hint("check whether a debugger is attached to it"));
         }
     }
     terminal::line(done);
@@ -152,16 +150,12 @@ pub(in crate::commands) fn enter(place: &str) -> Result<Option<Vec<String>>> {
     let Some(daemon) = connect()? else { return Ok(None) };
     let (endpoints, namespaces) = protocol::ask(&daemon, &Request::Place { at: place.to_owned() })?;
     let [user, network] = <[OwnedFd; 2]>::try_from(namespaces).map_err(|_| {
-        Error::run(
-            "cannot enter the sandbox: its daemon did not send the namespaces\n\
-             hint: restart the cluster with `recorder down` and `recorder up`",
-        )
+        Error::run("cannot enter the sandbox: its daemon did not send the namespaces")
+            .hint("restart the cluster with `recorder down` and `recorder up`")
     })?;
     let refused = |errno| {
-        Error::environment(format!(
-            "cannot enter the cluster's network namespace: {errno}\n\
-             hint: run this as the same user and with the same privileges as `recorder up`"
-        ))
+        Error::environment(format!("cannot enter the cluster's network namespace: {errno}"))
+            .hint("run this as the same user and with the same privileges as `recorder up`")
     };
     // A sandbox of root has no user namespace of its own, and a process cannot enter the one that it is in.
     let (own, its) = (stat("/proc/self/ns/user").map_err(refused)?, fstat(&user).map_err(refused)?);
@@ -191,11 +185,11 @@ pub(super) fn faults(action: &FaultsAction) -> Result<Option<()>> {
                 FaultsAction::Clear { all, .. } => leftovers::clear(*all),
             }
         });
-        let lines = lines.map_err(|error| match error {
-            Error::Said(code) => {
+        let lines = lines.map_err(|error| match error.kind() {
+            ErrorKind::AlreadyReported(code) => {
                 Error::run(format!("cannot inspect the network of {place} (exit code {code}); see the error above"))
             }
-            error => error,
+            _ => error,
         })?;
         if printed.is_ok() {
             printed = terminal::data_lines(super::faults::describe(action, &place, &lines));
@@ -219,9 +213,9 @@ fn connect() -> Result<Option<Connection>> {
 fn find_responsive() -> Result<Found> {
     match find()? {
         Found::Unresponsive(_) => Err(Error::environment(
-            "cannot reach the sandbox: it may be starting or stopping, or it may belong to another recorder version\n\
-             hint: try again, or stop it with `recorder down`",
-        )),
+            "cannot reach the sandbox: it may be starting or stopping, or it may belong to another recorder version",
+        )
+        .hint("try again, or stop it with `recorder down`")),
         found => Ok(found),
     }
 }
@@ -261,16 +255,12 @@ fn claim() -> Result<StateFolder> {
             Found::Nothing => {}
             Found::Up(folder, _) => {
                 let what = folder.state().map_or_else(|| "one is already running".into(), |state| state.to_string());
-                return Err(Error::usage(format!(
-                    "cannot start a second sandbox: {what}\n\
-                     hint: inspect it with `recorder status`, or stop it with `recorder down`"
-                )));
+                return Err(Error::usage(format!("cannot start a second sandbox: {what}"))
+                    .hint("inspect it with `recorder status`, or stop it with `recorder down`"));
             }
             Found::Unresponsive(_) => {
-                return Err(Error::usage(
-                    "cannot start a sandbox while another is starting or stopping\n\
-                     hint: try again, or stop it with `recorder down`",
-                ));
+                return Err(Error::usage("cannot start a sandbox while another is starting or stopping")
+                    .hint("try again, or stop it with `recorder down`"));
             }
         }
     }
@@ -323,7 +313,7 @@ fn signal(folder: &StateFolder, signal: Signal) {
 pub(super) fn print_addresses() -> Result<()> {
     let state = StateFolder::open()?.and_then(|folder| folder.state());
     let state = state.ok_or_else(|| {
-        Error::run("the sandbox exited immediately after starting\nhint: run `recorder doctor` to check this machine")
+        Error::run("the sandbox exited immediately after starting").hint("run `recorder doctor` to check this machine")
     })?;
     terminal::line(format_args!("{state}; stop it with `recorder down`"));
     for Listener { member, address } in &state.members {

@@ -40,14 +40,14 @@ pub fn serve() -> u8 {
                 let addresses = addresses.into_iter().filter(|_| mechanisms.contains(&Mechanism::Netem));
                 let installed = addresses.map(|address| netem::Tree::install(address, count));
                 let prepared = installed.collect::<Result<_>>().map(|installed| trees = installed);
-                let report = prepared.map_or_else(|error| failed(None, &error), |()| Report::Prepared);
+                let report = prepared.map_or_else(|error| failed(None, error), |()| Report::Prepared);
                 send(&recorder, &report);
             }
             Request::Inject(injection) => {
                 let id = injection.id;
                 match FaultThread::start(injection, recorder.clone()) {
                     Ok(started) => drop(faults.insert(id, started)),
-                    Err(error) => send(&recorder, &failed(Some(id), &error)),
+                    Err(error) => send(&recorder, &failed(Some(id), Error::new(error.to_string()))),
                 }
             }
             Request::Heal { id, .. } => {
@@ -86,7 +86,7 @@ impl FaultThread {
         let work = move || {
             crate::system::scheduling::wake_promptly();
             if let Err(error) = run_fault(&injection, &receiver, &recorder) {
-                send(&recorder, &failed(Some(injection.id), &error));
+                send(&recorder, &failed(Some(injection.id), error));
             }
         };
         let thread = std::thread::Builder::new().name("fault".into()).spawn(work)?;
@@ -189,8 +189,8 @@ fn wait_until(at_ns: i64) {
     }
 }
 
-fn failed(id: Option<u32>, error: &impl ToString) -> Report {
-    Report::Failed { id, message: error.to_string() }
+fn failed(id: Option<u32>, error: Error) -> Report {
+    Report::Failed { id, error }
 }
 
 fn send(recorder: &Connection, report: &Report) {

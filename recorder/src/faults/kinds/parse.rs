@@ -2,7 +2,7 @@
 
 use run_folder::spec::{BurstKind, Distribution, Effect, FaultKind, Maintenance};
 
-use crate::system::error::{OptionError, ValueError};
+use crate::system::error::{Error, OptionError};
 use crate::system::units::Amount;
 
 /// Returns the effect of a fault whose strength is `value` of the option `name`; `None` if it means no fault, which is
@@ -29,7 +29,7 @@ pub fn parse(
         FaultKind::Restart => strength.absent(Effect::Maintain { task: Maintenance::Restart })?,
         FaultKind::Replace => strength.absent(Effect::Maintain { task: Maintenance::Replace })?,
         FaultKind::Upgrade => {
-            let to = strength.parse("3.7", |value| value.as_str().parse().map_err(ValueError::new))?;
+            let to = strength.parse("3.7", |value| value.as_str().parse().map_err(Error::new))?;
             Effect::Maintain { task: Maintenance::Upgrade { to } }
         }
         _ if strength.is_zero() => return Ok(None),
@@ -64,11 +64,11 @@ impl Strength<'_> {
     }
 
     /// Parses the value, and suggests `example` if it is missing.
-    fn parse<T>(&self, example: &str, parse: impl Fn(&Amount) -> Result<T, ValueError>) -> Result<T, OptionError> {
+    fn parse<T>(&self, example: &str, parse: impl Fn(&Amount) -> Result<T, Error>) -> Result<T, OptionError> {
         let Some(value) = self.value else {
             return Err(OptionError::new(self.name, "is missing").hint(format!("add a value such as {example}")));
         };
-        parse(value).map_err(|error| error.for_option(self.name))
+        parse(value).map_err(|error| OptionError::invalid(self.name, error))
     }
 
     /// Returns `effect`, which has no strength, unless one was given.
@@ -82,24 +82,24 @@ impl Strength<'_> {
 }
 
 /// Parses the number of clients of a burst of load.
-fn parse_burst(text: &str, kind: BurstKind) -> Result<Effect, ValueError> {
+fn parse_burst(text: &str, kind: BurstKind) -> Result<Effect, Error> {
     // Each reader holds up to 32 MiB, in etcd and in the recorder.
     let clients_max = if kind == BurstKind::Read { 64 } else { 10_000 };
     match text.parse() {
         Ok(clients) if clients <= clients_max => Ok(Effect::Maintain { task: Maintenance::Burst { kind, clients } }),
-        _ => Err(ValueError::new(format!("the number of clients must be from 1 to {clients_max}, not {text:?}"))),
+        _ => Err(Error::new(format!("the number of clients must be from 1 to {clients_max}, not {text:?}"))),
     }
 }
 
 /// Parses bursts of loss in netem's format: `P,R[,1-H[,1-K]]`.
-fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
+fn parse_gemodel(text: &str) -> Result<Effect, Error> {
     let shares = text.split(',').map(|share| Amount::from(share.trim()).percent()).collect::<Result<Vec<_>, _>>()?;
     let (enter_percent, leave_percent, bad_loss_percent, good_loss_percent) = match shares[..] {
         [enter, leave] => (enter, leave, 100.0, 0.0),
         [enter, leave, bad_loss] => (enter, leave, bad_loss, 0.0),
         [enter, leave, bad_loss, good_loss] => (enter, leave, bad_loss, good_loss),
         _ => {
-            return Err(ValueError::new(format!(
+            return Err(Error::new(format!(
                 "expected 2 to 4 percentages for bursty loss, such as '1%,10%', not {text:?}"
             ))
             .hint(
@@ -109,11 +109,11 @@ fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
         }
     };
     if enter_percent <= 0.0 || leave_percent <= 0.0 {
-        return Err(ValueError::new("with a probability of 0%, a burst of packet loss would never start or never end")
+        return Err(Error::new("with a probability of 0%, a burst of packet loss would never start or never end")
             .hint("set the first two percentages above 0%"));
     }
     if bad_loss_percent <= 0.0 && good_loss_percent <= 0.0 {
-        return Err(ValueError::new(format!(
+        return Err(Error::new(format!(
             "{text:?} would drop no packets, because the loss is 0% both during and between bursts"
         )));
     }
@@ -121,15 +121,14 @@ fn parse_gemodel(text: &str) -> Result<Effect, ValueError> {
 }
 
 /// Parses reordering: the share of packets that overtake others, and the delay of the others.
-fn parse_reorder(text: &str) -> Result<Effect, ValueError> {
+fn parse_reorder(text: &str) -> Result<Effect, Error> {
     let (share, time) = text.split_once(',').ok_or_else(|| {
-        ValueError::new(format!("{text:?} is missing the delay"))
-            .hint("use a percentage and a delay, such as '25%,10ms'")
+        Error::new(format!("{text:?} is missing the delay")).hint("use a percentage and a delay, such as '25%,10ms'")
     })?;
     let reorder_percent = Amount::from(share.trim()).percent()?;
     let delay_us = Amount::from(time.trim()).time_us()?;
     if delay_us == 0 || reorder_percent >= 100.0 {
-        return Err(ValueError::new("reorder needs a delay above 0 and a percentage below 100%"));
+        return Err(Error::new("reorder needs a delay above 0 and a percentage below 100%"));
     }
     Ok(Effect::Reorder { reorder_percent, delay_us })
 }

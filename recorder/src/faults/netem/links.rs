@@ -21,19 +21,18 @@ const TRIAL: &str = "laggard-try";
 /// Returns `tc` or `ip`, both of iproute2.
 ///
 /// # Errors
-/// [`Error::Environment`] that says what to install.
+/// An environment error that says what to install.
 pub(super) fn tool(name: &str) -> Result<Tool> {
     Tool::find(name, &["-batch", "-"]).ok_or_else(|| {
-        Error::environment(format!(
-            "netem faults need `{name}`, which is not on PATH\nhint: install it with `apt install iproute2`"
-        ))
+        Error::environment(format!("netem faults need `{name}`, which is not on PATH"))
+            .hint("install it with `apt install iproute2`")
     })
 }
 
 /// Checks that the programs are installed.
 ///
 /// # Errors
-/// [`Error::Environment`] that says what to install.
+/// An environment error that says what to install.
 pub fn check_programs() -> Result<()> {
     tool("tc").and(tool("ip")).map(drop)
 }
@@ -53,9 +52,9 @@ pub fn try_here() -> Result<()> {
         ip.run(&format!("link del {TRIAL}")).and(tried)
     });
     tried.map_err(|error| {
-        Error::environment(format!(
-            "netem is not available: {error}\nhint: check that the kernel has the sch_netem module"
-        ))
+        Error::environment(error)
+            .context("netem is not available")
+            .hint("check that the kernel has the sch_netem module")
     })
 }
 
@@ -71,7 +70,7 @@ impl Tree {
     /// received packets can be redirected.
     ///
     /// # Errors
-    /// [`Error::Run`] when something else is there already, or the kernel refuses.
+    /// A run error when something else is there already, or the kernel refuses.
     pub fn install(address: Ipv4Addr, faults: u16) -> Result<Self> {
         if !(1..=FAULTS_MAX).contains(&faults) {
             return Err(Error::run(format!(
@@ -84,10 +83,12 @@ impl Tree {
         if let Some(other) = found.iter().find(|qdisc| qdisc.is_added() && !has_ours) {
             return Err(Error::run(format!(
                 "interface {link} ({address}) has a {} qdisc that Laggard did not add and that would distort the \
-                 results\n\
-                 hint: inspect it with `recorder faults show` and remove it with `recorder faults clear --all`; on a \
-                 remote host, run `tc qdisc del dev {link} root`",
+                 results",
                 other.kind
+            ))
+            .hint(format!(
+                "inspect it with `recorder faults show` and remove it with `recorder faults clear --all`; on a \
+                 remote host, run `tc qdisc del dev {link} root`"
             )));
         }
         let tree = Self { tc, link };

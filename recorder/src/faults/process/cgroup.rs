@@ -77,9 +77,9 @@ pub fn try_here() -> Result<()> {
         )
     };
     attempt().map_err(|error| {
-        Error::environment(format!(
-            "cannot limit CPU time with cgroups: {error}\nhint: run as root, or use --mechanism signals"
-        ))
+        Error::environment(error)
+            .context("cannot limit CPU time with cgroups")
+            .hint("run as root, or use --mechanism signals")
     })
 }
 
@@ -87,7 +87,7 @@ pub fn try_here() -> Result<()> {
 /// cleared, one a line; nothing if control groups are not visible here.
 ///
 /// # Errors
-/// [`Error::Environment`] that names each group that cannot be cleared, after all others were.
+/// An environment error that names each group that cannot be cleared, after all others were.
 pub fn clear_left() -> Result<Vec<String>> {
     Groups::find().clear_left()
 }
@@ -106,7 +106,7 @@ impl Groups {
     /// Removes the groups of fault processes that are gone. Returns what was removed, one a line.
     ///
     /// # Errors
-    /// [`Error::Environment`] that names each group that cannot be removed, after all others were.
+    /// An environment error that names each group that cannot be removed, after all others were.
     pub fn clear_left(&self) -> Result<Vec<String>> {
         let Some(hierarchy) = &self.0 else { return Ok(Vec::new()) };
         let folders = hierarchy.folders_named(group::PREFIX);
@@ -130,7 +130,8 @@ pub(super) struct Limit {
 
 impl Limit {
     pub(super) fn prepare(process: Proc, percent: f64, id: u32) -> Result<Self> {
-        let named = |error: Error| Error::run(format!("cannot limit the CPU time of {}: {error}", process.name()));
+        let named =
+            |error: Error| Error::run(error).context(format_args!("cannot limit the CPU time of {}", process.name()));
         let hierarchy = Hierarchy::find().map_err(named)?;
         let mut group = Group::make(&hierarchy, process.pid(), &id.to_string()).map_err(named)?;
         group.take_in(process.pid()).map_err(named)?;

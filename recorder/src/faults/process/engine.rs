@@ -50,7 +50,7 @@ fn own_runtime() -> Result<Runtime> {
 /// It blocks for about 10 ms for each mark, and can be called from any thread.
 ///
 /// # Errors
-/// [`Error::Environment`] that names each mark that cannot be read, or whose engine refuses or does not answer, after
+/// An environment error that names each mark that cannot be read, or whose engine refuses or does not answer, after
 /// all others were undone; such a mark stays.
 pub fn clear_left() -> Result<Vec<String>> {
     let left = Mark::left(&marks::usual_folder())?;
@@ -140,14 +140,17 @@ fn settle(mark: Mark, contents: &MarkContents, undone: Result<Option<Undone>>) -
             Change::Paused => "paused",
             Change::Limited(_) => "CPU-limited",
         };
-        Error::environment(format!(
-            "cannot remove the fault recorded in {}, so container {} ({}) may still be {state}: {error}\n\
-             hint: remove this file if that container or the Docker engine at {} no longer exists",
-            mark.path().display(),
-            contents.container,
-            contents.name,
-            contents.socket
-        ))
+        Error::environment(error)
+            .context(format_args!(
+                "cannot remove the fault recorded in {}, so container {} ({}) may still be {state}",
+                mark.path().display(),
+                contents.container,
+                contents.name
+            ))
+            .hint(format!(
+                "remove this file if that container or the Docker engine at {} no longer exists",
+                contents.socket
+            ))
     })?;
     mark.remove();
     Ok(undone)
@@ -200,9 +203,9 @@ impl ContainerFault {
         let name = &process.name;
         let ProcessKind::Container(container) = &process.form else {
             return Err(Error::run(format!(
-                "{name} is a plain process, but --mechanism engine only works on containers\n\
-                 hint: use --mechanism signals"
-            )));
+                "{name} is a plain process, but --mechanism engine only works on containers"
+            ))
+            .hint("use --mechanism signals"));
         };
         let (state, before) = runtime
             .block_on(async { Ok::<_, Error>((engine.state(container).await?, engine.cpu_limit(container).await?)) })?;
@@ -214,11 +217,11 @@ impl ContainerFault {
             Effect::Pause => (Change::Paused, None),
             Effect::Cpu { .. } if inside.is_none() => {
                 return Err(Error::environment(format!(
-                    "{name}: cannot measure the container's CPU usage to confirm the fault, because the Docker engine \
-                     at {} runs on another machine or in a container\n\
-                     hint: run the recorder on the Docker host",
+                    "{name}: cannot measure the container's CPU usage to confirm the fault, because the Docker \
+                     engine at {} runs on another machine or in a container",
                     engine.socket()
-                )));
+                ))
+                .hint("run the recorder on the Docker host"));
             }
             Effect::Cpu { cpu_percent } => (Change::Limited(before), Some(cpu_percent)),
             other => {

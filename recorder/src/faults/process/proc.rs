@@ -24,7 +24,7 @@ impl Proc {
     /// Returns the process of a member.
     ///
     /// # Errors
-    /// [`Error::Run`] when it is a container, has ended, or shares its process group with others, which would be hit
+    /// A run error when it is a container, has ended, or shares its process group with others, which would be hit
     /// too.
     pub(super) fn of(member: &MemberProcess) -> Result<Self> {
         let name = member.name.clone();
@@ -33,9 +33,9 @@ impl Proc {
             ProcessKind::ProcessOfOthers(pid) => (pid, false),
             ProcessKind::Container(_) => {
                 return Err(Error::run(format!(
-                    "{name} is a container, so this fault must be injected through Docker\n\
-                     hint: use --mechanism engine"
-                )));
+                    "{name} is a container, so this fault must be injected through Docker"
+                ))
+                .hint("use --mechanism engine"));
             }
         };
         let ended = || Error::run(format!("{name}: process {pid} has exited"));

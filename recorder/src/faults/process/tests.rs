@@ -213,7 +213,7 @@ fn a_control_group_that_a_holder_left_is_cleared_and_one_in_use_is_not() {
     let used = Busy::start();
     let fault = injected(&used.injection(Mechanism::Cgroup, Effect::Cpu { cpu_percent: 10.0 }));
     let again = prepare(&used.injection(Mechanism::Cgroup, Effect::Cpu { cpu_percent: 30.0 })).err().unwrap();
-    assert!(matches!(again, crate::system::error::Error::Run(_)), "{again}");
+    assert!(again.kind() == crate::system::error::ErrorKind::Run, "{again}");
     assert!(again.to_string().contains("is already limited by another fault"), "{again}");
 
     let cleared = once_unlocked(|| Some(release(&injection).unwrap()).filter(|cleared| !cleared.is_empty()));

@@ -58,7 +58,7 @@ impl Filter {
     /// Returns the installed programs, the best ones first.
     ///
     /// # Errors
-    /// [`Error::Environment`] that says what to install when there are none.
+    /// An environment error that says what to install when there are none.
     pub fn find() -> Result<Vec<Self>> {
         let programs = [
             (&iptables::SYNTAX, Family::Ipv4, "iptables-legacy-restore", "iptables-legacy-save"),
@@ -73,9 +73,9 @@ impl Filter {
         });
         match found.collect::<Vec<_>>() {
             none if none.is_empty() => Err(Error::environment(
-                "intercepting packets for network faults needs iptables or nft, but neither is on PATH\n\
-                 hint: install one, for example with `apt install iptables`",
-            )),
+                "intercepting packets for network faults needs iptables or nft, but neither is on PATH",
+            )
+            .hint("install one, for example with `apt install iptables`")),
             found => Ok(found),
         }
     }
@@ -83,22 +83,21 @@ impl Filter {
     /// Creates the chains, which no packet enters yet, with the first programs that work with this kernel.
     ///
     /// # Errors
-    /// [`Error::Run`] with what each of them says.
+    /// A run error with what each of them says.
     pub(super) fn prepare(chains: &Chains) -> Result<Self> {
         let mut refused = Vec::new();
         for filter in Self::find()?.into_iter().filter(|filter| filter.family == chains.family) {
             match filter.change.run(&(filter.syntax.create)(chains)) {
                 Ok(()) => return Ok(filter),
-                Err(error) => refused.push(error.to_string()),
+                Err(error) => refused.push(error),
             }
         }
         if refused.is_empty() {
             let program = iptables::program(chains.family);
-            return Err(Error::environment(format!(
-                "neither {program} nor nft is on PATH\nhint: install one, for example with `apt install iptables`"
-            )));
+            return Err(Error::environment(format!("neither {program} nor nft is on PATH"))
+                .hint("install one, for example with `apt install iptables`"));
         }
-        Err(Error::run(refused.join("; ")))
+        Err(Error::run(Error::join(refused)))
     }
 
     /// Starts the program for a change that follows later.
@@ -132,7 +131,7 @@ impl Filter {
     /// Returns the recorder's rules in the calling thread's network namespace, of every syntax, one a line.
     ///
     /// # Errors
-    /// [`Error::Run`] when they can be read by no program.
+    /// A run error when they can be read by no program.
     pub fn left_behind() -> Result<Vec<String>> {
         Self::each_readable(&Self::find()?, |filter, shown| Ok((filter.syntax.left_behind)(shown, filter.family)))
     }
@@ -140,7 +139,7 @@ impl Filter {
     /// Removes the recorder's rules and chains, of every syntax. Returns what was removed, one a line.
     ///
     /// # Errors
-    /// [`Error::Run`] when no program can read them, or when those of one syntax cannot be removed; the others are
+    /// A run error when no program can read them, or when those of one syntax cannot be removed; the others are
     /// removed all the same.
     pub fn clear_left_behind() -> Result<Vec<String>> {
         Self::each_readable(&Self::find()?, |filter, shown| {
@@ -156,18 +155,18 @@ impl Filter {
     /// [`Self::prepare`].
     ///
     /// # Errors
-    /// [`Error::Run`] with all messages when no rules can be read; otherwise the errors of `act`, after it was called
+    /// A run error with all messages when no rules can be read; otherwise the errors of `act`, after it was called
     /// for all.
     fn each_readable(filters: &[Self], act: impl Fn(&Self, &str) -> Result<Vec<String>>) -> Result<Vec<String>> {
         let (mut acted, mut unreadable) = (Vec::new(), Vec::new());
         for filter in filters {
             match filter.show.output(filter.syntax.show) {
                 Ok(shown) => acted.push(act(filter, &shown)),
-                Err(error) => unreadable.push(error.to_string()),
+                Err(error) => unreadable.push(error),
             }
         }
         if acted.is_empty() {
-            return Err(Error::run(unreadable.join("; ")));
+            return Err(Error::run(Error::join(unreadable)));
         }
         all_done(acted)
     }

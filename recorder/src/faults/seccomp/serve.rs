@@ -59,7 +59,7 @@ impl Serving {
         let served = self.serve();
         if let (Err(error), Some(recorder)) = (&served, &self.recorder) {
             let message = format!("cannot handle seccomp notifications: {error}");
-            let _ = recorder.send(&Report::Failed { id: None, message });
+            let _ = recorder.send(&Report::Failed { id: None, error: message.into() });
         }
         served
     }

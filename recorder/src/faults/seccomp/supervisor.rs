@@ -18,6 +18,7 @@ use crate::faults::fault_process::serve::SILENCE_MAX_NS;
 use crate::faults::protocol::{Counters, HealReason, Injection, ProcessCounters, Report, Request};
 use crate::faults::shape::Changes;
 use crate::system::clock::monotonic_ns;
+use crate::system::error::Error;
 
 /// A supervisor with its listeners and held calls.
 #[derive(Debug, Default)]
@@ -150,9 +151,8 @@ impl Supervisor {
             (Request::Inject(Injection { id, .. }), Some(_)) => {
                 self.reports.push(Report::Failed {
                     id: Some(id),
-                    message: "another fsync fault is already active on this member\n\
-                         hint: schedule the faults one after the other, or use different targets"
-                        .into(),
+                    error: Error::new("another fsync fault is already active on this member")
+                        .hint("schedule the faults one after the other, or use different targets"),
                 });
             }
             (Request::Inject(injection), none) => *none = Some(Fault::new(injection, now_ns)),

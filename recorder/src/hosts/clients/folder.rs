@@ -113,15 +113,14 @@ impl UsedFolder {
     }
 
     /// Adds to the message of an error where the results are, and how to get them.
-    pub(super) fn with_location(&self, problem: &str) -> String {
+    pub(super) fn with_location(&self, error: Error) -> Error {
         let host = self.0.ssh.host();
         let results = self.0.results_path();
-        format!(
-            "{problem}; the results are still in {results} on {host}\n\
-             hint: copy them with `scp -r {} NEW_FOLDER`, then remove {} on that host",
+        error.map_message(|message| format!("{message}; the results are still in {results} on {host}")).hint(format!(
+            "copy them with `scp -r {} NEW_FOLDER`, then remove {} on that host",
             quoted(&format!("{host}:{results}")),
             self.path()
-        )
+        ))
     }
 }
 
@@ -144,7 +143,11 @@ impl Location {
     /// A failure is only a warning, because it must not hide the outcome of the command.
     async fn remove(&self) {
         if let Err(error) = self.ssh.run(r#"rm -rf "$1""#, &[&self.path], Stdio::null()).await {
-            terminal::line(format_args!("warning: cannot remove {}, which is no longer needed, on {error}", self.path));
+            terminal::line(format_args!(
+                "warning: cannot remove {}, which is no longer needed, on {}",
+                self.path,
+                error.one_line()
+            ));
         }
     }
 }

@@ -83,10 +83,8 @@ impl<'a> Combination<'a> {
         if self.get("fault").is_none() {
             return Err(self.file.error(
                 window.line,
-                format!(
-                    "`{WINDOW}` sets the timing of a fault, but this block has no fault\n\
-                     hint: set `fault`, or remove `{WINDOW}`"
-                ),
+                Error::new(format!("`{WINDOW}` sets the timing of a fault, but this block has no fault"))
+                    .hint(format!("set `fault`, or remove `{WINDOW}`")),
             ));
         }
         if options.fault == FaultKind::None {
@@ -95,7 +93,8 @@ impl<'a> Combination<'a> {
         if let Some(Setting { key, line, .. }) = self.get("at").or(self.get("for")) {
             return Err(self.file.error(
                 *line,
-                format!("`{key}` and `{WINDOW}` both set the timing of the fault\nhint: use only one of them"),
+                Error::new(format!("`{key}` and `{WINDOW}` both set the timing of the fault"))
+                    .hint("use only one of them"),
             ));
         }
         match (window.text, options.duration) {
@@ -103,7 +102,7 @@ impl<'a> Combination<'a> {
             ("mid", Some(duration)) => Ok(Some(Millis(duration.0 / 3))),
             ("mid", None) => Err(self.file.error(
                 window.line,
-                "window = \"mid\" requires a run duration\nhint: set one, for example duration = \"30s\"",
+                Error::new("window = \"mid\" requires a run duration").hint("set one, for example duration = \"30s\""),
             )),
             (other, _) => {
                 Err(self.file.error(window.line, format!("{WINDOW} must be \"full\" or \"mid\", not {other:?}")))
@@ -126,7 +125,7 @@ impl<'a> Combination<'a> {
     /// Adds the line of the error's option, or of the block if the plan does not set that option.
     fn locate(&self, error: &OptionError) -> Error {
         let setting = self.settings.iter().find(|setting| setting.is_cause_of(error));
-        self.file.error(setting.map_or(self.block.line, |setting| setting.line), error)
+        self.file.error(setting.map_or(self.block.line, |setting| setting.line), error.clone())
     }
 
     /// Returns the baseline: the settings without those of the fault, with the clients at the same members.

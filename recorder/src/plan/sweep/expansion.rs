@@ -8,7 +8,7 @@ use super::combination::{Combination, Setting};
 use super::{RUNS_MAX, labels};
 use crate::cli::ETCD_KEYS;
 use crate::plan::file::{Block, Combine, Factor, PlanFile};
-use crate::system::error::Result;
+use crate::system::error::{Error, Result};
 
 /// The values of one key.
 type List<'a> = Vec<Setting<'a>>;
@@ -41,10 +41,8 @@ impl<'a> Expansion<'a> {
             };
             count = count.saturating_add(rows.saturating_mul(etcd_count));
             if count > RUNS_MAX {
-                let problem = format!(
-                    "the lists of option values expand to more than {RUNS_MAX} runs\n\
-                     hint: use fewer values, or set combine = \"zip\""
-                );
+                let problem = Error::new(format!("the lists of option values expand to more than {RUNS_MAX} runs"))
+                    .hint("use fewer values, or set combine = \"zip\"");
                 return Err(file.error(block.line, problem));
             }
             blocks.push((block, lists));
@@ -83,10 +81,8 @@ fn block_lists<'a>(file: &'a PlanFile, block: &'a Block, duration: Option<&'a st
     match lists.iter().map(|list| list[0]).find(|setting| ETCD_KEYS.contains(&setting.key)) {
         Some(Setting { key, line, .. }) if !file.etcd.is_empty() => Err(file.error(
             line,
-            format!(
-                "`{key}` cannot be set here, because the plan has [[etcd]] blocks\n\
-                 hint: move the setting to the [[etcd]] blocks"
-            ),
+            Error::new(format!("`{key}` cannot be set here, because the plan has [[etcd]] blocks"))
+                .hint("move the setting to the [[etcd]] blocks"),
         )),
         _ => Ok(lists),
     }
@@ -121,12 +117,8 @@ fn longest(lists: &[List<'_>]) -> usize {
 fn zipped_length(file: &PlanFile, lists: &[List<'_>]) -> Result<usize> {
     let longest = longest(lists);
     let Some(odd) = lists.iter().find(|list| ![1, longest].contains(&list.len())) else { return Ok(longest) };
-    let problem = format!(
-        "{} has {} values, but another list has {longest}\n\
-         hint: combine = \"zip\" requires lists of the same length",
-        odd[0].key,
-        odd.len()
-    );
+    let problem = Error::new(format!("{} has {} values, but another list has {longest}", odd[0].key, odd.len()))
+        .hint("combine = \"zip\" requires lists of the same length");
     Err(file.error(odd[0].line, problem))
 }
 

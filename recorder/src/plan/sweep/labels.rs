@@ -8,7 +8,7 @@ use run_folder::units::Quantity;
 use super::combination::Setting;
 use crate::app::secrets;
 use crate::plan::file::{Located, PlanFile};
-use crate::system::error::Result;
+use crate::system::error::{Error, Result};
 
 /// Fills in a template: `{key}` is the value without characters that labels cannot have, `{key.number}` the number in
 /// it. Those of `etcd_keys` that it does not name are appended, so that an `[[etcd]]` block suffices to compare versions.
@@ -28,10 +28,8 @@ pub(super) fn fill(
         let Some(setting) = settings.iter().find(|setting| setting.key == number_key.unwrap_or(name)) else {
             return Err(file.error(
                 template.line,
-                format!(
-                    "label uses the placeholder {{{name}}}, but this block does not set that option\n\
-                     hint: set the option, or remove the placeholder"
-                ),
+                Error::new(format!("label uses the placeholder {{{name}}}, but this block does not set that option"))
+                    .hint("set the option, or remove the placeholder"),
             ));
         };
         let text = shown(file, setting);

@@ -71,9 +71,11 @@ impl MemberSampler {
         let mut client = match client(member.location.sockets(), member.own_address).await {
             Ok(client) => client,
             Err(error) => {
-                return lock(&self.coverage)
-                    .failures
-                    .push(format!("cannot monitor the status of {}: {error}", member.name));
+                return lock(&self.coverage).failures.push(format!(
+                    "cannot monitor the status of {}: {}",
+                    member.name,
+                    error.one_line()
+                ));
             }
         };
         let mut ticker = Ticker::new(Slot::Status, STATUS_INTERVAL, self.clock, &self.sink);

@@ -83,14 +83,12 @@ impl FaultProcesses {
         for _ in sites {
             let report = tokio::time::timeout(PREPARE_MAX, prepared.recv()).await;
             match report.map_err(|_| {
-                Error::run(
-                    "timed out waiting for a fault injector to start\n\
-                     hint: check whether its process or container is paused",
-                )
+                Error::run("timed out waiting for a fault injector to start")
+                    .hint("check whether its process or container is paused")
             })? {
                 Some((_, Report::Prepared)) => {}
-                Some((site, Report::Failed { message, .. })) => return Err(started.failed(site, &message)),
-                Some((site, other)) => return Err(started.failed(site, &format!("unexpected response: {other:?}"))),
+                Some((site, Report::Failed { error, .. })) => return Err(started.failed(site, error)),
+                Some((site, other)) => return Err(started.failed(site, format!("unexpected response: {other:?}"))),
                 None => return Err(Error::run("the fault injector processes exited unexpectedly")),
             }
         }
@@ -123,8 +121,8 @@ impl FaultProcesses {
     }
 
     /// Returns the error for what a fault process could not do.
-    pub(super) fn failed(&self, site: Site, problem: &str) -> Error {
-        Error::run(format!("the fault injector {} failed: {problem}", self.place(site)))
+    pub(super) fn failed(&self, site: Site, problem: impl Into<Error>) -> Error {
+        Error::run(problem).context(format_args!("the fault injector {} failed", self.place(site)))
     }
 
     /// Returns a site's name for messages.

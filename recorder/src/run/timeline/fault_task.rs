@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use run_folder::FaultEvent;
-use run_folder::message::one_line;
 use run_folder::spec::{Attachment, Effect, FaultSpec, Peer, Scope, Target};
 
 use super::window::{self, Stretch, WindowResult};
@@ -67,9 +66,9 @@ pub(super) async fn execute(
             run.release(number);
             if done.is_empty() {
                 return Err(Error::run(
-                    "the fault was not injected: it was scheduled to end before the recorder was ready to start it\n\
-                     hint: make the fault last longer, or leave more time between faults",
-                ));
+                    "the fault was not injected: it was scheduled to end before the recorder was ready to start it",
+                )
+                .hint("make the fault last longer, or leave more time between faults"));
             }
             break HealReason::Asked;
         }
@@ -138,10 +137,7 @@ pub(super) async fn wait_for_time(fault: &FaultSpec, at_ns: i64, run: &Run<'_>, 
         () = run.context.clock.sleep_until(at_ns - PREPARE_AHEAD_NS) => Ok(()),
         () = over.wait(false) => {
             let at_s = fault.at_ms as f64 / 1000.0;
-            Err(Error::run(format!(
-                "the workload finished before the fault was due to start at {at_s} s\n\
-                 hint: make the run longer, or start the fault earlier"
-            )))
+            Err(Error::run(format!("the workload finished before the fault was due to start at {at_s} s")).hint("make the run longer, or start the fault earlier"))
         }
     }
 }
@@ -169,14 +165,10 @@ pub(super) async fn choose_targets<'a>(
             Some(found) => break found,
             None if context.clock.now_ns() > deadline_ns || over.is_stopped() => {
                 return Err(Error::run(match stretch.leader {
-                    Some(_) => {
-                        "cannot inject the fault, because the leader is not listed in --endpoints\n\
-                         hint: list all members in --endpoints"
-                    }
-                    None => {
-                        "cannot select the fault target, because the cluster has no leader\n\
-                         hint: select members by name instead of by role"
-                    }
+                    Some(_) => Error::new("cannot inject the fault, because the leader is not listed in --endpoints")
+                        .hint("list all members in --endpoints"),
+                    None => Error::new("cannot select the fault target, because the cluster has no leader")
+                        .hint("select members by name instead of by role"),
                 }));
             }
             None => tokio::time::sleep(LEADER_POLL).await,
@@ -221,9 +213,9 @@ fn attach_clients(
         if fault.scope == Scope::Clients {
             return Err(Error::run(format!(
                 "cannot inject a fault between the clients and {name}, because the clients share {name}'s network \
-                 namespace\n\
-                 hint: use a different --client-at, --target or --scope"
-            )));
+                 namespace"
+            ))
+            .hint("use a different --client-at, --target or --scope"));
         }
         if fault.effect != Effect::Null {
             injected.warnings.push(format!(
@@ -310,7 +302,7 @@ async fn keep_in_force(
         event.cleared_ns = event.applied_ns.map(|_| cleared_ns);
         if let Err(error) = &held {
             event.confirmed = Some(false);
-            event.evidence = one_line(&error.to_string());
+            event.evidence = error.one_line();
         }
     }
     run.record(&events);
@@ -328,10 +320,9 @@ async fn release(injections: Vec<Injection>) {
             Ok(lines) => {
                 lines.iter().for_each(|line| terminal::line(format_args!("note: cleaning up after the fault: {line}")))
             }
-            Err(error) => terminal::line(format_args!(
-                "warning: a member may still be paused or throttled: {}",
-                one_line(&error.to_string())
-            )),
+            Err(error) => {
+                terminal::line(format_args!("warning: a member may still be paused or throttled: {}", error.one_line()))
+            }
         }
     }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use run_folder::message::one_line;
 use run_folder::spec::{FaultSpec, Maintenance};
 
 use super::fault_task::{choose_targets, conclude, wait_for_time};
@@ -53,10 +52,10 @@ pub(super) async fn execute(
         due_ns = context.clock.now_ns();
         // There was no planned end, so that it is never late.
         (event.cleared_ns, event.asked_clear_ns, event.clear_confirmed_ns) = (Some(due_ns), Some(due_ns), Some(due_ns));
-        let MaintenanceResult { seen, killed } = result.unwrap_or_else(|error| Err(error.to_string()).into());
+        let MaintenanceResult { seen, killed } = result.unwrap_or_else(|error| Err(error.one_line()).into());
         event.confirmed = Some(seen.is_ok());
         event.confirmed_ns = seen.is_ok().then_some(due_ns);
-        event.evidence = seen.unwrap_or_else(|problem| one_line(&Request::Maintenance(task).explain(problem)));
+        event.evidence = seen.unwrap_or_else(|problem| Request::Maintenance(task).explain(problem));
         if let Some(killed) = killed {
             let name = &context.cluster.members[event.target as usize].name;
             event.evidence = format!("the member {killed}; {}", event.evidence);

@@ -254,9 +254,9 @@ impl Watch<'_> {
                 }
             }
             Report::Prepared => {}
-            Report::Failed { message, .. } => {
+            Report::Failed { error, .. } => {
                 self.ended.push(site);
-                return Err(self.channel.fault_processes.failed(site, &message));
+                return Err(self.channel.fault_processes.failed(site, error));
             }
         }
         Ok(())
@@ -298,10 +298,8 @@ impl Watch<'_> {
         let silent = self.sites.iter().filter(|site| !self.ended.contains(site));
         let places: Vec<_> = silent.map(|site| self.channel.fault_processes.place(*site)).collect();
         let places = places.join(" and ");
-        Error::run(format!(
-            "timed out waiting for the fault injector {places} to report {what}\n\
-             hint: check whether its process or container is paused"
-        ))
+        Error::run(format!("timed out waiting for the fault injector {places} to report {what}"))
+            .hint("check whether its process or container is paused")
     }
 }
 

@@ -1,9 +1,10 @@
 //! Parses a flag of etcd in the forms that people copy from command lines, unit files and environment files.
 
+use crate::system::error::{Error, Result};
 use run_folder::units::{Quantity, Unit};
 
 /// Returns the name and the value that etcd takes. The error lacks the name of the option.
-pub fn parse(text: &str) -> Result<(String, String), String> {
+pub fn parse(text: &str) -> Result<(String, String)> {
     let text = text.trim_start();
     let has_dashes = text.starts_with('-');
     let (name, value) = match text.split_once(|c| c == '=' || (has_dashes && c == ' ')) {
@@ -16,10 +17,10 @@ pub fn parse(text: &str) -> Result<(String, String), String> {
     };
     let name = name.replace('_', "-");
     if name.is_empty() || !name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-') {
-        return Err("invalid etcd flag name\nhint: use NAME=VALUE, for example election-timeout=5000".to_owned());
+        return Err(Error::new("invalid etcd flag name").hint("use NAME=VALUE, for example election-timeout=5000"));
     }
     if super::is_reserved(&name) {
-        return Err("this flag is set by the recorder and cannot be overridden\nhint: remove the flag".to_owned());
+        return Err(Error::new("this flag is set by the recorder and cannot be overridden").hint("remove the flag"));
     }
     let value = match (value, integer_unit(&name)) {
         (Some(value), Some((unit, expected))) => {
@@ -29,7 +30,7 @@ pub fn parse(text: &str) -> Result<(String, String), String> {
         // A switch, such as --unsafe-no-fsync.
         (None, None) => "true".to_owned(),
         (None, Some(_)) => {
-            return Err("the flag has no value\nhint: use NAME=VALUE, for example election-timeout=5000".to_owned());
+            return Err(Error::new("the flag has no value").hint("use NAME=VALUE, for example election-timeout=5000"));
         }
     };
     Ok((name, value))

@@ -82,7 +82,7 @@ pub(super) fn run_cluster(
 }
 
 fn interrupted(by: &str) -> Error {
-    Error::Interrupted(format!("interrupted by {by}; the cluster was not started"))
+    Error::interrupted(format!("interrupted by {by}; the cluster was not started"))
 }
 
 /// The cluster that commands refer to.
@@ -132,7 +132,7 @@ impl Served {
     async fn act(&self, action: MemberAction, member: &str) -> Result<Option<ForcedKill>> {
         let known = self.cluster.members.iter().position(|known| known.name == member);
         let index = known.ok_or_else(|| {
-            Error::usage(format!("unknown member {member}\nhint: list the members with `recorder status`"))
+            Error::usage(format!("unknown member {member}")).hint("list the members with `recorder status`")
         })?;
         self.cluster.platform.act(index, action).await
     }
@@ -173,7 +173,8 @@ impl Served {
             None if at == CLIENT => &self.cluster.client,
             None => {
                 let names = self.member_names().join(", ");
-                return Err(Error::usage(format!("--at: unknown location {at:?}\nhint: use one of {CLIENT}, {names}")));
+                return Err(Error::usage(format!("--at: unknown location {at:?}"))
+                    .hint(format!("use one of {CLIENT}, {names}")));
             }
         };
         // The path refers to the thread that opens it.

@@ -63,10 +63,10 @@ impl Networks {
             }
             if Instant::now() > kill_time + EXIT_TIMEOUT {
                 return Err(Error::run(format!(
-                    "cannot stop these programs in the sandbox's network: {}\n\
-                     hint: run `kill -9 PID` as the user who owns them",
+                    "cannot stop these programs in the sandbox's network: {}",
                     describe(&remaining)
-                )));
+                ))
+                .hint("run `kill -9 PID` as the user who owns them"));
             }
             // In every round, because they may have forked.
             if Instant::now() > kill_time {

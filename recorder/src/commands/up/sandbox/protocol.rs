@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use crate::discovery::member_status::ClusterStatus;
 use crate::etcd::action::{ACTION_TIMEOUT, MemberAction};
 use crate::etcd::problem::Problem;
-use crate::system::error::{Error, Result, exit_code};
+use crate::system::error::{Error, Result};
 use crate::system::messages::{self, Connection};
 
 /// Time limit for a request, and for its answer unless it is an action on a member.
@@ -57,35 +57,21 @@ impl StatusResponse {
     }
 }
 
-/// Why the daemon refuses a request, and the exit code for the command.
-#[derive(Serialize, Deserialize)]
-struct Refusal {
-    message: String,
-    code: u8,
-}
-
 /// Sends a request to the daemon, and returns the answer with the attached files. See [`Request`] for its type.
 pub(super) fn ask<T: DeserializeOwned>(daemon: &Connection, request: &Request) -> Result<(T, Vec<OwnedFd>)> {
     let timeout = if matches!(request, Request::Act { .. }) { ACTION_TIMEOUT } else { MESSAGE_TIMEOUT };
     let why = match daemon.send(request).and_then(|()| daemon.receive_within(timeout)) {
         Ok(Some((Ok(answer), files))) => return Ok((answer, files)),
-        Ok(Some((Err(Refusal { message, code }), _))) => {
-            return Err(match code {
-                exit_code::ENVIRONMENT => Error::environment(message),
-                exit_code::USAGE => Error::usage(message),
-                _ => Error::run(message),
-            });
-        }
+        Ok(Some((Err(error), _))) => return Err(error),
         Ok(None) => "connection closed".to_owned(),
         Err(error) if error.kind() == io::ErrorKind::TimedOut => format!("timed out after {} s", timeout.as_secs()),
         Err(error) => error.to_string(),
     };
-    Err(Error::run(format!("the sandbox daemon is not responding: {why}\nhint: stop it with `recorder down`")))
+    Err(Error::run(format!("the sandbox daemon is not responding: {why}")).hint("stop it with `recorder down`"))
 }
 
 /// Sends the answer to a command's request.
 pub(super) fn respond(command: &Connection, answer: Result<impl Serialize>, files: &[OwnedFd]) {
-    let answer = answer.map_err(|error| Refusal { message: error.to_string(), code: error.code() });
     // Fails if the command has ended.
     let _ = command.send_with(&answer, files);
 }
@@ -98,10 +84,8 @@ pub(super) async fn request(command: &Connection) -> Option<Request> {
     }
     tokio::time::timeout(MESSAGE_TIMEOUT, messages::wait_for(command)).await.ok()?.ok()?;
     command.receive().unwrap_or_else(|_| {
-        let refusal = Error::usage(
-            "the cluster was started by another version of the recorder\n\
-             hint: use that version, or restart the cluster with `recorder down` and `recorder up`",
-        );
+        let refusal = Error::usage("the cluster was started by another version of the recorder")
+            .hint("use that version, or restart the cluster with `recorder down` and `recorder up`");
         respond(command, Err::<(), _>(refusal), &[]);
         None
     })

@@ -22,7 +22,7 @@ use crate::cli::up::UpCommand;
 use crate::commands::temporary_folder;
 use crate::etcd::{self, member_name};
 use crate::resolve::requirements;
-use crate::system::error::{Error, Result, exit_code};
+use crate::system::error::{Error, ErrorKind, Result, exit_code};
 use crate::system::{signals, terminal};
 use crate::{plan, sandbox};
 
@@ -122,7 +122,7 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
     };
     let state = State {
         process: ProcessIdentity::of(std::process::id() as i32)
-            .ok_or_else(|| Error::environment("cannot read /proc/self/stat\nhint: check that /proc is mounted"))?,
+            .ok_or_else(|| Error::environment("cannot read /proc/self/stat").hint("check that /proc is mounted"))?,
         started: chrono::Utc::now().format("%Y-%m-%d %H:%M:%S UTC").to_string(),
         etcd_version: etcd::common_version(planned.programs.iter().map(|program| program.version.as_str())),
         flags: planned.programs.first().map_or_else(Vec::new, |program| program.flags().to_vec()),
@@ -136,12 +136,11 @@ fn run(planned: &Planned, folder: &StateFolder, starter: UnixStream) -> Result<u
             .map_or_else(print_error, |()| 0)
     });
     // These errors are worded for runs, and offer to recover results that do not exist here.
-    ended.map_err(|error| match error {
-        Error::Interrupted(_) => Error::Interrupted("aborted; the cluster was not started".into()),
-        Error::Run(_) => Error::run(
-            "the sandbox was killed by a signal\nhint: check `dmesg` for an out-of-memory kill, then try again",
-        ),
-        other => other,
+    ended.map_err(|error| match error.kind() {
+        ErrorKind::Interrupted => Error::interrupted("aborted; the cluster was not started"),
+        ErrorKind::Run => Error::run("the sandbox was killed by a signal")
+            .hint("check `dmesg` for an out-of-memory kill, then try again"),
+        _ => error,
     })
 }
 
@@ -200,10 +199,8 @@ fn wait_until_ready(daemon: Pid, mut starter: UnixStream) -> Result<u8> {
             // The daemon must not end before it is ready, so code 0 is a failure too.
             Ok(WaitStatus::Exited(_, 0)) => Ok(exit_code::RUN_FAILED),
             Ok(WaitStatus::Exited(_, code)) => Ok(u8::try_from(code).unwrap_or(exit_code::RUN_FAILED)),
-            Ok(status) => Err(Error::run(format!(
-                "the sandbox daemon was killed during startup ({status:?})\n\
-                 hint: check `dmesg` for an out-of-memory kill, then try again"
-            ))),
+            Ok(status) => Err(Error::run(format!("the sandbox daemon was killed during startup ({status:?})"))
+                .hint("check `dmesg` for an out-of-memory kill, then try again")),
             Err(errno) => Err(failed("waiting for the daemon", errno)),
         };
     }

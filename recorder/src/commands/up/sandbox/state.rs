@@ -251,11 +251,8 @@ impl State {
 }
 
 fn not_ours(path: &Path, problem: &str) -> Error {
-    Error::environment(format!(
-        "cannot store sandbox state in {}: it {problem}\n\
-         hint: remove it, or set XDG_RUNTIME_DIR to a folder that you own",
-        path.display()
-    ))
+    Error::environment(format!("cannot store sandbox state in {}: it {problem}", path.display()))
+        .hint("remove it, or set XDG_RUNTIME_DIR to a folder that you own")
 }
 
 #[cfg(test)]

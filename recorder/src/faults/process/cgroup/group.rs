@@ -77,7 +77,7 @@ impl Group {
     /// Creates a group for a process, near its current one; `purpose` becomes part of the name.
     ///
     /// # Errors
-    /// [`Error::Environment`] with what the system refuses, or when the process already is in one of the recorder's
+    /// An environment error with what the system refuses, or when the process already is in one of the recorder's
     /// groups.
     pub(super) fn make(hierarchy: &Hierarchy, pid: i32, purpose: &str) -> Result<Self> {
         let mut home = hierarchy.folder_of(pid)?;

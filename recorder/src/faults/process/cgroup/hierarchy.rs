@@ -51,7 +51,7 @@ impl Hierarchy {
     /// Returns the folder of the group that a process is in.
     ///
     /// # Errors
-    /// [`Error::Environment`] when the group is outside of the mounted part.
+    /// An environment error when the group is outside of the mounted part.
     pub(super) fn folder_of(&self, pid: i32) -> Result<PathBuf> {
         let file = format!("/proc/{pid}/cgroup");
         let groups =

@@ -89,7 +89,7 @@ impl Mark {
     /// its file.
     ///
     /// # Errors
-    /// [`Error::Environment`] when the folder belongs to another user or cannot be read.
+    /// An environment error when the folder belongs to another user or cannot be read.
     pub(super) fn left(folder: &Path) -> Result<Vec<Result<(Self, MarkContents)>>> {
         if !folder.exists() {
             return Ok(Vec::new());
@@ -113,7 +113,7 @@ impl Mark {
         let mut text = String::new();
         file.read_to_string(&mut text).map_err(|error| failed(&path, &error))?;
         let contents = serde_json::from_str(&text).map_err(|error| {
-            Error::environment(format!("{} is not a valid fault state file: {error}\nhint: remove it", path.display()))
+            Error::environment(format!("{} is not a valid fault state file: {error}", path.display())).hint("remove it")
         })?;
         // Its fault process may have removed it just before this process had the lock.
         Ok(path.exists().then_some((Self { path, _lock: file }, contents)))
@@ -202,7 +202,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o777)).unwrap();
         let error = Mark::left(folder.path()).unwrap_err();
-        assert!(matches!(error, Error::Environment(_)), "{error}");
+        assert!(error.kind() == crate::system::error::ErrorKind::Environment, "{error}");
         assert!(error.to_string().contains("that you own and that other users cannot access"), "{error}");
         assert!(error.to_string().contains(&folder.path().display().to_string()), "{error}");
     }
