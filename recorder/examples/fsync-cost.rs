@@ -22,7 +22,8 @@ use recorder::faults::seccomp::serve;
 use recorder::faults::seccomp::slow_disk::Supervisor;
 use recorder::system::clock::monotonic_ns;
 use recorder::system::error::{Error, Result};
-use recorder::system::{host_info, terminal};
+use recorder::system::host_info;
+use recorder::ui::terminal;
 use run_folder::spec::{Distribution, Effect, Shape};
 
 /// Number of calls before the threads alternate.

@@ -1,23 +1,24 @@
 //! How members are spoken to: in plain text or by TLS, and as which user of etcd.
 
+pub mod credentials;
 pub mod rights;
 mod tls;
 pub(crate) mod user;
 
 use std::collections::HashMap;
-use std::io::{self, IsTerminal};
+use std::io;
 use std::net::SocketAddr;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
 use tokio_util::either::Either;
 
 use self::tls::Tls;
 pub use self::tls::{Protocol, Socket, TlsProblem};
 use self::user::User;
-use crate::system::access_options::{AccessOptions, Secret};
+use crate::access::credentials::{Credentials, Secret};
 use crate::system::address::Address;
-use crate::system::error::{Error, Result};
-use crate::system::{etcd_flags, terminal};
+use crate::system::error::Result;
+use crate::system::etcd_flags;
 
 /// A connection to a member.
 pub type Stream = Either<Socket, tls::Stream>;
@@ -27,67 +28,15 @@ pub const OWN_USER: &str = "root";
 /// Its password, which protects nothing: the members exist for a run only.
 pub const OWN_PASSWORD: &str = "laggard";
 
-/// The options of this process, which apply to every cluster that the recorder did not make.
-static OPTIONS: OnceLock<AccessOptions> = OnceLock::new();
-
-/// Stores the options that were typed, and asks for a password that is missing. Called once, while the terminal is still
-/// the user's alone. Variables that begin with `prefix` complete them.
-pub fn take_options(typed: &AccessOptions, prefix: &str) -> Result<()> {
-    let mut options = typed.clone().with_variables(prefix);
-    let with_password = |user: &Secret| user.0.contains(':');
-    if typed.password.is_some() || typed.user.as_ref().is_some_and(with_password) {
-        terminal::line(format_args!(
-            "warning: other users of this machine can see the password in the process list; omit it to be prompted, \
-             or set {prefix}_PASSWORD",
-        ));
-    }
-    if options.password.is_none()
-        && let Some(user) = typed.user.as_ref().filter(|user| !with_password(user))
-    {
-        let prompt = format!("Password for {}: ", user.0);
-        let is_asked = io::stdin().is_terminal();
-        let password = if is_asked { rpassword::prompt_password(prompt).ok() } else { None };
-        options.password = Some(Secret(password.ok_or_else(|| {
-            Error::usage("--user: cannot prompt for the password without a terminal")
-                .hint(format!("set {prefix}_PASSWORD"))
-        })?));
-    }
-    // Set once: there is one command line.
-    let _ = OPTIONS.set(options);
-    Ok(())
-}
-
-/// Returns the options of this process.
-pub(crate) fn options() -> AccessOptions {
-    OPTIONS.get().cloned().unwrap_or_else(|| AccessOptions::default().with_environment())
-}
-
-/// Returns the variables of etcdctl that say the same as the options of this process.
-pub fn variables() -> Vec<(&'static str, String)> {
-    options().variables()
-}
-
-/// Whether an option for TLS is given, which then applies to endpoints without a scheme.
-pub fn is_tls_asked() -> bool {
-    let AccessOptions { cacert, cert, key, insecure_skip_tls_verify, .. } = options();
-    insecure_skip_tls_verify || [cacert, cert, key].iter().any(Option::is_some)
-}
-
 /// How the members of a cluster are spoken to; by default in plain text, without a user.
 #[derive(Debug, Clone, Default)]
 pub struct Access {
     tls: Option<Arc<Tls>>,
     user: Option<Arc<User>>,
-    options: Arc<AccessOptions>,
+    options: Arc<Credentials>,
 }
 
 impl Access {
-    /// Returns the access to members that the recorder did not make, by the options of this process. `hosts` has the host
-    /// that the certificate must name, for each address at which TLS is spoken.
-    pub fn given(hosts: HashMap<Address, String>) -> Result<Self> {
-        Self::new(&options(), hosts)
-    }
-
     /// Returns the access to members that the recorder started at these addresses with these flags. Their certificates are
     /// made for the run, so that there is nothing to check.
     pub fn to_own(
@@ -96,28 +45,35 @@ impl Access {
         peers: impl Iterator<Item = SocketAddr>,
     ) -> Result<Self> {
         let user = etcd_flags::is_set(flags, etcd_flags::USERS).then(|| Secret(format!("{OWN_USER}:{OWN_PASSWORD}")));
-        let options = AccessOptions { insecure_skip_tls_verify: true, user, ..AccessOptions::default() };
+        let options = Credentials { insecure_skip_tls_verify: true, user, ..Credentials::default() };
         let clients = clients.filter(|_| etcd_flags::is_set(flags, etcd_flags::TLS));
         let peers = peers.filter(|_| etcd_flags::is_set(flags, etcd_flags::PEER_TLS));
         Self::new(&options, clients.chain(peers).map(|address| (address.into(), address.ip().to_string())).collect())
     }
 
-    fn new(options: &AccessOptions, hosts: HashMap<Address, String>) -> Result<Self> {
+    /// Returns the access to members with these credentials. `hosts` has the host that the certificate must name, for each
+    /// address at which TLS is used.
+    pub fn new(options: &Credentials, hosts: HashMap<Address, String>) -> Result<Self> {
         let tls = if hosts.is_empty() { None } else { Some(Arc::new(Tls::new(options, hosts)?)) };
         Ok(Self { tls, user: User::new(options)?.map(Arc::new), options: Arc::new(options.clone()) })
     }
 
     /// Returns the access to a server that is no member, with TLS at these addresses, whose certificate is not checked.
     pub fn unverified(hosts: HashMap<Address, String>) -> Result<Self> {
-        Self::new(&AccessOptions { insecure_skip_tls_verify: true, ..AccessOptions::default() }, hosts)
+        Self::new(&Credentials { insecure_skip_tls_verify: true, ..Credentials::default() }, hosts)
+    }
+
+    /// Returns the credentials as they were given, for other addresses of the same members.
+    pub fn given_credentials(&self) -> &Credentials {
+        &self.options
     }
 
     /// Returns the options that another program needs to reach the members, with the password apart from the user.
-    pub fn credentials(&self) -> AccessOptions {
+    pub fn credentials(&self) -> Credentials {
         let options = if self.tls.is_some() {
-            AccessOptions::clone(&self.options)
+            Credentials::clone(&self.options)
         } else {
-            AccessOptions {
+            Credentials {
                 user: self.options.user.clone(),
                 password: self.options.password.clone(),
                 ..Default::default()

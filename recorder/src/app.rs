@@ -31,6 +31,7 @@ use self::launcher::Launcher;
 pub use self::placeholders::KEY_PREFIX;
 use self::probe::Probe;
 use self::reporter::Reporter;
+pub use self::secrets::register_credentials;
 use self::startup::Startup;
 pub use self::used_member::UsedMember;
 use crate::cluster::Cluster;

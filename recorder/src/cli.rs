@@ -6,6 +6,7 @@ mod cluster_kind;
 pub mod cluster_test;
 pub mod collect;
 pub mod conditions;
+mod credentials;
 mod etcd_options;
 pub mod fault;
 mod help;
@@ -26,8 +27,8 @@ use std::path::PathBuf;
 use clap::{Parser, Subcommand, ValueEnum};
 use run_folder::DEFAULT_RESULTS_DIR;
 
+use self::credentials::CredentialOptions;
 use crate::app::definition::SHIPPED;
-use crate::system::access_options::AccessOptions;
 use bench::BenchCommand;
 pub use cluster_kind::{ClusterKind, ClusterParser};
 use cluster_test::TestCommand;
@@ -58,7 +59,7 @@ pub struct Cli {
     pub command: Command,
     /// How to reach members that the recorder did not start.
     #[command(flatten)]
-    pub access: AccessOptions,
+    pub credentials: CredentialOptions,
 }
 
 /// `recorder hosts`.
@@ -228,4 +229,20 @@ pub enum Command {
         #[arg(long)]
         keep_offloads: bool,
     },
+}
+
+impl Command {
+    /// Returns the options for the cluster of a command that records runs.
+    pub fn places_mut(&mut self) -> Option<&mut Places> {
+        match self {
+            Self::Run(args) => Some(&mut args.options.shared.places),
+            Self::SlowLeader(args) => Some(&mut args.shared.places),
+            Self::SlowFollower(args) => Some(&mut args.shared.places),
+            Self::Sweep(args) => Some(&mut args.places),
+            Self::Torture(args) => Some(&mut args.places),
+            Self::Tune(args) => Some(&mut args.places),
+            Self::Reproduce { places, .. } => Some(places),
+            _ => None,
+        }
+    }
 }

@@ -19,8 +19,8 @@ pub mod up;
 
 use std::path::{Path, PathBuf};
 
-use crate::plan::DATA_FOLDER;
 use crate::resolve::requirements;
+use crate::system::data_dir::DATA_FOLDER;
 use crate::system::error::Result;
 use crate::system::{data_dir, runtime};
 

@@ -1,5 +1,6 @@
 //! Finds out what running members are: their identity, status, metrics and processes, or why they refuse this client.
 
+pub mod endpoint_members;
 pub mod identity;
 pub mod local_process;
 pub mod member_status;

@@ -7,6 +7,8 @@ mod batch;
 mod finished_log;
 mod host_guard;
 mod keys;
+pub mod progress;
+mod report;
 
 use std::path::PathBuf;
 use std::thread::sleep;
@@ -18,15 +20,17 @@ use run_folder::spec::Effect;
 pub use self::batch::{Batch, EndMessage};
 use self::finished_log::FinishedLog;
 use self::host_guard::HostGuard;
+use crate::cli::Places;
 use crate::discovery::local_process::LocalProcess;
 use crate::faults::leftovers;
 use crate::faults::process::cgroup::Groups;
 use crate::resolve::requirements;
 use crate::run::source::ClusterSource;
 use crate::sandbox;
+use crate::system::data_dir;
 use crate::system::error::{Error, Result, exit_code};
 use crate::system::subprocess::{self, Supervisor};
-use crate::system::{data_dir, terminal};
+use crate::ui::terminal;
 
 /// How often, and at which interval, to check whether a thread or a killed process is gone.
 const EXIT_CHECKS: usize = 20;
@@ -64,12 +68,13 @@ impl Stop {
 #[derive(Debug)]
 pub struct Launcher {
     supervisor: Supervisor,
+    places: Places,
 }
 
 impl Launcher {
     /// Takes over the handling of signals.
-    pub fn new() -> Result<Self> {
-        Ok(Self { supervisor: Supervisor::new()? })
+    pub fn new(places: &Places) -> Result<Self> {
+        Ok(Self { supervisor: Supervisor::new()?, places: places.clone() })
     }
 
     /// Records a batch. Its members are looked up again, because they may have restarted since the previous one.
@@ -77,7 +82,9 @@ impl Launcher {
         require_single_thread()?;
         let log = FinishedLog::new()?;
         let code = self.supervisor.run(|| match batch.runs.first() {
-            Some((first, _)) => fork_recorder(&requirements::check(first)?, batch, &log),
+            Some((first, _)) => {
+                fork_recorder(&requirements::check(&first.spec, &self.places)?, batch, &self.places, &log)
+            }
             None => Ok(0),
         })?;
         Ok(Outcome { code, finished: log.into_paths()? })
@@ -95,11 +102,18 @@ impl Launcher {
 }
 
 /// Records a batch on these members. This process may be in a sandbox afterwards, and must not record another one.
-pub fn record_last(members: &ClusterSource, batch: &Batch) -> Result<Outcome> {
+pub fn record_last(members: &ClusterSource, batch: &Batch, places: &Places) -> Result<Outcome> {
     require_single_thread()?;
     let log = FinishedLog::new()?;
-    let code = fork_recorder(members, batch, &log)?;
+    let code = fork_recorder(members, batch, places, &log)?;
     Ok(Outcome { code, finished: log.into_paths()? })
+}
+
+/// Runs a command that records on another host. In a separate process group, Ctrl-C does not end its SSH connections,
+/// and it can handle a second signal by reporting where the results are.
+pub fn in_own_process_group(command: impl FnOnce() -> Result<u8>) -> Result<u8> {
+    require_single_thread()?;
+    Supervisor::new()?.run(command)
 }
 
 /// Refuses to fork next to a second thread: the child could inherit a lock that is never released.
@@ -118,9 +132,8 @@ fn require_single_thread() -> Result<()> {
 }
 
 /// Forks the recording process, cleans up after it, and returns its exit code.
-fn fork_recorder(members: &ClusterSource, batch: &Batch, log: &FinishedLog) -> Result<u8> {
-    let Some((first, _)) = batch.runs.first() else { return Ok(0) };
-    data_dir::remove_stale(&first.data_folder());
+fn fork_recorder(members: &ClusterSource, batch: &Batch, places: &Places, log: &FinishedLog) -> Result<u8> {
+    data_dir::remove_stale(&places.data_folder());
     // A CPU limit outlives a killed fault process. Its groups may be impossible to locate from within a sandbox.
     let groups = batch.faults().any(|fault| matches!(fault.effect, Effect::Cpu { .. })).then(Groups::find);
     if let Some(groups) = &groups {
@@ -133,11 +146,11 @@ fn fork_recorder(members: &ClusterSource, batch: &Batch, log: &FinishedLog) -> R
         ClusterSource::Programs(_) | ClusterSource::Containers(_) | ClusterSource::Hosts(..) => (None, None),
     };
     let code = match members {
-        ClusterSource::Programs(_) => sandbox::run_inside(|| report(batch.record(members, log))),
-        _ => subprocess::run_here(|| report(batch.record(members, log))),
+        ClusterSource::Programs(_) => sandbox::run_inside(|| to_exit_code(batch.record(members, places, log))),
+        _ => subprocess::run_here(|| to_exit_code(batch.record(members, places, log))),
     };
     // A killed sandbox has not cleaned up; none of its processes uses the data any more.
-    data_dir::remove_stale(&first.data_folder());
+    data_dir::remove_stale(&places.data_folder());
     if let Some(groups) = &groups {
         leftovers::release_groups_in(groups);
         // Fault processes in a killed sandbox exit a moment after it, and keep their locks until then.
@@ -150,7 +163,7 @@ fn fork_recorder(members: &ClusterSource, batch: &Batch, log: &FinishedLog) -> R
 }
 
 /// Prints the error, if any, and returns the exit code.
-fn report(result: Result<()>) -> u8 {
+fn to_exit_code(result: Result<()>) -> u8 {
     result.inspect_err(terminal::error).map_or_else(|error| error.code(), |()| 0)
 }
 
@@ -172,7 +185,7 @@ mod tests {
     fn refuses_to_fork_next_to_a_second_thread() {
         let (_sender, receiver) = mpsc::channel::<()>();
         std::thread::spawn(move || receiver.recv());
-        let error = Launcher::new().unwrap().record(&Batch { runs: Vec::new() }).unwrap_err();
+        let error = Launcher::new(&Places::default()).unwrap().record(&Batch { runs: Vec::new() }).unwrap_err();
         assert!(error.to_string().contains("second thread"), "{error}");
     }
 }

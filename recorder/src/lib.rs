@@ -6,9 +6,10 @@
 //! - `series`: the runs of a sweep or a search, with their manifest and their attempts
 //! - [`launch`]: forks the process that records a run, and returns its outcome
 //! - [`resolve`]: chooses the cluster, asks for consent, and checks that it supports the runs
-//! - [`run`]: one run from start to report, with the timeline of its faults and the evidence of their effect
 //! - [`plan`]: turns arguments and plan files into run specs
 //! - [`cli`]: the command line
+//! - [`ui`]: the terminal
+//! - [`run`]: one run from start to end, with the timeline of its faults and the evidence of their effect
 //! - [`workload`]: the load generator
 //! - [`app`]: real applications on the cluster, and what they do
 //! - [`recording`]: writes rows, and samples the members
@@ -22,7 +23,7 @@
 //! - [`sandbox`]: the namespaces that a run is confined to, and their network
 //! - [`faults`]: kinds of faults, and their mechanisms
 //! - [`docker`]: the Docker engine and its containers
-//! - [`system`]: clocks, signals, the terminal, errors
+//! - [`system`]: clocks, signals, errors
 
 pub mod access;
 pub mod agent;
@@ -44,4 +45,5 @@ pub mod sandbox;
 mod series;
 pub mod system;
 pub mod transport;
+pub mod ui;
 pub mod workload;

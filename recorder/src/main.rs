@@ -2,6 +2,7 @@
 
 use std::process::ExitCode;
 
+use recorder::access::credentials::Credentials;
 use recorder::cli::{Cli, Command, HELP, HostsCommand};
 use recorder::commands::{
     self, bench, client_host, cluster_test, collect, doctor, hosts, like, random_faults, reproduce, run,
@@ -10,25 +11,27 @@ use recorder::commands::{
 use recorder::etcd::action::MemberAction;
 use recorder::faults::{fault_process, leftovers, seccomp};
 use recorder::system::error::{ErrorKind, Result};
-use recorder::system::{debug_log, terminal};
-use recorder::{access, agent, app, plan};
+use recorder::system::reporter;
+use recorder::ui::{debug_log, terminal};
+use recorder::{agent, app, plan};
 use run_folder::RunFolder;
 
 fn main() -> ExitCode {
-    let cli = HELP.parse::<Cli>();
+    let Cli { credentials, mut command } = HELP.parse();
+    reporter::install(terminal::report);
     app::launcher::remember_user();
     // Helper processes inherit the variable from a recorder that has warned already.
     if let Err(warning) = debug_log::init()
-        && !matches!(cli.command, Command::Hold | Command::Supervise { .. } | Command::Keep { .. })
+        && !matches!(command, Command::Hold | Command::Supervise { .. } | Command::Keep { .. })
     {
         terminal::line(format_args!("warning: {warning}"));
     }
     // etcd's credentials must not go to Prometheus.
-    let prefix = match &cli.command {
+    let prefix = match &command {
         Command::Collect(args) if args.prometheus.is_some() => "PROMETHEUS",
         _ => "ETCDCTL",
     };
-    match access::take_options(&cli.access, prefix).and_then(|()| execute(&cli.command)) {
+    match credentials.resolve(prefix).and_then(|credentials| execute(&mut command, &credentials)) {
         Ok(code) => ExitCode::from(code),
         Err(error) => {
             if !matches!(error.kind(), ErrorKind::AlreadyReported(_)) {
@@ -39,7 +42,12 @@ fn main() -> ExitCode {
     }
 }
 
-fn execute(command: &Command) -> Result<u8> {
+fn execute(command: &mut Command, credentials: &Credentials) -> Result<u8> {
+    app::register_credentials(credentials);
+    if let Some(places) = command.places_mut() {
+        places.credentials = credentials.clone();
+    }
+    let command = &*command;
     if let Some(code) = client_host::record(command)? {
         return Ok(code);
     }
@@ -56,7 +64,7 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Sweep(typed) => sweep::record(typed),
         Command::Torture(typed) => random_faults::record(typed),
         Command::Tune(typed) => tune::record(typed),
-        Command::Bench(typed) => bench::record(typed),
+        Command::Bench(typed) => bench::record(typed, credentials),
         Command::Reproduce { run, trust_app, places } => reproduce::record(run, *trust_app, places),
         Command::App { name } => commands::app::print(name.as_deref()).map(|()| 0),
         Command::Recover { run } => {
@@ -70,16 +78,16 @@ fn execute(command: &Command) -> Result<u8> {
         Command::Doctor { dir, hosts, etcd } if hosts.is_empty() => doctor::examine(dir, etcd),
         Command::Doctor { hosts, etcd, .. } => hosts::examine(hosts, etcd),
         Command::Hosts(HostsCommand::Clean { hosts }) => hosts::clean(hosts),
-        Command::Up(typed) => up::up(typed),
-        Command::Status(typed) => status::show(typed),
-        Command::Collect(args) => collect::collect(args),
-        Command::Kill(typed) => up::member::execute(MemberAction::Kill, typed),
-        Command::Restart(typed) => up::member::execute(MemberAction::Restart, typed),
-        Command::Pause(typed) => up::member::execute(MemberAction::Pause, typed),
-        Command::Resume(typed) => up::member::execute(MemberAction::Resume, typed),
+        Command::Up(typed) => up::up(typed, credentials),
+        Command::Status(typed) => status::show(typed, credentials),
+        Command::Collect(args) => collect::collect(args, credentials),
+        Command::Kill(typed) => up::member::execute(MemberAction::Kill, typed, credentials),
+        Command::Restart(typed) => up::member::execute(MemberAction::Restart, typed, credentials),
+        Command::Pause(typed) => up::member::execute(MemberAction::Pause, typed, credentials),
+        Command::Resume(typed) => up::member::execute(MemberAction::Resume, typed, credentials),
         Command::Down(typed) => up::down(typed),
-        Command::Test(typed) => cluster_test::execute(typed),
-        Command::Exec(typed) => up::exec(typed),
+        Command::Test(typed) => cluster_test::execute(typed, credentials),
+        Command::Exec(typed) => up::exec(typed, credentials),
         Command::Faults(typed) => up::faults::execute(typed),
         Command::Supervise { latency_us } => Ok(seccomp::serve::serve(*latency_us)),
         Command::Hold => Ok(fault_process::serve::serve()),

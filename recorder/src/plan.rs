@@ -20,69 +20,32 @@ mod tests;
 pub mod tune;
 pub mod value_size;
 
-use std::path::PathBuf;
-
 use run_folder::Label;
-use run_folder::manifest::SweepPlace;
+
 use run_folder::spec::{Attachment, ClientPlace, ClusterSpec, FaultSpec, Load, Pacing, RunSpec, Target, WorkloadSpec};
 
 use crate::cli::fault::FaultArgs;
 use crate::cli::{FaultKind, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
+use crate::run::PlannedRun;
 use crate::system::error::{OptionError, Result};
 use crate::system::units::{Millis, Percent};
 use fault::WindowOptions;
 use parts::workload;
 pub use parts::{DB_BYTES_MAX, DB_BYTES_MIN};
 
-/// A run spec with the paths and options of this machine.
-#[derive(Debug, Clone)]
-pub struct PlannedRun {
-    /// The subcommand that it comes from, as in `slow-leader`.
-    pub command: String,
-    /// The run's spec.
-    pub spec: RunSpec,
-    /// Its places on this machine, and the requested etcd.
-    pub places: Places,
-    /// Its position in a sweep.
-    pub sweep: Option<SweepPlace>,
-    /// Name of the run folder that it reproduces.
-    pub reproduces: Option<String>,
-    /// Where filled databases are kept for other runs.
-    pub filled_databases: Option<PathBuf>,
-    /// Whether the run folder is temporary and removed with the command.
-    pub is_temporary: bool,
-}
-
-/// Folder beside the run folders, or in `--data-dir`, for the members' data during runs.
-pub const DATA_FOLDER: &str = ".laggard-data";
-
-impl PlannedRun {
-    /// Returns a run of `spec` with these paths and options.
-    pub fn new(command: &str, spec: RunSpec, places: &Places) -> Self {
-        Self {
-            command: command.to_owned(),
-            spec,
-            places: Places { etcd: places.etcd.clone().with_environment(), ..places.clone() },
-            sweep: None,
-            reproduces: None,
-            filled_databases: None,
-            is_temporary: false,
-        }
-    }
-
-    /// Whether its rate is a share of a capacity that has yet to be measured.
-    pub fn lacks_capacity(&self) -> bool {
-        self.spec.workload.load.is_some() && self.spec.workload.rate_per_s.is_none()
-    }
-
-    /// Whether it is one of the runs of `recorder bench`.
-    pub fn is_benchmark(&self) -> bool {
-        self.command == bench::COMMAND
-    }
-
-    /// Returns the folder for members' data, which all recorders share: each run has a folder of its own name in it.
-    pub fn data_folder(&self) -> PathBuf {
-        self.places.own_data_dir().unwrap_or(&self.places.dir).join(DATA_FOLDER)
+/// Returns a run of `spec` with the paths that the options give.
+pub fn planned_run(command: &str, spec: RunSpec, places: &Places) -> PlannedRun {
+    PlannedRun {
+        command: command.to_owned(),
+        benchmark_bytes: (command == bench::COMMAND).then(|| bench::bytes_to_write(&spec.workload)),
+        spec,
+        results: places.dir.clone(),
+        data_folder: places.data_folder(),
+        keep_raw: places.keep_raw,
+        sweep: None,
+        reproduces: None,
+        filled_databases: None,
+        is_temporary: false,
     }
 }
 
@@ -308,7 +271,7 @@ fn planned(
         fault: faults.pop(),
         also,
     };
-    Ok(PlannedRun::new(command, spec, &shared.places))
+    Ok(planned_run(command, spec, &shared.places))
 }
 
 /// Returns a random seed of 32 bits, short enough to be typed again.

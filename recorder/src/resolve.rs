@@ -23,14 +23,16 @@ use self::containers::{ContainerCluster, Search};
 use self::external::ExternalCluster;
 pub use self::external::survey;
 pub use self::policy::Purpose;
+use crate::access::credentials::Credentials;
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
 use crate::etcd::installed;
 use crate::plan::{self, conditions};
 use crate::system::error::{Error, Result};
-use crate::system::prompt::Prompt;
-use crate::system::{runtime, terminal};
+use crate::system::runtime;
 use crate::transport::addresses;
+use crate::ui::prompt::Prompt;
+use crate::ui::terminal;
 
 /// A command's request for a cluster.
 #[derive(Debug, Clone, Copy)]
@@ -137,10 +139,10 @@ pub fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<ResolvedClus
 
 /// Returns whether a command may use the running containers, which no option has chosen. Fails if they have other
 /// clients that it would hurt. It may fork, so the process must have a single thread.
-pub fn may_use_running_containers(purpose: Purpose<'_>) -> Result<bool> {
+pub fn may_use_running_containers(purpose: Purpose<'_>, credentials: &Credentials) -> Result<bool> {
     let is_allowed = consent::allows_containers(purpose, Prompt::open())?;
     if is_allowed && policy::requires_idle(purpose) {
-        runtime()?.block_on(containers::refuse_if_in_use())?;
+        runtime()?.block_on(containers::refuse_if_in_use(credentials))?;
     }
     Ok(is_allowed)
 }

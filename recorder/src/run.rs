@@ -4,8 +4,7 @@ mod app;
 mod manifest;
 mod observers;
 mod output;
-pub mod progress;
-pub(crate) mod report;
+mod planned;
 mod scenario;
 pub mod source;
 pub(crate) mod start;
@@ -14,12 +13,13 @@ pub mod timeline;
 use run_folder::{Manifest, RunFolder};
 use tracing::debug;
 
+pub use self::observers::{FaultPhase, LiveRun};
+pub use self::planned::PlannedRun;
 use self::scenario::Scenario;
 pub use self::start::Setting;
 use self::timeline::Ready;
 use crate::app::App;
 use crate::cluster::Cluster;
-use crate::plan::PlannedRun;
 use crate::system::error::Result;
 
 /// Records a planned run on the kept cluster or on a new one, and writes its folder. Must be called inside the sandbox.
@@ -39,8 +39,8 @@ pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<
         folder: &folder,
         recording: &recording,
         setting,
-        keep_raw: planned.places.keep_raw,
-        is_benchmark: planned.is_benchmark(),
+        keep_raw: planned.keep_raw,
+        is_benchmark: planned.benchmark_bytes.is_some(),
     };
     let result = execute(planned, &scenario, faults, &mut manifest).await;
     let tables = recording.finish();
@@ -67,7 +67,7 @@ async fn execute(
     let Some(app) = scenario.prepare_app(planned).await? else {
         return measure(scenario, None, faults, manifest).await;
     };
-    let result = match scenario.start_app(&app).await {
+    let result = match scenario.start_app(planned, &app).await {
         Ok(()) => measure(scenario, Some(&app), faults, manifest).await,
         Err(error) => Err(error),
     };

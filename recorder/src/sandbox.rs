@@ -40,7 +40,7 @@ pub fn run_inside(inside: impl FnOnce() -> u8) -> Result<u8> {
             let code = match become_init(parent_alive) {
                 Ok(()) => inside(),
                 Err(error) => {
-                    crate::system::terminal::error(&error);
+                    crate::system::reporter::error(&error);
                     crate::system::error::exit_code::ENVIRONMENT
                 }
             };

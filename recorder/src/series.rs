@@ -13,11 +13,13 @@ use run_folder::message::one_line;
 use run_folder::sweep::{SweepLock, SweepRun};
 use run_folder::{RunFolder, SweepManifest};
 
+use crate::cli::Places;
+use crate::launch::progress::SweepProgress;
 use crate::launch::{Batch, EndMessage, Launcher, Stop};
-use crate::plan::PlannedRun;
-use crate::run::progress::SweepProgress;
+use crate::run::PlannedRun;
+use crate::system::clock;
 use crate::system::error::Result;
-use crate::system::{clock, terminal};
+use crate::ui::terminal;
 
 /// Time limit for the kernel to end all processes of a killed recorder's sandbox.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -52,23 +54,23 @@ impl RunOutcome {
 
 impl Series {
     /// Starts a series whose runs are appended one by one. The manifest is created under the lock, so that its id is
-    /// unique. Fails if another series is running in `results`.
-    pub(crate) fn start(results: &Path, manifest: impl FnOnce() -> SweepManifest) -> Result<Self> {
-        let lock = SweepLock::take(results)?;
-        Self::new(results, manifest(), lock)
+    /// unique. Fails if another series is running in the results folder.
+    pub(crate) fn start(places: &Places, manifest: impl FnOnce() -> SweepManifest) -> Result<Self> {
+        let lock = SweepLock::take(&places.dir)?;
+        Self::new(places, manifest(), lock)
     }
 
     /// Opens a series whose runs are planned in advance, and takes over those that an earlier process recorded.
-    pub(crate) fn open(results: &Path, manifest: SweepManifest, lock: SweepLock) -> Result<Self> {
-        RunFolder::remove_unbegun(results)?;
-        let mut series = Self::new(results, manifest, lock)?;
+    pub(crate) fn open(places: &Places, manifest: SweepManifest, lock: SweepLock) -> Result<Self> {
+        RunFolder::remove_unbegun(&places.dir)?;
+        let mut series = Self::new(places, manifest, lock)?;
         series.refresh()?;
         Ok(series)
     }
 
-    fn new(results: &Path, manifest: SweepManifest, lock: SweepLock) -> Result<Self> {
-        let launcher = Launcher::new()?;
-        Ok(Self { manifest, results: results.to_owned(), launcher, unrecoverable: BTreeSet::new(), _lock: lock })
+    fn new(places: &Places, manifest: SweepManifest, lock: SweepLock) -> Result<Self> {
+        let launcher = Launcher::new(places)?;
+        Ok(Self { manifest, results: places.dir.clone(), launcher, unrecoverable: BTreeSet::new(), _lock: lock })
     }
 
     pub(crate) fn results(&self) -> &Path {

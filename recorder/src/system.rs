@@ -1,11 +1,10 @@
-//! Access to the operating system and the terminal: clocks, signals, programs, messages.
+//! Access to the operating system: clocks, signals, programs, messages.
 
-pub mod access_options;
 pub mod address;
 pub mod clock;
-pub mod columns;
+
 pub mod data_dir;
-pub mod debug_log;
+
 pub mod error;
 pub mod etcd_flags;
 pub mod host_info;
@@ -15,14 +14,14 @@ pub mod messages;
 pub mod open_files;
 pub mod process_stat;
 pub mod programs;
-pub mod prompt;
+pub mod reporter;
 pub mod runtime_folder;
 pub mod scheduling;
 pub(crate) mod shell;
 pub mod signals;
 pub mod stall_detector;
 pub mod subprocess;
-pub mod terminal;
+
 pub mod units;
 
 use std::net::{IpAddr, UdpSocket};
@@ -44,6 +43,11 @@ pub fn runtime() -> error::Result<Runtime> {
 pub fn is_own_address(address: IpAddr) -> bool {
     // The kernel binds sockets only to its own addresses.
     address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+}
+
+/// Removes control characters from text of other programs, which could confuse a terminal.
+pub fn printable(text: &str) -> String {
+    text.chars().map(|letter| if letter.is_control() { '?' } else { letter }).collect()
 }
 
 /// Default port of members for clients.

@@ -43,7 +43,7 @@ use crate::cluster::Cluster;
 use crate::recording::RowSink;
 use crate::system::clock::RunClock;
 use crate::system::error::Result;
-use crate::system::terminal;
+use crate::system::reporter;
 use connections::ConnectionPool;
 use context::Context;
 use leases::Leases;
@@ -120,7 +120,7 @@ impl Workloads {
         notes.extend(setup.pool.warning);
         notes.extend(connections::keepalive_warning(&spec.workload));
         for note in &notes {
-            terminal::line(format_args!("warning: {note}"));
+            reporter::warning(note);
         }
         Ok(Self { workloads, spec: spec.clone(), sink, notes })
     }

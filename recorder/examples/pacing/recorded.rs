@@ -11,7 +11,8 @@ use recorder::run::timeline::probe::Probes;
 use recorder::sandbox;
 use recorder::system::clock::RunClock;
 use recorder::system::error::{Error, Result};
-use recorder::system::{host_info, terminal};
+use recorder::system::host_info;
+use recorder::ui::terminal;
 use recorder::workload::Workloads;
 use recorder::workload::route::Route;
 use run_folder::spec::{

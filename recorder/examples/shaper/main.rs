@@ -27,7 +27,7 @@ use recorder::faults::prepare;
 use recorder::faults::protocol::Counters;
 use recorder::sandbox;
 use recorder::system::error::Result;
-use recorder::system::terminal;
+use recorder::ui::terminal;
 use run_folder::spec::Effect;
 use traffic::{Ground, Turn};
 

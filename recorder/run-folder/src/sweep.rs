@@ -252,6 +252,11 @@ impl SweepManifest {
         results.join(SWEEPS).join(format!("{}.attempts", self.id))
     }
 
+    /// Returns the superseded attempts that have been set aside.
+    pub fn superseded_attempts(&self, results: &Path) -> Result<Vec<RunFolder>> {
+        RunFolder::list(&self.attempts_folder(results))
+    }
+
     /// Moves superseded attempts to another folder, so that programs that do not read manifests skip them.
     pub fn set_superseded_aside(&self, results: &Path) -> Result<()> {
         let aside = self.attempts_folder(results);

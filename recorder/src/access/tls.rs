@@ -19,7 +19,7 @@ use tokio_util::either::Either;
 
 use self::certificate::Certificate;
 use self::verifier::{Rejection, Trusted, Verifier};
-use crate::system::access_options::AccessOptions;
+use crate::access::credentials::Credentials;
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 
@@ -89,7 +89,7 @@ impl std::fmt::Debug for Tls {
 
 impl Tls {
     /// Reads the files that the options name.
-    pub(super) fn new(options: &AccessOptions, hosts: HashMap<Address, String>) -> Result<Self> {
+    pub(super) fn new(options: &Credentials, hosts: HashMap<Address, String>) -> Result<Self> {
         let named = |(address, host): (Address, String)| {
             let name = ServerName::try_from(host.clone());
             name.map(|name| (address, name))
@@ -126,7 +126,7 @@ impl Tls {
     }
 }
 
-fn config(options: &AccessOptions) -> Result<ClientConfig> {
+fn config(options: &Credentials) -> Result<ClientConfig> {
     let provider = Arc::new(aws_lc_rs::default_provider());
     let trusted = if options.insecure_skip_tls_verify { None } else { Some(trusted(options.cacert.as_deref())?) };
     let verifier = Verifier { trusted, algorithms: provider.signature_verification_algorithms };

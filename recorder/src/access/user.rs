@@ -7,7 +7,7 @@ use std::time::Instant;
 use hyper::header::HeaderValue;
 use tonic::Status;
 
-use crate::system::access_options::{AccessOptions, Secret};
+use crate::access::credentials::{Credentials, Secret};
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
@@ -39,7 +39,7 @@ pub(crate) struct Login {
 
 impl User {
     /// Returns the user of these options, if they name one.
-    pub(super) fn new(options: &AccessOptions) -> Result<Option<Self>> {
+    pub(super) fn new(options: &Credentials) -> Result<Option<Self>> {
         let Some(Secret(user)) = &options.user else { return Ok(None) };
         let (name, password) = match (user.split_once(':'), &options.password) {
             (Some((name, password)), None) => (name, Secret(password.to_owned())),

@@ -16,7 +16,8 @@ use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{Pid, getegid, geteuid, getpid};
 
-use crate::system::terminal;
+use crate::system::error::Error;
+use crate::system::reporter;
 
 /// The exit code of shells for a program that cannot be started.
 const NOT_STARTED: u8 = 127;
@@ -29,7 +30,7 @@ const INPUT_CLOSED: Signal = Signal::SIGUSR1;
 /// process has a single thread.
 pub fn keep(ids: Option<(u32, u32)>, command: &[OsString]) -> u8 {
     let code = run(ids, command).unwrap_or_else(|error| {
-        terminal::line(format_args!("error: cannot start {}: {error}", command[0].display()));
+        reporter::error(&Error::new(format!("cannot start {}: {error}", command[0].display())));
         NOT_STARTED
     });
     kill_descendants();
@@ -111,7 +112,7 @@ fn kill_descendants() {
         let processes = procfs::process::all_processes().into_iter().flatten().flatten();
         let children = processes.filter(|process| process.stat().is_ok_and(|stat| stat.ppid == own_id));
         if children.filter(|child| kill(Pid::from_raw(child.pid), Signal::SIGKILL).is_ok()).count() == 0 {
-            terminal::line("warning: cannot kill some of the application's child processes; they are still running");
+            reporter::warning("cannot kill some of the application's child processes; they are still running");
             return;
         }
         // The next iteration handles an error.

@@ -12,8 +12,8 @@ use strum::{EnumString, VariantNames};
 
 use super::log::compile;
 use super::secrets;
+use crate::access::credentials::Credentials;
 use crate::cluster::Cluster;
-use crate::system::access_options::AccessOptions;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 
@@ -177,14 +177,14 @@ pub(super) fn has_prefix(text: &str) -> bool {
 pub(super) struct Placeholders {
     /// URL of each member.
     urls: Vec<String>,
-    credentials: AccessOptions,
+    credentials: Credentials,
     dir: PathBuf,
 
     ports: Mutex<BTreeMap<(String, usize), u16>>,
 }
 
 impl Placeholders {
-    pub(super) fn new(cluster: &Cluster, credentials: &AccessOptions, dir: &Path) -> Self {
+    pub(super) fn new(cluster: &Cluster, credentials: &Credentials, dir: &Path) -> Self {
         let access = cluster.client.sockets().access();
         Self {
             urls: cluster.members.iter().map(|member| access.verifiable_url(member.client_address)).collect(),
@@ -277,7 +277,7 @@ mod tests {
     fn placeholders(dir: &str) -> Placeholders {
         Placeholders {
             urls: vec!["https://a:1".into(), "https://[::1]:2".into()],
-            credentials: AccessOptions::default(),
+            credentials: Credentials::default(),
             dir: dir.into(),
 
             ports: Mutex::default(),

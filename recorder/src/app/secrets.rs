@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{LazyLock, Mutex};
+use std::sync::{LazyLock, Mutex, OnceLock};
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
 use itertools::Itertools;
@@ -11,7 +11,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use run_folder::spec::{AppSpec, ProbeSpec};
 
 use super::{definition, placeholders, url_passwords};
-use crate::access;
+use crate::access::credentials::Credentials;
 use crate::system::error::{Error, Result};
 use crate::system::lock;
 
@@ -24,13 +24,22 @@ const ETCD_PASSWORD: &str = "ETCDCTL_PASSWORD";
 /// The value of `{secret}`. It is not drawn from the run's seed, which is public.
 pub(super) static GENERATED: LazyLock<String> = LazyLock::new(|| format!("s{:032x}", rand::random::<u128>()));
 
+/// What the recorder logs in with, which an application inherits and may print.
+static ETCD_CREDENTIALS: OnceLock<Credentials> = OnceLock::new();
+
+/// Adds etcd's password to the secrets. Must be called before an application is loaded.
+pub fn register_credentials(credentials: &Credentials) {
+    ETCD_CREDENTIALS.get_or_init(|| credentials.clone().with_separate_password());
+}
+
 /// The user's secrets, by the names of their variables.
 static NAMED: LazyLock<BTreeMap<String, String>> = LazyLock::new(|| {
     let variables =
         std::env::vars_os().filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
     let secrets = variables
         .filter(|(name, value)| value.len() >= BYTES_MIN && SUFFIXES.iter().any(|suffix| name.ends_with(suffix)));
-    let password = access::options().with_separate_password().password.filter(|password| !password.0.is_empty());
+    let password =
+        ETCD_CREDENTIALS.get().cloned().unwrap_or_default().password.filter(|password| !password.0.is_empty());
     secrets.chain(password.map(|password| (ETCD_PASSWORD.to_owned(), password.0))).collect()
 });
 
@@ -53,7 +62,7 @@ pub(super) enum Ending {
 }
 
 static MASK: LazyLock<Mask> = LazyLock::new(|| {
-    let options = access::options().with_separate_password();
+    let options = ETCD_CREDENTIALS.get().cloned().unwrap_or_default();
     let basic_auth = options
         .user
         .zip(options.password)

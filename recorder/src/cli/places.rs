@@ -6,6 +6,8 @@ use clap::Args;
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::{ClusterKind, ClusterParser, EtcdOptions};
+use crate::access::credentials::Credentials;
+use crate::system::data_dir::DATA_FOLDER;
 use crate::system::error::{self, Error, OptionError, Result};
 use crate::system::units::Size;
 use crate::transport::addresses::{self, Endpoint};
@@ -47,6 +49,9 @@ pub struct Places {
     /// What the members at `--endpoints` may not tell themselves.
     #[command(flatten)]
     pub external: ExternalOptions,
+    /// The global options for TLS and authentication, once they are resolved.
+    #[arg(skip)]
+    pub credentials: Credentials,
 }
 
 /// Options for members whose metrics are not at their client port.
@@ -99,11 +104,17 @@ impl Default for Places {
             hosts: Vec::new(),
             allow_remote: false,
             external: ExternalOptions::default(),
+            credentials: Credentials::default(),
         }
     }
 }
 
 impl Places {
+    /// Returns the folder for members' data, which all recorders share.
+    pub fn data_folder(&self) -> PathBuf {
+        self.own_data_dir().unwrap_or(&self.dir).join(DATA_FOLDER)
+    }
+
     /// Returns `--data-dir` if it is a folder of this machine.
     pub fn own_data_dir(&self) -> Option<&PathBuf> {
         self.data_dir.as_ref().filter(|_| self.hosts.is_empty())

@@ -21,6 +21,7 @@ use self::members::access_to;
 use super::network_location::{NetworkLocation, client_threads};
 use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
+use crate::access::credentials::Credentials;
 use crate::agent::Agent;
 use crate::docker::{
     ClusterLock, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, Selection, SessionLabel, Sidecar,
@@ -33,7 +34,7 @@ use crate::faults::protocol::ProcessKind;
 use crate::faults::{Mechanism, process};
 use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
-use crate::system::{lock, terminal};
+use crate::system::{lock, reporter};
 use crate::transport::sockets::Sockets;
 
 /// Name of the location where mechanisms are tested.
@@ -91,10 +92,16 @@ impl Cluster {
 impl Containers {
     /// Uses the running cluster, or creates one for this run from `image`, and starts agents beside its members. `folder` is
     /// created for their sockets, and removed at the end.
-    pub async fn take(selection: &Selection, spec: &RunSpec, image: Option<&str>, folder: &Path) -> Result<Self> {
+    pub async fn take(
+        selection: &Selection,
+        spec: &RunSpec,
+        image: Option<&str>,
+        folder: &Path,
+        credentials: &Credentials,
+    ) -> Result<Self> {
         let engine = Engine::connect().await?;
         faults::clear_left_behind(&engine).await?;
-        let taken = Self::take_from(&engine, selection, spec, image, folder).await;
+        let taken = Self::take_from(&engine, selection, spec, image, folder, credentials).await;
         if taken.is_err() {
             // Removes what was created before the error. Agents that had connected ended when the error dropped them.
             engine.remove_session(&this_session()).await?;
@@ -108,6 +115,7 @@ impl Containers {
         spec: &RunSpec,
         image: Option<&str>,
         folder: &Path,
+        credentials: &Credentials,
     ) -> Result<Self> {
         let (session, nodes, clients) = (this_session(), spec.cluster.nodes, &spec.workload.client_at);
         let found = engine.find_cluster(&engine.names(selection).await?).await?;
@@ -125,7 +133,7 @@ impl Containers {
                     kept: false,
                 };
                 let made = engine.up(&spec).await?;
-                made.image_note.iter().for_each(terminal::line);
+                made.image_note.iter().for_each(reporter::status);
                 made
             }
         };
@@ -148,7 +156,7 @@ impl Containers {
         }
         Ok(Self {
             engine: engine.clone(),
-            access: access_to(&cluster)?,
+            access: access_to(&cluster, credentials)?,
             cluster,
             session,
             lock: Some(lock),

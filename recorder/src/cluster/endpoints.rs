@@ -22,7 +22,7 @@ use crate::faults::placement::Site;
 use crate::faults::protocol::ProcessKind;
 use crate::faults::{self, Mechanism};
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
 
@@ -174,7 +174,7 @@ impl Cluster {
             notes.push(problem.into());
         }
         for note in notes.iter().filter(|note| !self.notes.contains(note)) {
-            terminal::line(format_args!("warning: {note}"));
+            reporter::warning(note);
         }
         self.notes = notes;
         if !seen.is_empty() {

@@ -4,10 +4,11 @@ use futures_util::future::{join_all, try_join_all};
 
 use super::quota::db_size;
 use super::{Cluster, STATUS_TIMEOUT};
+
 use crate::discovery::metrics::{self, MetricsPage, MetricsSource, Scrape};
 use crate::etcd::quota::{self, Quota};
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 use crate::system::units::bytes_in_words;
 use crate::transport::addresses::Endpoint;
 use crate::transport::client::member_id;
@@ -32,7 +33,7 @@ impl Cluster {
         if !missing.is_empty() {
             // The samplers record it if it stays so.
             let warning = metrics::missing_warning(&missing, &metrics::problems(&scrapes));
-            terminal::line(format_args!("warning: {warning}"));
+            reporter::warning(warning);
         }
         self.metrics = scrapes.into_iter().map(|(source, _)| source).collect();
         Ok(pages)
@@ -51,7 +52,8 @@ impl Cluster {
     async fn fetch_named(&mut self, named: &[Endpoint]) -> Result<Vec<Scrape>> {
         let mut scrapes = Vec::new();
         let mut unknown = Vec::new();
-        for (endpoint, (source, page)) in named.iter().zip(metrics::fetch_named(named).await?) {
+        let fetched = metrics::fetch_named(named, self.client.sockets().access()).await?;
+        for (endpoint, (source, page)) in named.iter().zip(fetched) {
             match &page {
                 Ok(page) if !self.member_index.contains(page.member_id) => {
                     unknown.push(format!("{} belongs to member {:x}", endpoint.name, page.member_id));
@@ -114,7 +116,7 @@ impl Cluster {
     }
 
     fn warn(&mut self, note: String) {
-        terminal::line(format_args!("warning: {note}"));
+        reporter::warning(&note);
         self.setup_notes.push(note);
     }
 }

@@ -27,7 +27,7 @@ use crate::sandbox::network::{Host, Network};
 use crate::system::address::Address;
 use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, PEER_PORT, etcd_flags, host_info, terminal};
+use crate::system::{CLIENT_PORT, PEER_PORT, etcd_flags, host_info, reporter};
 use crate::transport::http;
 
 /// Time limit for a started member to answer its peers before the next one is started anyway.
@@ -201,8 +201,8 @@ impl Platform for Local {
             let names: Vec<_> = (0..self.network.members.len()).map(member_name).collect();
             let copied = self.processes.while_ended(|| copy.map(|copy| copy.keep(self.data.path(), &names))).await?;
             if let Some(Err(error)) = copied {
-                terminal::line(format_args!(
-                    "warning: cannot copy the prefilled database, so each run will fill it again: {error}"
+                reporter::warning(format_args!(
+                    "cannot copy the prefilled database, so each run will fill it again: {error}"
                 ));
             }
             Ok(())

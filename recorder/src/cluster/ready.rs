@@ -14,7 +14,7 @@ use crate::discovery::{identity, refusal};
 use crate::etcd;
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 use crate::transport::client::{client, member_id, reason};
 use crate::transport::http;
 use crate::transport::sockets::Sockets;
@@ -158,7 +158,7 @@ impl Cluster {
                 missing.join("; ")
             );
             if !self.notes.contains(&note) {
-                terminal::line(format_args!("warning: {note}"));
+                reporter::warning(&note);
                 self.notes.push(note);
             }
         }

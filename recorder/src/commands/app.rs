@@ -2,7 +2,7 @@
 
 use crate::app::definition::{self, SHIPPED};
 use crate::system::error::Result;
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// Prints the file of the shipped application `name`, or the list of all.
 pub fn print(name: Option<&str>) -> Result<()> {

@@ -17,18 +17,21 @@ use run_folder::RunFolder;
 use self::report::Report;
 use self::results::Measured;
 use self::scratch::Scratch;
+use crate::access::credentials::Credentials;
 use crate::cli::bench::BenchCommand;
 use crate::cli::{ClusterKind, Places};
 use crate::launch::{self, Batch, EndMessage};
+use crate::plan;
 use crate::plan::bench::BenchKind;
-use crate::plan::{self, PlannedRun};
 use crate::resolve::requirements;
+use crate::run::PlannedRun;
 use crate::run::source::ClusterSource;
 use crate::system::error::{Error, Result};
-use crate::system::{signals, terminal};
+use crate::system::signals;
+use crate::ui::terminal;
 
 /// Runs the benchmark and returns the exit code. Must be called while the process has a single thread.
-pub fn record(typed: &BenchCommand) -> Result<u8> {
+pub fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<u8> {
     let mut specs = plan::bench::bench(typed)?;
     // Checked before the runs, so that no results are lost.
     typed.hdr.as_ref().map_or(Ok(()), |file| hdr::check(file))?;
@@ -46,6 +49,7 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
         hosts: Vec::new(),
         allow_remote: false,
         external: typed.external.clone(),
+        credentials: credentials.clone(),
     };
     let (running, notes) = cluster_source::choose(typed, &places, &mut specs)?;
     // From here on, something has to be removed at the end, so signals must not end the process.
@@ -56,20 +60,20 @@ pub fn record(typed: &BenchCommand) -> Result<u8> {
         places.dir = scratch.path().to_owned();
     }
     let planned =
-        |spec| PlannedRun { is_temporary: !typed.record, ..PlannedRun::new(plan::bench::COMMAND, spec, &places) };
+        |spec| PlannedRun { is_temporary: !typed.record, ..plan::planned_run(plan::bench::COMMAND, spec, &places) };
     let runs: Vec<_> = specs.into_iter().map(planned).collect();
     let members = match running {
         Some(members) => {
-            requirements::places(&places)?;
+            requirements::create_folders(&places)?;
             ClusterSource::Endpoints(members)
         }
         None => {
             requirements::check_all(runs.iter().map(|run| &run.spec), &places)?;
-            requirements::check(&runs[0])?
+            requirements::check(&runs[0].spec, &places)?
         }
     };
     let batch = Batch { runs: runs.into_iter().map(|run| (run, EndMessage::Nothing)).collect() };
-    let outcome = launch::record_last(&members, &batch)?;
+    let outcome = launch::record_last(&members, &batch, &places)?;
     if outcome.code != 0 {
         return Ok(outcome.code);
     }

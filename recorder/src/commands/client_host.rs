@@ -4,16 +4,16 @@ use std::path::Path;
 
 use run_folder::spec::ClientPlace;
 
+use crate::access::credentials;
 use crate::cli::Command;
 use crate::cli::values::parse_option;
 use crate::etcd::{self, member_name};
-use crate::hosts::clients::RemoteCommand;
+use crate::hosts::clients::{OutputLine, RemoteCommand};
 use crate::plan::file::PlanFile;
-use crate::system::access_options;
 use crate::system::error::{Error, Result};
 use crate::system::shell::without;
-use crate::system::subprocess::Supervisor;
-use crate::{hosts, plan};
+use crate::ui::terminal;
+use crate::{hosts, launch, plan};
 
 /// Options that are not for the clients' host.
 const OF_HERE: [&str; 5] = ["--dir", "--data-dir", "--etcd", "--etcd-version", "--client-at"];
@@ -59,12 +59,19 @@ pub fn record(command: &Command) -> Result<Option<u8>> {
         client: member.map_or(client, |member| places.hosts[member].clone()),
         hosts: places.hosts.clone(),
         etcd: etcd::Program::find(program.as_deref().map(Path::new), options.version.as_deref())?,
-        arguments: without(access_options::arguments(), &OF_HERE),
+        arguments: without(credentials::arguments(), &OF_HERE),
         plan,
         results: places.dir.clone(),
         data: places.data_dir.clone(),
     };
-    // In a process group of its own, so that Ctrl-C does not end the connections. It handles the second signal
-    // itself, to report where the results are.
-    Supervisor::new()?.run(|| super::block_on(remote.execute())).map(Some)
+    launch::in_own_process_group(|| execute(&remote)).map(Some)
+}
+
+fn execute(remote: &RemoteCommand) -> Result<u8> {
+    let (code, output) = super::block_on(remote.execute())?;
+    let printed = output.iter().try_for_each(|line| match line {
+        OutputLine::ResultPath(path) => terminal::result_path(path),
+        OutputLine::Data(text) => terminal::data(text),
+    });
+    terminal::fail_if_unprinted(Ok(code), printed)
 }

@@ -20,11 +20,13 @@ use std::time::{Duration, Instant};
 use clap::ValueEnum as _;
 use tokio::sync::watch::Receiver;
 
+use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::cluster_test::{CheckName, TestCommand};
 use crate::commands::up::containers;
 use crate::system::error::{Error, Result, exit_code};
-use crate::system::{signals, terminal};
+use crate::system::signals;
+use crate::ui::terminal;
 use cluster_source::{Reach, TestedCluster};
 use context::TestContext;
 use finding::{CheckError, Failure, Finding, in_words, names};
@@ -37,7 +39,7 @@ type Signals = Receiver<Vec<&'static str>>;
 const ONE_SIGNAL: Duration = Duration::from_millis(200);
 
 /// Runs the test and returns the exit code. Must be called while the process has a single thread.
-pub fn execute(typed: &TestCommand) -> Result<u8> {
+pub fn execute(typed: &TestCommand, credentials: &Credentials) -> Result<u8> {
     if typed.cleanup {
         return cluster_source::remove(typed.cluster.as_ref().unwrap_or(&ClusterKind::Auto)).map(|()| 0);
     }
@@ -45,7 +47,7 @@ pub fn execute(typed: &TestCommand) -> Result<u8> {
     if CheckName::value_variants().iter().all(|check| skipped.contains(check)) {
         return Err(Error::usage("--skip excludes every check").hint("remove at least one check from --skip"));
     }
-    let cluster = TestedCluster::find(typed)?;
+    let cluster = TestedCluster::find(typed, credentials)?;
     if !cluster.is_ours && !typed.kill_member && !skipped.contains(&CheckName::MemberFailure) {
         terminal::line(
             "note: skipping the member-failure check, which kills the leader; allow it with --kill-member (local \

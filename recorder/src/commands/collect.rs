@@ -8,20 +8,21 @@ use std::path::Path;
 
 use run_folder::shell::quoted;
 
+use crate::access::credentials::Credentials;
 use crate::cli::collect::CollectCommand;
 use crate::system::error::{Error, OptionError, Result};
 use crate::system::signals::{self, unless_interrupted};
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// Collects into a new folder, prints its path, and returns the exit code.
-pub fn collect(args: &CollectCommand) -> Result<u8> {
+pub fn collect(args: &CollectCommand, credentials: &Credentials) -> Result<u8> {
     let folder = &args.output;
     let is_new = create_folder(folder)?;
     let result = super::block_on(async {
         let signals = signals::install()?;
         match &args.prometheus {
-            Some(url) => unless_interrupted(&signals, prometheus::collect(url, args)).await,
-            None => unless_interrupted(&signals, members::collect(args)).await,
+            Some(url) => unless_interrupted(&signals, prometheus::collect(url, args, credentials)).await,
+            None => unless_interrupted(&signals, members::collect(args, credentials)).await,
         }
     });
     if folder.read_dir().is_ok_and(|mut entries| entries.next().is_some()) {

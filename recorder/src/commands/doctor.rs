@@ -17,7 +17,8 @@ use crate::docker::image::TOOLS_IMAGE;
 use crate::etcd::installed;
 use crate::faults::{self, Mechanism, seccomp};
 use crate::system::error::{Error, Result, exit_code};
-use crate::system::{host_info, programs, subprocess, terminal};
+use crate::system::{host_info, programs, subprocess};
+use crate::ui::terminal;
 use crate::{etcd, plan, sandbox};
 
 /// The newest minor release of etcd that the recorder is tested with.

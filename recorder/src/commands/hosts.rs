@@ -4,7 +4,7 @@ use crate::cli::EtcdOptions;
 use crate::hosts::{self, Host};
 use crate::system::clock::monotonic_ns;
 use crate::system::error::{Result, exit_code};
-use crate::system::terminal;
+use crate::ui::terminal;
 use crate::{etcd, plan};
 
 /// Time over which clocks are compared.

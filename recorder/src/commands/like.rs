@@ -18,8 +18,8 @@ use crate::plan::tune::ETCD_DEFAULTS;
 use crate::plan::{self, DB_BYTES_MAX, DB_BYTES_MIN};
 use crate::system::error::{Error, OptionError, Result};
 use crate::system::shell::quoted;
-use crate::system::terminal;
 use crate::system::units::{Size, bytes_in_words};
+use crate::ui::terminal;
 
 /// etcd's probes take this long without any network.
 pub(super) const RTT_US_MIN: u64 = 1_000;

@@ -19,12 +19,14 @@ use run_folder::{Label, SweepManifest};
 use crate::cli::{ClusterKind, Places, TortureCommand};
 use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::launch::Stop;
-use crate::plan::{PlannedRun, drawn_seed};
+use crate::launch::progress::{Estimate, SweepProgress};
+use crate::plan::drawn_seed;
 use crate::resolve::{self, Purpose, Request, requirements};
-use crate::run::progress::{Estimate, SweepProgress};
+use crate::run::PlannedRun;
 use crate::series::Series;
 use crate::system::error::{OptionError, Result, exit_code};
-use crate::system::{terminal, units};
+use crate::system::units;
+use crate::ui::terminal;
 use outcome::Outcome;
 use random_timeline::Timeline;
 
@@ -53,8 +55,8 @@ pub fn record(typed: &TortureCommand) -> Result<u8> {
         return Ok(0);
     }
     let etcd_version = requirements::check_all(planned.iter().map(|planned| &planned.spec), &places)?;
-    requirements::places(&places)?;
-    let series = Series::start(&places.dir, || SweepManifest {
+    requirements::create_folders(&places)?;
+    let series = Series::start(&places, || SweepManifest {
         // The command lines as comments, since there is no plan file.
         plan: commands.iter().map(|command| format!("# {command}\n")).collect(),
         seed,
@@ -131,7 +133,7 @@ impl RunningTimelines<'_> {
 
     /// Makes and judges one run. Returns the reason if no further runs are possible.
     fn make(&mut self, planned: PlannedRun, sweep_progress: SweepProgress) -> Result<Option<Stop>> {
-        let (label, data) = (planned.spec.label.clone(), planned.data_folder());
+        let (label, data) = (planned.spec.label.clone(), planned.data_folder.clone());
         let run = self.series.append(planned, Role::Experiment, 1, sweep_progress)?;
         if run.stop.is_some() {
             return Ok(run.stop);

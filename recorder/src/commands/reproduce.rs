@@ -11,10 +11,11 @@ use super::run;
 use crate::app::{definition, secrets};
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
-use crate::plan::PlannedRun;
+use crate::plan;
 use crate::resolve::{self, Purpose, Request, requirements};
+use crate::run::PlannedRun;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// Records the run again and returns the exit code.
 pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
@@ -32,10 +33,10 @@ pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
         move_from_containers_to_sandbox(&mut spec);
     }
     let mut planned =
-        PlannedRun { reproduces: Some(original.name()), ..PlannedRun::new(&manifest.command, spec, places) };
-    warn_of_other_version(&planned, &manifest)?;
+        PlannedRun { reproduces: Some(original.name()), ..plan::planned_run(&manifest.command, spec, places) };
+    warn_of_other_version(&planned, places, &manifest)?;
     cluster.fit([&mut planned.spec])?;
-    let outcome = run::record_fitted(planned)?;
+    let outcome = run::record_fitted(planned, places)?;
     if let (0, Some(repeated)) = (outcome.code, outcome.finished.first()) {
         let original = quoted(&original.dir().to_string_lossy());
         terminal::line(format_args!("next: analyze compare {original} {}", quoted(&repeated.to_string_lossy())));
@@ -108,12 +109,12 @@ fn choose_kind(spec: &mut RunSpec, manifest: &Manifest, places: &Places) -> Resu
     }
 }
 
-fn warn_of_other_version(planned: &PlannedRun, manifest: &Manifest) -> Result<()> {
+fn warn_of_other_version(planned: &PlannedRun, places: &Places, manifest: &Manifest) -> Result<()> {
     // The version at endpoints and in containers is known only when the run begins.
     if planned.spec.cluster.backend == Backend::Endpoints {
         return Ok(());
     }
-    let version = requirements::programs(planned)?.version();
+    let version = requirements::programs(&planned.spec, places)?.version();
     let original = &manifest.cluster.etcd_version;
     if !version.is_empty() && version != *original {
         terminal::line(format_args!(

@@ -17,21 +17,22 @@ use run_folder::shell::quoted;
 use run_folder::units::Quantity;
 use run_folder::{RunFolder, SweepManifest};
 
+use crate::access::credentials;
 use crate::app::secrets;
 use crate::cli::RunOptions;
 use crate::cli::aim::SearchTarget;
 use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::launch::Stop;
-use crate::plan::PlannedRun;
+use crate::launch::progress::{Estimate, SweepProgress};
 use crate::plan::find::SearchPlan;
 use crate::plan::load::at_load;
 use crate::plan::sweep::length_ms;
 use crate::resolve::{self, Purpose, Request, ResolvedCluster, requirements};
-use crate::run::progress::{Estimate, SweepProgress};
+use crate::run::PlannedRun;
 use crate::series::Series;
-use crate::system::access_options;
 use crate::system::error::{Error, Result, exit_code};
-use crate::system::{terminal, units};
+use crate::system::units;
+use crate::ui::terminal;
 use bisect::{Bracket, Next, Search, Verdict};
 use measured::Measured;
 use report::Row;
@@ -47,8 +48,8 @@ pub fn record(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<
     let cluster = resolve::cluster(&request, &[&first, &severe])?;
     cluster.fit([&mut first, &mut severe])?;
     let etcd_version = requirements::check_all([&first, &severe], places)?;
-    requirements::places(places)?;
-    let series = Series::start(&places.dir, || SweepManifest {
+    requirements::create_folders(places)?;
+    let series = Series::start(&places, || SweepManifest {
         plan: as_typed(),
         seed: plan.seed,
         repeat: plan.repeat,
@@ -74,7 +75,7 @@ pub(super) fn as_typed() -> String {
     // A line break in an argument would end the comment.
     format!(
         "# a search: recorder {}\n",
-        secrets::hide(&access_options::arguments().join(" ")).replace(char::is_control, " ")
+        secrets::hide(&credentials::arguments().join(" ")).replace(char::is_control, " ")
     )
 }
 

@@ -13,23 +13,26 @@ use std::time::Duration;
 use run_folder::output;
 use run_folder::spec::Backend;
 
+use crate::access::credentials::Credentials;
 use crate::cli::status::{StatusCommand, StatusFormat};
 use crate::cli::values::parse_option;
 use crate::commands::up;
+use crate::discovery::endpoint_members::EndpointMembers;
 use crate::discovery::member_status::ClusterStatus;
 use crate::system::error::{Error, Result, exit_code};
-use crate::system::{terminal, units};
+use crate::system::units;
 use crate::transport::addresses;
+use crate::ui::terminal;
 use source::Source;
 
 /// Minimum interval between two updates; below it, the requests themselves are a relevant load.
 const INTERVAL_MS_MIN: u64 = 100;
 
 /// Shows the members' status, and returns the exit code.
-pub fn show(typed: &StatusCommand) -> Result<u8> {
+pub fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u8> {
     let mut source = match &typed.endpoints {
-        Some(endpoints) => Source::at(addresses::parse(endpoints)?)?,
-        None => Source::Running(typed.cluster.clone()),
+        Some(endpoints) => Source::Endpoints(EndpointMembers::new(addresses::parse(endpoints)?, credentials)?),
+        None => Source::Running(typed.cluster.clone(), credentials.clone()),
     };
     let Some(interval) = &typed.watch else {
         let status = super::block_on(source.status())?.ok_or_else(up::nothing_up)?;

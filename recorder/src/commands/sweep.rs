@@ -26,7 +26,7 @@ use crate::plan::sweep::{Planned, SweepPlan};
 use crate::resolve::{self, Purpose, Request, ResolvedCluster, requirements};
 use crate::series::Series;
 use crate::system::error::Result;
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// The subcommand that the manifests of the runs name.
 const COMMAND: &str = "sweep";
@@ -59,13 +59,13 @@ pub fn record(args: &SweepCommand) -> Result<u8> {
     if !args.yes {
         preview::confirm_if_long(&manifest, until.as_ref())?;
     }
-    requirements::places(&args.places)?;
+    requirements::create_folders(&args.places)?;
     let lock = match (whole, lock) {
         (Some(whole), _) => whole.begin(results)?,
         (None, Some(lock)) => lock,
         (None, None) => SweepLock::take(results)?,
     };
-    RunningSweep::new(args, Series::open(results, manifest, lock)?, until).record()
+    RunningSweep::new(args, Series::open(&args.places, manifest, lock)?, until).record()
 }
 
 fn print_job_file(source: &PlanSource, args: &SweepCommand, scheduler: Scheduler, parts: u32) -> Result<()> {

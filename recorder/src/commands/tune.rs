@@ -21,18 +21,21 @@ use run_folder::{Label, RunFolder, SweepManifest, reader};
 
 use self::report::Report;
 use self::search::Search;
+
 use crate::cli::{ClusterKind, Places, TuneCommand};
 use crate::commands::like::Imitation;
 use crate::commands::severity_search::as_typed;
 use crate::commands::sweep::BETWEEN_RUNS_MS;
 use crate::launch::Stop;
+use crate::launch::progress::{Estimate, SweepProgress};
 use crate::plan::tune::{ETCD_DEFAULTS, Timeouts, TunePlan};
-use crate::plan::{PlannedRun, drawn_seed, sweep};
+use crate::plan::{drawn_seed, sweep};
 use crate::resolve::{self, Purpose, Request, ResolvedCluster, requirements};
-use crate::run::progress::{Estimate, SweepProgress};
+use crate::run::PlannedRun;
 use crate::series::Series;
 use crate::system::error::{Error, OptionError, Result, exit_code};
-use crate::system::{terminal, units};
+use crate::system::units;
+use crate::ui::terminal;
 
 /// Rounds without a needless election that timeouts need: at most 10 % of the disturbances cause one then, with 95 %
 /// probability.
@@ -77,8 +80,8 @@ pub fn record(typed: &TuneCommand) -> Result<u8> {
     let cluster = resolve::cluster(&Request::new(&places, Purpose::Record), &[&first.spec])?;
     cluster.fit([&mut first.spec])?;
     let etcd_version = requirements::check_all([&first.spec], &places)?;
-    requirements::places(&places)?;
-    let series = Series::start(&places.dir, || SweepManifest {
+    requirements::create_folders(&places)?;
+    let series = Series::start(&places, || SweepManifest {
         plan: as_typed(),
         seed,
         etcd_version: etcd_version.clone(),

@@ -14,7 +14,8 @@ use std::process::Command;
 use run_folder::spec::Backend;
 
 use super::block_on;
-use crate::access::{self, Access, OWN_PASSWORD, OWN_USER};
+use crate::access::credentials::Credentials;
+use crate::access::{Access, OWN_PASSWORD, OWN_USER};
 use crate::cli::ClusterKind;
 use crate::cli::up::{DownCommand, ExecCommand, UpCommand, UpKind};
 use crate::discovery::member_status::ClusterStatus;
@@ -24,15 +25,16 @@ use crate::plan::conditions;
 use crate::resolve::{self, Purpose};
 use crate::system::error::{Error, Result};
 use crate::system::etcd_flags::{TLS, USERS, is_set};
-use crate::system::{programs, subprocess, terminal};
+use crate::system::{programs, subprocess};
+use crate::ui::terminal;
 
 /// Exit codes with the same meaning as in shells.
 const CANNOT_BE_RUN: u8 = 126;
 const NOT_FOUND: u8 = 127;
 
 /// Starts a cluster that stays up, and returns the exit code. Must be called while the process has a single thread.
-pub fn up(typed: &UpCommand) -> Result<u8> {
-    bring_up(typed, "up")?;
+pub fn up(typed: &UpCommand, credentials: &Credentials) -> Result<u8> {
+    bring_up(typed, "up", credentials)?;
     match typed.cluster {
         UpKind::Sandbox => sandbox::print_addresses()?,
         UpKind::Docker => containers::print_addresses()?,
@@ -42,7 +44,7 @@ pub fn up(typed: &UpCommand) -> Result<u8> {
 
 /// Starts a cluster as [`up`] does, without printing its addresses. Containers are labelled with the session's name.
 /// Must be called while the process has a single thread.
-pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
+pub(super) fn bring_up(typed: &UpCommand, session: &str, credentials: &Credentials) -> Result<()> {
     match typed.cluster {
         UpKind::Sandbox => match sandbox::bring_up(typed)? {
             0 => Ok(()),
@@ -50,24 +52,28 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
         },
         UpKind::Docker => match conditions::spec(&typed.conditions, typed.nodes)?.options().first() {
             Some((option, _)) => Err(conditions::needs_sandbox(&format!("--{option}"), "--cluster docker").into()),
-            None => containers::bring_up(typed, session),
+            None => containers::bring_up(typed, session, credentials),
         },
     }
 }
 
 /// Returns the status of the running cluster; `None` when there is none. Members that do not answer are no error.
 /// Starts a runtime, so async tasks must call it by `spawn_blocking`.
-pub(super) fn status(cluster: &ClusterKind) -> Result<Option<ClusterStatus>> {
-    find(cluster, sandbox::status, || containers::status(&cluster.selection()))
+pub(super) fn status(cluster: &ClusterKind, credentials: &Credentials) -> Result<Option<ClusterStatus>> {
+    find(cluster, sandbox::status, || containers::status(&cluster.selection(), credentials))
 }
 
 /// As [`status`], for a command that will load the cluster: `None` also if the user declines containers that were found
 /// automatically. Must be called while the process has a single thread.
-pub(super) fn status_for_load(cluster: &ClusterKind, purpose: Purpose<'_>) -> Result<Option<ClusterStatus>> {
-    let Some(status) = subprocess::find_out(|| status(cluster))? else { return Ok(None) };
+pub(super) fn status_for_load(
+    cluster: &ClusterKind,
+    purpose: Purpose<'_>,
+    credentials: &Credentials,
+) -> Result<Option<ClusterStatus>> {
+    let Some(status) = subprocess::find_out(|| status(cluster, credentials))? else { return Ok(None) };
     if *cluster == ClusterKind::Auto
         && status.backend == Backend::Docker
-        && !resolve::may_use_running_containers(purpose)?
+        && !resolve::may_use_running_containers(purpose, credentials)?
     {
         return Ok(None);
     }
@@ -75,10 +81,10 @@ pub(super) fn status_for_load(cluster: &ClusterKind, purpose: Purpose<'_>) -> Re
 }
 
 /// Returns how the members of the running cluster with this status are spoken to.
-pub(super) fn access(cluster: &ClusterKind, status: &ClusterStatus) -> Result<Access> {
+pub(super) fn access(cluster: &ClusterKind, status: &ClusterStatus, credentials: &Credentials) -> Result<Access> {
     let addresses = status.members.iter().flat_map(|row| [row.address.parse().ok(), row.reachable_at()]).flatten();
     if status.backend == Backend::Docker {
-        containers::access(&cluster.selection())
+        containers::access(&cluster.selection(), credentials)
     } else {
         sandbox::access(addresses)
     }
@@ -132,13 +138,14 @@ struct Reached {
 
 /// Replaces this process by a program in the running cluster's network; returns an exit code only if that fails. Must
 /// be called while the process has a single thread.
-pub fn exec(typed: &ExecCommand) -> Result<u8> {
+pub fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8> {
     let sandbox = || {
         let flags = sandbox::flags()?;
         let authority = sandbox::authority()?;
         Ok(sandbox::enter(&typed.at)?.map(|endpoints| Reached { endpoints, flags: Some(flags), authority }))
     };
-    let found = find(&typed.cluster, sandbox, || containers::endpoints(&typed.cluster.selection(), &typed.at))?;
+    let found =
+        find(&typed.cluster, sandbox, || containers::endpoints(&typed.cluster.selection(), &typed.at, credentials))?;
     let Reached { endpoints, flags, authority } = found.ok_or_else(nothing_up)?;
     let (program, arguments) = typed.program.split_first().expect("clap asks for one");
     let mut command = Command::new(program);
@@ -148,7 +155,7 @@ pub fn exec(typed: &ExecCommand) -> Result<u8> {
         Some(_) => ["CACERT", "CERT", "KEY", "USER", "PASSWORD", "INSECURE_SKIP_TLS_VERIFY"].iter().for_each(|name| {
             command.env_remove(format!("ETCDCTL_{name}"));
         }),
-        None => drop(command.envs(access::variables())),
+        None => drop(command.envs(credentials.clone().variables())),
     }
     let access = flags.iter().flat_map(|flags| options_of_etcdctl(flags));
     let access = access.chain(authority.map(|file| ("--cacert", file.display().to_string())));

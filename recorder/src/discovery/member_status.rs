@@ -12,7 +12,7 @@ use super::query::Answer;
 use crate::etcd::action::Condition;
 use crate::etcd::problem::{self, Problem};
 use crate::system::address::Address;
-use crate::system::terminal::printable;
+use crate::system::printable;
 
 /// Status of a cluster and its members at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

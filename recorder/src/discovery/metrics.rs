@@ -10,6 +10,7 @@ use chrono::{DateTime, SecondsFormat, Utc};
 use futures_util::future::join_all;
 use telemetry::metrics::{Metric, samples_with_prefix};
 
+use crate::access::Access;
 use crate::access::TlsProblem;
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
@@ -80,8 +81,9 @@ impl MetricsSource {
         }
     }
 
-    fn at_endpoint(endpoint: &Endpoint) -> Result<Self> {
-        Ok(Self::new(&Sockets::own(addresses::access(std::slice::from_ref(endpoint))?), endpoint.address))
+    fn at_endpoint(endpoint: &Endpoint, members: &Access) -> Result<Self> {
+        let access = addresses::access(std::slice::from_ref(endpoint), members.given_credentials())?;
+        Ok(Self::new(&Sockets::own(access), endpoint.address))
     }
 
     /// Fetches the page. The error names the address.
@@ -128,7 +130,8 @@ impl MetricsSource {
         let result = self.fetch(LOCATE_TIMEOUT).await;
         if result.is_err() {
             // A candidate that does not work is no error: the problem with the client address is reported.
-            for candidate in configured::metrics_endpoints(self.address).iter().flat_map(Self::at_endpoint) {
+            let configured = configured::metrics_endpoints(self.address);
+            for candidate in configured.iter().flat_map(|endpoint| Self::at_endpoint(endpoint, self.sockets.access())) {
                 if let Ok(page) = candidate.fetch(LOCATE_TIMEOUT).await
                     && self.expected_id.is_none_or(|id| id == page.member_id)
                 {
@@ -141,8 +144,9 @@ impl MetricsSource {
 }
 
 /// Fetches the pages of `--metrics-endpoints`. Fails if none can be read.
-pub async fn fetch_named(endpoints: &[Endpoint]) -> Result<Vec<Scrape>> {
-    let sources = endpoints.iter().map(MetricsSource::at_endpoint).collect::<Result<Vec<_>>>()?;
+pub async fn fetch_named(endpoints: &[Endpoint], members: &Access) -> Result<Vec<Scrape>> {
+    let sources =
+        endpoints.iter().map(|endpoint| MetricsSource::at_endpoint(endpoint, members)).collect::<Result<Vec<_>>>()?;
     let pages = join_all(sources.iter().map(|source| source.fetch(LOCATE_TIMEOUT))).await;
     let scrapes: Vec<_> = sources.into_iter().zip(pages).collect();
     if scrapes.iter().all(|(_, page)| page.is_err()) {

@@ -8,7 +8,7 @@ use super::member_status::hexadecimal;
 use super::metrics::MetricsSource;
 use super::query::{self, Answer};
 use crate::access::Access;
-use crate::system::terminal::printable;
+use crate::system::printable;
 use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
 

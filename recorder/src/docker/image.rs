@@ -11,7 +11,7 @@ use tonic::codegen::tokio_stream::StreamExt;
 use super::Engine;
 use super::calls::Failure;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 
 /// The public etcd image, used by default.
 pub const PUBLIC_IMAGE: &str = "quay.io/coreos/etcd:v3.7.4";
@@ -98,7 +98,7 @@ impl Engine {
     /// Pulls an image and logs the progress.
     async fn pull(&self, image: &str) -> std::result::Result<(), String> {
         let (name, tag) = name_and_tag(image);
-        terminal::line(format_args!("pulling image {image}"));
+        reporter::status(format_args!("pulling image {image}"));
         let options = CreateImageOptionsBuilder::new().from_image(name).tag(tag).build();
         let mut steps = std::pin::pin!(self.docker.create_image(Some(options), None, None));
         let began = Instant::now();
@@ -120,7 +120,7 @@ impl Engine {
             if logged.elapsed() >= PULL_PROGRESS {
                 logged = Instant::now();
                 let status = step.status.unwrap_or_default();
-                terminal::line(format_args!("pulling image {image}: {} {status}", step.id.unwrap_or_default()));
+                reporter::status(format_args!("pulling image {image}: {} {status}", step.id.unwrap_or_default()));
             }
         }
         match self.image_id(image).await {

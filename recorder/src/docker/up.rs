@@ -17,7 +17,7 @@ use super::session::{Liveness, SessionLabel, unique};
 use super::{Engine, FoundCluster, Naming, labels};
 use crate::system::error::{Error, Result};
 use crate::system::etcd_flags::{self, PEER_TLS, TLS, scheme};
-use crate::system::{CLIENT_PORT, PEER_PORT, terminal};
+use crate::system::{CLIENT_PORT, PEER_PORT, reporter};
 
 /// Path of a member's data in its container.
 const DATA_DIR: &str = "/var/lib/etcd";
@@ -69,7 +69,7 @@ impl Engine {
         }
         let stale = self.remove_stale().await?;
         if !stale.is_empty() {
-            terminal::line(format_args!("note: removed Docker resources left behind by an earlier recorder: {stale}"));
+            reporter::note(format_args!("removed Docker resources left behind by an earlier recorder: {stale}"));
         }
         // Checked first, so that no image is pulled if a name is in use.
         for index in 0..MEMBERS_MAX {
@@ -90,7 +90,7 @@ impl Engine {
             let mine = [labels::is(labels::MADE_IN, &creation.made_in)];
             if let Err(error) = self.remove_labelled(&mine, true).await {
                 let error = error.one_line();
-                terminal::line(format_args!("warning: cannot remove the partially created cluster: {error}"));
+                reporter::warning(format_args!("cannot remove the partially created cluster: {error}"));
             }
         }
         created.map(|cluster| FoundCluster { image_note, ..cluster })
@@ -214,8 +214,8 @@ impl Creation<'_> {
         match there.len() {
             0 => Ok(()),
             count if count == members.len() => {
-                terminal::line(format_args!(
-                    "note: reusing the previous cluster's data (volumes {}); `recorder down --volumes` deletes it",
+                reporter::note(format_args!(
+                    "reusing the previous cluster's data (volumes {}); `recorder down --volumes` deletes it",
                     there.join(", ")
                 ));
                 Ok(())

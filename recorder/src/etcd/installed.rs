@@ -8,7 +8,7 @@ use run_folder::known_faults::version_numbers;
 
 use super::Program;
 use crate::system::error::{Error, Result};
-use crate::system::{programs, terminal};
+use crate::system::{programs, reporter};
 
 /// Folder below the user's data folder in which releases of etcd can be unpacked.
 const RELEASES: &str = "laggard/etcd";
@@ -26,7 +26,7 @@ pub fn all() -> &'static [Program] {
             match Program::at(&path) {
                 Ok(program) => found.push(program),
                 // Another version may be chosen in its place.
-                Err(error) => terminal::line(format_args!("warning: skipping an installed etcd: {}", error.one_line())),
+                Err(error) => reporter::warning(format_args!("skipping an installed etcd: {}", error.one_line())),
             }
         }
         found.sort_by_key(|program| std::cmp::Reverse(version_numbers(&program.version)));

@@ -13,7 +13,7 @@ use super::problem::Problem;
 use super::process::Process;
 use crate::faults::fault_process::FaultProcess;
 use crate::system::error::{Error, Result};
-use crate::system::{lock, terminal};
+use crate::system::{lock, reporter};
 
 const END_POLL: std::time::Duration = std::time::Duration::from_millis(10);
 
@@ -131,7 +131,7 @@ impl MemberProcesses {
         }
         for member in 0..members {
             if let Some(killed) = self.wait_for_end(member).await? {
-                terminal::line(format_args!("warning: {} {killed}", self.all()[member].name));
+                reporter::warning(format_args!("{} {killed}", self.all()[member].name));
             }
         }
         let done = meanwhile();

@@ -8,7 +8,7 @@ use super::process::cgroup::Groups;
 use super::process::engine;
 use super::queue::rules::Filter;
 use crate::system::error::{Result, all_done};
-use crate::system::terminal;
+use crate::system::reporter;
 
 /// Pause before a second attempt.
 const RETRY: Duration = Duration::from_millis(200);
@@ -61,9 +61,9 @@ fn say(cleared: Result<Vec<String>>) {
     match cleared {
         Ok(lines) => lines
             .iter()
-            .for_each(|line| terminal::line(format_args!("note: cleaned up after a killed fault injector: {line}"))),
+            .for_each(|line| reporter::note(format_args!("cleaned up after a killed fault injector: {line}"))),
         Err(error) => {
-            terminal::line(format_args!("warning: cannot clean up after a killed fault injector: {}", error.one_line()))
+            reporter::warning(format_args!("cannot clean up after a killed fault injector: {}", error.one_line()))
         }
     }
 }

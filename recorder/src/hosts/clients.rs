@@ -23,8 +23,8 @@ use super::ssh::{Prepared, Program, Ssh, scratch};
 use crate::etcd;
 use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
+use crate::system::reporter;
 use crate::system::signals::{self, Signals, first_signal, unless_interrupted};
-use crate::system::terminal;
 
 /// Runs `env` with the remaining arguments in the folder `$1`. SSH forwards no signals, so the command receives SIGINT
 /// when standard input closes, which includes a lost connection.
@@ -62,7 +62,7 @@ struct Setup {
 impl RemoteCommand {
     /// Runs the command, copies its results here, and returns its exit code. The first signal interrupts the remote
     /// recorder; the second one abandons the copy.
-    pub async fn execute(&self) -> Result<u8> {
+    pub async fn execute(&self) -> Result<(u8, Vec<OutputLine>)> {
         let signals = signals::install()?;
         let all_signals = signals::install_counting()?;
         let scratch = scratch()?;
@@ -88,14 +88,14 @@ impl RemoteCommand {
                 return Err(folder.with_location(Error::interrupted("aborted by a second interrupt")));
             }
         };
-        terminal::line(format_args!("copied the results to {}", self.results.display()));
+        reporter::status(format_args!("copied the results to {}", self.results.display()));
         copy.remove_original().await;
 
         let output = output.map_err(|error| {
             Error::run(error)
                 .hint("if it left an unfinished run folder, run `recorder recover RUN_FOLDER` to repair it")
         })?;
-        terminal::fail_if_unprinted(Ok(output.code), self.print_output(&output.stdout, &folder))
+        Ok((output.code, self.translate_output(&output.stdout, &folder)))
     }
 
     /// Connects the clients' host to the members' hosts, and uploads the command's input.
@@ -188,16 +188,24 @@ impl RemoteCommand {
         }
     }
 
-    /// Prints the remote recorder's standard output, with the paths of the local copies.
-    fn print_output(&self, stdout: &[u8], folder: &UsedFolder) -> Result<()> {
-        for line in String::from_utf8_lossy(stdout).lines() {
-            match Path::new(line).strip_prefix(folder.results_dir()) {
-                Ok(relative) => terminal::result_path(&self.results.join(relative))?,
-                Err(_) => terminal::data(line)?,
-            }
-        }
-        Ok(())
+    /// Returns the remote recorder's standard output, with the paths of the local copies.
+    fn translate_output(&self, stdout: &[u8], folder: &UsedFolder) -> Vec<OutputLine> {
+        let stdout = String::from_utf8_lossy(stdout);
+        let lines = stdout.lines().map(|line| match Path::new(line).strip_prefix(folder.results_dir()) {
+            Ok(relative) => OutputLine::ResultPath(self.results.join(relative)),
+            Err(_) => OutputLine::Data(line.to_owned()),
+        });
+        lines.collect()
     }
+}
+
+/// A line of the remote recorder's standard output.
+#[derive(Debug)]
+pub enum OutputLine {
+    /// The path of saved results, on this machine.
+    ResultPath(PathBuf),
+    /// Anything else.
+    Data(String),
 }
 
 /// The exit code and standard output of a remote recorder that exited.

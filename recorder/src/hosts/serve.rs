@@ -13,10 +13,10 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use clap::ValueEnum;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use serde::Serialize;
 use serde_json::Value;
+use strum::VariantArray;
 
 use super::host::SILENCE_MAX;
 use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request, Start};
@@ -103,8 +103,7 @@ fn begin(asked: &Begin) -> Result<(UnixListener, DataDir)> {
         let _ = leftovers::clear(false);
     }
     let tried = |mechanism: &Mechanism| Some((mechanism.as_str().to_owned(), faults::try_here(*mechanism).err()?));
-    let refused =
-        Mechanism::value_variants().iter().filter(|mechanism| **mechanism != Mechanism::Engine).filter_map(tried);
+    let refused = Mechanism::VARIANTS.iter().filter(|mechanism| **mechanism != Mechanism::Engine).filter_map(tried);
     let facts = HostFacts {
         machine: host_info::facts(),
         data_file_system: host_info::file_system(folder),

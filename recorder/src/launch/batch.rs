@@ -2,16 +2,19 @@
 
 use super::finished_log::FinishedLog;
 use super::keys;
+use super::progress::{self, Progress, SweepProgress};
+use super::report;
+use crate::cli::Places;
 use crate::cluster::Cluster;
 use crate::etcd::Program;
 use crate::faults::{Mechanism, kinds};
-use crate::plan::PlannedRun;
-use crate::run::progress::{self, SweepProgress};
-use crate::run::source::ClusterSource;
-use crate::run::{self, report};
+use crate::run;
+use crate::run::PlannedRun;
+use crate::run::source::{ClusterOptions, ClusterSource};
 use crate::system::error::{ErrorKind, Result};
+use crate::system::runtime;
 use crate::system::signals::{self, Signals};
-use crate::system::{runtime, terminal};
+use crate::ui::terminal;
 use run_folder::spec::FaultSpec;
 
 /// Runs that one process records on the same cluster.
@@ -45,7 +48,7 @@ impl Batch {
     }
 
     /// Records the runs: as pid 1 of a sandbox, or next to members that run elsewhere.
-    pub(super) fn record(&self, members: &ClusterSource, log: &FinishedLog) -> Result<()> {
+    pub(super) fn record(&self, members: &ClusterSource, places: &Places, log: &FinishedLog) -> Result<()> {
         if let ClusterSource::Endpoints(running) = members
             && let Some(enter_network) = running.enter
         {
@@ -55,11 +58,11 @@ impl Batch {
         runtime()?.block_on(async {
             let signals = signals::install()?;
             let mut kept = None;
-            let result = self.record_each(members, &signals, &mut kept, log).await;
+            let result = self.record_each(members, places, &signals, &mut kept, log).await;
             if let Some(cluster) = kept {
                 run::start::end_cluster(cluster).await;
             }
-            keys::remove_own(self, members, signals, &result).await;
+            keys::remove_own(self, members, places, signals, &result).await;
             result
         })
     }
@@ -78,6 +81,7 @@ impl Batch {
     async fn record_each(
         &self,
         members: &ClusterSource,
+        places: &Places,
         signals: &Signals,
         kept: &mut Option<Cluster>,
         log: &FinishedLog,
@@ -85,11 +89,12 @@ impl Batch {
         signals::unless_interrupted(signals, async {
             // Containers are not locked yet, and may have another recorder's keys.
             if matches!(members, ClusterSource::Endpoints(_)) {
-                keys::remove_earlier(self, members).await;
+                keys::remove_earlier(self, members, places).await;
             }
             Ok(())
         })
         .await?;
+        let options = &cluster_options(places)?;
         for (index, (planned, end_message)) in self.runs.iter().enumerate() {
             let sweep_progress = match end_message {
                 EndMessage::Progress(sweep_progress) => Some(*sweep_progress),
@@ -100,7 +105,13 @@ impl Batch {
                 None => terminal::line(report::in_words(&planned.spec, &members.version())),
             }
             let keeps_cluster = index + 1 < self.runs.len();
-            let setting = run::Setting { members, signals: signals.clone(), sweep_progress, keeps_cluster };
+            let setting = run::Setting {
+                members,
+                options,
+                signals: signals.clone(),
+                show_progress: &|run| Box::new(Progress::start(&planned.spec, run, sweep_progress)),
+                keeps_cluster,
+            };
             let result = run::run(planned, &setting, kept).await;
             if sweep_progress.is_some() {
                 progress::clear_line();
@@ -121,4 +132,16 @@ impl Batch {
         }
         Ok(())
     }
+}
+
+fn cluster_options(places: &Places) -> Result<ClusterOptions> {
+    let etcd = places.etcd.clone().with_environment();
+    Ok(ClusterOptions {
+        etcd_version: etcd.version,
+        image: etcd.image,
+        host_data_dir: places.data_dir.clone(),
+        metrics_endpoints: places.external.metrics_endpoints()?,
+        quota: places.external.quota,
+        credentials: places.credentials.clone(),
+    })
 }

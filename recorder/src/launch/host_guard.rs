@@ -11,7 +11,7 @@ use crate::discovery::local_process::LocalProcess;
 use crate::faults::{self, Mechanism, leftovers};
 use crate::system::error::{Error, Result};
 use crate::system::process_stat::ProcessStat;
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// Locks a cluster of others, whose keys of an earlier run are removed; `None` if its id is unknown.
 pub(super) fn lock_cluster(id: u64) -> Result<Option<UnixListener>> {

@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use super::Batch;
 use crate::access::Access;
+use crate::cli::Places;
 use crate::cluster::containers;
 use crate::run::source::ClusterSource;
 use crate::system::error::{ErrorKind, Result};
-use crate::system::{signals, terminal};
+use crate::system::signals;
 use crate::transport::addresses::Endpoint;
+use crate::ui::terminal;
 use crate::workload::cleanup::{self, Left};
 
 /// Time limit for removing keys after a signal.
@@ -17,13 +19,12 @@ const INTERRUPTED_TIMEOUT: Duration = Duration::from_secs(5);
 const ANNOUNCE_AFTER: Duration = Duration::from_secs(1);
 
 /// Removes keys left behind by a killed recorder.
-pub(super) async fn remove_earlier(batch: &Batch, members: &ClusterSource) {
-    match remove_keys(batch, members).await {
+pub(super) async fn remove_earlier(batch: &Batch, members: &ClusterSource, places: &Places) {
+    match remove_keys(batch, members, places).await {
         // If no member answers, the run reports it.
         Ok(()) | Err(Left::Unserved(_)) => {}
         Err(Left::Unremoved(problem)) => terminal::line(format_args!(
-            "warning: cannot remove keys left by an earlier run ({}); this run may read them",
-            problem
+            "warning: cannot remove keys left by an earlier run ({problem}); this run may read them"
         )),
     }
 }
@@ -32,6 +33,7 @@ pub(super) async fn remove_earlier(batch: &Batch, members: &ClusterSource) {
 pub(super) async fn remove_own(
     batch: &Batch,
     members: &ClusterSource,
+    places: &Places,
     signals: signals::Signals,
     recorded: &Result<()>,
 ) {
@@ -40,7 +42,7 @@ pub(super) async fn remove_own(
         tokio::time::sleep(INTERRUPTED_TIMEOUT).await;
     };
     let removed = tokio::select! {
-        removed = remove_keys(batch, members) => removed,
+        removed = remove_keys(batch, members, places) => removed,
         () = impatience => Err(Left::Unremoved(format!("timed out after {} s", INTERRUPTED_TIMEOUT.as_secs()))),
     };
     match (recorded, removed) {
@@ -59,7 +61,7 @@ pub(super) async fn remove_own(
 }
 
 /// Removes the batch's keys from an external cluster, and logs that if it takes long.
-async fn remove_keys(batch: &Batch, members: &ClusterSource) -> std::result::Result<(), Left> {
+async fn remove_keys(batch: &Batch, members: &ClusterSource, places: &Places) -> std::result::Result<(), Left> {
     let prefix = key_prefix(batch);
     if prefix.is_empty() {
         return Ok(());
@@ -67,13 +69,11 @@ async fn remove_keys(batch: &Batch, members: &ClusterSource) -> std::result::Res
     let removing = async {
         match members {
             ClusterSource::Endpoints(running) => cleanup::remove(&running.endpoints, &running.access, prefix).await,
-            ClusterSource::Containers(selection)
-                if batch.runs.iter().any(|(planned, _)| planned.places.endpoints.is_some()) =>
-            {
+            ClusterSource::Containers(selection) if places.endpoints.is_some() => {
                 let remove =
                     async |endpoints: &[Endpoint], access: &Access| cleanup::remove(endpoints, access, prefix).await;
                 // Another recorder that has them locked removes the keys, which are its own.
-                let removed = containers::members::while_locked(selection, remove).await;
+                let removed = containers::members::while_locked(selection, remove, &places.credentials).await;
                 removed.map_err(|error| Left::Unserved(error.one_line()))?.unwrap_or(Ok(()))
             }
             ClusterSource::Programs(_) | ClusterSource::Containers(_) | ClusterSource::Hosts(..) => Ok(()),

@@ -10,8 +10,9 @@ use serde::{Deserialize, Serialize};
 use super::policy::{Decision, Owner, Purpose, decide};
 use crate::docker::{Engine, Selection};
 use crate::system::error::{Error, Result};
-use crate::system::prompt::Prompt;
-use crate::system::{runtime, subprocess, terminal};
+use crate::system::{runtime, subprocess};
+use crate::ui::prompt::Prompt;
+use crate::ui::terminal;
 
 /// Without an answer in this time, the default applies.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(15);

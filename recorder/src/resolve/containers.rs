@@ -5,14 +5,16 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 
 use super::in_use;
+use crate::access::credentials::Credentials;
 use crate::cli::Places;
 use crate::cluster::containers;
 use crate::docker::{Engine, FoundCluster, Selection};
 use crate::faults::Mechanism;
-use crate::plan::DATA_FOLDER;
+use crate::system::data_dir::DATA_FOLDER;
 use crate::system::error::{Error, Result};
-use crate::system::{runtime, signals, subprocess, terminal};
+use crate::system::{runtime, signals, subprocess};
 use crate::transport::addresses::{self, Endpoint};
+use crate::ui::terminal;
 
 /// The containers that runs use.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -73,9 +75,9 @@ pub(super) fn find_behind(endpoints: &[Endpoint], places: &Places) -> Result<Opt
 }
 
 /// Refuses the running containers if they have other clients.
-pub(super) async fn refuse_if_in_use() -> Result<()> {
+pub(super) async fn refuse_if_in_use(credentials: &Credentials) -> Result<()> {
     match Engine::connect().await?.find_members(&Selection::Automatic).await? {
-        (Some(cluster), _) => in_use::refuse(&cluster).await,
+        (Some(cluster), _) => in_use::refuse(&cluster, credentials).await,
         (None, _) => Ok(()),
     }
 }
@@ -98,7 +100,7 @@ async fn query_engine(places: &Places, search: Search) -> Result<Option<Containe
     match &running {
         Some(cluster) => {
             if search.requires_idle {
-                in_use::refuse(cluster).await?;
+                in_use::refuse(cluster, &places.credentials).await?;
             }
             announce(cluster, places);
         }

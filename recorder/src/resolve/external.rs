@@ -1,6 +1,7 @@
 //! Finds the members at `--endpoints`, and their processes on this machine.
 
 use crate::access::Access;
+use crate::access::credentials::Credentials;
 use crate::cli::Places;
 use crate::cluster::endpoints::check;
 use crate::discovery::local_process::{self, LocalProcess};
@@ -23,8 +24,8 @@ pub(super) struct ExternalCluster {
 }
 
 /// Asks each endpoint for its status, and leaves out learners.
-pub fn survey(endpoints: Vec<Endpoint>) -> Result<(Survey, Access)> {
-    let access = addresses::access(&endpoints)?;
+pub fn survey(endpoints: Vec<Endpoint>, credentials: &Credentials) -> Result<(Survey, Access)> {
+    let access = addresses::access(&endpoints, credentials)?;
     Ok((runtime()?.block_on(Survey::new(endpoints, &access)).without_learners(), access))
 }
 
@@ -36,7 +37,7 @@ pub(super) fn find(places: &Places) -> Result<ExternalCluster> {
     check(&endpoints, places.allow_remote)?;
     // Parsed here, so that a dry run rejects an invalid value too.
     places.external.metrics_endpoints()?;
-    let (survey, access) = survey(endpoints)?;
+    let (survey, access) = survey(endpoints, &places.credentials)?;
     let version = common_version(survey.answers().map(|answer| answer.status.version()));
     let cluster_id = survey.answers().next().map_or(0, |answer| answer.identity().cluster);
     let voters = count_voters(survey.answers()).unwrap_or(0);

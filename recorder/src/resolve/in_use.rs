@@ -7,24 +7,25 @@ use itertools::Itertools;
 use procfs::net::TcpState;
 use procfs::process::Process;
 
+use crate::access::credentials::Credentials;
 use crate::cluster::containers::members::access_to;
 use crate::discovery::local_process::tcp_sockets;
 use crate::discovery::query;
 use crate::docker::{FoundCluster, MemberContainer};
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
 use crate::transport::sockets::Sockets;
+use crate::ui::terminal;
 
 /// How long the revision is watched for writes.
 const WATCHED: Duration = Duration::from_secs(1);
 
 /// Refuses containers that the recorder did not create and that others use. Callers skip this where the user requested
 /// them.
-pub(super) async fn refuse(cluster: &FoundCluster) -> Result<()> {
+pub(super) async fn refuse(cluster: &FoundCluster, credentials: &Credentials) -> Result<()> {
     if cluster.made_by_us {
         return Ok(());
     }
-    let Some(sign) = by_others(cluster).await else { return Ok(()) };
+    let Some(sign) = by_others(cluster, credentials).await else { return Ok(()) };
     Err(Error::environment(format!(
         "the cluster in containers {} is in use by other clients: {sign}",
         cluster.naming.members(cluster.members.len() as u8)
@@ -35,14 +36,14 @@ pub(super) async fn refuse(cluster: &FoundCluster) -> Result<()> {
 }
 
 /// Returns a sign that others use the cluster; `None` when there is none.
-async fn by_others(cluster: &FoundCluster) -> Option<String> {
+async fn by_others(cluster: &FoundCluster, credentials: &Credentials) -> Option<String> {
     for member in &cluster.members {
         let clients = clients_of(member);
         if !clients.is_empty() {
             return Some(format!("{} has connections from {}", member.name, clients.join(", ")));
         }
     }
-    match count_writes(cluster).await {
+    match count_writes(cluster, credentials).await {
         Ok(0) => None,
         Ok(written) => Some(format!("it received {written} writes in {} s", WATCHED.as_secs())),
         // No error, because a member that does not respond must still be restartable.
@@ -57,16 +58,16 @@ async fn by_others(cluster: &FoundCluster) -> Option<String> {
 }
 
 /// Returns the number of revisions that are written within [`WATCHED`].
-async fn count_writes(cluster: &FoundCluster) -> std::result::Result<i64, String> {
-    let before = revision(cluster).await?;
+async fn count_writes(cluster: &FoundCluster, credentials: &Credentials) -> std::result::Result<i64, String> {
+    let before = revision(cluster, credentials).await?;
     tokio::time::sleep(WATCHED).await;
     // The second response may come from a member that is behind.
-    Ok((revision(cluster).await? - before).max(0))
+    Ok((revision(cluster, credentials).await? - before).max(0))
 }
 
 /// Returns the revision of the first member that responds, or the last member's problem.
-async fn revision(cluster: &FoundCluster) -> std::result::Result<i64, String> {
-    let sockets = Sockets::own(access_to(cluster).map_err(|error| error.one_line())?);
+async fn revision(cluster: &FoundCluster, credentials: &Credentials) -> std::result::Result<i64, String> {
+    let sockets = Sockets::own(access_to(cluster, credentials).map_err(|error| error.one_line())?);
     let mut last_problem = String::new();
     for member in &cluster.members {
         let answer = query::ask_by_any(&sockets, member.client_addresses()).await;

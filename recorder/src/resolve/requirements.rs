@@ -10,17 +10,18 @@ use crate::app::definition;
 use crate::cli::{EtcdOptions, Places};
 use crate::etcd::{self, member_name};
 use crate::faults::{self, Mechanism};
-use crate::plan::{self, PlannedRun};
+use crate::plan;
 use crate::resolve::{containers, external};
 use crate::run::source::{ClusterSource, RunningMembers};
 use crate::sandbox;
 use crate::system::error::{Error, ErrorKind, Result};
-use crate::system::{etcd_flags, subprocess, terminal};
+use crate::system::{etcd_flags, subprocess};
+use crate::ui::terminal;
 
 /// Checks that a planned run can be made here, and creates the folders that it writes to.
-pub fn check(planned: &PlannedRun) -> Result<ClusterSource> {
-    let members = programs(planned)?;
-    places(&planned.places)?;
+pub fn check(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
+    let members = programs(spec, places)?;
+    create_folders(places)?;
     Ok(members)
 }
 
@@ -32,7 +33,7 @@ pub fn check_all<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Plac
     let mut cache = Cache::default();
     let mut versions = Vec::new();
     for spec in &specs {
-        versions.push(find_programs(&PlannedRun::new("", (*spec).clone(), places), &mut cache)?.version());
+        versions.push(find_programs(spec, places, &mut cache)?.version());
     }
     specs.retain(|spec| spec.cluster.backend == Backend::Sandbox);
     check_mechanisms(&specs)?;
@@ -83,41 +84,41 @@ fn try_mechanisms(specs: &[&RunSpec]) -> Result<()> {
 }
 
 /// Checks that the programs for a planned run are installed.
-pub fn programs(planned: &PlannedRun) -> Result<ClusterSource> {
-    find_programs(planned, &mut Cache::default())
+pub fn programs(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
+    find_programs(spec, places, &mut Cache::default())
 }
 
-fn find_programs(planned: &PlannedRun, cache: &mut Cache) -> Result<ClusterSource> {
-    plan::value_size::check_request_limit(&planned.spec)?;
-    if planned.places.keep_raw && planned.spec.workload.sample_interval().is_none() {
+fn find_programs(spec: &RunSpec, places: &Places, cache: &mut Cache) -> Result<ClusterSource> {
+    plan::value_size::check_request_limit(spec)?;
+    if places.keep_raw && spec.workload.sample_interval().is_none() {
         return Err(Error::usage(
             "--keep-raw cannot be used with --sample-interval off, which disables log and metrics collection",
         )
         .hint("use only one of them"));
     }
-    if let Some(app) = &planned.spec.workload.app {
+    if let Some(app) = &spec.workload.app {
         definition::check_installed(app)?;
-        definition::check_placeholders(app, planned.spec.cluster.nodes.into())?;
-        check_app_can_verify(&planned.spec.cluster)?;
+        definition::check_placeholders(app, spec.cluster.nodes.into())?;
+        check_app_can_verify(&spec.cluster)?;
     }
-    match planned.spec.cluster.backend {
-        Backend::Docker => return containers::selection(&planned.places).map(ClusterSource::Containers),
+    match spec.cluster.backend {
+        Backend::Docker => return containers::selection(places).map(ClusterSource::Containers),
         Backend::Endpoints => {
             let members = match cache.running_members.take() {
                 Some(members) => members,
-                None => external::find(&planned.places)?.members,
+                None => external::find(places)?.members,
             };
             return Ok(ClusterSource::Endpoints(cache.running_members.insert(members).clone()));
         }
         Backend::Hosts => {
-            let programs = etcd_programs(&planned.spec.cluster, &planned.places.etcd, cache)?;
-            return Ok(ClusterSource::Hosts(planned.places.hosts.clone(), programs));
+            let programs = etcd_programs(&spec.cluster, &places.etcd.clone().with_environment(), cache)?;
+            return Ok(ClusterSource::Hosts(places.hosts.clone(), programs));
         }
         Backend::Sandbox => {}
     }
-    let programs = etcd_programs(&planned.spec.cluster, &planned.places.etcd, cache)?;
+    let programs = etcd_programs(&spec.cluster, &places.etcd.clone().with_environment(), cache)?;
     check_ip_command()?;
-    for fault in planned.spec.faults() {
+    for fault in spec.faults() {
         faults::check_programs(fault.mechanism, fault.effect)?;
     }
     Ok(ClusterSource::Programs(programs))
@@ -196,7 +197,7 @@ fn etcd_programs(cluster: &ClusterSpec, options: &EtcdOptions, cache: &mut Cache
 }
 
 /// Checks and creates the folders that runs write to.
-pub fn places(places: &Places) -> Result<()> {
+pub fn create_folders(places: &Places) -> Result<()> {
     for (option, at) in [("--dir", Some(&places.dir)), ("--data-dir", places.own_data_dir())] {
         if let Some(at) = at {
             place(option, at)?;

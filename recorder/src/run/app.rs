@@ -4,29 +4,29 @@ use run_folder::Manifest;
 
 use super::scenario::Scenario;
 use crate::app::{App, KEY_PREFIX, definition};
-use crate::plan::PlannedRun;
+use crate::run::PlannedRun;
 use crate::system::error::Result;
+use crate::system::reporter;
 use crate::system::signals::unless_interrupted;
-use crate::system::terminal;
 use crate::workload::cleanup;
 
 impl Scenario<'_> {
     /// Prepares the run's application, if it has one.
     pub(super) async fn prepare_app(&self, planned: &PlannedRun) -> Result<Option<App>> {
         let Some(spec) = &self.spec.workload.app else { return Ok(None) };
-        let files = planned.data_folder().join(format!("{}_app{}", self.folder.stamp(), std::process::id()));
+        let files = planned.data_folder.join(format!("{}_app{}", self.folder.stamp(), std::process::id()));
         App::new(spec, self.cluster, self.folder, &files, self.recording.sink()).await.map(Some)
     }
 
     /// Starts the application, and waits until it is ready.
-    pub(super) async fn start_app(&self, app: &App) -> Result<()> {
-        if self.setting.sweep_progress.is_none() {
-            terminal::line("starting the application");
+    pub(super) async fn start_app(&self, planned: &PlannedRun, app: &App) -> Result<()> {
+        if planned.sweep.is_none() {
+            reporter::status("starting the application");
         }
         let starting = async {
             // A killed recorder may have left some.
             if let Some(warning) = self.remove_app_keys().await {
-                terminal::line(format_args!("warning: {warning}"));
+                reporter::warning(warning);
             }
             self.cluster.wait_for_version().await?;
             app.start().await

@@ -6,8 +6,8 @@ use run_folder::spec::{Attachment, CongestionControl};
 
 use crate::cluster::Cluster;
 use crate::discovery::member_status::hexadecimal;
-use crate::plan::PlannedRun;
 use crate::recording::Recording;
+use crate::run::PlannedRun;
 use crate::run::timeline::Injected;
 use crate::system::etcd_flags::{PEER_TLS, scheme};
 use crate::system::host_info;

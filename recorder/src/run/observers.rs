@@ -1,5 +1,6 @@
 //! What watches a run while it lasts: probes, samplers, the stall detector, and the progress display.
 
+use std::any::Any;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
@@ -7,7 +8,7 @@ use run_folder::spec::{RunSpec, Scope};
 use tokio::sync::watch;
 
 use super::manifest::Usage;
-use super::progress::{FaultPhase, Progress, SweepProgress};
+
 use super::start::is_quota_watched;
 use super::timeline::probe::Probes;
 use crate::app::App;
@@ -25,6 +26,29 @@ use crate::system::stall_detector::StallDetector;
 /// Interval between checks of the members' processes.
 const PROCESS_POLL: Duration = Duration::from_millis(100);
 
+/// How far the faults of a run have come.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum FaultPhase {
+    /// No fault so far.
+    #[default]
+    Before,
+    /// The fault is in force.
+    FaultOn,
+    /// The fault is gone.
+    Healed,
+}
+
+/// What a progress display can read while a run lasts.
+#[derive(Debug)]
+pub struct LiveRun {
+    /// The run's clock.
+    pub clock: RunClock,
+    /// Has the counts of the operations so far.
+    pub sink: RowSink,
+    /// Changes when faults start and end.
+    pub phase: watch::Receiver<FaultPhase>,
+}
+
 /// The observers of a run.
 pub(super) struct Observers {
     pub(super) usage_at_start: Usage,
@@ -33,7 +57,7 @@ pub(super) struct Observers {
     pub(super) stall_detector: StallDetector,
     /// What the progress display shows of the faults.
     pub(super) phase: watch::Sender<FaultPhase>,
-    pub(super) progress: Progress,
+    pub(super) progress: Box<dyn Any>,
 }
 
 impl Observers {
@@ -44,7 +68,7 @@ impl Observers {
         clock: RunClock,
         sink: &RowSink,
         raw: Option<MemberFiles>,
-        sweep_progress: Option<SweepProgress>,
+        show_progress: &dyn Fn(LiveRun) -> Box<dyn Any>,
     ) -> Result<Self> {
         let usage_at_start = Usage::now();
         let sample_interval = spec.workload.sample_interval();
@@ -57,7 +81,7 @@ impl Observers {
         let samplers = sample_interval.map(|interval| Samplers::start(cluster, interval, clock, sink, raw));
         let stall_detector = StallDetector::start(clock)?;
         let phase = watch::Sender::default();
-        let progress = Progress::start(spec, clock, sink, phase.subscribe(), sweep_progress);
+        let progress = show_progress(LiveRun { clock, sink: sink.clone(), phase: phase.subscribe() });
         Ok(Self { usage_at_start, probes, samplers, stall_detector, phase, progress })
     }
 

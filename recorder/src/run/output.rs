@@ -6,16 +6,16 @@ use tracing::debug;
 
 use super::manifest;
 use crate::cluster::Cluster;
-use crate::plan::PlannedRun;
 use crate::recording::{Finished, Recording};
+use crate::run::PlannedRun;
 use crate::system::error::{Error, Result};
+use crate::system::reporter;
 use crate::system::signals::{Signals, first_signal};
-use crate::system::terminal;
 use crate::workload::final_state;
 
 /// Creates the folder with its tables and its manifest.
 pub(super) fn create(planned: &PlannedRun) -> Result<(RunFolder, Recording, Manifest)> {
-    let dir = &planned.places.dir;
+    let dir = &planned.results;
     let now = chrono::Utc::now();
     let folder = match planned.sweep.as_ref().and_then(|sweep| sweep.part) {
         Some(part) => RunFolder::create_in_part(dir, &planned.spec.label, now, part)?,
@@ -115,11 +115,11 @@ pub(super) fn close(
     }
     if result.is_err() && !planned.is_temporary {
         let dir = folder.dir().display();
-        terminal::line(format_args!("note: the data recorded so far is in {dir}"));
+        reporter::note(format_args!("the data recorded so far is in {dir}"));
         if !tables_whole {
             let dir = run_folder::shell::quoted(&dir.to_string());
-            terminal::line(format_args!(
-                "warning: the run's data files are incomplete; run `recorder recover {dir}` to rebuild them"
+            reporter::warning(format_args!(
+                "the run's data files are incomplete; run `recorder recover {dir}` to rebuild them"
             ));
         }
     }

@@ -1,6 +1,9 @@
 //! How a run gets its members: the programs that start them, or their addresses.
 
+use std::path::PathBuf;
+
 use crate::access::Access;
+use crate::access::credentials::Credentials;
 use crate::discovery::local_process::LocalProcess;
 use crate::docker::Selection;
 use crate::etcd;
@@ -31,6 +34,23 @@ impl ClusterSource {
             Self::Endpoints(addressed) => addressed.version.clone(),
         }
     }
+}
+
+/// What the user has said about a cluster, and no spec records.
+#[derive(Debug)]
+pub struct ClusterOptions {
+    /// The version of etcd that running members must have.
+    pub etcd_version: Option<String>,
+    /// The image of new containers.
+    pub image: Option<String>,
+    /// The folder for the members' data on other hosts.
+    pub host_data_dir: Option<PathBuf>,
+    /// Where running members serve their metrics, if not at the client port.
+    pub metrics_endpoints: Option<Vec<Endpoint>>,
+    /// The storage quota of running members that do not report it.
+    pub quota: Option<u64>,
+    /// How to reach members that the recorder did not start.
+    pub credentials: Credentials,
 }
 
 /// Running members, by their addresses.

@@ -1,5 +1,7 @@
 //! Starts the cluster of a run, places its clients, and starts the processes that will inject faults.
 
+use std::any::Any;
+
 use run_folder::RunFolder;
 use run_folder::spec::{ClientPlace, RunSpec, Target};
 
@@ -9,27 +11,28 @@ use crate::cluster::quota::QuotaWatch;
 use crate::etcd::filled_data::FilledData;
 use crate::etcd::{Program, member_name};
 use crate::faults::target;
-use crate::plan::PlannedRun;
-use crate::plan::bench::bytes_to_write;
-use crate::run::progress::SweepProgress;
-use crate::run::source::ClusterSource;
+use crate::run::PlannedRun;
+
+use crate::run::LiveRun;
+use crate::run::source::{ClusterOptions, ClusterSource};
 use crate::run::timeline::Ready;
 use crate::system::error::{Error, ErrorKind, Result};
+use crate::system::reporter;
 use crate::system::signals::{Signals, unless_interrupted};
-use crate::system::terminal;
 use crate::workload::database;
 use crate::workload::operation_generator::OperationGenerator;
 use crate::workload::route::Route;
 
 /// What a run needs besides its plan.
-#[derive(Debug)]
 pub struct Setting<'a> {
     /// Where members come from.
     pub members: &'a ClusterSource,
+    /// What the user has said about them.
+    pub options: &'a ClusterOptions,
     /// Changes when the run is to end early.
     pub signals: Signals,
-    /// Position of the run in its sweep.
-    pub sweep_progress: Option<SweepProgress>,
+    /// Starts a display of the run, which ends when the result is dropped.
+    pub show_progress: &'a dyn Fn(LiveRun) -> Box<dyn Any>,
     /// Whether the cluster stays up for another run.
     pub keeps_cluster: bool,
 }
@@ -42,13 +45,11 @@ pub(super) async fn start(
     folder: &RunFolder,
 ) -> Result<(Cluster, Option<Ready>)> {
     let is_later_in_sweep = planned.sweep.as_ref().is_some_and(|sweep| sweep.number > 1);
-    let started = unless_interrupted(&setting.signals, prepare(planned, setting.members, kept, folder)).await;
+    let started = unless_interrupted(&setting.signals, prepare(planned, setting, kept, folder)).await;
     match (started, setting.members) {
         (Err(error), ClusterSource::Containers(_)) => {
             // Removes the containers created so far. If the engine has gone away, the next recorder removes them.
-            containers::abandon()
-                .await
-                .unwrap_or_else(|error| terminal::line(format_args!("warning: {}", error.one_line())));
+            containers::abandon().await.unwrap_or_else(|error| reporter::warning(error.one_line()));
             Err(error)
         }
         // The sweep goes on, because a host that is not reached now may be reached later.
@@ -61,7 +62,7 @@ pub(super) async fn start(
 
 async fn prepare(
     planned: &PlannedRun,
-    members: &ClusterSource,
+    setting: &Setting<'_>,
     kept: Option<Cluster>,
     folder: &RunFolder,
 ) -> Result<(Cluster, Option<Ready>)> {
@@ -72,13 +73,13 @@ async fn prepare(
             cluster.wait_until_ready().await?;
             cluster
         }
-        None => new_cluster(planned, members, folder).await?,
+        None => new_cluster(planned, setting, folder).await?,
     };
     let ready = async {
         if cluster.served_runs == 0 {
-            inspect(planned, &mut cluster).await?;
+            inspect(planned, setting.options, &mut cluster).await?;
         }
-        fill_database(planned, members, &mut cluster).await?;
+        fill_database(planned, setting.members, &mut cluster).await?;
         cluster.establish_conditions().await?;
         if let Some(member) = client_member(&planned.spec, &cluster).await? {
             cluster.place_clients(member)?;
@@ -97,16 +98,17 @@ async fn prepare(
     }
 }
 
-async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &RunFolder) -> Result<Cluster> {
-    let data = planned.data_folder().join(folder.name());
-    let cluster = match members {
+async fn new_cluster(planned: &PlannedRun, setting: &Setting<'_>, folder: &RunFolder) -> Result<Cluster> {
+    let data = planned.data_folder.join(folder.name());
+    let options = setting.options;
+    let cluster = match setting.members {
         ClusterSource::Programs(programs) => {
             let filled = filled_data(planned, programs).filter(FilledData::exists);
             return Cluster::up(programs, &planned.spec.cluster, &data, filled.as_ref()).await;
         }
         ClusterSource::Hosts(hosts, programs) => {
             let congestion_control = planned.spec.cluster.congestion_control;
-            return Cluster::on_hosts(hosts, programs, &data, planned.places.data_dir.as_deref(), congestion_control)
+            return Cluster::on_hosts(hosts, programs, &data, options.host_data_dir.as_deref(), congestion_control)
                 .await;
         }
         ClusterSource::Endpoints(addressed) => {
@@ -117,26 +119,26 @@ async fn new_cluster(planned: &PlannedRun, members: &ClusterSource, folder: &Run
         }
         ClusterSource::Containers(selection) => {
             let containers =
-                Containers::take(selection, &planned.spec, planned.places.etcd.image.as_deref(), &data).await?;
+                Containers::take(selection, &planned.spec, options.image.as_deref(), &data, &options.credentials)
+                    .await?;
             Cluster::from_containers(containers).await?
         }
     };
     cluster.check_access(OperationGenerator::new(planned.spec.seed, &planned.spec.workload).key(0)).await?;
     // The version of members for which the run names an etcd is that one.
     let is_named = planned.spec.cluster.etcd.program(&member_name(0)).is_some();
-    check_version(cluster, planned.places.etcd.version.as_deref().filter(|_| !is_named)).await
+    check_version(cluster, options.etcd_version.as_deref().filter(|_| !is_named)).await
 }
 
 /// Finds the metrics of a new cluster and, where it matters, its quota.
-async fn inspect(planned: &PlannedRun, cluster: &mut Cluster) -> Result<()> {
-    let options = &planned.places.external;
-    let pages = cluster.locate_metrics(options.metrics_endpoints()?.as_deref()).await?;
+async fn inspect(planned: &PlannedRun, options: &ClusterOptions, cluster: &mut Cluster) -> Result<()> {
+    let pages = cluster.locate_metrics(options.metrics_endpoints.as_deref()).await?;
     if is_quota_watched(&planned.spec, cluster) || planned.spec.cluster.database.is_some() {
         cluster.read_quota(&pages, options.quota).await;
     }
     if cluster.platform.may_have_other_users() {
         // Only a benchmark knows how much it will write.
-        let bytes = if planned.is_benchmark() { bytes_to_write(&planned.spec.workload) } else { 0 };
+        let bytes = planned.benchmark_bytes.unwrap_or(0);
         QuotaWatch::new(cluster).await?.check("--operations, --duration and --value-size", bytes).await?;
     }
     Ok(())
@@ -185,7 +187,7 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
 pub(crate) async fn end_cluster(cluster: Cluster) -> Vec<String> {
     let problems = cluster.end().await;
     for problem in &problems {
-        terminal::line(format_args!("warning: {problem}"));
+        reporter::warning(problem);
     }
     problems
 }

@@ -31,7 +31,7 @@ use crate::faults::evidence::Other;
 use crate::faults::placement::{Site, collide};
 use crate::faults::{Mechanism, choose_mechanism, queue};
 use crate::recording::RowSink;
-use crate::run::progress::FaultPhase;
+use crate::run::FaultPhase;
 use crate::system::clock::RunClock;
 use crate::system::error::{Error, Result};
 use crate::system::lock;

@@ -8,7 +8,10 @@ use std::path::{Path, PathBuf};
 use run_folder::RunFolder;
 
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
+
+/// Folder next to the run folders, or in `--data-dir`, for the members' data during runs.
+pub const DATA_FOLDER: &str = ".laggard-data";
 
 /// File that the recorder locks while it uses the folder.
 const LOCK_FILE: &str = "lock";
@@ -50,7 +53,7 @@ impl DataDir {
 impl Drop for DataDir {
     fn drop(&mut self) {
         if let Err(error) = fs::remove_dir_all(&self.path) {
-            terminal::line(format_args!("warning: cannot remove {}: {error}", self.path.display()));
+            reporter::warning(format_args!("cannot remove {}: {error}", self.path.display()));
         }
         remove_if_empty(self.path.parent());
     }
@@ -66,7 +69,7 @@ pub fn remove_stale(folder: &Path) {
         // Held until the folder is gone, so that two recorders do not remove the same one.
         let Some(_lock) = unused(run.dir()) else { continue };
         if fs::remove_dir_all(run.dir()).is_ok() {
-            terminal::line(format_args!("note: removed data left behind by a killed run: {}", run.dir().display()));
+            reporter::note(format_args!("removed data left behind by a killed run: {}", run.dir().display()));
         }
     }
     remove_if_empty(Some(folder));

@@ -51,7 +51,7 @@ impl Supervisor {
         match unsafe { fork() }.map_err(|errno| failed("fork", errno))? {
             ForkResult::Child => {
                 let code = bind_to(supervisor).and_then(|()| inside()).unwrap_or_else(|error| {
-                    crate::system::terminal::error(&error);
+                    crate::system::reporter::error(&error);
                     error.code()
                 });
                 std::process::exit(i32::from(code));
@@ -86,9 +86,9 @@ impl Supervisor {
                         .hint("if it left a run folder, run `recorder recover RUN_FOLDER` to repair it"));
                 }
                 Ok(WaitStatus::Signaled(_, signal, _)) => {
-                    crate::system::terminal::line(format_args!(
-                        "error: the process recording the run was killed by {signal}"
-                    ));
+                    crate::system::reporter::error(&Error::run(format!(
+                        "the process recording the run was killed by {signal}"
+                    )));
                     return Ok(exit_code::RUN_FAILED);
                 }
                 Ok(_) => {}

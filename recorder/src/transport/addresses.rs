@@ -5,7 +5,8 @@ use std::path::Path;
 
 use nix::sys::socket::UnixAddr;
 
-use crate::access::{self, Access};
+use crate::access::Access;
+use crate::access::credentials::Credentials;
 use crate::system::CLIENT_PORT;
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
@@ -47,9 +48,9 @@ impl Endpoint {
 }
 
 /// Returns how the members at these endpoints are spoken to. Without a scheme, an option for TLS decides.
-pub fn access(endpoints: &[Endpoint]) -> Result<Access> {
-    let with_tls = endpoints.iter().filter(|endpoint| endpoint.is_tls.unwrap_or_else(access::is_tls_asked));
-    Access::given(with_tls.map(|endpoint| (endpoint.address, endpoint.host().to_owned())).collect())
+pub fn access(endpoints: &[Endpoint], credentials: &Credentials) -> Result<Access> {
+    let with_tls = endpoints.iter().filter(|endpoint| endpoint.is_tls.unwrap_or(credentials.uses_tls()));
+    Access::new(credentials, with_tls.map(|endpoint| (endpoint.address, endpoint.host().to_owned())).collect())
 }
 
 /// Returns the TCP addresses of the endpoints; `None` if one is a Unix socket.

@@ -10,7 +10,7 @@ use crate::access::TlsProblem;
 use crate::system::address::Address;
 use crate::system::error;
 use crate::system::error::Error;
-use crate::system::terminal::printable;
+use crate::system::printable;
 
 /// How etcd and its gRPC server begin their errors for a request that exceeds `--max-request-bytes`.
 pub const TOO_LARGE_MESSAGES: [&str; 2] =

@@ -20,8 +20,8 @@ use tower::{BoxError, Service};
 use tracing::debug;
 
 use super::channel::Channel;
+use crate::access::credentials::Secret;
 use crate::access::user::{LastLogin, Login, Tokens, User};
-use crate::system::access_options::Secret;
 use crate::system::address::Address;
 
 /// etcd's error message where authentication is off, so that no token is needed.

@@ -13,7 +13,7 @@ use super::failover::Failover;
 use crate::cluster::Cluster;
 use crate::cluster::quota::QuotaWatch;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 use crate::system::units::bytes_in_words;
 
 /// Small values are batched into transactions of this size. Members keep thousands of log entries in memory, so larger
@@ -42,7 +42,7 @@ pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     }
     let mut quota = QuotaWatch::new(cluster).await?;
     quota.check("--db-size", database.bytes).await?;
-    terminal::line(format_args!("filling the database with {} of data", bytes_in_words(database.bytes)));
+    reporter::status(format_args!("filling the database with {} of data", bytes_in_words(database.bytes)));
     let next = Arc::new(AtomicU64::new(0));
     let fillers = (0..FILLERS).map(|_| {
         let (members, next, prefix) = (members.clone(), next.clone(), prefix.clone());

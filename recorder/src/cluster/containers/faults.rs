@@ -8,7 +8,7 @@ use crate::docker::{Engine, FoundCluster, SessionLabel};
 use crate::faults::process;
 use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 
 /// Number of lines that an error quotes of a fault that Laggard did not make.
 const FAULT_LINES_QUOTED: usize = 4;
@@ -17,7 +17,7 @@ const FAULT_LINES_QUOTED: usize = 4;
 pub async fn clear_stale(engine: &Engine) -> Result<()> {
     let removed = engine.remove_stale().await?;
     if !removed.is_empty() {
-        terminal::line(format_args!("note: removed Docker resources left behind by a killed recorder: {removed}"));
+        reporter::note(format_args!("removed Docker resources left behind by a killed recorder: {removed}"));
     }
     Ok(())
 }
@@ -31,7 +31,7 @@ pub async fn clear_left_behind(engine: &Engine) -> Result<()> {
 /// Undoes the faults of killed recorders on containers, and logs it.
 pub async fn undo_left(engine: &Engine) -> Result<()> {
     for undone in process::engine::clear_left_at(engine).await? {
-        terminal::line(format_args!("note: removed a fault left behind by a killed recorder: {undone}"));
+        reporter::note(format_args!("removed a fault left behind by a killed recorder: {undone}"));
     }
     Ok(())
 }
@@ -59,10 +59,7 @@ pub async fn at_each_member(
 pub(super) fn clear_stale_faults(name: &str, agent: &Agent) -> Result<()> {
     let cleared = agent.clear_faults(false)?;
     if !cleared.is_empty() {
-        terminal::line(format_args!(
-            "note: {name}: removed faults left behind by a killed recorder: {}",
-            cleared.join(", ")
-        ));
+        reporter::note(format_args!("{name}: removed faults left behind by a killed recorder: {}", cleared.join(", ")));
     }
     let foreign = agent.show_faults()?;
     if foreign.is_empty() {

@@ -4,6 +4,7 @@ use futures_util::future::join_all;
 use tracing::debug;
 
 use crate::access::Access;
+use crate::access::credentials::Credentials;
 use crate::discovery::member_status::MemberStatusRow;
 use crate::discovery::query;
 use crate::docker::{Engine, FoundCluster, MemberContainer, Selection, SessionLabel, Status};
@@ -13,7 +14,7 @@ use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
 
 /// Returns how the members are spoken to: as the options say, or in plain text if the recorder created them.
-pub fn access_to(cluster: &FoundCluster) -> Result<Access> {
+pub fn access_to(cluster: &FoundCluster, credentials: &Credentials) -> Result<Access> {
     if cluster.made_by_us {
         let clients = cluster.members.iter().flat_map(MemberContainer::client_addresses);
         return Access::to_own(&cluster.flags, clients, std::iter::empty());
@@ -21,7 +22,7 @@ pub fn access_to(cluster: &FoundCluster) -> Result<Access> {
     let hosts = cluster.members.iter().filter_map(|member| Some((member, member.tls_host.as_ref()?)));
     let hosts =
         hosts.flat_map(|(member, host)| member.client_addresses().map(|address| (address.into(), host.clone())));
-    Access::given(hosts.collect())
+    Access::new(credentials, hosts.collect())
 }
 
 /// Calls `act` with the addresses of the running members, and how they are spoken to; `None` if another recorder has locked
@@ -29,6 +30,7 @@ pub fn access_to(cluster: &FoundCluster) -> Result<Access> {
 pub async fn while_locked<T>(
     selection: &Selection,
     act: impl AsyncFnOnce(&[Endpoint], &Access) -> T,
+    credentials: &Credentials,
 ) -> Result<Option<T>> {
     let engine = Engine::connect().await?;
     let cluster = engine
@@ -42,14 +44,14 @@ pub async fn while_locked<T>(
         member.client_addresses().map(move |address| Endpoint::new(name.clone(), address))
     };
     let endpoints: Vec<_> = cluster.members.iter().flat_map(endpoint).collect();
-    let acted = act(&endpoints, &access_to(&cluster)?).await;
+    let acted = act(&endpoints, &access_to(&cluster, credentials)?).await;
     engine.unlock(lock).await?;
     Ok(Some(acted))
 }
 
 /// Requests the status of all members at once, so that one without an answer delays nothing.
-pub async fn rows(cluster: &FoundCluster) -> Result<Vec<MemberStatusRow>> {
-    let sockets = &Sockets::own(access_to(cluster)?);
+pub async fn rows(cluster: &FoundCluster, credentials: &Credentials) -> Result<Vec<MemberStatusRow>> {
+    let sockets = &Sockets::own(access_to(cluster, credentials)?);
     let row = async |member: &MemberContainer| {
         let answer = query::ask_by_any(sockets, member.client_addresses()).await;
         let listener = member.published_client.map(|address| address.to_string());

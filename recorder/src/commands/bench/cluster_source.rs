@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, ClientPlace};
 
+use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::Places;
 use crate::cli::bench::BenchCommand;
@@ -18,8 +19,9 @@ use crate::resolve::{self, Purpose, Request};
 use crate::run::source::RunningMembers;
 use crate::sandbox::ParentDeathSignal;
 use crate::system::error::{Error, Result};
-use crate::system::{subprocess, terminal};
+use crate::system::subprocess;
 use crate::transport::addresses::{self, Endpoint};
+use crate::ui::terminal;
 
 /// Chooses the cluster and plans the specs for it. Returns the members of a running cluster, `None` for a new one, and
 /// notes on the choice, in sentences. Must be called while the process has a single thread.
@@ -31,13 +33,13 @@ pub(super) fn choose(
     let (backend, members, notes): (_, _, Vec<String>) = if let Some(text) = &typed.endpoints {
         let endpoints = addresses::parse(text)?;
         endpoints::check(&endpoints, typed.allow_remote)?;
-        let (survey, access) = resolve::survey(endpoints)?;
+        let (survey, access) = resolve::survey(endpoints, &places.credentials)?;
         let endpoints = survey.endpoints();
-        let notes = note_on_listeners(&endpoints).into_iter().collect();
+        let notes = note_on_listeners(&endpoints, &places.credentials).into_iter().collect();
         (Backend::Endpoints, RunningMembers { notes: survey.notes, ..RunningMembers::at(endpoints, access) }, notes)
-    } else if let Some(status) = up::status_for_load(&typed.cluster, Purpose::Record)? {
+    } else if let Some(status) = up::status_for_load(&typed.cluster, Purpose::Record, &places.credentials)? {
         check_options(typed, &status)?;
-        let members = running_members(&typed.cluster, &status)?;
+        let members = running_members(&typed.cluster, &status, &places.credentials)?;
         terminal::line(format_args!("benchmarking the running cluster: {}", status.about));
         // A member that has an address but does not answer is detected by the run.
         let is_noted =
@@ -61,9 +63,9 @@ pub(super) fn choose(
 }
 
 /// Returns a warning when endpoints are the listeners of a sandbox, which distort measurements.
-fn note_on_listeners(endpoints: &[Endpoint]) -> Option<String> {
+fn note_on_listeners(endpoints: &[Endpoint], credentials: &Credentials) -> Option<String> {
     // Errors are ignored: without a sandbox that answers, there is nothing to warn of.
-    let status = subprocess::find_out(|| Ok(up::status(&ClusterKind::Sandbox).ok().flatten())).ok()??;
+    let status = subprocess::find_out(|| Ok(up::status(&ClusterKind::Sandbox, credentials).ok().flatten())).ok()??;
     let is_listener = |endpoint: &&Endpoint| {
         let address = endpoint.address.to_string();
         status.members.iter().any(|row| row.listener.as_ref() == Some(&address))
@@ -102,7 +104,7 @@ fn check_options(typed: &BenchCommand, status: &ClusterStatus) -> Result<()> {
 }
 
 /// Returns the members of a running cluster with the addresses for the workload.
-fn running_members(kind: &ClusterKind, status: &ClusterStatus) -> Result<RunningMembers> {
+fn running_members(kind: &ClusterKind, status: &ClusterStatus, credentials: &Credentials) -> Result<RunningMembers> {
     let endpoint =
         |row: &MemberStatusRow| Some(Endpoint::new(row.member.clone(), client_address(row, status.backend)?));
     let endpoints: Vec<_> = status.members.iter().filter_map(endpoint).collect();
@@ -112,7 +114,7 @@ fn running_members(kind: &ClusterKind, status: &ClusterStatus) -> Result<Running
     }
     let version = status.members.iter().find_map(|row| row.version.clone()).unwrap_or_default();
     let enter = (status.backend == Backend::Sandbox).then_some(enter_running_sandbox as fn() -> Result<()>);
-    Ok(RunningMembers { enter, version, ..RunningMembers::at(endpoints, up::access(kind, status)?) })
+    Ok(RunningMembers { enter, version, ..RunningMembers::at(endpoints, up::access(kind, status, credentials)?) })
 }
 
 /// Enters the network of the running sandbox.

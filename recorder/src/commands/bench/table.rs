@@ -8,7 +8,7 @@ use super::ranges::Range;
 use super::report::{KindReport, Report};
 use super::results::Latency;
 use crate::plan::bench::BenchKind;
-use crate::system::columns::aligned;
+use crate::ui::columns::aligned;
 
 /// Returns one value of a distribution.
 type Value = fn(&Latency) -> Option<f64>;

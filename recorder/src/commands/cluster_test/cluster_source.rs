@@ -7,6 +7,7 @@ use run_folder::spec::Backend;
 use serde::Serialize;
 
 use crate::access::Access;
+use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::cluster_test::{TestCommand, parse_node_count};
 use crate::cli::conditions::ConditionOptions;
@@ -19,8 +20,8 @@ use crate::discovery::survey::Survey;
 use crate::resolve::{self, Purpose};
 use crate::system::address::Address;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
 use crate::transport::addresses::{self, Endpoint};
+use crate::ui::terminal;
 
 /// Label of the containers that a test starts, so that they and their data can be removed together.
 pub(super) const SESSION: &str = "test";
@@ -77,7 +78,7 @@ pub(super) struct Node {
 
 impl TestedCluster {
     /// Finds or starts the cluster. Must be called while the process has a single thread.
-    pub(super) fn find(typed: &TestCommand) -> Result<Self> {
+    pub(super) fn find(typed: &TestCommand, credentials: &Credentials) -> Result<Self> {
         let asked = nodes_asked(typed.nodes, std::env::var("NODES").ok())?;
         let check_count = |count: usize, problem: Error| match asked {
             Some((nodes, by)) if usize::from(nodes) != count => {
@@ -92,7 +93,7 @@ impl TestedCluster {
             // they exist.
             let selection = if typed.kill_member { resolve::select_containers_behind(&endpoints)? } else { None };
             let Some(selection) = selection else {
-                let (survey, access) = resolve::survey(endpoints)?;
+                let (survey, access) = resolve::survey(endpoints, credentials)?;
                 survey.notes.iter().for_each(|note| terminal::line(format_args!("warning: {note}")));
                 let count = survey.responses.len();
                 check_count(
@@ -106,8 +107,8 @@ impl TestedCluster {
             };
             kind = ClusterKind::Docker(selection);
         }
-        let Some(status) = up::status_for_load(&kind, Purpose::Test)? else {
-            return Self::bring_up(typed, asked.map_or(Nodes::default().0, |(count, _)| count));
+        let Some(status) = up::status_for_load(&kind, Purpose::Test, credentials)? else {
+            return Self::bring_up(typed, asked.map_or(Nodes::default().0, |(count, _)| count), credentials);
         };
         if typed.once {
             return Err(Error::usage(format!(
@@ -124,10 +125,10 @@ impl TestedCluster {
         for option in typed.etcd.typed().chain(typed.dir.as_ref().map(|_| "--dir")) {
             terminal::line(format_args!("warning: ignoring {option}, which only applies to a new cluster"));
         }
-        Self::running(&kind, status)
+        Self::running(&kind, status, credentials)
     }
 
-    fn bring_up(typed: &TestCommand, nodes: u8) -> Result<Self> {
+    fn bring_up(typed: &TestCommand, nodes: u8, credentials: &Credentials) -> Result<Self> {
         let kind = typed.cluster.as_ref().unwrap_or(&ClusterKind::Sandbox);
         let up = UpCommand {
             nodes,
@@ -137,14 +138,14 @@ impl TestedCluster {
             data_dir: None,
             conditions: ConditionOptions::default(),
         };
-        up::bring_up(&up, SESSION)?;
-        let found = up::status(kind).and_then(|status| {
+        up::bring_up(&up, SESSION, credentials)?;
+        let found = up::status(kind, credentials).and_then(|status| {
             let status = status.ok_or_else(|| {
                 Error::run("the cluster exited immediately after starting")
                     .hint("run `recorder doctor` to check this machine")
             })?;
             terminal::line(&status.about);
-            Self::running(kind, status)
+            Self::running(kind, status, credentials)
         });
         if found.is_err() && typed.once {
             remove(kind)?;
@@ -152,10 +153,10 @@ impl TestedCluster {
         found
     }
 
-    fn running(kind: &ClusterKind, status: ClusterStatus) -> Result<Self> {
+    fn running(kind: &ClusterKind, status: ClusterStatus, credentials: &Credentials) -> Result<Self> {
         let kind = kind.pinned_to(status.backend);
         let is_ours = kind == ClusterKind::Sandbox || up::containers::are_made_by_recorder(&kind.selection())?;
-        let access = up::access(&kind, &status)?;
+        let access = up::access(&kind, &status, credentials)?;
         let nodes = status.members.into_iter().map(|row| Node::running(row, &access)).collect();
         Ok(Self { backend: status.backend, nodes, access, kept: Some(kind), is_ours, reach: Reach::All })
     }

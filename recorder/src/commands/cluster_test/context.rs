@@ -16,8 +16,8 @@ use crate::cli::cluster_test::CheckName;
 use crate::discovery::refusal;
 use crate::etcd::problem::Problem;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
 use crate::transport::sockets::Sockets;
+use crate::ui::terminal;
 
 /// Time to live of the test's leases. All keys are attached to one: revoking it removes them whatever writes are still
 /// in flight, and after `kill -9` it expires. Longer than a test takes.
@@ -81,7 +81,10 @@ impl TestContext {
             unreachable,
             nodes: cluster.nodes.len(),
             reach: cluster.reach.clone(),
-            control: cluster.kept.clone().map(MemberControl::new),
+            control: cluster
+                .kept
+                .clone()
+                .map(|kind| MemberControl::new(kind, cluster.access.given_credentials().clone())),
             problems: RefCell::default(),
             prefix: format!("laggard/test/{unique:x}/"),
             first_lease: unique & i64::MAX,

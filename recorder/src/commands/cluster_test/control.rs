@@ -8,6 +8,7 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::client::Answered;
 use super::finding::CheckError;
+use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::commands::up::{self, member};
 use crate::etcd::action::{Condition, MemberAction};
@@ -17,13 +18,14 @@ use crate::system::error::{Error, Result};
 /// Access to the members of a running cluster.
 pub(super) struct MemberControl {
     cluster: ClusterKind,
+    credentials: Credentials,
     /// The killed member. It is locked during an action, also after the action's caller was dropped.
     down: Arc<Mutex<Option<String>>>,
 }
 
 impl MemberControl {
-    pub(super) fn new(cluster: ClusterKind) -> Self {
-        Self { cluster, down: Arc::default() }
+    pub(super) fn new(cluster: ClusterKind, credentials: Credentials) -> Self {
+        Self { cluster, credentials, down: Arc::default() }
     }
 
     /// Kills a member, and returns when it has ended.
@@ -49,7 +51,8 @@ impl MemberControl {
     /// stopped or has ended, with its last log lines.
     pub(super) async fn problems(&self) -> HashMap<String, Problem> {
         let cluster = self.cluster.clone();
-        let status = tokio::task::spawn_blocking(move || up::status(&cluster)).await;
+        let credentials = self.credentials.clone();
+        let status = tokio::task::spawn_blocking(move || up::status(&cluster, &credentials)).await;
         // Without an answer, the network's errors are the only information.
         let members = status.ok().and_then(Result::ok).flatten().map(|status| status.members);
         let cannot_answer =
@@ -59,9 +62,10 @@ impl MemberControl {
 
     async fn act(&self, action: MemberAction, member: String, mut down: OwnedMutexGuard<Option<String>>) -> Result<()> {
         let cluster = self.cluster.clone();
+        let credentials = self.credentials.clone();
         // The action is completed even if this task is dropped, and only then can the next one start.
         let acted = tokio::task::spawn_blocking(move || {
-            member::act(&cluster, action, &member)?;
+            member::act(&cluster, action, &member, &credentials)?;
             if action == MemberAction::Restart {
                 *down = None;
             }

@@ -10,15 +10,17 @@ use serde_json::json;
 use tokio::time::MissedTickBehavior;
 
 use super::write_file;
+use crate::access::credentials::Credentials;
 use crate::cli::collect::CollectCommand;
 use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, hexadecimal};
 use crate::discovery::metrics::{self, MetricsSource, Scrape};
 use crate::discovery::query::{self, Answer};
 use crate::recording::samplers::raw::MemberFiles;
 use crate::system::error::{Error, OptionError, Result};
-use crate::system::terminal::{self, printable};
+use crate::system::printable;
 use crate::transport::addresses::{self, Endpoint};
 use crate::transport::sockets::Sockets;
+use crate::ui::terminal;
 
 const INTERVAL_MIN_MS: u64 = 1_000;
 /// A page has about 150 kB.
@@ -34,10 +36,10 @@ struct Collector {
     files: MemberFiles,
 }
 
-pub(super) async fn collect(args: &CollectCommand) -> Result<()> {
+pub(super) async fn collect(args: &CollectCommand, credentials: &Credentials) -> Result<()> {
     let samples = count_samples(args)?;
     let endpoints = addresses::parse(args.endpoints.as_deref().unwrap_or_default())?;
-    let sockets = Sockets::own(addresses::access(&endpoints)?);
+    let sockets = Sockets::own(addresses::access(&endpoints, credentials)?);
     let (scrapes, answers) = tokio::join!(
         locate_metrics(args, &sockets, &endpoints),
         query::ask_all(&sockets, endpoints.iter().map(|endpoint| endpoint.address))
@@ -89,7 +91,7 @@ async fn locate_metrics(args: &CollectCommand, sockets: &Sockets, endpoints: &[E
         );
     };
     let named = addresses::parse_metrics(named).map_err(|cause| OptionError::invalid("--metrics-endpoints", cause))?;
-    metrics::fetch_named(&named).await
+    metrics::fetch_named(&named, sockets.access()).await
 }
 
 /// Saves the members as `etcdctl member list -w json` prints them, and returns their names by id.

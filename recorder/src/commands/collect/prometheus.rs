@@ -19,15 +19,17 @@ use telemetry::metrics::prometheus::{Labels, QueryResult, Response};
 use telemetry::time::SECOND;
 
 use super::write_file;
-use crate::access::{self, Protocol};
+use crate::access::Protocol;
+use crate::access::credentials::Credentials;
 use crate::cli::collect::CollectCommand;
 use crate::discovery::metrics::describe;
 use crate::system::clock;
 use crate::system::error::{Error, OptionError, Result};
-use crate::system::terminal::{self, printable};
+use crate::system::printable;
 use crate::transport::addresses::{self, Endpoint};
 use crate::transport::http;
 use crate::transport::sockets::Sockets;
+use crate::ui::terminal;
 
 const RANGE_MAX_S: i64 = 7 * 86_400;
 /// Length of the range of one query. It is halved while the server refuses it as too large.
@@ -53,9 +55,9 @@ enum Failure {
     Other(Error),
 }
 
-pub(super) async fn collect(url: &str, args: &CollectCommand) -> Result<()> {
+pub(super) async fn collect(url: &str, args: &CollectCommand, credentials: &Credentials) -> Result<()> {
     let (from_s, to_s) = range_s(args)?;
-    let server = Server::new(url)?;
+    let server = Server::new(url, credentials)?;
     let selector = args.selector.as_deref().unwrap_or_default().trim().trim_start_matches('{').trim_end_matches('}');
     let names = Metric::iter().map(Metric::name).dedup().join("|");
     let mut files = 0;
@@ -102,10 +104,14 @@ fn range_s(args: &CollectCommand) -> Result<(i64, i64), OptionError> {
 }
 
 impl Server {
-    fn new(url: &str) -> Result<Self> {
+    fn new(url: &str, credentials: &Credentials) -> Result<Self> {
         let endpoint_and_base = parse_url(url).map_err(|cause| OptionError::invalid("--prometheus", cause));
         let (endpoint, base) = endpoint_and_base?;
-        Ok(Self { sockets: Sockets::own(addresses::access(std::slice::from_ref(&endpoint))?), endpoint, base })
+        Ok(Self {
+            sockets: Sockets::own(addresses::access(std::slice::from_ref(&endpoint), credentials)?),
+            endpoint,
+            base,
+        })
     }
 
     /// Returns matchers for each target that has metrics of etcd.
@@ -175,7 +181,7 @@ impl Server {
         let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(query).finish();
         let mut request =
             Request::get(format!("{}/api/v1/{path}?{query}", self.base)).header(HOST, &self.endpoint.name);
-        let options = access::options().with_separate_password();
+        let options = self.sockets.access().credentials();
         if let Ok(token) = std::env::var(TOKEN_VARIABLE) {
             request = request.header(AUTHORIZATION, format!("Bearer {}", token.trim()));
         } else if let Some((user, password)) = options.user.zip(options.password) {

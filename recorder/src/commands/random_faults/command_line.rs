@@ -6,7 +6,8 @@ use run_folder::spec::{Effect, FaultSpec, Mix, Scope, ms_as_typed, us_as_typed};
 
 use super::random_timeline::Timeline;
 use crate::cli::{ClusterKind, Places, RunOptions, name_of};
-use crate::plan::{self, PlannedRun};
+use crate::plan;
+use crate::run::PlannedRun;
 use crate::system::error::Result;
 use crate::system::shell::quoted;
 use crate::system::units::Millis;

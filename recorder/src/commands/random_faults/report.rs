@@ -4,7 +4,7 @@ use run_folder::spec::{Direction, FaultSpec, Scope};
 
 use super::outcome::Outcome;
 use super::random_timeline::Timeline;
-use crate::system::columns::aligned;
+use crate::ui::columns::aligned;
 
 const PASSED: &str = "passed";
 const FAILED: &str = "FAILED";

@@ -7,8 +7,8 @@ use super::bisect::{Bracket, Estimate, Search, Stop, Surprise, Verdict};
 use super::measured::Measured;
 use crate::cli::aim::SearchTarget;
 use crate::plan::find::SearchPlan;
-use crate::system::columns::aligned;
 use crate::system::error::exit_code;
+use crate::ui::columns::aligned;
 
 /// A value with the results of its runs.
 #[derive(Debug)]

@@ -1,7 +1,7 @@
 //! Formats a status as a table with a line for each member.
 
 use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
-use crate::system::columns::aligned;
+use crate::ui::columns::aligned;
 
 /// A column: its name, and its value for a member.
 type Column = (&'static str, fn(&MemberStatusRow) -> Option<String>);

@@ -7,10 +7,12 @@ use std::time::{Duration, Instant};
 
 use super::changes::{Change, Observer};
 use super::source::Source;
+
 use crate::cli::status::{StatusCommand, StatusFormat};
 use crate::discovery::member_status::ClusterStatus;
 use crate::system::error::{Error, Result};
-use crate::system::{signals, terminal};
+use crate::system::signals;
+use crate::ui::terminal;
 use frame::Frame;
 
 /// How long a change stays highlighted.

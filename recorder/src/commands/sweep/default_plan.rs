@@ -3,7 +3,7 @@
 use super::estimate::Estimator;
 use crate::cli::Preset;
 use crate::plan::sweep::SweepPlan;
-use crate::system::terminal;
+use crate::ui::terminal;
 
 pub(super) const PRESET: Preset = Preset::SlowFollowerShort;
 

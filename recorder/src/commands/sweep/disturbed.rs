@@ -15,7 +15,7 @@ use run_folder::interference::Interference;
 use run_folder::message::with_hints;
 
 use crate::system::interference::measure_now;
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// Second attempts may add this share to the time of the first ones.
 const EXTRA_TIME_SHARE: f64 = 0.25;

@@ -7,8 +7,8 @@ use run_folder::spec::{ClusterSpec, DatabaseSpec};
 use run_folder::{RunSpec, SweepManifest};
 
 use super::BETWEEN_RUNS_MS;
+use crate::launch::progress::Estimate;
 use crate::plan::sweep::length_ms;
-use crate::run::progress::Estimate;
 
 /// What a run has to set up. The first run on a cluster fills its database, and later ones usually copy or reuse it,
 /// so their overheads differ widely.

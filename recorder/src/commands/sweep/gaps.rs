@@ -4,11 +4,12 @@ use std::path::Path;
 
 use run_folder::{Manifest, RunFolder, SweepManifest};
 
-use crate::system::{clock, terminal};
+use crate::system::clock;
+use crate::ui::terminal;
 
 /// Prints the gaps between the runs that began at or after `since_unix_ns`, superseded attempts included.
 pub(super) fn print(sweep: &SweepManifest, results: &Path, since_unix_ns: i64) {
-    let superseded = RunFolder::list(&sweep.attempts_folder(results)).unwrap_or_default();
+    let superseded = sweep.superseded_attempts(results).unwrap_or_default();
     let attempts = sweep.runs.iter().flat_map(|run| &run.attempts);
     let folders = attempts.filter_map(|attempt| RunFolder::open(&results.join(&attempt.run)).ok()).chain(superseded);
     let mut spans: Vec<_> = folders

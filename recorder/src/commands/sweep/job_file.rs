@@ -7,9 +7,9 @@ use run_folder::{Label, Part};
 use serde_json::json;
 
 use super::BETWEEN_RUNS_MS;
+use crate::access::credentials;
 use crate::cli::{Scheduler, SweepCommand};
 use crate::plan::sweep::{SweepPlan, length_ms};
-use crate::system::access_options;
 use crate::system::error::{OptionError, Result};
 use crate::system::shell::{quoted, without};
 
@@ -36,7 +36,7 @@ pub(super) fn text(
         .hint(format!("run `cd {folder}` and pass only the plan's file name"))
         .into());
     }
-    let words = words(access_options::arguments());
+    let words = words(credentials::arguments());
     let command = words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ");
     Ok(match scheduler {
         Scheduler::Slurm => {

@@ -4,9 +4,9 @@ use run_folder::spec::Pacing;
 use run_folder::sweep::SweepRun;
 use run_folder::{RunSpec, SweepManifest};
 
+use crate::launch::progress::Estimate;
 use crate::plan::sweep::length_ms;
-use crate::run::progress::Estimate;
-use crate::system::columns::aligned;
+use crate::ui::columns::aligned;
 
 /// Returns a line for each run, and the total time.
 pub(super) fn table(sweep: &SweepManifest, total: Estimate) -> String {

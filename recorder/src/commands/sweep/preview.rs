@@ -8,7 +8,7 @@ use super::estimate::Estimator;
 use super::plan_table;
 use super::until::Until;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::ui::terminal;
 use std::path::Path;
 
 /// Sweeps that take longer need a confirmation.

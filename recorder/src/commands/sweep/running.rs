@@ -14,15 +14,17 @@ use super::estimate::Estimator;
 use super::until::Until;
 use super::{COMMAND, gaps, summary};
 use crate::cli::{Places, SweepCommand};
+use crate::launch::progress::{Estimate, SweepProgress};
 use crate::launch::{Batch, EndMessage, Stop};
-use crate::plan::PlannedRun;
+use crate::plan;
 use crate::plan::load::at_load;
 use crate::plan::sweep::{is_capacity_of, length_ms};
-use crate::run::progress::{Estimate, SweepProgress};
+use crate::run::PlannedRun;
 use crate::series::Series;
 use crate::system::data_dir::DataDir;
 use crate::system::error::{Error, Result, exit_code};
-use crate::system::{clock, terminal, units};
+use crate::system::{clock, units};
+use crate::ui::terminal;
 
 /// The state of a running sweep.
 pub(super) struct RunningSweep<'a> {
@@ -97,11 +99,13 @@ impl<'a> RunningSweep<'a> {
                 && run.spec.cluster.backend == Backend::Sandbox
                 && !manifest.reuse_cluster
         });
-        let Some(second) = filling.nth(1) else { return Ok(None) };
+        if filling.nth(1).is_none() {
+            return Ok(None);
+        }
         // Named as a run, so that the next recorder removes it after `kill -9`.
         let part = manifest.part.map_or(String::new(), |part| part.number.to_string());
         let name = format!("{}{part}", chrono::Utc::now().format("%Y%m%d_%H%M%S_filled"));
-        DataDir::create(&PlannedRun::new(COMMAND, second.spec.clone(), self.places).data_folder().join(name)).map(Some)
+        DataDir::create(&self.places.data_folder().join(name)).map(Some)
     }
 
     /// With `--until`, adds another repeat if it is needed. Returns whether it did.
@@ -209,7 +213,7 @@ impl<'a> RunningSweep<'a> {
         let mut planned = PlannedRun {
             sweep: Some(self.series.position(run)),
             filled_databases: self.filled_databases.as_ref().map(|data| data.path().to_owned()),
-            ..PlannedRun::new(COMMAND, run.spec.clone(), self.places)
+            ..plan::planned_run(COMMAND, run.spec.clone(), self.places)
         };
         if planned.lacks_capacity() {
             let capacity = self

@@ -10,9 +10,10 @@ use run_folder::manifest::Role;
 use run_folder::spec::FaultSpec;
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder, SweepManifest};
 
-use crate::system::columns::aligned;
 use crate::system::error::Error;
-use crate::system::{shell, terminal};
+use crate::system::shell;
+use crate::ui::columns::aligned;
+use crate::ui::terminal;
 
 /// A sweep with at most this many experiments gets a sentence for each.
 const SENTENCES_MAX: usize = 4;

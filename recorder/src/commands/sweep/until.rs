@@ -19,7 +19,8 @@ use self::effects::{Effects, EffectsReader};
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
 use crate::system::error::{OptionError, Result, exit_code};
-use crate::system::{terminal, units};
+use crate::system::units;
+use crate::ui::terminal;
 
 /// Number of repeats in the first stage.
 const FIRST: u32 = 5;

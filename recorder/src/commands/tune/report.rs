@@ -6,8 +6,8 @@ use stats::{probability_at_least, probability_at_most};
 
 use super::Tried;
 use crate::plan::tune::{ETCD_DEFAULTS, Timeouts, TunePlan};
-use crate::system::columns::aligned;
 use crate::system::error::{Error, Result};
+use crate::ui::columns::aligned;
 
 /// The result of all trials. The field names are those of `--json`.
 #[derive(Debug, Serialize)]

@@ -10,6 +10,7 @@ use telemetry::metrics::probers::Probers;
 use telemetry::metrics::samples_with_prefix;
 use telemetry::parse_version;
 
+use crate::access::credentials::Credentials;
 use crate::cli::TuneCommand;
 use crate::commands::like::RTT_US_MIN;
 use crate::commands::{block_on, doctor};
@@ -18,9 +19,9 @@ use crate::discovery::query::{self, Answer};
 use crate::plan::tune::Surroundings;
 use crate::system::address::Address;
 use crate::system::error::{Error, OptionError, Result};
-use crate::system::terminal;
 use crate::transport::addresses::{self, Endpoint};
 use crate::transport::sockets::Sockets;
+use crate::ui::terminal;
 
 /// Time limit for an answer of a member.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
@@ -42,8 +43,12 @@ pub(super) fn find(typed: &TuneCommand, like: Option<&Description>) -> Result<Fo
     let jitter_us = typed.jitter.unwrap_or_default().0;
     let asked_fsync_us = typed.fsync.map(|fsync| fsync.0);
     let named = typed.places.external.metrics_endpoints()?;
-    let seen =
-        typed.places.endpoints.as_ref().map(|text| look(&addresses::parse(text)?, named.as_deref())).transpose()?;
+    let seen = typed
+        .places
+        .endpoints
+        .as_ref()
+        .map(|text| look(&addresses::parse(text)?, named.as_deref(), &typed.places.credentials))
+        .transpose()?;
     let like_rtt_us = like.and_then(|like| longest_us(like.round_trips_s.values().copied()));
     let like_fsync_us = like.and_then(|like| longest_us(like.members.iter().filter_map(|member| member.fsync_s)));
     let (rtt_us, of_network) = match (rtt_us, &seen, like_rtt_us) {
@@ -102,8 +107,8 @@ struct Seen {
 }
 
 /// Asks each member for its metrics. Where they do not tell the round-trip time, some connections do.
-fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Seen> {
-    let sockets = &Sockets::own(addresses::access(endpoints)?);
+fn look(endpoints: &[Endpoint], named: Option<&[Endpoint]>, credentials: &Credentials) -> Result<Seen> {
+    let sockets = &Sockets::own(addresses::access(endpoints, credentials)?);
     block_on(async {
         let pages = fetch_pages(sockets, endpoints, named).await?;
         let answered: Vec<&str> = pages.iter().map(String::as_str).collect();
@@ -152,7 +157,7 @@ fn longest_us(times_s: impl Iterator<Item = f64>) -> Option<u64> {
 /// Returns the members' metrics pages, and warns of pages that cannot be read.
 async fn fetch_pages(sockets: &Sockets, endpoints: &[Endpoint], named: Option<&[Endpoint]>) -> Result<Vec<String>> {
     let scrapes = match named {
-        Some(named) => metrics::fetch_named(named).await?,
+        Some(named) => metrics::fetch_named(named, sockets.access()).await?,
         None => join_all(endpoints.iter().map(|endpoint| MetricsSource::new(sockets, endpoint.address).locate())).await,
     };
     let problems = metrics::problems(&scrapes);

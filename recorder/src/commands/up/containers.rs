@@ -8,6 +8,7 @@ use run_folder::spec::Backend;
 
 use super::Reached;
 use crate::access::Access;
+use crate::access::credentials::Credentials;
 use crate::agent::Agent;
 use crate::cli::up::{FaultsAction, UpCommand};
 use crate::cluster::containers::faults::{self, clear_left_behind, clear_stale, undo_left};
@@ -21,15 +22,16 @@ use crate::docker::{
 use crate::faults::process;
 use crate::plan;
 use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, signals, terminal};
+use crate::system::{CLIENT_PORT, signals};
 use crate::transport::sockets::Sockets;
+use crate::ui::terminal;
 
 /// Time limit for all members to know a leader.
 const READY_TIMEOUT: Duration = Duration::from_secs(60);
 const READY_POLL: Duration = Duration::from_millis(100);
 
 /// Starts containers that stay up. If that fails, they are removed.
-pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
+pub(super) fn bring_up(typed: &UpCommand, session: &str, credentials: &Credentials) -> Result<()> {
     if typed.etcd.program.is_some() || typed.data_dir.is_some() {
         return Err(Error::usage("--etcd and --data-dir cannot be used with --cluster docker")
             .hint("use --image to choose the etcd version; containers store their data in Docker volumes"));
@@ -67,7 +69,7 @@ pub(super) fn bring_up(typed: &UpCommand, session: &str) -> Result<()> {
             terminal::line(note);
         }
         let is_ready = tokio::select! {
-            is_ready = prepare(&engine, &cluster, typed) => is_ready,
+            is_ready = prepare(&engine, &cluster, typed, credentials) => is_ready,
             _ = signals.wait_for(Option::is_some) => {
                 Err(Error::interrupted("interrupted; the cluster was not started"))
             }
@@ -110,7 +112,7 @@ pub(super) fn print_addresses() -> Result<()> {
 }
 
 /// Sets the congestion control of new containers where that is possible, and waits until they are ready.
-async fn prepare(engine: &Engine, cluster: &FoundCluster, args: &UpCommand) -> Result<()> {
+async fn prepare(engine: &Engine, cluster: &FoundCluster, args: &UpCommand, credentials: &Credentials) -> Result<()> {
     if let Some(algorithm) = args.conditions.congestion_control.unwrap_or_default().algorithm() {
         // A separate session, so that removing its helper containers leaves the members.
         let session = SessionLabel::of_this_process("congestion-control");
@@ -123,14 +125,19 @@ async fn prepare(engine: &Engine, cluster: &FoundCluster, args: &UpCommand) -> R
         }
         engine.remove_session(&session).await?;
     }
-    wait_until_ready(engine, cluster, args).await
+    wait_until_ready(engine, cluster, args, credentials).await
 }
 
 /// Waits until all members know a leader, and checks their version.
-async fn wait_until_ready(engine: &Engine, cluster: &FoundCluster, typed: &UpCommand) -> Result<()> {
+async fn wait_until_ready(
+    engine: &Engine,
+    cluster: &FoundCluster,
+    typed: &UpCommand,
+    credentials: &Credentials,
+) -> Result<()> {
     let deadline = Instant::now() + READY_TIMEOUT;
     loop {
-        let rows = rows(cluster).await?;
+        let rows = rows(cluster, credentials).await?;
         if rows.iter().all(|row| row.problem.is_none()) {
             let version = rows.iter().find_map(|row| row.version.clone()).unwrap_or_default();
             let asked = typed.etcd.clone().with_environment().version;
@@ -156,7 +163,7 @@ async fn wait_until_ready(engine: &Engine, cluster: &FoundCluster, typed: &UpCom
 }
 
 /// Returns the containers' status; `None` when there are none.
-pub(super) fn status(selection: &Selection) -> Result<Option<ClusterStatus>> {
+pub(super) fn status(selection: &Selection, credentials: &Credentials) -> Result<Option<ClusterStatus>> {
     block_on(async {
         let time = chrono::Utc::now();
         let engine = Engine::connect().await?;
@@ -169,7 +176,7 @@ pub(super) fn status(selection: &Selection) -> Result<Option<ClusterStatus>> {
         let maker = if made_by_us { "created by the recorder" } else { "not created by the recorder" };
         let about = format!("containers on Docker engine {}, image {image}, {maker}", engine.version());
         let mut members = match &cluster {
-            Some(cluster) => rows(cluster).await?,
+            Some(cluster) => rows(cluster, credentials).await?,
             None => Vec::new(),
         };
         members.extend(idle.iter().map(|member| {
@@ -184,10 +191,10 @@ pub(super) fn status(selection: &Selection) -> Result<Option<ClusterStatus>> {
 }
 
 /// Returns how the members are spoken to.
-pub(super) fn access(selection: &Selection) -> Result<Access> {
+pub(super) fn access(selection: &Selection, credentials: &Credentials) -> Result<Access> {
     block_on(async {
         match Engine::connect().await?.find_members(selection).await? {
-            (Some(cluster), _) => access_to(&cluster),
+            (Some(cluster), _) => access_to(&cluster, credentials),
             (None, _) => Ok(Access::default()),
         }
     })
@@ -281,11 +288,11 @@ pub(super) fn faults(selection: &Selection, action: &FaultsAction) -> Result<Opt
 }
 
 /// Returns how a program on the host reaches the members; `None` when there are no containers.
-pub(super) fn endpoints(selection: &Selection, place: &str) -> Result<Option<Reached>> {
+pub(super) fn endpoints(selection: &Selection, place: &str, credentials: &Credentials) -> Result<Option<Reached>> {
     let endpoints = block_on(async {
         let engine = Engine::connect().await?;
         let Some(cluster) = engine.find_cluster(&engine.names(selection).await?).await? else { return Ok(None) };
-        let sockets = Sockets::own(access_to(&cluster)?);
+        let sockets = Sockets::own(access_to(&cluster, credentials)?);
         let mut endpoints = Vec::new();
         for member in &cluster.members {
             for address in member.client_addresses() {

@@ -6,6 +6,7 @@ use run_folder::shell::quoted;
 use run_folder::spec::Backend;
 
 use super::{nothing_up, sandbox};
+use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::up::MemberCommand;
 use crate::cluster;
@@ -16,7 +17,7 @@ use crate::etcd::action::{Condition, MemberAction};
 use crate::faults::target;
 use crate::resolve::{Purpose, may_use_running_containers};
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// Time limit for a started member to answer and to know a leader.
 const BACK_TIMEOUT: Duration = Duration::from_secs(30);
@@ -25,8 +26,8 @@ const BACK_POLL: Duration = Duration::from_millis(50);
 const ENDED_FOR_GOOD: Duration = Duration::from_millis(500);
 
 /// Executes a command, and returns the exit code.
-pub fn execute(action: MemberAction, typed: &MemberCommand) -> Result<u8> {
-    let (member, cluster) = act(&typed.cluster, action, &typed.member)?;
+pub fn execute(action: MemberAction, typed: &MemberCommand, credentials: &Credentials) -> Result<u8> {
+    let (member, cluster) = act(&typed.cluster, action, &typed.member, credentials)?;
     let argument = quoted(&member);
     match action {
         MemberAction::Kill => terminal::line(format_args!(
@@ -39,7 +40,7 @@ pub fn execute(action: MemberAction, typed: &MemberCommand) -> Result<u8> {
         MemberAction::Resume => terminal::line(format_args!("resumed {member}")),
         MemberAction::Restart => {
             let started = Instant::now();
-            let row = wait_until_back(&cluster, &member)?;
+            let row = wait_until_back(&cluster, &member, credentials)?;
             let (role, took_s) = (row.role, started.elapsed().as_secs_f64());
             let lag = row.raft_lag.map_or_else(String::new, |lag| format!(", {lag} entries behind the leader"));
             terminal::line(format_args!("{member} rejoined after {took_s:.1} s as {role}{lag}"));
@@ -58,11 +59,12 @@ pub(in crate::commands) fn act(
     typed: &ClusterKind,
     action: MemberAction,
     member: &str,
+    credentials: &Credentials,
 ) -> Result<(String, ClusterKind)> {
-    let status = super::status(typed)?.ok_or_else(nothing_up)?;
+    let status = super::status(typed, credentials)?.ok_or_else(nothing_up)?;
     let member = resolve(member, &status)?.member.clone();
     let killed = if status.backend == Backend::Docker {
-        if *typed == ClusterKind::Auto && !may_use_running_containers(Purpose::Act(action, &member))? {
+        if *typed == ClusterKind::Auto && !may_use_running_containers(Purpose::Act(action, &member), credentials)? {
             return Err(Error::environment("cancelled: changing the running containers requires confirmation")
                 .hint("use --cluster docker to skip the confirmation, or start a sandbox with `recorder up`"));
         }
@@ -103,11 +105,11 @@ fn resolve<'a>(typed: &str, status: &'a ClusterStatus) -> Result<&'a MemberStatu
 }
 
 /// Waits until a member answers and knows a leader.
-fn wait_until_back(cluster: &ClusterKind, member: &str) -> Result<MemberStatusRow> {
+fn wait_until_back(cluster: &ClusterKind, member: &str, credentials: &Credentials) -> Result<MemberStatusRow> {
     let deadline = Instant::now() + BACK_TIMEOUT;
     let mut ended_since: Option<Instant> = None;
     loop {
-        let status = super::status(cluster)?.ok_or_else(nothing_up)?;
+        let status = super::status(cluster, credentials)?.ok_or_else(nothing_up)?;
         let row = status.members.into_iter().find(|row| row.member == member);
         let row = row.ok_or_else(|| {
             Error::run(format!("{member} is no longer a member of the cluster"))

@@ -12,7 +12,7 @@ use run_folder::shell::quoted;
 use super::copy::{self, Checksums};
 use crate::hosts::ssh::{Prepared, Ssh};
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 
 /// Creates a folder next to the program `$1`, with the results folder `$2` in it. `hosts clean` looks for this name.
 const CREATE: &str =
@@ -143,8 +143,8 @@ impl Location {
     /// A failure is only a warning, because it must not hide the outcome of the command.
     async fn remove(&self) {
         if let Err(error) = self.ssh.run(r#"rm -rf "$1""#, &[&self.path], Stdio::null()).await {
-            terminal::line(format_args!(
-                "warning: cannot remove {}, which is no longer needed, on {}",
+            reporter::warning(format_args!(
+                "cannot remove {}, which is no longer needed, on {}",
                 self.path,
                 error.one_line()
             ));

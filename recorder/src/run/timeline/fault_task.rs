@@ -15,7 +15,7 @@ use crate::faults::protocol::{HealReason, Injection, Request};
 use crate::faults::{Mechanism, process};
 use crate::system::clock::ms_to_ns;
 use crate::system::error::{Error, Result};
-use crate::system::terminal;
+use crate::system::reporter;
 
 /// How long a fault whose target depends on the leader waits for one.
 const LEADER_WAIT_NS: i64 = 5_000_000_000;
@@ -318,10 +318,10 @@ async fn release(injections: Vec<Injection>) {
     for release in tokio::task::spawn_blocking(all).await.unwrap_or_default() {
         match release {
             Ok(lines) => {
-                lines.iter().for_each(|line| terminal::line(format_args!("note: cleaning up after the fault: {line}")))
+                lines.iter().for_each(|line| reporter::note(format_args!("cleaning up after the fault: {line}")))
             }
             Err(error) => {
-                terminal::line(format_args!("warning: a member may still be paused or throttled: {}", error.one_line()))
+                reporter::warning(format_args!("a member may still be paused or throttled: {}", error.one_line()))
             }
         }
     }

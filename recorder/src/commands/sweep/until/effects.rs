@@ -16,7 +16,7 @@ use stats::intervals::Bounded;
 
 use crate::cli::aim::Measure;
 use crate::system::error::Error;
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// The effect of each experiment, or the reason why it cannot be measured.
 pub(super) type Effects = BTreeMap<Label, Result<Contrast, &'static str>>;

@@ -26,7 +26,7 @@ use crate::etcd::member_processes::MemberProcesses;
 use crate::system::error::{Error, Result};
 use crate::system::messages::{self, Connection, Listener};
 use crate::system::signals::{self, first_signal};
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// Pause after a connection that could not be accepted.
 const PAUSE: Duration = Duration::from_secs(2);

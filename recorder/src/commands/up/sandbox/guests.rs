@@ -12,7 +12,8 @@ use nix::unistd::Pid;
 use procfs::process::{Process, all_processes};
 
 use crate::system::error::{Error, Result};
-use crate::system::terminal::{self, printable};
+use crate::system::printable;
+use crate::ui::terminal;
 
 /// Time for programs to exit after each signal.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);

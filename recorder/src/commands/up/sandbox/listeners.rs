@@ -11,7 +11,8 @@ use tokio::sync::Semaphore;
 use crate::cluster::Cluster;
 use crate::system::CLIENT_PORT;
 use crate::system::error::{Error, Result};
-use crate::system::{open_files, terminal};
+use crate::system::open_files;
+use crate::ui::terminal;
 
 /// Connections to all members together, if the limit of open files allows them. Each needs two files.
 const CONNECTIONS_MAX: u64 = 30_000;

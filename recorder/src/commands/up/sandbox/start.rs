@@ -23,7 +23,8 @@ use crate::commands::temporary_folder;
 use crate::etcd::{self, member_name};
 use crate::resolve::requirements;
 use crate::system::error::{Error, ErrorKind, Result, exit_code};
-use crate::system::{signals, terminal};
+use crate::system::signals;
+use crate::ui::terminal;
 use crate::{plan, sandbox};
 
 /// The byte that the daemon sends when the cluster is ready.

@@ -17,10 +17,11 @@ use nix::sys::stat::{Mode, fstat, mkdirat};
 use nix::unistd::{UnlinkatFlags, geteuid, unlinkat};
 use serde::{Deserialize, Serialize};
 
+use crate::system::data_dir;
 use crate::system::error::{Error, Result};
 use crate::system::process_stat::ProcessStat;
 use crate::system::runtime_folder::location;
-use crate::system::{data_dir, terminal};
+use crate::ui::terminal;
 
 const STATE_FILE: &str = "state.json";
 const NEW_STATE_FILE: &str = "state.json.new";

@@ -5,29 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use run_folder::{Label, RunSpec};
-use tokio::sync::watch;
 
-use crate::recording::RowSink;
-use crate::system::clock::RunClock;
-use crate::system::{terminal, units};
+use crate::run::{FaultPhase, LiveRun};
+
+use crate::system::units;
+use crate::ui::terminal;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// Without a terminal, a line is printed at the end of each phase, and after this many intervals without one.
 const PLAIN_INTERVALS: u32 = 10;
 
 const WARM_UP: &str = "warm-up";
-
-/// FaultPhase of a run.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum FaultPhase {
-    /// No fault so far.
-    #[default]
-    Before,
-    /// The fault is in force.
-    FaultOn,
-    /// The fault is gone.
-    Healed,
-}
 
 /// An estimated duration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -107,16 +95,9 @@ pub struct Progress {
 
 impl Progress {
     /// Starts the display. In a sweep nothing is shown without a terminal, because each run prints a line at its end.
-    pub fn start(
-        spec: &RunSpec,
-        clock: RunClock,
-        sink: &RowSink,
-        phase: watch::Receiver<FaultPhase>,
-        sweep_progress: Option<SweepProgress>,
-    ) -> Self {
+    pub fn start(spec: &RunSpec, run: LiveRun, sweep_progress: Option<SweepProgress>) -> Self {
         let on_terminal = std::io::stderr().is_terminal();
-        let display =
-            Arc::new(Display { on_terminal, spec: spec.clone(), sweep_progress, clock, sink: sink.clone(), phase });
+        let display = Arc::new(Display { on_terminal, spec: spec.clone(), sweep_progress, run });
         Self { task: tokio::spawn(display.clone().run()).abort_handle(), display }
     }
 }
@@ -124,9 +105,10 @@ impl Progress {
 impl Drop for Progress {
     fn drop(&mut self) {
         self.task.abort();
-        match self.display.on_terminal {
-            true => clear_line(),
-            false => self.display.show(self.display.phase_text()),
+        if self.display.on_terminal {
+            clear_line();
+        } else {
+            self.display.show(self.display.phase_text());
         }
     }
 }
@@ -136,14 +118,12 @@ struct Display {
     on_terminal: bool,
     spec: RunSpec,
     sweep_progress: Option<SweepProgress>,
-    clock: RunClock,
-    sink: RowSink,
-    phase: watch::Receiver<FaultPhase>,
+    run: LiveRun,
 }
 
 impl Display {
     async fn run(self: Arc<Self>) {
-        let (mut ticks, mut changes) = (tokio::time::interval(INTERVAL), self.phase.clone());
+        let (mut ticks, mut changes) = (tokio::time::interval(INTERVAL), self.run.phase.clone());
         let mut silent = 0;
         // The first tick comes at once, when there is nothing to show yet.
         ticks.tick().await;
@@ -151,7 +131,7 @@ impl Display {
         loop {
             tokio::select! {
                 _ = ticks.tick() => {}
-                () = self.clock.sleep_until(0), if phase == WARM_UP => {}
+                () = self.run.clock.sleep_until(0), if phase == WARM_UP => {}
                 Ok(()) = changes.changed() => {}
             }
             silent += 1;
@@ -174,8 +154,8 @@ impl Display {
     }
 
     fn phase_text(&self) -> &'static str {
-        match *self.phase.borrow() {
-            _ if self.clock.now_ns() < 0 => WARM_UP,
+        match *self.run.phase.borrow() {
+            _ if self.run.clock.now_ns() < 0 => WARM_UP,
             FaultPhase::Before if self.spec.fault.is_some() => "before",
             FaultPhase::Before => "no fault",
             FaultPhase::FaultOn => "fault on",
@@ -184,8 +164,8 @@ impl Display {
     }
 
     fn line(&self, phase: &str) -> String {
-        let now_s = self.clock.now_ns() as f64 / 1e9;
-        let (recent, counts) = (self.sink.live().recent(), self.sink.live().counts());
+        let now_s = self.run.clock.now_ns() as f64 / 1e9;
+        let (recent, counts) = (self.run.sink.live().recent(), self.run.sink.live().counts());
         let p99 = recent.p99_ms.map_or_else(|| "-".into(), |p99_ms| format!("{p99_ms:.1} ms"));
         let planned_s = self.spec.planned_ms().map(|ms| ms as f64 / 1000.0);
         // The end is cut off on a narrow terminal, so the most important part comes first.

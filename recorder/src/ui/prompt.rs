@@ -9,8 +9,8 @@ use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signalfd::SignalFd;
 
-use super::error::{Error, Result};
-use super::signals;
+use crate::system::error::{Error, Result};
+use crate::system::signals;
 
 /// The terminal of an interactive command.
 #[derive(Debug)]

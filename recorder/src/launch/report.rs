@@ -8,9 +8,9 @@ use run_folder::in_words::{beside_the_mix, imitation_caveat};
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
 
-use crate::run::progress::SweepProgress;
+use crate::launch::progress::SweepProgress;
 use crate::system::error::Result;
-use crate::system::terminal;
+use crate::ui::terminal;
 
 /// The line of a run in a sweep names each fault, unless there are more.
 const FAULTS_NAMED: usize = 4;

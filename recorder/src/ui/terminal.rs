@@ -5,6 +5,7 @@ use std::io::Write;
 use std::path::Path;
 
 use crate::system::error::{Error, Result};
+use crate::system::reporter::Event;
 
 /// Returns the columns and rows of the terminal behind `stream`, or defaults if it is not a terminal.
 pub fn size_of(stream: impl std::os::fd::AsFd) -> (usize, usize) {
@@ -21,6 +22,16 @@ pub fn line(text: impl std::fmt::Display) {
 /// Prints an error on standard error, in the format of all commands.
 pub fn error(error: &Error) {
     line(format_args!("error: {error}"));
+}
+
+/// Prints an event of the libraries on standard error.
+pub fn report(event: Event<'_>) {
+    match event {
+        Event::Status(text) => line(text),
+        Event::Note(text) => line(format_args!("note: {text}")),
+        Event::Warning(text) => line(format_args!("warning: {text}")),
+        Event::Error(failure) => error(failure),
+    }
 }
 
 /// Prints a line of data on standard output. A closed pipe, as after `| head`, is not an error.
@@ -57,9 +68,4 @@ pub fn fail_if_unprinted(outcome: Result<u8>, printed: Result<()>) -> Result<u8>
             failure
         }
     }
-}
-
-/// Removes control characters from text of other programs, which could confuse a terminal.
-pub fn printable(text: &str) -> String {
-    text.chars().map(|letter| if letter.is_control() { '?' } else { letter }).collect()
 }

@@ -1,41 +1,30 @@
-//! The options of etcdctl for members that expect TLS or a user.
+//! Certificates and passwords for members that expect TLS or a user.
 
 use std::convert::Infallible;
 use std::path::PathBuf;
 use std::str::FromStr;
 
-use clap::Args;
-
 /// How etcdctl's variables may spell true.
 const TRUE: [&str; 6] = ["1", "t", "T", "true", "True", "TRUE"];
 
 /// How to reach members that the recorder did not start.
-#[derive(Debug, Clone, Default, Args)]
-#[command(next_help_heading = "TLS and authentication")]
-pub struct AccessOptions {
-    /// CA bundle for verifying the members' certificates
-    ///
-    /// [default: $ETCDCTL_CACERT, or the system's trusted CAs]
-    #[arg(long, value_name = "FILE", global = true)]
+#[derive(Debug, Clone, Default)]
+pub struct Credentials {
+    /// CA bundle for verifying the members' certificates.
     pub cacert: Option<PathBuf>,
-    /// TLS client certificate [default: $ETCDCTL_CERT]
-    #[arg(long, value_name = "FILE", global = true)]
+    /// TLS client certificate.
     pub cert: Option<PathBuf>,
-    /// TLS client key [default: $ETCDCTL_KEY]
-    #[arg(long, value_name = "FILE", global = true)]
+    /// TLS client key.
     pub key: Option<PathBuf>,
-    /// Use TLS without checking the members' certificates
-    #[arg(long, global = true)]
+    /// Whether TLS is used without checking the members' certificates.
     pub insecure_skip_tls_verify: bool,
-    /// etcd user; prompts for the password [default: $ETCDCTL_USER]
-    #[arg(long, value_name = "NAME[:PASSWORD]", global = true)]
+    /// etcd user, as `NAME` or `NAME:PASSWORD`.
     pub user: Option<Secret>,
-    /// Password for --user; visible to other users in the process list [default: $ETCDCTL_PASSWORD]
-    #[arg(long, value_name = "PASSWORD", global = true)]
+    /// The user's password.
     pub password: Option<Secret>,
 }
 
-impl AccessOptions {
+impl Credentials {
     /// Returns the variables of etcdctl that say the same.
     pub fn variables(self) -> Vec<(&'static str, String)> {
         let Self { cacert, cert, key, insecure_skip_tls_verify, user, password } = self;
@@ -57,9 +46,9 @@ impl AccessOptions {
         }
     }
 
-    /// Returns the options with etcdctl's variables where nothing was typed.
-    pub fn with_environment(self) -> Self {
-        self.with_variables("ETCDCTL")
+    /// Whether any setting for TLS is given, which then applies to endpoints without a scheme.
+    pub fn uses_tls(&self) -> bool {
+        self.insecure_skip_tls_verify || self.cacert.is_some() || self.cert.is_some() || self.key.is_some()
     }
 
     /// Completes the options from variables that are named as etcdctl's, with this prefix.

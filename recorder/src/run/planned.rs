@@ -1,0 +1,38 @@
+//! A run as the engine receives it.
+
+use std::path::PathBuf;
+
+use run_folder::RunSpec;
+use run_folder::manifest::SweepPlace;
+
+/// A run spec with its paths on this machine.
+#[derive(Debug, Clone)]
+pub struct PlannedRun {
+    /// The subcommand that it comes from, as in `slow-leader`.
+    pub command: String,
+    /// The run's spec.
+    pub spec: RunSpec,
+    /// The folder in which the run folder is created.
+    pub results: PathBuf,
+    /// The folder for members' data, which all recorders share: each run has a subfolder.
+    pub data_folder: PathBuf,
+    /// Whether the members' logs and metrics are saved as text too.
+    pub keep_raw: bool,
+    /// Its position in a sweep.
+    pub sweep: Option<SweepPlace>,
+    /// Name of the run folder that it reproduces.
+    pub reproduces: Option<String>,
+    /// Where filled databases are kept for other runs.
+    pub filled_databases: Option<PathBuf>,
+    /// Whether the run folder is temporary and removed with the command.
+    pub is_temporary: bool,
+    /// The bytes that it will write, if it is one of the runs of `recorder bench`.
+    pub benchmark_bytes: Option<u64>,
+}
+
+impl PlannedRun {
+    /// Whether its rate is a share of a capacity that has yet to be measured.
+    pub fn lacks_capacity(&self) -> bool {
+        self.spec.workload.load.is_some() && self.spec.workload.rate_per_s.is_none()
+    }
+}
