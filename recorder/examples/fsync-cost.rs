@@ -15,15 +15,15 @@ use std::sync::mpsc::{Receiver, Sender, channel};
 use std::time::Instant;
 
 use nix::sys::memfd::{MFdFlags, memfd_create};
-use recorder::faults::Mechanism;
-use recorder::faults::fault_process::FaultProcess;
-use recorder::faults::protocol::{Injection, Report, Request, Subjects};
-use recorder::faults::seccomp::serve;
-use recorder::faults::seccomp::slow_disk::Supervisor;
-use recorder::system::clock::monotonic_ns;
-use recorder::system::error::{Error, Result};
-use recorder::system::host_info;
 use recorder::ui::terminal;
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::protocol::{Injection, Report, Request, Subjects};
+use recorder_faults::faults::seccomp::serve;
+use recorder_faults::faults::seccomp::slow_disk::Supervisor;
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result};
+use recorder_system::host_info;
 use run_folder::spec::{Distribution, Effect, Shape};
 
 /// Number of calls before the threads alternate.
@@ -39,6 +39,7 @@ const HOLD_US: u64 = 3_000_000;
 const HELD_MAX: u64 = 500;
 
 fn main() -> ExitCode {
+    recorder_system::reporter::install(recorder::ui::terminal::report);
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let place = match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         // The recorder's own program starts the supervisor with the same arguments.

@@ -25,10 +25,10 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 
 use clap::{Parser, Subcommand, ValueEnum};
+use recorder_engine::app::definition::SHIPPED;
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use self::credentials::CredentialOptions;
-use crate::app::definition::SHIPPED;
 use bench::BenchCommand;
 pub use cluster_kind::{ClusterKind, ClusterParser};
 use cluster_test::TestCommand;

@@ -1,28 +1,29 @@
 //! The subcommands, a module each.
 
-pub mod app;
-pub mod bench;
-pub mod client_host;
-pub mod cluster_test;
-pub mod collect;
-pub mod doctor;
-pub mod hosts;
-pub mod like;
-pub mod random_faults;
-pub mod reproduce;
-pub mod run;
-pub mod severity_search;
-pub mod status;
-pub mod sweep;
-pub mod tune;
-pub mod up;
+pub(crate) mod app;
+pub(crate) mod bench;
+pub(crate) mod client_host;
+pub(crate) mod cluster_test;
+pub(crate) mod collect;
+pub(crate) mod doctor;
+pub(crate) mod hosts;
+pub(crate) mod like;
+pub(crate) mod random_faults;
+pub(crate) mod reproduce;
+pub(crate) mod run;
+pub(crate) mod severity_search;
+pub(crate) mod status;
+pub(crate) mod sweep;
+pub(crate) mod tune;
+pub(crate) mod up;
 
 use std::path::{Path, PathBuf};
 
+use recorder_system::data_dir::DATA_FOLDER;
+use recorder_system::error::Result;
+use recorder_system::{data_dir, runtime};
+
 use crate::resolve::requirements;
-use crate::system::data_dir::DATA_FOLDER;
-use crate::system::error::Result;
-use crate::system::{data_dir, runtime};
 
 /// Runs a task on the current thread.
 fn block_on<T>(task: impl Future<Output = Result<T>>) -> Result<T> {

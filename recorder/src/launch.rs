@@ -7,7 +7,7 @@ mod batch;
 mod finished_log;
 mod host_guard;
 mod keys;
-pub mod progress;
+pub(crate) mod progress;
 mod report;
 
 use std::path::PathBuf;
@@ -15,21 +15,21 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use procfs::process::Process;
+use recorder_cluster::discovery::local_process::LocalProcess;
+use recorder_engine::run::source::ClusterSource;
+use recorder_faults::faults::leftovers;
+use recorder_faults::faults::process::cgroup::Groups;
+use recorder_faults::sandbox;
+use recorder_system::data_dir;
+use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::subprocess::{self, Supervisor};
 use run_folder::spec::Effect;
 
-pub use self::batch::{Batch, EndMessage};
+pub(crate) use self::batch::{Batch, EndMessage};
 use self::finished_log::FinishedLog;
 use self::host_guard::HostGuard;
 use crate::cli::Places;
-use crate::discovery::local_process::LocalProcess;
-use crate::faults::leftovers;
-use crate::faults::process::cgroup::Groups;
 use crate::resolve::requirements;
-use crate::run::source::ClusterSource;
-use crate::sandbox;
-use crate::system::data_dir;
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::subprocess::{self, Supervisor};
 use crate::ui::terminal;
 
 /// How often, and at which interval, to check whether a thread or a killed process is gone.
@@ -38,7 +38,7 @@ const EXIT_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// How a batch ended.
 #[derive(Debug)]
-pub struct Outcome {
+pub(crate) struct Outcome {
     /// 0, or the exit code of the run that ended the batch. Its error has been printed.
     pub code: u8,
     /// The folders of the finished runs, in the order of the batch.
@@ -47,7 +47,7 @@ pub struct Outcome {
 
 /// Why no further batch can be recorded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Stop {
+pub(crate) enum Stop {
     /// A signal arrived.
     Interrupted,
     /// Something is missing on the machine.
@@ -56,7 +56,7 @@ pub enum Stop {
 
 impl Stop {
     /// Returns the exit code of a command that stops for this reason.
-    pub fn code(self) -> u8 {
+    pub(crate) fn code(self) -> u8 {
         match self {
             Self::Interrupted => exit_code::INTERRUPTED,
             Self::Environment => exit_code::ENVIRONMENT,
@@ -66,19 +66,19 @@ impl Stop {
 
 /// Records one batch after the other, each in a child process to which it forwards signals.
 #[derive(Debug)]
-pub struct Launcher {
+pub(crate) struct Launcher {
     supervisor: Supervisor,
     places: Places,
 }
 
 impl Launcher {
     /// Takes over the handling of signals.
-    pub fn new(places: &Places) -> Result<Self> {
+    pub(crate) fn new(places: &Places) -> Result<Self> {
         Ok(Self { supervisor: Supervisor::new()?, places: places.clone() })
     }
 
     /// Records a batch. Its members are looked up again, because they may have restarted since the previous one.
-    pub fn record(&mut self, batch: &Batch) -> Result<Outcome> {
+    pub(crate) fn record(&mut self, batch: &Batch) -> Result<Outcome> {
         require_single_thread()?;
         let log = FinishedLog::new()?;
         let code = self.supervisor.run(|| match batch.runs.first() {
@@ -91,7 +91,7 @@ impl Launcher {
     }
 
     /// Returns the reason if no batch may follow the one with this outcome.
-    pub fn stop_after(&self, outcome: &Outcome) -> Option<Stop> {
+    pub(crate) fn stop_after(&self, outcome: &Outcome) -> Option<Stop> {
         match outcome.code {
             _ if self.supervisor.interrupted() => Some(Stop::Interrupted),
             exit_code::INTERRUPTED => Some(Stop::Interrupted),
@@ -102,7 +102,7 @@ impl Launcher {
 }
 
 /// Records a batch on these members. This process may be in a sandbox afterwards, and must not record another one.
-pub fn record_last(members: &ClusterSource, batch: &Batch, places: &Places) -> Result<Outcome> {
+pub(crate) fn record_last(members: &ClusterSource, batch: &Batch, places: &Places) -> Result<Outcome> {
     require_single_thread()?;
     let log = FinishedLog::new()?;
     let code = fork_recorder(members, batch, places, &log)?;
@@ -111,7 +111,7 @@ pub fn record_last(members: &ClusterSource, batch: &Batch, places: &Places) -> R
 
 /// Runs a command that records on another host. In a separate process group, Ctrl-C does not end its SSH connections,
 /// and it can handle a second signal by reporting where the results are.
-pub fn in_own_process_group(command: impl FnOnce() -> Result<u8>) -> Result<u8> {
+pub(crate) fn in_own_process_group(command: impl FnOnce() -> Result<u8>) -> Result<u8> {
     require_single_thread()?;
     Supervisor::new()?.run(command)
 }

@@ -1,40 +1,40 @@
 //! Turns command-line arguments and plan files into validated run specs ([`RunSpec`]).
 
 mod app;
-pub mod bench;
-pub mod conditions;
-pub mod etcd;
+pub(crate) mod bench;
+pub(crate) mod conditions;
+pub(crate) mod etcd;
 mod fault;
-pub mod file;
-pub mod find;
-pub mod load;
+pub(crate) mod file;
+pub(crate) mod find;
+pub(crate) mod load;
 mod other_clients;
 mod parts;
-pub mod precision;
-pub mod presets;
+pub(crate) mod precision;
+pub(crate) mod presets;
 mod range;
-pub mod small_clusters;
-pub mod sweep;
+pub(crate) mod small_clusters;
+pub(crate) mod sweep;
 #[cfg(test)]
 mod tests;
-pub mod tune;
-pub mod value_size;
+pub(crate) mod tune;
+pub(crate) mod value_size;
 
+use recorder_engine::run::PlannedRun;
+use recorder_system::error::{OptionError, Result};
+use recorder_system::units::{Millis, Percent};
 use run_folder::Label;
 
 use run_folder::spec::{Attachment, ClientPlace, ClusterSpec, FaultSpec, Load, Pacing, RunSpec, Target, WorkloadSpec};
 
 use crate::cli::fault::FaultArgs;
 use crate::cli::{FaultKind, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
-use crate::run::PlannedRun;
-use crate::system::error::{OptionError, Result};
-use crate::system::units::{Millis, Percent};
 use fault::WindowOptions;
 use parts::workload;
-pub use parts::{DB_BYTES_MAX, DB_BYTES_MIN};
+pub(crate) use parts::{DB_BYTES_MAX, DB_BYTES_MIN};
 
 /// Returns a run of `spec` with the paths that the options give.
-pub fn planned_run(command: &str, spec: RunSpec, places: &Places) -> PlannedRun {
+pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> PlannedRun {
     PlannedRun {
         command: command.to_owned(),
         benchmark_bytes: (command == bench::COMMAND).then(|| bench::bytes_to_write(&spec.workload)),
@@ -62,7 +62,7 @@ const RATE_PER_S_MAX: u64 = 1_000_000;
 const RATE_PER_S_MIN: f64 = 0.01;
 
 /// Plans `recorder run`.
-pub fn run(label: &Label, options: &RunOptions) -> Result<PlannedRun, OptionError> {
+pub(crate) fn run(label: &Label, options: &RunOptions) -> Result<PlannedRun, OptionError> {
     find::refuse_range(options)?;
     let shared = &options.shared;
     let workload = run_workload(options)?;
@@ -79,7 +79,11 @@ pub fn run(label: &Label, options: &RunOptions) -> Result<PlannedRun, OptionErro
 }
 
 /// Plans a run with the workload and the cluster of `options`, and with generated faults.
-pub fn run_with_faults(label: &Label, options: &RunOptions, faults: Vec<FaultSpec>) -> Result<PlannedRun, OptionError> {
+pub(crate) fn run_with_faults(
+    label: &Label,
+    options: &RunOptions,
+    faults: Vec<FaultSpec>,
+) -> Result<PlannedRun, OptionError> {
     let names = WindowOptions { first: Some(["--at", "--for"]), duration: "--duration" };
     planned("run", label, run_workload(options)?, faults, &options.shared, names)
 }
@@ -184,7 +188,7 @@ fn first_fault(args: &FaultArgs, shared: &SharedOptions) -> Result<Option<FaultS
 }
 
 /// Plans `recorder slow-leader`.
-pub fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, OptionError> {
+pub(crate) fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, OptionError> {
     let shared = &args.shared;
     let Millis(at_ms) = args.inject_at_seconds;
     let Millis(for_ms) = args.duration_seconds;
@@ -208,7 +212,7 @@ pub fn slow_leader(args: &SlowLeaderCommand) -> Result<PlannedRun, OptionError> 
 }
 
 /// Plans `recorder slow-follower`.
-pub fn slow_follower(args: &SlowFollowerCommand) -> Result<PlannedRun, OptionError> {
+pub(crate) fn slow_follower(args: &SlowFollowerCommand) -> Result<PlannedRun, OptionError> {
     let shared = &args.shared;
     let Millis(duration_ms) = args.duration_s;
     if duration_ms == 0 {

@@ -10,33 +10,33 @@ mod external;
 mod fit;
 mod in_use;
 mod policy;
-pub mod requirements;
+pub(crate) mod requirements;
 
 use std::path::Path;
 
 use itertools::Itertools;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::etcd::installed;
+use recorder_cluster::transport::addresses;
+use recorder_system::error::{Error, Result};
+use recorder_system::runtime;
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, EtcdSpec, is_version};
 
-pub use self::containers::select_containers_behind;
+pub(crate) use self::containers::select_containers_behind;
 use self::containers::{ContainerCluster, Search};
 use self::external::ExternalCluster;
-pub use self::external::survey;
-pub use self::policy::Purpose;
-use crate::access::credentials::Credentials;
+pub(crate) use self::external::survey;
+pub(crate) use self::policy::Purpose;
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
-use crate::etcd::installed;
 use crate::plan::{self, conditions};
-use crate::system::error::{Error, Result};
-use crate::system::runtime;
-use crate::transport::addresses;
 use crate::ui::prompt::Prompt;
 use crate::ui::terminal;
 
 /// A command's request for a cluster.
 #[derive(Debug, Clone, Copy)]
-pub struct Request<'a> {
+pub(crate) struct Request<'a> {
     /// The options that choose the cluster.
     pub places: &'a Places,
     /// What the cluster is for.
@@ -49,14 +49,14 @@ pub struct Request<'a> {
 
 impl<'a> Request<'a> {
     /// Returns a request for a cluster of any size.
-    pub fn new(places: &'a Places, purpose: Purpose<'a>) -> Self {
+    pub(crate) fn new(places: &'a Places, purpose: Purpose<'a>) -> Self {
         Self { places, purpose, sets_nodes: false, is_dry_run: false }
     }
 }
 
 /// The cluster that a command's runs use.
 #[derive(Debug)]
-pub struct ResolvedCluster {
+pub(crate) struct ResolvedCluster {
     location: Location,
     /// Whether `--endpoints` names the members, which may still be containers.
     has_endpoints: bool,
@@ -68,7 +68,7 @@ pub struct ResolvedCluster {
 
 impl ResolvedCluster {
     /// Returns the kind of cluster.
-    pub fn backend(&self) -> Backend {
+    pub(crate) fn backend(&self) -> Backend {
         match self.location {
             Location::Sandbox => Backend::Sandbox,
             Location::Containers(_) => Backend::Docker,
@@ -110,7 +110,7 @@ impl Location {
 }
 
 /// Finds the cluster for these runs. It may fork, so the process must have a single thread.
-pub fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<ResolvedCluster> {
+pub(crate) fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<ResolvedCluster> {
     let places = &conditions::places(request.places, specs.iter().map(|spec| &spec.cluster))?;
     let cluster = match &places.endpoints {
         Some(endpoints) => ResolvedCluster {
@@ -139,7 +139,7 @@ pub fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<ResolvedClus
 
 /// Returns whether a command may use the running containers, which no option has chosen. Fails if they have other
 /// clients that it would hurt. It may fork, so the process must have a single thread.
-pub fn may_use_running_containers(purpose: Purpose<'_>, credentials: &Credentials) -> Result<bool> {
+pub(crate) fn may_use_running_containers(purpose: Purpose<'_>, credentials: &Credentials) -> Result<bool> {
     let is_allowed = consent::allows_containers(purpose, Prompt::open())?;
     if is_allowed && policy::requires_idle(purpose) {
         runtime()?.block_on(containers::refuse_if_in_use(credentials))?;

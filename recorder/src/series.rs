@@ -8,6 +8,9 @@ use std::path::{Path, PathBuf};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
+use recorder_engine::run::PlannedRun;
+use recorder_system::clock;
+use recorder_system::error::Result;
 use run_folder::manifest::{Role, Status, SweepPlace};
 use run_folder::message::one_line;
 use run_folder::sweep::{SweepLock, SweepRun};
@@ -16,9 +19,6 @@ use run_folder::{RunFolder, SweepManifest};
 use crate::cli::Places;
 use crate::launch::progress::SweepProgress;
 use crate::launch::{Batch, EndMessage, Launcher, Stop};
-use crate::run::PlannedRun;
-use crate::system::clock;
-use crate::system::error::Result;
 use crate::ui::terminal;
 
 /// Time limit for the kernel to end all processes of a killed recorder's sandbox.

@@ -15,14 +15,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use recorder::docker::{
+use recorder_faults::docker::{
     Capability, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, SessionLabel, Sidecar,
     SidecarNetwork, SidecarSpec, Status, UpSpec, image,
 };
-use recorder::faults::Mechanism;
-use recorder::faults::protocol::{Injection, MemberProcess, ProcessCounters, ProcessKind, Report, Request, Subjects};
-
-use recorder::system::messages::Connection;
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::protocol::{
+    Injection, MemberProcess, ProcessCounters, ProcessKind, Report, Request, Subjects,
+};
+use recorder_system::messages::Connection;
 use run_folder::spec::{Effect, EtcdSpec, Shape};
 
 /// Time limit for a new cluster to elect a leader.
@@ -141,7 +142,7 @@ fn is_healthy(endpoint: SocketAddr) -> bool {
     ask().is_ok_and(|answer| answer.contains("\"health\":\"true\""))
 }
 
-fn message<T: std::fmt::Debug>(result: recorder::system::error::Result<T>, parts: &[&str]) -> String {
+fn message<T: std::fmt::Debug>(result: recorder_system::error::Result<T>, parts: &[&str]) -> String {
     let error = result.expect_err("this must fail");
     let text = error.to_string();
     for part in parts {
@@ -339,7 +340,7 @@ fn injection(member: &MemberContainer, effect: Effect) -> Injection {
 /// Injects a fault for a while, calls `look` meanwhile, and returns the fault's counters.
 async fn while_held(injection: Injection, held: Duration, look: impl FnOnce() + Send + 'static) -> ProcessCounters {
     let work = move || {
-        let mut fault = recorder::faults::prepare(&injection).unwrap();
+        let mut fault = recorder_faults::faults::prepare(&injection).unwrap();
         fault.inject().unwrap();
         std::thread::sleep(held);
         look();
@@ -417,7 +418,7 @@ fn what_a_killed_recorder_or_holder_did_to_containers_is_undone() {
             let before = inspect(&member.id)["HostConfig"]["CpuQuota"].as_i64().unwrap().max(0);
             let (_connection, mut its) = fault_process(injection(member, effect));
             assert_eq!(status(), held);
-            let undone = || recorder::faults::process::engine::clear_left().unwrap();
+            let undone = || recorder_faults::faults::process::engine::clear_left().unwrap();
             assert!(!undone().iter().any(|line| line.contains(&member.name)), "its fault process lives");
             its.kill().unwrap();
             its.wait().unwrap();
@@ -622,7 +623,7 @@ fn a_missing_image_is_told_with_what_to_do() {
     });
 }
 
-fn connect_to(host: &str) -> recorder::system::error::Result<Engine> {
+fn connect_to(host: &str) -> recorder_system::error::Result<Engine> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(Engine::connect_to(Some(host)))
 }

@@ -7,16 +7,18 @@ use std::time::{Duration, Instant};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use recorder::cluster::Cluster;
-use recorder::etcd::action::{Condition, MemberAction};
-use recorder::faults::Mechanism;
-use recorder::faults::fault_process::FaultProcess;
-use recorder::faults::placement::Site;
-use recorder::faults::protocol::{Counters, HealReason, Injection, Report, Request, Subjects};
-use recorder::faults::seccomp::serve;
-use recorder::system::clock::monotonic_ns;
-use recorder::transport::http;
-use recorder::{etcd, sandbox, transport};
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::etcd;
+use recorder_cluster::etcd::action::{Condition, MemberAction};
+use recorder_cluster::transport;
+use recorder_cluster::transport::http;
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::{Counters, HealReason, Injection, Report, Request, Subjects};
+use recorder_faults::faults::seccomp::serve;
+use recorder_faults::sandbox;
+use recorder_system::clock::monotonic_ns;
 use run_folder::spec::{Distribution, Effect, Shape};
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -27,6 +29,7 @@ const PUTS: usize = 5;
 const PATIENCE: Duration = Duration::from_secs(60);
 
 fn main() -> ExitCode {
+    recorder_system::reporter::install(recorder::ui::terminal::report);
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     match arguments.iter().map(String::as_str).collect::<Vec<_>>()[..] {
         // The recorder's own program starts the supervisor with the same arguments.
@@ -147,7 +150,7 @@ async fn a_member_without_supervisor_ends_and_says_so(cluster: &Cluster) {
         let address = cluster.members[0].client_address;
         let put = cluster.client.run(async move {
             let mut client = transport::client(&sockets, address).await?;
-            Ok::<_, recorder::system::error::Error>(client.put("key", "value", None).await.map(drop))
+            Ok::<_, recorder_system::error::Error>(client.put("key", "value", None).await.map(drop))
         });
         // It fails after some time, like the member.
         let _ = tokio::time::timeout(Duration::from_secs(1), put).await;

@@ -137,7 +137,25 @@ fn check_module_order(source_dir: &str) {
 
 #[test]
 fn recorder_modules_use_only_those_below_them() {
-    check_module_order("recorder/src");
+    for folder in ["src", "engine/src", "cluster/src", "faults/src"] {
+        check_module_order(&format!("recorder/{folder}"));
+    }
+}
+
+#[test]
+fn recorder_libraries_neither_parse_options_nor_print() {
+    for library in ["engine", "cluster", "faults", "system"] {
+        let folder = workspace().join("recorder").join(library);
+        let manifest = std::fs::read_to_string(folder.join("Cargo.toml")).unwrap();
+        assert!(!manifest.contains("clap"), "{library} must not depend on clap");
+        for path in sources(&folder.join("src")).iter().filter(|path| !path.ends_with("tests.rs")) {
+            let source = std::fs::read_to_string(path).unwrap();
+            let code = source.split("#[cfg(test)]\nmod tests {").next().unwrap();
+            for forbidden in ["println!", "io::stderr", "\\nhint: "] {
+                assert!(!code.contains(forbidden), "{} contains {forbidden}; use the reporter", path.display());
+            }
+        }
+    }
 }
 
 #[test]

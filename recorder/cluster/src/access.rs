@@ -10,15 +10,15 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 
+use recorder_system::address::Address;
+use recorder_system::error::Result;
+use recorder_system::etcd_flags;
 use tokio_util::either::Either;
 
 use self::tls::Tls;
 pub use self::tls::{Protocol, Socket, TlsProblem};
 use self::user::User;
 use crate::access::credentials::{Credentials, Secret};
-use crate::system::address::Address;
-use crate::system::error::Result;
-use crate::system::etcd_flags;
 
 /// A connection to a member.
 pub type Stream = Either<Socket, tls::Stream>;

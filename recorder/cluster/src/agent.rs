@@ -20,18 +20,18 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
+use recorder_system::messages::{self, Connection};
 use tracing::debug;
 
 use self::protocol::{Hello, Reply, Request, SOCKET};
-use crate::faults::Mechanism;
-use crate::faults::fault_process::FaultProcess;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
-use crate::system::messages::{self, Connection};
 use crate::transport::sockets::SocketLender;
 
 /// Leaves the offloads of the network's links as they are.
-pub const KEEP_OFFLOADS: &str = "--keep-offloads";
+pub(crate) const KEEP_OFFLOADS: &str = "--keep-offloads";
 const SILENT: &str = "no response; its container may be paused";
 /// Time limit for an agent's answer; no request takes long.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);

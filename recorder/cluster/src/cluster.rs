@@ -20,6 +20,8 @@ use std::time::Duration;
 
 use etcd_client::StatusResponse;
 use futures_util::stream::{FuturesUnordered, StreamExt};
+use recorder_faults::faults::protocol::MemberProcess;
+use recorder_system::error::{Error, Result};
 use run_folder::manifest::MeasuredConditions;
 use run_folder::spec::{Conditions, Scope};
 use tracing::debug;
@@ -29,8 +31,6 @@ use self::network_location::NetworkLocation;
 pub use self::platform::{Footprint, LogSource, PacketPath, Platform};
 use crate::discovery::metrics;
 use crate::etcd::quota::Quota;
-use crate::faults::protocol::MemberProcess;
-use crate::system::error::{Error, Result};
 
 /// Time limit for a member's answer to a status request.
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);

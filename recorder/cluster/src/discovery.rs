@@ -1,7 +1,7 @@
 //! Finds out what running members are: their identity, status, metrics and processes, or why they refuse this client.
 
 pub mod endpoint_members;
-pub mod identity;
+pub(crate) mod identity;
 pub mod local_process;
 pub mod member_status;
 pub mod metrics;

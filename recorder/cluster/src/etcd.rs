@@ -1,13 +1,13 @@
 //! etcd programs, the flags that their members get, and the members' processes.
 
 pub mod action;
-pub(crate) mod authority;
+pub mod authority;
 pub mod filled_data;
 mod flags;
 pub mod installed;
 pub mod member_processes;
 pub mod problem;
-pub(crate) mod process;
+pub mod process;
 pub mod quota;
 
 use std::net::Ipv4Addr;
@@ -15,12 +15,11 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use itertools::Itertools;
+use recorder_system::error::{Error, Result};
+use recorder_system::etcd_flags::{self, PEER_TLS, TLS, scheme};
+use recorder_system::{CLIENT_PORT, PEER_PORT, host_info, programs};
 use run_folder::known_faults::version_numbers;
 use run_folder::spec::is_version;
-
-use crate::system::error::{Error, Result};
-use crate::system::etcd_flags::{self, PEER_TLS, TLS, scheme};
-use crate::system::{CLIENT_PORT, PEER_PORT, host_info, programs};
 
 /// Environment variables that members inherit, in addition to those that the manifest records.
 const ENVIRONMENT_KEPT: [&str; 4] = ["PATH", "HOME", "TMPDIR", "ETCD_UNSUPPORTED_ARCH"];

@@ -15,13 +15,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
+use recorder_system::error::Result;
 
 pub use self::host::Host;
 pub use self::route::is_client_host;
 use self::ssh::Program;
 pub use self::ssh::{clean, scratch};
 use crate::etcd::member_name;
-use crate::system::error::Result;
 
 /// Connects to hosts concurrently. The members' logs go to `logs`. Their data folders have the same name, and are in
 /// `data` if it is given.

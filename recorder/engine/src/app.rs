@@ -22,6 +22,12 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures_util::future::join_all;
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::network_location::NetworkLocation;
+use recorder_system::clock::RunClock;
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use run_folder::RunFolder;
 use run_folder::spec::AppSpec;
 use tokio::sync::watch;
@@ -34,13 +40,7 @@ use self::reporter::Reporter;
 pub use self::secrets::register_credentials;
 use self::startup::Startup;
 pub use self::used_member::UsedMember;
-use crate::cluster::Cluster;
-use crate::cluster::network_location::NetworkLocation;
 use crate::recording::RowSink;
-use crate::system::clock::RunClock;
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// The application of a run. Dropping it kills its programs; [`App::stop`] also waits for them.
 #[derive(Debug)]
@@ -102,7 +102,7 @@ impl App {
     }
 
     /// Returns the member that the active copy is connected to. Without an election, the first copy counts as active.
-    pub async fn used_member(&self, cluster: &Cluster) -> Result<UsedMember> {
+    pub(crate) async fn used_member(&self, cluster: &Cluster) -> Result<UsedMember> {
         let Startup { spec, reporter, instances, .. } = &*self.startup;
         let active = match spec.elected() {
             Some((program, election)) => reporter.active().map(|name| (program, name.copy)).ok_or_else(|| {
@@ -124,7 +124,7 @@ impl App {
     }
 
     /// Returns the programs of which no copy has printed anything.
-    pub fn silent_programs(&self) -> Vec<String> {
+    pub(crate) fn silent_programs(&self) -> Vec<String> {
         let programs = self.startup.spec.programs.iter().map(|program| program.name.clone());
         programs.filter(|program| !self.startup.instances.has_printed(program)).collect()
     }

@@ -3,9 +3,9 @@
 //! The thread drains the queues every [`TICK`] instead of being woken by each row: a wake-up costs more than writing
 //! the row. A killed recorder loses the rows since the last drain.
 
-pub mod live;
+pub(crate) mod live;
 pub mod samplers;
-pub mod ticker;
+pub(crate) mod ticker;
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, TrySendError, sync_channel};
@@ -13,6 +13,8 @@ use std::sync::{Arc, Mutex};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use run_folder::manifest::Rows;
 use run_folder::{
     AppRow, AppWriter, FaultEvent, FaultsWriter, Operation, OperationsWriter, RunFolder, RunLock, RunSpec, Sample,
@@ -21,8 +23,6 @@ use run_folder::{
 use tokio::sync::{Notify, watch};
 use tracing::{debug, trace};
 
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 use live::Live;
 
 const TICK: Duration = Duration::from_millis(50);
@@ -100,7 +100,7 @@ impl Recording {
     }
 
     /// Returns examples of errors that their class does not explain, each with its class.
-    pub fn error_examples(&self) -> Vec<String> {
+    pub(crate) fn error_examples(&self) -> Vec<String> {
         lock(&self.sink.shared.error_examples).clone()
     }
 
@@ -181,7 +181,7 @@ impl RowSink {
     }
 
     /// Stores an example of an error that its class does not explain, with its class.
-    pub fn note_error(&self, message: &str) {
+    pub(crate) fn note_error(&self, message: &str) {
         let mut examples = lock(&self.shared.error_examples);
         if examples.len() < ERROR_EXAMPLES_MAX && !examples.iter().any(|known| known == message) {
             examples.push(message.to_owned());

@@ -7,9 +7,11 @@ mod output;
 mod planned;
 mod scenario;
 pub mod source;
-pub(crate) mod start;
+pub mod start;
 pub mod timeline;
 
+use recorder_cluster::cluster::Cluster;
+use recorder_system::error::Result;
 use run_folder::{Manifest, RunFolder};
 use tracing::debug;
 
@@ -19,8 +21,6 @@ use self::scenario::Scenario;
 pub use self::start::Setting;
 use self::timeline::Ready;
 use crate::app::App;
-use crate::cluster::Cluster;
-use crate::system::error::Result;
 
 /// Records a planned run on the kept cluster or on a new one, and writes its folder. Must be called inside the sandbox.
 pub async fn run(planned: &PlannedRun, setting: &Setting<'_>, kept: &mut Option<Cluster>) -> Result<RunFolder> {

@@ -7,43 +7,43 @@
 //! clusters ([`cleanup`]).
 
 mod attempts;
-pub mod burst;
+pub(crate) mod burst;
 pub mod cleanup;
-pub mod client;
+pub(crate) mod client;
 mod closed;
 mod connections;
 mod context;
-pub mod database;
+pub(crate) mod database;
 mod failover;
-pub mod final_state;
+pub(crate) mod final_state;
 pub mod initial_keys;
 mod known_revisions;
 mod leases;
 mod locks;
 mod open;
-pub mod operation_generator;
+pub(crate) mod operation_generator;
 mod outcome;
 mod pacer;
 mod patroni;
 mod renewed;
 mod requests;
 pub mod route;
-pub mod saturation;
+pub(crate) mod saturation;
 mod schedule;
 mod watches;
 
 use std::sync::Arc;
 
 use futures_util::future::{LocalBoxFuture, join_all};
+use recorder_cluster::cluster::Cluster;
+use recorder_system::clock::RunClock;
+use recorder_system::error::Result;
+use recorder_system::reporter;
 use run_folder::RunSpec;
 use tokio::sync::watch;
 use tracing::debug;
 
-use crate::cluster::Cluster;
 use crate::recording::RowSink;
-use crate::system::clock::RunClock;
-use crate::system::error::Result;
-use crate::system::reporter;
 use connections::ConnectionPool;
 use context::Context;
 use leases::Leases;

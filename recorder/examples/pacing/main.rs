@@ -13,11 +13,11 @@ mod stub;
 use arrow_array::cast::AsArray;
 use arrow_array::types::Int64Type;
 use recorded::{MEMBERS, in_sandbox, puts, record};
-use recorder::cluster::Cluster;
-use recorder::etcd;
-use recorder::system::clock::{monotonic_ns, sleep_until_monotonic};
-use recorder::system::error::{Error, Result};
-use recorder::system::scheduling;
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::etcd;
+use recorder_system::clock::{monotonic_ns, sleep_until_monotonic};
+use recorder_system::error::{Error, Result};
+use recorder_system::scheduling;
 use run_folder::reader;
 use run_folder::spec::{Pacing, WorkloadSpec};
 
@@ -26,6 +26,7 @@ const TURNS: usize = 3;
 const TURN_S: u64 = 10;
 
 fn main() -> std::process::ExitCode {
+    recorder_system::reporter::install(recorder::ui::terminal::report);
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     if stub::is_asked_for(&arguments) {
         return stub::serve(&arguments);
@@ -35,7 +36,7 @@ fn main() -> std::process::ExitCode {
 }
 
 async fn measure(place: &std::path::Path, turn_s: u64) -> Result<()> {
-    let _signals = recorder::system::signals::install()?;
+    let _signals = recorder_system::signals::install()?;
     let own_path = std::env::current_exe().map_err(|error| Error::environment(error.to_string()))?;
     let program = etcd::Program::find(Some(&own_path), None)?;
     let cluster = Cluster::up(

@@ -4,17 +4,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recorder::cluster::Cluster;
-use recorder::recording::Recording;
-use recorder::recording::samplers::Samplers;
-use recorder::run::timeline::probe::Probes;
-use recorder::sandbox;
-use recorder::system::clock::RunClock;
-use recorder::system::error::{Error, Result};
-use recorder::system::host_info;
 use recorder::ui::terminal;
-use recorder::workload::Workloads;
-use recorder::workload::route::Route;
+use recorder_cluster::cluster::Cluster;
+use recorder_engine::recording::Recording;
+use recorder_engine::recording::samplers::Samplers;
+use recorder_engine::run::timeline::probe::Probes;
+use recorder_engine::workload::Workloads;
+use recorder_engine::workload::route::Route;
+use recorder_faults::sandbox;
+use recorder_system::clock::RunClock;
+use recorder_system::error::{Error, Result};
+use recorder_system::host_info;
 use run_folder::spec::{
     Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, SAMPLE_INTERVAL_MS, Scope, WatchKind,
     WorkloadSpec,

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use recorder::system::error::Result;
-use recorder::system::host_info;
+use recorder_system::error::Result;
+use recorder_system::host_info;
 use run_folder::spec::Effect;
 
 use crate::numbers::{mean, row, table};

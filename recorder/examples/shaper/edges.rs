@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recorder::faults::prepare;
-use recorder::system::clock::unix_ns;
-use recorder::system::error::Result;
+use recorder_faults::faults::prepare;
+use recorder_system::clock::unix_ns;
+use recorder_system::error::Result;
 use run_folder::spec::Effect;
 
 use crate::numbers::{quantile, row, table};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recorder::system::error::Result;
+use recorder_system::error::Result;
 use run_folder::spec::Effect;
 
 use crate::numbers::{quantile, row, table};

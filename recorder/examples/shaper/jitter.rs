@@ -5,7 +5,7 @@ use std::time::Duration;
 use rand::{RngExt, SeedableRng};
 use rand_distr::{Distribution as _, StandardNormal};
 use rand_xoshiro::Xoshiro256PlusPlus;
-use recorder::system::error::Result;
+use recorder_system::error::Result;
 use run_folder::spec::{Distribution, Effect};
 
 use crate::numbers::{deviation, distance, distance_limit, mean, quantile, row, table};

@@ -23,11 +23,11 @@ use std::time::Duration;
 
 use clap::Parser;
 use options::{Options, Part};
-use recorder::faults::prepare;
-use recorder::faults::protocol::Counters;
-use recorder::sandbox;
-use recorder::system::error::Result;
 use recorder::ui::terminal;
+use recorder_faults::faults::prepare;
+use recorder_faults::faults::protocol::Counters;
+use recorder_faults::sandbox;
+use recorder_system::error::Result;
 use run_folder::spec::Effect;
 use traffic::{Ground, Turn};
 
@@ -35,6 +35,7 @@ use traffic::{Ground, Turn};
 const PATIENCE: Duration = Duration::from_secs(1);
 
 fn main() -> std::process::ExitCode {
+    recorder_system::reporter::install(recorder::ui::terminal::report);
     let options = Options::parse();
     let code = sandbox::run_inside(|| match measure(&options) {
         Ok(faults) if faults.is_empty() => 0,

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use recorder::system::clock::{monotonic_ns, unix_ns};
-use recorder::system::host_info;
+use recorder_system::clock::{monotonic_ns, unix_ns};
+use recorder_system::host_info;
 
 /// Length of the time in which the machine is observed while the benchmark is idle.
 const LOOK: Duration = Duration::from_secs(1);

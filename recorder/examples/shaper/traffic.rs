@@ -14,12 +14,12 @@ use nix::sys::socket::{
     sockopt::{RcvBuf, RcvBufForce, ReceiveTimestampns},
 };
 use nix::sys::time::TimeSpec;
-use recorder::faults::Mechanism;
-use recorder::faults::protocol::{Hook, Injection, Selector, Subjects, Way};
-use recorder::sandbox::network::{Host, Network};
-use recorder::system::clock::{monotonic_ns, sleep_until_monotonic, unix_ns};
-use recorder::system::error::{Error, Result};
-use recorder::system::scheduling;
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::protocol::{Hook, Injection, Selector, Subjects, Way};
+use recorder_faults::sandbox::network::{Host, Network};
+use recorder_system::clock::{monotonic_ns, sleep_until_monotonic, unix_ns};
+use recorder_system::error::{Error, Result};
+use recorder_system::scheduling;
 use run_folder::spec::{Effect, Shape};
 
 /// The number, the send time, and padding to the length of a small request.

@@ -28,7 +28,7 @@ pub use clusters::Selection;
 pub use cpu::CpuLimit;
 pub use down::Removed;
 pub use engine::Engine;
-pub(crate) use find::Listed;
+pub use find::Listed;
 pub use find::{FoundCluster, MemberContainer};
 pub use naming::Naming;
 pub use ports::PublishPorts;

@@ -1,6 +1,6 @@
 //! Faults: how each kind is injected, healed and confirmed.
 //!
-//! [`crate::run::timeline`] decides when and at which members a fault is injected. A separate process, the fault
+//! [`recorder_engine::run::timeline`] decides when and at which members a fault is injected. A separate process, the fault
 //! process ([`fault_process`]), injects it at that time and heals it at its end, when its input closes, or when the
 //! recorder is silent for too long.
 //!
@@ -10,7 +10,7 @@
 
 pub mod congestion_control;
 pub mod connections;
-pub mod delay_distribution;
+pub(crate) mod delay_distribution;
 pub mod evidence;
 pub mod fault_process;
 pub mod kinds;
@@ -26,11 +26,12 @@ mod shape;
 pub mod target;
 mod tools;
 
+use recorder_system::error::{Error, Result};
+
 use run_folder::spec::Effect;
 pub use run_folder::spec::Mechanism;
 
 use self::protocol::{Counters, Injection};
-use crate::system::error::{Error, Result};
 
 /// Length of an Ethernet header, which is not part of an IP packet's length.
 const LINK_HEADER_BYTES: u32 = 14;

@@ -19,9 +19,8 @@ use nix::sched::{CloneFlags, unshare};
 use nix::sys::prctl;
 use nix::sys::signal::Signal;
 use nix::unistd::{ForkResult, Pid, fork, getegid, geteuid, getppid, setpgid};
-
-use crate::system::error::{Error, Result};
-use crate::system::subprocess::Supervisor;
+use recorder_system::error::{Error, Result};
+use recorder_system::subprocess::Supervisor;
 
 /// Runs `inside` as pid 1 of new namespaces and returns its exit code.
 ///
@@ -40,8 +39,8 @@ pub fn run_inside(inside: impl FnOnce() -> u8) -> Result<u8> {
             let code = match become_init(parent_alive) {
                 Ok(()) => inside(),
                 Err(error) => {
-                    crate::system::reporter::error(&error);
-                    crate::system::error::exit_code::ENVIRONMENT
+                    recorder_system::reporter::error(&error);
+                    recorder_system::error::exit_code::ENVIRONMENT
                 }
             };
             std::process::exit(i32::from(code));

@@ -7,9 +7,10 @@ mod app_harm;
 
 use std::str::FromStr;
 
+use recorder_system::error::Error;
+use recorder_system::units::{Micros, Percent};
+
 pub use self::app_harm::AppHarm;
-use crate::system::error::Error;
-use crate::system::units::{Micros, Percent};
 
 /// What runs are compared by.
 #[derive(Debug, Clone, Copy, PartialEq)]

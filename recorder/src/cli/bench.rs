@@ -3,11 +3,11 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use recorder_system::units::{ByteCount, Millis};
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::ClusterKind;
 use super::{ClusterParser, EtcdOptions, ExternalOptions};
-use crate::system::units::{ByteCount, Millis};
 
 pub(super) const BENCH_HELP: &str = "\
 Runs three workloads in sequence on one cluster: puts, linearizable gets of the same keys, and compare-and-swap \

@@ -3,9 +3,8 @@
 use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use recorder_faults::docker::Selection;
 use run_folder::spec::Backend;
-
-use crate::docker::Selection;
 
 /// The value of `--cluster`.
 #[derive(Debug, Clone, PartialEq, Eq)]

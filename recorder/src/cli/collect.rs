@@ -4,11 +4,10 @@ use std::path::PathBuf;
 use std::str::FromStr;
 
 use clap::{ArgGroup, Args};
+use recorder_system::clock;
+use recorder_system::error::Error;
+use recorder_system::units::Millis;
 use telemetry::time::{Clock, Timestamp, parse_duration};
-
-use crate::system::clock;
-use crate::system::error::Error;
-use crate::system::units::Millis;
 
 pub(super) const HELP: &str = "\
 Reads the members' status and metrics, or past samples from Prometheus. It reads no keys and changes nothing. Logs \

@@ -1,12 +1,12 @@
 //! The options for standing conditions, of `run` and `up`.
 
 use clap::Args;
+use recorder_system::error::Error;
+use recorder_system::units::Micros;
 use run_folder::spec::{CongestionControl, Zone};
 
 use super::keys::options;
 use super::values::FromText;
-use crate::system::error::Error;
-use crate::system::units::Micros;
 
 const ZONE_NAME_BYTES_MAX: usize = 63;
 

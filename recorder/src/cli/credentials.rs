@@ -4,9 +4,9 @@ use std::io::{self, IsTerminal};
 use std::path::PathBuf;
 
 use clap::Args;
+use recorder_cluster::access::credentials::{Credentials, Secret};
+use recorder_system::error::{Error, Result};
 
-use crate::access::credentials::{Credentials, Secret};
-use crate::system::error::{Error, Result};
 use crate::ui::terminal;
 
 /// How to reach members that the recorder did not start.

@@ -7,15 +7,15 @@ use std::str::FromStr;
 
 use clap::ValueEnum;
 use itertools::Itertools;
+use recorder_faults::faults::kinds;
+use recorder_system::error::{Error, OptionError};
+use recorder_system::units::{Amount, Micros, Millis};
 use run_folder::spec::{
     Direction, Distribution, Effect, FaultKind, FaultSpec, Maintenance, Mechanism, Peer, Scope, Shape, Target,
 };
 
 use super::values::parse_option;
 use super::{AUTO, SharedOptions, name_of};
-use crate::faults::kinds;
-use crate::system::error::{Error, OptionError};
-use crate::system::units::{Amount, Micros, Millis};
 
 const MOVE_LEADER: Effect = Effect::Maintain { task: Maintenance::MoveLeader };
 

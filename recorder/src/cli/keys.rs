@@ -12,11 +12,11 @@ use std::sync::LazyLock;
 
 use clap::{Arg, Args, Command};
 use itertools::Itertools;
+use recorder_system::error::{Error, OptionError};
 use run_folder::spec::{Mechanism, OnTimeout};
 
 use super::values::{FromText, optional_choice};
 use super::{AUTO, EtcdOptions, Places, RunOptions, WAIT};
-use crate::system::error::{Error, OptionError};
 
 /// The options of [`Places`] that a plan may vary; the others describe this machine.
 pub const ETCD_KEYS: [&str; 2] = ["etcd", "etcd-flag"];
@@ -36,7 +36,7 @@ macro_rules! options {
         pub struct $name { $($(#[$field_attribute])* pub $field: $type,)* }
 
         impl $crate::cli::keys::Field for $name {
-            fn read(_: &str, values: &[(&str, &str)]) -> Result<Self, $crate::system::error::OptionError> {
+            fn read(_: &str, values: &[(&str, &str)]) -> Result<Self, ::recorder_system::error::OptionError> {
                 Ok(Self { $($field: $crate::cli::keys::Field::read(stringify!($field), values)?,)* })
             }
         }

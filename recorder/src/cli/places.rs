@@ -3,14 +3,14 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_system::data_dir::DATA_FOLDER;
+use recorder_system::error::{self, Error, OptionError, Result};
+use recorder_system::units::Size;
 use run_folder::DEFAULT_RESULTS_DIR;
 
 use super::{ClusterKind, ClusterParser, EtcdOptions};
-use crate::access::credentials::Credentials;
-use crate::system::data_dir::DATA_FOLDER;
-use crate::system::error::{self, Error, OptionError, Result};
-use crate::system::units::Size;
-use crate::transport::addresses::{self, Endpoint};
 
 /// Places that a run needs on this machine, and what its cluster runs in.
 #[derive(Debug, Clone, Args)]

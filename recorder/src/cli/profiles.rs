@@ -1,11 +1,11 @@
 //! Workloads that people recognise, each a set of values for options that were not typed. Sources are in docs/workloads.md.
 
 use clap::ValueEnum;
+use recorder_system::units::Millis;
 use run_folder::spec::{LeaseKind, LockKind, Mix, WatchKind};
 
 use super::SharedOptions;
 use super::values::Lock;
-use crate::system::units::Millis;
 
 /// A known workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use recorder_system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
+
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use run_folder::Label;
@@ -18,7 +20,6 @@ use super::fault::{ExtraFault, Task};
 use super::keys::options;
 use super::profiles::Profile;
 use super::values::{FromText, Lock, Nodes, SampleInterval};
-use crate::system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
 
 pub(super) const RUN_HELP: &str = "\
 Advanced examples:

@@ -1,9 +1,9 @@
 //! The arguments of `recorder torture`.
 
 use clap::Args;
+use recorder_system::units::Millis;
 
 use super::Places;
-use crate::system::units::Millis;
 
 pub(super) const TORTURE_HELP: &str = "\
 A timeline is a run in a sandbox with one to three faults, chosen from all kinds that this machine supports. Each has \

@@ -3,12 +3,12 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use recorder_system::units::{Micros, Millis};
 use run_folder::spec::FaultSpec;
 
 use super::Places;
 use super::fault::parse_disturbance;
 use super::values::Nodes;
-use crate::system::units::{Micros, Millis};
 
 pub(super) const TUNE_HELP: &str = "\
 Each trial starts a sandbox with the given network and disk latency. In each round of a trial, the recorder injects \

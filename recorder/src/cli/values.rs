@@ -6,6 +6,8 @@ use std::str::FromStr;
 
 use clap::ValueEnum;
 use itertools::Itertools;
+use recorder_system::error::{Error, OptionError};
+use recorder_system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
 use run_folder::spec::{
     Attachment, ClientPlace, CongestionControl, Direction, Distribution, FaultKind, KeyDistribution, LeaseKind,
     LockKind, Mix, Pacing, Peer, Scope, Shape, Target, WatchKind,
@@ -15,8 +17,6 @@ use super::aim::SearchTarget;
 use super::fault::{ExtraFault, Task};
 use super::name_of;
 use super::profiles::Profile;
-use crate::system::error::{Error, OptionError};
-use crate::system::units::{Amount, ByteCount, Micros, Millis, Percent, Size};
 
 /// Shorter pulses have no exact edges.
 const PULSE_MIN_MS: u64 = 20;

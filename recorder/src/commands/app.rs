@@ -1,11 +1,12 @@
 //! `recorder app`: lists the shipped applications, or prints the file of one.
 
-use crate::app::definition::{self, SHIPPED};
-use crate::system::error::Result;
+use recorder_engine::app::definition::{self, SHIPPED};
+use recorder_system::error::Result;
+
 use crate::ui::terminal;
 
 /// Prints the file of the shipped application `name`, or the list of all.
-pub fn print(name: Option<&str>) -> Result<()> {
+pub(crate) fn print(name: Option<&str>) -> Result<()> {
     match SHIPPED.iter().find(|(known, _)| Some(*known) == name) {
         Some((_, file)) => terminal::data(file.trim_end()),
         None => terminal::data_lines(definition::shipped().map(|app| format!("{:<21}{}", app.name, app.description))),

@@ -12,26 +12,26 @@ mod table;
 use std::path::Path;
 
 use nix::sys::signal::{SigmaskHow, pthread_sigmask};
+use recorder_cluster::access::credentials::Credentials;
+use recorder_engine::run::PlannedRun;
+use recorder_engine::run::source::ClusterSource;
+use recorder_system::error::{Error, Result};
+use recorder_system::signals;
 use run_folder::RunFolder;
 
 use self::report::Report;
 use self::results::Measured;
 use self::scratch::Scratch;
-use crate::access::credentials::Credentials;
 use crate::cli::bench::BenchCommand;
 use crate::cli::{ClusterKind, Places};
 use crate::launch::{self, Batch, EndMessage};
 use crate::plan;
 use crate::plan::bench::BenchKind;
 use crate::resolve::requirements;
-use crate::run::PlannedRun;
-use crate::run::source::ClusterSource;
-use crate::system::error::{Error, Result};
-use crate::system::signals;
 use crate::ui::terminal;
 
 /// Runs the benchmark and returns the exit code. Must be called while the process has a single thread.
-pub fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<u8> {
+pub(crate) fn record(typed: &BenchCommand, credentials: &Credentials) -> Result<u8> {
     let mut specs = plan::bench::bench(typed)?;
     // Checked before the runs, so that no results are lost.
     typed.hdr.as_ref().map_or(Ok(()), |file| hdr::check(file))?;

@@ -2,25 +2,26 @@
 
 use std::path::Path;
 
+use recorder_cluster::access::credentials;
+use recorder_cluster::etcd::{self, member_name};
+use recorder_cluster::hosts;
+use recorder_cluster::hosts::clients::{OutputLine, RemoteCommand};
+use recorder_system::error::{Error, Result};
+use recorder_system::shell::without;
 use run_folder::spec::ClientPlace;
 
-use crate::access::credentials;
 use crate::cli::Command;
 use crate::cli::values::parse_option;
-use crate::etcd::{self, member_name};
-use crate::hosts::clients::{OutputLine, RemoteCommand};
 use crate::plan::file::PlanFile;
-use crate::system::error::{Error, Result};
-use crate::system::shell::without;
 use crate::ui::terminal;
-use crate::{hosts, launch, plan};
+use crate::{launch, plan};
 
 /// Options that are not for the clients' host.
 const OF_HERE: [&str; 5] = ["--dir", "--data-dir", "--etcd", "--etcd-version", "--client-at"];
 
 /// Runs the command on the clients' host, if it is another one, and returns its exit code. Must be called while the process
 /// has a single thread.
-pub fn record(command: &Command) -> Result<Option<u8>> {
+pub(crate) fn record(command: &Command) -> Result<Option<u8>> {
     if hosts::is_client_host() {
         return Ok(None);
     }

@@ -18,14 +18,14 @@ mod watch;
 use std::time::{Duration, Instant};
 
 use clap::ValueEnum as _;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::signals;
 use tokio::sync::watch::Receiver;
 
-use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::cluster_test::{CheckName, TestCommand};
 use crate::commands::up::containers;
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::signals;
 use crate::ui::terminal;
 use cluster_source::{Reach, TestedCluster};
 use context::TestContext;
@@ -39,7 +39,7 @@ type Signals = Receiver<Vec<&'static str>>;
 const ONE_SIGNAL: Duration = Duration::from_millis(200);
 
 /// Runs the test and returns the exit code. Must be called while the process has a single thread.
-pub fn execute(typed: &TestCommand, credentials: &Credentials) -> Result<u8> {
+pub(crate) fn execute(typed: &TestCommand, credentials: &Credentials) -> Result<u8> {
     if typed.cleanup {
         return cluster_source::remove(typed.cluster.as_ref().unwrap_or(&ClusterKind::Auto)).map(|()| 0);
     }

@@ -6,16 +6,16 @@ mod prometheus;
 use std::io::ErrorKind;
 use std::path::Path;
 
+use recorder_cluster::access::credentials::Credentials;
+use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::signals::{self, unless_interrupted};
 use run_folder::shell::quoted;
 
-use crate::access::credentials::Credentials;
 use crate::cli::collect::CollectCommand;
-use crate::system::error::{Error, OptionError, Result};
-use crate::system::signals::{self, unless_interrupted};
 use crate::ui::terminal;
 
 /// Collects into a new folder, prints its path, and returns the exit code.
-pub fn collect(args: &CollectCommand, credentials: &Credentials) -> Result<u8> {
+pub(crate) fn collect(args: &CollectCommand, credentials: &Credentials) -> Result<u8> {
     let folder = &args.output;
     let is_new = create_folder(folder)?;
     let result = super::block_on(async {

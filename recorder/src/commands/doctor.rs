@@ -6,20 +6,22 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use recorder_cluster::etcd;
+use recorder_cluster::etcd::installed;
+use recorder_engine::app::definition;
+use recorder_faults::docker::Engine;
+use recorder_faults::docker::image::TOOLS_IMAGE;
+use recorder_faults::faults::{self, Mechanism, seccomp};
+use recorder_faults::sandbox;
+use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::{host_info, programs, subprocess};
 use run_folder::known_faults::{self, version_numbers};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::app::definition;
 use crate::cli::{EtcdOptions, Places};
-use crate::docker::Engine;
-use crate::docker::image::TOOLS_IMAGE;
-use crate::etcd::installed;
-use crate::faults::{self, Mechanism, seccomp};
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::{host_info, programs, subprocess};
+use crate::plan;
 use crate::ui::terminal;
-use crate::{etcd, plan, sandbox};
 
 /// The newest minor release of etcd that the recorder is tested with.
 const CURRENT: [u32; 2] = [3, 7];
@@ -40,7 +42,7 @@ enum Finding {
 
 /// Prints all findings and returns the exit code: 0 when runs can be recorded here. Must be called while the process
 /// has a single thread.
-pub fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
+pub(crate) fn examine(place: &Path, options: &EtcdOptions) -> Result<u8> {
     let cpus = match std::thread::available_parallelism().map_or(1, std::num::NonZero::get) {
         1 => Finding::Missing(
             "only 1 CPU, shared by members, clients and the recorder; results will be unreliable".into(),

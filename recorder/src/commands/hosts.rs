@@ -1,17 +1,19 @@
 //! `recorder doctor --hosts` and `recorder hosts clean`: what hosts can do, and removing what was copied there.
 
+use recorder_cluster::etcd;
+use recorder_cluster::hosts::{self, Host};
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Result, exit_code};
+
 use crate::cli::EtcdOptions;
-use crate::hosts::{self, Host};
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Result, exit_code};
+use crate::plan;
 use crate::ui::terminal;
-use crate::{etcd, plan};
 
 /// Time over which clocks are compared.
 const CLOCK_TIME: std::time::Duration = std::time::Duration::from_secs(1);
 
 /// Prints what each host can do, and returns the exit code: 0 when each can run a member.
-pub fn examine(names: &[String], options: &EtcdOptions) -> Result<u8> {
+pub(crate) fn examine(names: &[String], options: &EtcdOptions) -> Result<u8> {
     let options = options.clone().with_environment();
     let program = etcd::Program::find(plan::etcd::program_of_all(&options).as_deref(), options.version.as_deref())?;
     let logs = hosts::scratch()?;
@@ -71,7 +73,7 @@ fn print(host: &Host, etcd: &str) -> Result<()> {
 }
 
 /// Removes everything of the recorder from each host, and returns the exit code.
-pub fn clean(names: &[String]) -> Result<u8> {
+pub(crate) fn clean(names: &[String]) -> Result<u8> {
     super::block_on(async {
         let mut code = 0;
         let mut printed = Ok(());

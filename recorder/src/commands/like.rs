@@ -7,18 +7,18 @@ use std::path::PathBuf;
 
 use diagnosis::Description;
 use itertools::Itertools;
+use recorder_cluster::etcd::{installed, member_name};
+use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::shell::quoted;
+use recorder_system::units::{Size, bytes_in_words};
 use run_folder::spec::{Attachment, Mix, us_as_typed};
 
 use super::doctor;
 use crate::cli::conditions::{ConditionOptions, Latency};
 use crate::cli::values::Nodes;
 use crate::cli::{EtcdOptions, RunOptions, SharedOptions};
-use crate::etcd::{installed, member_name};
 use crate::plan::tune::ETCD_DEFAULTS;
 use crate::plan::{self, DB_BYTES_MAX, DB_BYTES_MIN};
-use crate::system::error::{Error, OptionError, Result};
-use crate::system::shell::quoted;
-use crate::system::units::{Size, bytes_in_words};
 use crate::ui::terminal;
 
 /// etcd's probes take this long without any network.
@@ -35,7 +35,7 @@ const RATE_PER_CPU: f64 = 1_500.0;
 const ATTACHED_SHARE: f64 = 0.9;
 
 /// Returns the options with what `--like` adds to them, and prints that.
-pub fn complete(options: &RunOptions) -> Result<RunOptions> {
+pub(crate) fn complete(options: &RunOptions) -> Result<RunOptions> {
     let mut options = options.clone();
     if options.like.is_empty() {
         return Ok(options);

@@ -9,9 +9,12 @@ mod available_mechanisms;
 mod command_line;
 mod constraints;
 mod outcome;
-pub mod random_timeline;
+pub(crate) mod random_timeline;
 mod report;
 
+use recorder_engine::run::PlannedRun;
+use recorder_system::error::{OptionError, Result, exit_code};
+use recorder_system::units;
 use run_folder::manifest::Role;
 use run_folder::shell::quoted;
 use run_folder::{Label, SweepManifest};
@@ -22,10 +25,7 @@ use crate::launch::Stop;
 use crate::launch::progress::{Estimate, SweepProgress};
 use crate::plan::drawn_seed;
 use crate::resolve::{self, Purpose, Request, requirements};
-use crate::run::PlannedRun;
 use crate::series::Series;
-use crate::system::error::{OptionError, Result, exit_code};
-use crate::system::units;
 use crate::ui::terminal;
 use outcome::Outcome;
 use random_timeline::Timeline;
@@ -39,7 +39,7 @@ const LENGTH_MAX_MS: u64 = 600_000;
 ///
 /// # Errors
 /// Errors before the first run, and those that prevent further runs.
-pub fn record(typed: &TortureCommand) -> Result<u8> {
+pub(crate) fn record(typed: &TortureCommand) -> Result<u8> {
     check_options(typed)?;
     let places = Places { cluster: ClusterKind::Sandbox, ..typed.places.clone() };
     let seed = typed.seed.unwrap_or_else(drawn_seed);

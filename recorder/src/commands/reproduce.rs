@@ -2,23 +2,23 @@
 
 use std::path::Path;
 
+use recorder_engine::app::{definition, secrets};
+use recorder_engine::run::PlannedRun;
+use recorder_system::error::{Error, Result};
 use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::spec::{AppSpec, Backend, ClientPlace, ClusterSpec, CongestionControl, EtcdSpec, Mechanism};
 use run_folder::{Manifest, RunFolder, RunSpec, Status, reader};
 
 use super::run;
-use crate::app::{definition, secrets};
 use crate::cli::values::Nodes;
 use crate::cli::{ClusterKind, Places};
 use crate::plan;
 use crate::resolve::{self, Purpose, Request, requirements};
-use crate::run::PlannedRun;
-use crate::system::error::{Error, Result};
 use crate::ui::terminal;
 
 /// Records the run again and returns the exit code.
-pub fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
+pub(crate) fn record(run: &Path, trust_app: bool, places: &Places) -> Result<u8> {
     let original = RunFolder::open(run)?;
     let manifest = original.manifest()?;
     check_reproducible(&original, &manifest)?;

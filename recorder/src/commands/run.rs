@@ -1,5 +1,7 @@
 //! `recorder run`, `slow-leader` and `slow-follower`: record one run.
 
+use recorder_engine::run::PlannedRun;
+use recorder_system::error::{Error, Result, exit_code};
 use run_folder::RunFolder;
 
 use crate::cli::{Places, SharedOptions};
@@ -7,11 +9,9 @@ use crate::launch::{self, Batch, EndMessage, Launcher, Outcome};
 use crate::plan::load::at_load;
 use crate::plan::sweep::capacity_run;
 use crate::resolve::{self, Purpose, Request, requirements};
-use crate::run::PlannedRun;
-use crate::system::error::{Error, Result, exit_code};
 
 /// Chooses a cluster, records the run on it, and returns the exit code.
-pub fn record(mut planned: PlannedRun, options: &SharedOptions) -> Result<u8> {
+pub(crate) fn record(mut planned: PlannedRun, options: &SharedOptions) -> Result<u8> {
     let request = Request { sets_nodes: options.nodes.is_some(), ..Request::new(&options.places, Purpose::Record) };
     resolve::cluster(&request, &[&planned.spec])?.fit([&mut planned.spec])?;
     Ok(record_fitted(planned, &options.places)?.code)

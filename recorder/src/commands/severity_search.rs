@@ -6,19 +6,22 @@
 //! before it.
 
 mod bisect;
-pub mod measured;
+pub(crate) mod measured;
 mod report;
 
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_cluster::access::credentials;
+use recorder_engine::app::secrets;
+use recorder_engine::run::PlannedRun;
+use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::units;
 use run_folder::Label;
 use run_folder::manifest::Role;
 use run_folder::shell::quoted;
 use run_folder::units::Quantity;
 use run_folder::{RunFolder, SweepManifest};
 
-use crate::access::credentials;
-use crate::app::secrets;
 use crate::cli::RunOptions;
 use crate::cli::aim::SearchTarget;
 use crate::commands::sweep::BETWEEN_RUNS_MS;
@@ -28,17 +31,14 @@ use crate::plan::find::SearchPlan;
 use crate::plan::load::at_load;
 use crate::plan::sweep::length_ms;
 use crate::resolve::{self, Purpose, Request, ResolvedCluster, requirements};
-use crate::run::PlannedRun;
 use crate::series::Series;
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::units;
 use crate::ui::terminal;
 use bisect::{Bracket, Next, Search, Verdict};
 use measured::Measured;
 use report::Row;
 
 /// Records a search and returns the exit code. Must be called while the process has a single thread.
-pub fn record(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<u8> {
+pub(crate) fn record(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<u8> {
     let plan = SearchPlan::new(label, aim, options)?;
     let places = &options.shared.places;
     let mut first = plan.first()?;

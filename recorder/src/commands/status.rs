@@ -10,18 +10,18 @@ mod watch;
 use std::path::Path;
 use std::time::Duration;
 
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::discovery::endpoint_members::EndpointMembers;
+use recorder_cluster::discovery::member_status::ClusterStatus;
+use recorder_cluster::transport::addresses;
+use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::units;
 use run_folder::output;
 use run_folder::spec::Backend;
 
-use crate::access::credentials::Credentials;
 use crate::cli::status::{StatusCommand, StatusFormat};
 use crate::cli::values::parse_option;
 use crate::commands::up;
-use crate::discovery::endpoint_members::EndpointMembers;
-use crate::discovery::member_status::ClusterStatus;
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::units;
-use crate::transport::addresses;
 use crate::ui::terminal;
 use source::Source;
 
@@ -29,7 +29,7 @@ use source::Source;
 const INTERVAL_MS_MIN: u64 = 100;
 
 /// Shows the members' status, and returns the exit code.
-pub fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u8> {
+pub(crate) fn show(typed: &StatusCommand, credentials: &Credentials) -> Result<u8> {
     let mut source = match &typed.endpoints {
         Some(endpoints) => Source::Endpoints(EndpointMembers::new(addresses::parse(endpoints)?, credentials)?),
         None => Source::Running(typed.cluster.clone(), credentials.clone()),

@@ -15,6 +15,7 @@ mod source;
 mod summary;
 mod until;
 
+use recorder_system::error::Result;
 use run_folder::SweepManifest;
 use run_folder::sweep::{SweepLock, SweepRun};
 
@@ -25,7 +26,6 @@ use crate::cli::{Scheduler, SweepCommand};
 use crate::plan::sweep::{Planned, SweepPlan};
 use crate::resolve::{self, Purpose, Request, ResolvedCluster, requirements};
 use crate::series::Series;
-use crate::system::error::Result;
 use crate::ui::terminal;
 
 /// The subcommand that the manifests of the runs name.
@@ -34,7 +34,7 @@ const COMMAND: &str = "sweep";
 pub(crate) const BETWEEN_RUNS_MS: u64 = 2_500;
 
 /// Records a sweep, or prints its plan, and returns the exit code.
-pub fn record(args: &SweepCommand) -> Result<u8> {
+pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
     let (source, args) = &source::read(args)?;
     if args.print_plan {
         return terminal::data(source.text.trim_end()).map(|()| 0);

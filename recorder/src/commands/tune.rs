@@ -12,6 +12,9 @@ use std::time::{Duration, Instant};
 
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_engine::run::PlannedRun;
+use recorder_system::error::{Error, OptionError, Result, exit_code};
+use recorder_system::units;
 use run_folder::disturbances::{Disturbances, Resilience};
 use run_folder::manifest::Role;
 use run_folder::operation::Outcome;
@@ -31,10 +34,7 @@ use crate::launch::progress::{Estimate, SweepProgress};
 use crate::plan::tune::{ETCD_DEFAULTS, Timeouts, TunePlan};
 use crate::plan::{drawn_seed, sweep};
 use crate::resolve::{self, Purpose, Request, ResolvedCluster, requirements};
-use crate::run::PlannedRun;
 use crate::series::Series;
-use crate::system::error::{Error, OptionError, Result, exit_code};
-use crate::system::units;
 use crate::ui::terminal;
 
 /// Rounds without a needless election that timeouts need: at most 10 % of the disturbances cause one then, with 95 %
@@ -48,7 +48,7 @@ const RETRIES: u32 = 2;
 const STARTING_MS: u64 = 2_000;
 
 /// Makes the trials, prints the result, and returns the exit code. Must be called while the process has a single thread.
-pub fn record(typed: &TuneCommand) -> Result<u8> {
+pub(crate) fn record(typed: &TuneCommand) -> Result<u8> {
     if typed.places.cluster.is_docker() {
         let cause = "`recorder tune` only runs its trials in a local sandbox";
         let hint = "omit --cluster";

@@ -1,31 +1,31 @@
 //! Clusters that stay up between commands: `recorder up`, `down`, `exec`, and actions on single members. Each backend
 //! has its own module; this one has what they share.
 
-pub mod containers;
-pub mod faults;
-pub mod member;
-pub mod sandbox;
+pub(crate) mod containers;
+pub(crate) mod faults;
+pub(crate) mod member;
+pub(crate) mod sandbox;
 
 use std::io;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
 
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::access::{Access, OWN_PASSWORD, OWN_USER};
+use recorder_cluster::discovery::member_status::ClusterStatus;
+use recorder_faults::docker::Engine;
+use recorder_faults::faults::leftovers;
+use recorder_system::error::{Error, Result};
+use recorder_system::etcd_flags::{TLS, USERS, is_set};
+use recorder_system::{programs, subprocess};
 use run_folder::spec::Backend;
 
 use super::block_on;
-use crate::access::credentials::Credentials;
-use crate::access::{Access, OWN_PASSWORD, OWN_USER};
 use crate::cli::ClusterKind;
 use crate::cli::up::{DownCommand, ExecCommand, UpCommand, UpKind};
-use crate::discovery::member_status::ClusterStatus;
-use crate::docker::Engine;
-use crate::faults::leftovers;
 use crate::plan::conditions;
 use crate::resolve::{self, Purpose};
-use crate::system::error::{Error, Result};
-use crate::system::etcd_flags::{TLS, USERS, is_set};
-use crate::system::{programs, subprocess};
 use crate::ui::terminal;
 
 /// Exit codes with the same meaning as in shells.
@@ -33,7 +33,7 @@ const CANNOT_BE_RUN: u8 = 126;
 const NOT_FOUND: u8 = 127;
 
 /// Starts a cluster that stays up, and returns the exit code. Must be called while the process has a single thread.
-pub fn up(typed: &UpCommand, credentials: &Credentials) -> Result<u8> {
+pub(crate) fn up(typed: &UpCommand, credentials: &Credentials) -> Result<u8> {
     bring_up(typed, "up", credentials)?;
     match typed.cluster {
         UpKind::Sandbox => sandbox::print_addresses()?,
@@ -113,7 +113,7 @@ fn options_of_etcdctl(flags: &[String]) -> impl Iterator<Item = (&'static str, S
 }
 
 /// Removes the running cluster, and returns the exit code.
-pub fn down(typed: &DownCommand) -> Result<u8> {
+pub(crate) fn down(typed: &DownCommand) -> Result<u8> {
     leftovers::release_groups();
     take_down(&typed.cluster, typed.volumes, None).map(|()| 0)
 }
@@ -138,7 +138,7 @@ struct Reached {
 
 /// Replaces this process by a program in the running cluster's network; returns an exit code only if that fails. Must
 /// be called while the process has a single thread.
-pub fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8> {
+pub(crate) fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8> {
     let sandbox = || {
         let flags = sandbox::flags()?;
         let authority = sandbox::authority()?;

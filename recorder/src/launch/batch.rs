@@ -1,32 +1,33 @@
 //! The recording process: records the runs of a batch in order, until one fails.
 
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::etcd::Program;
+use recorder_engine::run;
+use recorder_engine::run::PlannedRun;
+use recorder_engine::run::source::{ClusterOptions, ClusterSource};
+use recorder_faults::faults::{Mechanism, kinds};
+use recorder_system::error::{ErrorKind, Result};
+use recorder_system::runtime;
+use recorder_system::signals::{self, Signals};
+
 use super::finished_log::FinishedLog;
 use super::keys;
 use super::progress::{self, Progress, SweepProgress};
 use super::report;
 use crate::cli::Places;
-use crate::cluster::Cluster;
-use crate::etcd::Program;
-use crate::faults::{Mechanism, kinds};
-use crate::run;
-use crate::run::PlannedRun;
-use crate::run::source::{ClusterOptions, ClusterSource};
-use crate::system::error::{ErrorKind, Result};
-use crate::system::runtime;
-use crate::system::signals::{self, Signals};
 use crate::ui::terminal;
 use run_folder::spec::FaultSpec;
 
 /// Runs that one process records on the same cluster.
 #[derive(Debug)]
-pub struct Batch {
+pub(crate) struct Batch {
     /// The runs, each with the message at its end.
     pub runs: Vec<(PlannedRun, EndMessage)>,
 }
 
 /// What is printed after a run.
 #[derive(Debug, Clone, Copy)]
-pub enum EndMessage {
+pub(crate) enum EndMessage {
     /// Everything, with the folder on standard output.
     All,
     /// One line, with the position in the sweep.
@@ -39,7 +40,7 @@ pub enum EndMessage {
 
 impl Batch {
     /// Returns a batch of one run.
-    pub fn single(planned: PlannedRun, end_message: EndMessage) -> Self {
+    pub(crate) fn single(planned: PlannedRun, end_message: EndMessage) -> Self {
         Self { runs: vec![(planned, end_message)] }
     }
 

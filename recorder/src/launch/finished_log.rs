@@ -7,9 +7,8 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
 use nix::sys::memfd::{MFdFlags, memfd_create};
+use recorder_system::error::{Error, Result};
 use run_folder::RunFolder;
-
-use crate::system::error::{Error, Result};
 
 /// An in-memory file that forked children share. Unlike a socket, it does not fill up while the parent only waits.
 #[derive(Debug)]

@@ -6,11 +6,11 @@ use std::os::unix::net::{SocketAddr, UnixListener};
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use recorder_cluster::discovery::local_process::LocalProcess;
+use recorder_faults::faults::{self, Mechanism, leftovers};
+use recorder_system::error::{Error, Result};
+use recorder_system::process_stat::ProcessStat;
 
-use crate::discovery::local_process::LocalProcess;
-use crate::faults::{self, Mechanism, leftovers};
-use crate::system::error::{Error, Result};
-use crate::system::process_stat::ProcessStat;
 use crate::ui::terminal;
 
 /// Locks a cluster of others, whose keys of an earlier run are removed; `None` if its id is unknown.

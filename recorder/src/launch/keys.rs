@@ -2,16 +2,17 @@
 
 use std::time::Duration;
 
+use recorder_cluster::access::Access;
+use recorder_cluster::cluster::containers;
+use recorder_cluster::transport::addresses::Endpoint;
+use recorder_engine::run::source::ClusterSource;
+use recorder_engine::workload::cleanup::{self, Left};
+use recorder_system::error::{ErrorKind, Result};
+use recorder_system::signals;
+
 use super::Batch;
-use crate::access::Access;
 use crate::cli::Places;
-use crate::cluster::containers;
-use crate::run::source::ClusterSource;
-use crate::system::error::{ErrorKind, Result};
-use crate::system::signals;
-use crate::transport::addresses::Endpoint;
 use crate::ui::terminal;
-use crate::workload::cleanup::{self, Left};
 
 /// Time limit for removing keys after a signal.
 const INTERRUPTED_TIMEOUT: Duration = Duration::from_secs(5);

@@ -4,11 +4,10 @@ use std::io::{IsTerminal, Write};
 use std::sync::Arc;
 use std::time::Duration;
 
+use recorder_engine::run::{FaultPhase, LiveRun};
+use recorder_system::units;
 use run_folder::{Label, RunSpec};
 
-use crate::run::{FaultPhase, LiveRun};
-
-use crate::system::units;
 use crate::ui::terminal;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -19,7 +18,7 @@ const WARM_UP: &str = "warm-up";
 
 /// An estimated duration.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub struct Estimate {
+pub(crate) struct Estimate {
     /// The duration in milliseconds.
     pub ms: u64,
     /// Whether databases have to be filled too, which takes a time that has not been measured yet.
@@ -28,12 +27,12 @@ pub struct Estimate {
 
 impl Estimate {
     /// Returns an estimate that omits nothing.
-    pub fn from_ms(ms: u64) -> Self {
+    pub(crate) fn from_ms(ms: u64) -> Self {
         Self { ms, omits_filling: false }
     }
 
     /// Returns the sum of two estimates.
-    pub fn plus(self, other: Self) -> Self {
+    pub(crate) fn plus(self, other: Self) -> Self {
         Self { ms: self.ms + other.ms, omits_filling: self.omits_filling || other.omits_filling }
     }
 }
@@ -47,7 +46,7 @@ impl std::fmt::Display for Estimate {
 
 /// Position of a run in its sweep.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct SweepProgress {
+pub(crate) struct SweepProgress {
     /// Number of the run in the sweep, from 1.
     pub number: usize,
     /// Number of runs in the sweep.
@@ -62,13 +61,13 @@ pub struct SweepProgress {
 
 impl SweepProgress {
     /// Returns the run's number, as in `[ 7/32]`.
-    pub fn numbered(self) -> String {
+    pub(crate) fn numbered(self) -> String {
         let width = self.total.to_string().len();
         format!("[{:>width$}/{}]", self.number, self.total)
     }
 
     /// Returns the time that remains after the run, and the failures, as in `9 min 20 s left, 1 failed`.
-    pub fn outlook(self) -> String {
+    pub(crate) fn outlook(self) -> String {
         self.outlook_with(self.after)
     }
 
@@ -79,7 +78,7 @@ impl SweepProgress {
     }
 
     /// Shows on a terminal that the run is being prepared, until [`clear_line`] is called.
-    pub fn announce(self, label: &Label) {
+    pub(crate) fn announce(self, label: &Label) {
         if std::io::stderr().is_terminal() {
             show_line(&format!("{} {} | {label}  starting", self.numbered(), self.outlook_with(self.left)));
         }
@@ -88,14 +87,14 @@ impl SweepProgress {
 
 /// A running display. Dropping it ends it and leaves the cursor on a new line.
 #[derive(Debug)]
-pub struct Progress {
+pub(crate) struct Progress {
     task: tokio::task::AbortHandle,
     display: Arc<Display>,
 }
 
 impl Progress {
     /// Starts the display. In a sweep nothing is shown without a terminal, because each run prints a line at its end.
-    pub fn start(spec: &RunSpec, run: LiveRun, sweep_progress: Option<SweepProgress>) -> Self {
+    pub(crate) fn start(spec: &RunSpec, run: LiveRun, sweep_progress: Option<SweepProgress>) -> Self {
         let on_terminal = std::io::stderr().is_terminal();
         let display = Arc::new(Display { on_terminal, spec: spec.clone(), sweep_progress, run });
         Self { task: tokio::spawn(display.clone().run()).abort_handle(), display }
@@ -199,7 +198,7 @@ fn show_line(line: &str) {
 }
 
 /// Erases the line on the terminal, if there is one.
-pub fn clear_line() {
+pub(crate) fn clear_line() {
     if std::io::stderr().is_terminal() {
         show_line("");
     }

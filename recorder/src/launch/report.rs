@@ -4,12 +4,12 @@ use findings::recording::Recording;
 use findings::text::fault::describe_faults;
 use findings::text::numbers::counted;
 use findings::text::{self, Subject, interference};
+use recorder_system::error::Result;
 use run_folder::in_words::{beside_the_mix, imitation_caveat};
 use run_folder::spec::{Attachment, Backend, ClientPlace, FaultSpec, Mechanism, Pacing};
 use run_folder::{Manifest, RunFolder, RunSpec};
 
 use crate::launch::progress::SweepProgress;
-use crate::system::error::Result;
 use crate::ui::terminal;
 
 /// The line of a run in a sweep names each fault, unless there are more.

@@ -1,14 +1,14 @@
 //! Plans the application of a run, and checks the options that depend on it.
 
+use recorder_engine::app::{definition, secrets};
+use recorder_system::error::OptionError;
+use recorder_system::units::Millis;
 use run_folder::spec::{AppSpec, Attachment, ClientPlace, FaultSpec, Target, Time, WorkloadSpec};
 
 use super::first_given;
 use super::parts::named_members;
-use crate::app::{definition, secrets};
 use crate::cli::SharedOptions;
 use crate::cli::aim::AppHarm;
-use crate::system::error::OptionError;
-use crate::system::units::Millis;
 
 const READY_TIMEOUT_MS_MAX: u64 = 3_600_000;
 

@@ -1,5 +1,9 @@
 //! Plans a benchmark: an ordinary run for each kind of operation, because in a mix they would wait for each other.
 
+use recorder_cluster::etcd::quota;
+use recorder_engine::workload::initial_keys::KEY_BYTES_MAX;
+use recorder_system::error::{OptionError, Result};
+use recorder_system::units::TIME_MS_MAX;
 use run_folder::Label;
 use run_folder::spec::{
     Attachment, ClientPlace, ClusterSpec, KeyDistribution, Mix, Pacing, RunSpec, WatchKind, WorkloadSpec,
@@ -9,14 +13,10 @@ use super::parts::{self, CONNECTIONS_MAX, in_range};
 use super::{check_operations, check_rate, drawn_seed, value_size};
 use crate::cli::bench::BenchCommand;
 use crate::cli::values::Nodes;
-use crate::etcd::quota;
-use crate::system::error::{OptionError, Result};
-use crate::system::units::TIME_MS_MAX;
-use crate::workload::initial_keys::KEY_BYTES_MAX;
 
 /// Key prefix of all benchmarks, and of nothing else, so that the next one removes the keys of one that was killed. Leases
 /// would do that too, but are extra work for the measured cluster.
-pub const KEY_PREFIX: &str = "laggard/bench/";
+pub(crate) const KEY_PREFIX: &str = "laggard/bench/";
 /// Default number of operations of each kind.
 const DEFAULT_OPERATIONS: u64 = 1000;
 /// Number of keys of a benchmark with a time limit.
@@ -24,7 +24,7 @@ const TIMED_KEYS: u32 = 1000;
 /// Maximum number of keys; more operations reuse them.
 const KEYS_MAX: u32 = 1_000_000;
 /// The subcommand that the manifests of a benchmark name.
-pub const COMMAND: &str = "bench";
+pub(crate) const COMMAND: &str = "bench";
 /// The same as for `recorder run`.
 const KEEPALIVE_MS: Option<u64> = Some(10_000);
 /// Number of kinds that write.
@@ -32,7 +32,7 @@ const WRITING_KINDS: u64 = 2;
 
 /// A kind of operation that a benchmark measures.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum BenchKind {
+pub(crate) enum BenchKind {
     /// Unconditional writes.
     Put,
     /// Linearizable reads.
@@ -43,10 +43,10 @@ pub enum BenchKind {
 
 impl BenchKind {
     /// In the order in which they are measured: each uses the keys that the previous one has written.
-    pub const ALL: [Self; 3] = [Self::Put, Self::Get, Self::Transaction];
+    pub(crate) const ALL: [Self; 3] = [Self::Put, Self::Get, Self::Transaction];
 
     /// Returns its name in results.
-    pub fn as_str(self) -> &'static str {
+    pub(crate) fn as_str(self) -> &'static str {
         match self {
             Self::Put => "put",
             Self::Get => "get",
@@ -56,7 +56,7 @@ impl BenchKind {
 }
 
 /// Plans the run of each kind, in the order of [`BenchKind::ALL`]. The cluster is chosen later.
-pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
+pub(crate) fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
     let length = Length::new(typed)?;
     value_size::check_range(typed.value_size.0, 1)?;
     let concurrency = parts::concurrency(typed.concurrency, length.pacing, typed.value_size.0)?;
@@ -126,7 +126,7 @@ pub fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
 
 /// Returns how many bytes this run of a benchmark and those after it write, without warm-ups; 0 if that cannot be
 /// computed in advance.
-pub fn bytes_to_write(workload: &WorkloadSpec) -> u64 {
+pub(crate) fn bytes_to_write(workload: &WorkloadSpec) -> u64 {
     let expected = match (workload.operations, workload.rate_per_s, workload.duration_ms) {
         (Some(operations), ..) => operations,
         (None, Some(rate_per_s), Some(duration_ms)) => (rate_per_s * duration_ms as f64 / 1000.0) as u64,
@@ -224,10 +224,10 @@ impl Length {
 #[cfg(test)]
 mod tests {
     use clap::Parser;
+    use recorder_system::error::Error;
 
     use super::*;
     use crate::cli::{Cli, Command};
-    use crate::system::error::Error;
 
     fn planned(options: &str) -> Result<Vec<RunSpec>> {
         let words = ["recorder", "bench"].into_iter().chain(options.split_whitespace());

@@ -4,6 +4,9 @@
 mod tests;
 
 use itertools::Itertools;
+use recorder_cluster::etcd::action::{ELECTION_TIMEOUT_DEFAULT, ELECTION_TIMEOUT_FLAG};
+use recorder_cluster::etcd::member_name;
+use recorder_system::error::OptionError;
 use run_folder::spec::{
     Attachment, CLIENTS, ClusterSpec, Conditions, DiskLatency, Effect, FaultSpec, Peer, RoundTrip, Target, Zone,
     us_as_typed,
@@ -12,12 +15,9 @@ use run_folder::spec::{
 use crate::cli::conditions::{ConditionOptions, Latency};
 use crate::cli::values::FromText;
 use crate::cli::{ClusterKind, Places};
-use crate::etcd::action::{ELECTION_TIMEOUT_DEFAULT, ELECTION_TIMEOUT_FLAG};
-use crate::etcd::member_name;
-use crate::system::error::OptionError;
 
 /// Returns the conditions of a cluster with `nodes` members.
-pub fn spec(options: &ConditionOptions, nodes: u8) -> Result<Conditions, OptionError> {
+pub(crate) fn spec(options: &ConditionOptions, nodes: u8) -> Result<Conditions, OptionError> {
     let names = Names { members: (0..nodes).map(member_name).collect(), zones: &options.zones };
     names.check_zones()?;
     let conditions = Conditions {
@@ -176,7 +176,7 @@ fn check_jitter(conditions: &Conditions) -> Result<(), OptionError> {
 }
 
 /// Refuses conditions under which no member would stay the leader. The flags of etcd must be complete.
-pub fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), OptionError> {
+pub(crate) fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), OptionError> {
     let timeouts_us = (0..cluster.nodes).map(|index| {
         let flag = cluster.etcd.flags(&member_name(index)).get(ELECTION_TIMEOUT_FLAG).and_then(|ms| ms.parse().ok());
         flag.unwrap_or(ELECTION_TIMEOUT_DEFAULT.as_millis() as u64).saturating_mul(1000)
@@ -196,7 +196,10 @@ pub fn check_election_timeout(cluster: &ClusterSpec) -> Result<(), OptionError> 
 }
 
 /// Returns the places for runs on these clusters: with a sandbox if any has conditions.
-pub fn places<'a>(places: &Places, mut clusters: impl Iterator<Item = &'a ClusterSpec>) -> Result<Places, OptionError> {
+pub(crate) fn places<'a>(
+    places: &Places,
+    mut clusters: impl Iterator<Item = &'a ClusterSpec>,
+) -> Result<Places, OptionError> {
     match clusters.find_map(|cluster| cluster.conditions.options().into_iter().next()) {
         Some((option, _)) => in_sandbox(&format!("--{option}"), places),
         None => Ok(places.clone()),
@@ -204,7 +207,7 @@ pub fn places<'a>(places: &Places, mut clusters: impl Iterator<Item = &'a Cluste
 }
 
 /// Returns the places with a sandbox, which `option` needs. Fails if they name another kind of cluster.
-pub fn in_sandbox(option: &str, places: &Places) -> Result<Places, OptionError> {
+pub(crate) fn in_sandbox(option: &str, places: &Places) -> Result<Places, OptionError> {
     let other = super::first_given([
         ("--cluster docker", places.cluster.is_docker()),
         ("--endpoints", places.endpoints.is_some()),
@@ -217,7 +220,7 @@ pub fn in_sandbox(option: &str, places: &Places) -> Result<Places, OptionError> 
 }
 
 /// Returns the error for an option that does not go with `other`.
-pub fn needs_sandbox(option: &str, other: &str) -> OptionError {
+pub(crate) fn needs_sandbox(option: &str, other: &str) -> OptionError {
     OptionError::invalid(option, "only supported for sandbox clusters")
         .hint(format!("remove {other} to run in a sandbox"))
 }

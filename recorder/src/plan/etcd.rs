@@ -3,15 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
+use recorder_cluster::etcd::{Program, member_name};
+use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::etcd_flags;
 use run_folder::spec::{EtcdSpec, is_version};
 
 use crate::cli::EtcdOptions;
-use crate::etcd::{Program, member_name};
-use crate::system::error::{Error, OptionError, Result};
-use crate::system::etcd_flags;
 
 /// Returns the program for all members without one of their own.
-pub fn program_of_all(options: &EtcdOptions) -> Option<PathBuf> {
+pub(crate) fn program_of_all(options: &EtcdOptions) -> Option<PathBuf> {
     let program = options.program.as_ref()?;
     let Some(text) = program.to_str() else { return Some(program.clone()) };
     let of_all = by_member(text).into_iter().find(|(member, _)| member.is_none()).map(|(_, program)| program.into());
@@ -20,7 +20,7 @@ pub fn program_of_all(options: &EtcdOptions) -> Option<PathBuf> {
 }
 
 /// Refuses names of members that a new cluster does not have.
-pub fn check_members(etcd: &EtcdSpec, nodes: u8) -> Result<()> {
+pub(crate) fn check_members(etcd: &EtcdSpec, nodes: u8) -> Result<()> {
     let names: Vec<_> = (0..nodes).map(member_name).collect();
     match etcd.members().find(|member| !names.iter().any(|name| name == member)) {
         Some(unknown) => Err(Error::usage(format!("unknown member {unknown} in --etcd or --etcd-flag"))
@@ -31,7 +31,7 @@ pub fn check_members(etcd: &EtcdSpec, nodes: u8) -> Result<()> {
 
 /// Returns what is asked for single members, and all flags. The program of the other members is left to the machine, so
 /// that runs of one version can be compared wherever it lies.
-pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
+pub(crate) fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
     let mut etcd = EtcdSpec::default();
     let text = options.program.as_deref().and_then(|program| program.to_str()).unwrap_or_default();
     for (member, program) in by_member(text) {
@@ -67,7 +67,7 @@ pub fn spec(options: &EtcdOptions) -> Result<EtcdSpec, OptionError> {
 
 /// Maps those values of `etcd` that contain a binary's path to their text in labels, which has its version instead. If
 /// a version is already taken by another path or by a literal version, a number is added: `3.7.4+2`.
-pub fn label_texts(values: &[&str]) -> BTreeMap<String, String> {
+pub(crate) fn label_texts(values: &[&str]) -> BTreeMap<String, String> {
     let programs: Vec<_> = values.iter().flat_map(|value| by_member(value)).map(|(_, program)| program).collect();
     let mut taken: BTreeSet<String> = programs.iter().cloned().collect();
     let mut names = BTreeMap::new();

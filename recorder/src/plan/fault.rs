@@ -1,14 +1,14 @@
 //! Checks that the faults of a run fit its cluster, its length, and each other.
 
+use recorder_faults::faults::netem::FAULTS_MAX;
+use recorder_faults::faults::placement;
+use recorder_system::error::OptionError;
+use recorder_system::units::Millis;
 use run_folder::spec::{Effect, FaultSpec, Peer, Target, us_as_typed};
 
 use super::conditions;
 use super::parts::{check_member, named_members};
 use crate::cli::{RunOptions, SharedOptions};
-use crate::faults::netem::FAULTS_MAX;
-use crate::faults::placement;
-use crate::system::error::OptionError;
-use crate::system::units::Millis;
 
 /// The options that place the faults in a run, for messages.
 #[derive(Debug, Clone, Copy)]

@@ -8,6 +8,7 @@ use std::ops::Range;
 use std::path::Path;
 
 use itertools::Itertools;
+use recorder_system::error::{Error, Result};
 use run_folder::manifest::Role;
 use run_folder::units::Scale;
 use toml::Spanned;
@@ -15,7 +16,6 @@ use toml::de::{DeTable, DeValue};
 
 use super::range;
 use crate::cli::{ClusterKind, Places, RunOptions, host_name};
-use crate::system::error::{Error, Result};
 
 /// Limit on the size of a plan file.
 const PLAN_MAX_MIB: u64 = 1;
@@ -30,9 +30,9 @@ const BLOCK_WORDS: [&str; 3] = ["label", "combine", WINDOW];
 const TOP_WORDS: [&str; 9] =
     ["repeat", "seed", "baselines", "shuffle", "hosts", "run", "etcd", "experiment", "control"];
 /// The factor that places the clients.
-pub const CLIENT_AT: &str = "client-at";
+pub(crate) const CLIENT_AT: &str = "client-at";
 /// The factor that places a fault relative to the length of the run.
-pub const WINDOW: &str = "window";
+pub(crate) const WINDOW: &str = "window";
 /// The label of the options in `[run]`, which are the experiment of a plan with only `[[etcd]]` blocks.
 const LABEL_OF_RUN: &str = "run";
 /// Similarity to a known key from which an unknown one is reported as a typing error.
@@ -40,7 +40,7 @@ const LIKE: f64 = 0.75;
 
 /// A value and its line.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Located {
+pub(crate) struct Located {
     /// The value as text, without quotes.
     pub text: String,
     /// Its line, counted from 1.
@@ -49,7 +49,7 @@ pub struct Located {
 
 /// An option and its values.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Factor {
+pub(crate) struct Factor {
     /// The option's name, without dashes.
     pub name: String,
     /// Its values; a single one if there is neither a list nor a range.
@@ -58,7 +58,7 @@ pub struct Factor {
 
 /// How the lists of a block are combined.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Combine {
+pub(crate) enum Combine {
     /// Every value with every value of the others.
     Cross,
     /// The first values together, the second ones, and so on.
@@ -67,7 +67,7 @@ pub enum Combine {
 
 /// A block of runs.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Block {
+pub(crate) struct Block {
     /// The line of its header.
     pub line: usize,
     /// Whether its faults are experiments, or controls that must show no effect.
@@ -82,7 +82,7 @@ pub struct Block {
 
 /// A parsed plan file.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct PlanFile {
+pub(crate) struct PlanFile {
     /// Its name in messages, as in `plan.toml`.
     pub name: String,
     /// Number of times that each run is repeated.
@@ -109,7 +109,7 @@ pub struct PlanFile {
 
 impl PlanFile {
     /// Reads a plan file.
-    pub fn read(path: &Path) -> Result<(Self, String)> {
+    pub(crate) fn read(path: &Path) -> Result<(Self, String)> {
         let text = run_folder::input::read_text(path, PLAN_MAX_MIB).map_err(|error| {
             let is_too_large = error.kind() == ErrorKind::FileTooLarge;
             Error::usage(format!("cannot read the plan {}: {error}", path.display()))
@@ -119,20 +119,20 @@ impl PlanFile {
     }
 
     /// Returns the places with the plan's hosts, unless another cluster was typed.
-    pub fn places(&self, typed: &Places) -> Places {
+    pub(crate) fn places(&self, typed: &Places) -> Places {
         let is_other = !typed.hosts.is_empty() || typed.endpoints.is_some() || typed.cluster != ClusterKind::Auto;
         Places { hosts: if is_other { typed.hosts.clone() } else { self.hosts.clone() }, ..typed.clone() }
     }
 
     /// Returns the plan with the versions of etcd binaries in its labels instead of their paths. Runs the binaries.
-    pub fn with_versions_in_labels(&self) -> Self {
+    pub(crate) fn with_versions_in_labels(&self) -> Self {
         let values = self.factors().filter(|factor| factor.name == "etcd").flat_map(|factor| &factor.values);
         let values: Vec<_> = values.map(|value| value.text.as_str()).collect();
         Self { etcd_label_texts: super::etcd::label_texts(&values), ..self.clone() }
     }
 
     /// Whether any block has this option.
-    pub fn sets(&self, option: &str) -> bool {
+    pub(crate) fn sets(&self, option: &str) -> bool {
         self.factors().any(|factor| factor.name == option)
     }
 
@@ -147,13 +147,13 @@ impl PlanFile {
     }
 
     /// Returns the place of all runs' clients.
-    pub fn client_at(&self) -> Option<&str> {
+    pub(crate) fn client_at(&self) -> Option<&str> {
         let factor = self.common.iter().find(|factor| factor.name == CLIENT_AT)?;
         factor.values.first().map(|value| value.text.as_str())
     }
 
     /// Parses the text of a plan; `name` is used in messages.
-    pub fn parse(name: &str, text: &str) -> Result<Self> {
+    pub(crate) fn parse(name: &str, text: &str) -> Result<Self> {
         let source = Source {
             name,
             line_ends: text.bytes().positions(|byte| byte == b'\n').collect(),

@@ -4,6 +4,8 @@
 #[cfg(test)]
 mod tests;
 
+use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::units::{Amount, Millis, Percent};
 use run_folder::label::LABEL_CHARS_MAX;
 use run_folder::manifest::Role;
 use run_folder::spec::{Distribution, Pacing, SeverityScale};
@@ -13,8 +15,6 @@ use run_folder::{Label, RunSpec};
 use super::{PlannedRun, app, default_run_ms, drawn_seed, first_given};
 use crate::cli::aim::SearchTarget;
 use crate::cli::{FaultKind, RunOptions, name_of};
-use crate::system::error::{Error, OptionError, Result};
-use crate::system::units::{Amount, Millis, Percent};
 
 /// Separates the bounds, as in `1ms..100ms`.
 const TO: &str = "..";
@@ -35,7 +35,7 @@ fn is_falling(kind: FaultKind) -> Option<bool> {
 
 /// A planned search.
 #[derive(Debug)]
-pub struct SearchPlan {
+pub(crate) struct SearchPlan {
     /// The effect that it looks for.
     pub aim: SearchTarget,
     /// The bound that hurts less.
@@ -58,7 +58,7 @@ pub struct SearchPlan {
 
 impl SearchPlan {
     /// Plans a search, and checks the runs at both of its bounds.
-    pub fn new(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<Self> {
+    pub(crate) fn new(label: &Label, aim: SearchTarget, options: &RunOptions) -> Result<Self> {
         let (mild, severe) = bounds(options)?;
         let scale = if mild.is_zero() || severe.is_zero() { Scale::Linear } else { Scale::Log };
         let Percent(tolerance) = options.tolerance.unwrap_or(DEFAULT_TOLERANCE);
@@ -95,7 +95,7 @@ impl SearchPlan {
 
     /// Returns the run at a value, and its role: with the value zero, the fault's mechanism is active and has no
     /// effect.
-    pub fn run_at(&self, value: Quantity, seed: u64) -> Result<(Role, PlannedRun)> {
+    pub(crate) fn run_at(&self, value: Quantity, seed: u64) -> Result<(Role, PlannedRun)> {
         // Labels use the tables' unit, because the tables put runs on one curve if their labels differ only in that
         // number.
         let shown: String = value.in_tables_unit().to_string().chars().filter(|c| Label::may_hold(*c)).collect();
@@ -114,19 +114,19 @@ impl SearchPlan {
     }
 
     /// Whether the runs use a closed loop.
-    pub fn is_closed_loop(&self) -> bool {
+    pub(crate) fn is_closed_loop(&self) -> bool {
         self.first().is_ok_and(|spec| spec.workload.pacing == Pacing::Closed)
     }
 
     /// Returns the run that measures the cluster's capacity, if the load is a share of it.
-    pub fn capacity_run(&self) -> Result<Option<PlannedRun>> {
+    pub(crate) fn capacity_run(&self) -> Result<Option<PlannedRun>> {
         let (_, planned) = self.run_at(self.mild, self.seed)?;
         let measuring = |planned: PlannedRun| PlannedRun { spec: super::sweep::capacity_run(&planned.spec), ..planned };
         Ok(planned.lacks_capacity().then(|| measuring(planned)))
     }
 
     /// Returns the spec of a run at the milder bound.
-    pub fn first(&self) -> Result<RunSpec> {
+    pub(crate) fn first(&self) -> Result<RunSpec> {
         Ok(self.run_at(self.mild, self.seed)?.1.spec)
     }
 }

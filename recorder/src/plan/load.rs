@@ -1,13 +1,12 @@
 //! Converts `--load`, a share of the cluster's capacity, to a rate.
 
+use recorder_system::error::{Error, Result};
 use run_folder::RunFolder;
 use run_folder::manifest::Status;
 use run_folder::spec::{Load, RunSpec, WorkloadSpec};
 
-use crate::system::error::{Error, Result};
-
 /// Returns the spec with its load converted to a rate, from the run that measured the capacity.
-pub fn at_load(spec: &RunSpec, capacity: &RunFolder) -> Result<RunSpec> {
+pub(crate) fn at_load(spec: &RunSpec, capacity: &RunFolder) -> Result<RunSpec> {
     let manifest = capacity.manifest()?;
     let capacity_per_s = manifest.generator.as_ref().map_or(0.0, |generator| generator.achieved_rate_per_s);
     if manifest.status != Status::Finished || capacity_per_s <= 0.0 {

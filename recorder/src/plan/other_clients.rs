@@ -1,13 +1,13 @@
 //! Plans what clients do besides sending the operations of the mix, and what they do without an answer.
 
+use recorder_system::error::OptionError;
+use recorder_system::units::Millis;
 use run_folder::spec::{LeaseSpec, LockKind, LockSpec, TimeoutSpec};
 
 use super::first_given;
 use super::parts::in_range;
 use crate::cli::SharedOptions;
 use crate::cli::values::Lock;
-use crate::system::error::OptionError;
-use crate::system::units::Millis;
 
 const LEASES_MAX: u32 = 10_000;
 const CANDIDATES_MAX: u32 = 100;

@@ -2,15 +2,15 @@
 
 use std::ops::RangeInclusive;
 
+use recorder_engine::workload::initial_keys::KEY_BYTES_MAX;
+use recorder_system::error::OptionError;
+use recorder_system::units::{ByteCount, Millis, Size, bytes_in_words};
 use run_folder::spec::{
     Attachment, ClientPlace, DatabaseSpec, KEEPALIVE_TIMEOUT_MS, Mix, Pacing, SAMPLE_INTERVAL_MS, WorkloadSpec,
 };
 
 use super::{app, conditions, first_given, other_clients, value_size};
 use crate::cli::SharedOptions;
-use crate::system::error::OptionError;
-use crate::system::units::{ByteCount, Millis, Size, bytes_in_words};
-use crate::workload::initial_keys::KEY_BYTES_MAX;
 
 const CLOSED_CONCURRENCY: u32 = 16;
 const OPEN_CONCURRENCY: u32 = 512;
@@ -21,9 +21,9 @@ const DEADLINE_MS_MAX: u64 = 600_000;
 const KEEPALIVE_DEFAULT: Millis = Millis(10_000);
 const KEEPALIVE_TIMEOUT_MS_MAX: u64 = 600_000;
 /// The least `--db-size`.
-pub const DB_BYTES_MIN: u64 = 1_000_000;
+pub(crate) const DB_BYTES_MIN: u64 = 1_000_000;
 /// Below the quota that the recorder gives its members, with room for the workload.
-pub const DB_BYTES_MAX: u64 = 7_000_000_000;
+pub(crate) const DB_BYTES_MAX: u64 = 7_000_000_000;
 const DB_VALUE_BYTES: RangeInclusive<u64> = 100..=1_000_000;
 /// Every member keeps an index of all revisions in memory.
 const DB_REVISIONS_MAX: u64 = 10_000_000;
@@ -39,7 +39,7 @@ pub(super) fn named_members(shared: &SharedOptions) -> u8 {
 }
 
 pub(super) fn check_member(option: &str, name: &str, nodes: u8) -> Result<(), OptionError> {
-    let names: Vec<_> = (0..nodes).map(crate::etcd::member_name).collect();
+    let names: Vec<_> = (0..nodes).map(recorder_cluster::etcd::member_name).collect();
     if names.is_empty() || names.iter().any(|known| known == name) {
         return Ok(());
     }

@@ -2,13 +2,14 @@
 
 use std::fmt;
 
+use recorder_system::error::{Error, OptionError};
+use recorder_system::units::Percent;
+
 use crate::cli::aim::Measure;
-use crate::system::error::{Error, OptionError};
-use crate::system::units::Percent;
 
 /// The largest allowed distance from an effect to the ends of its 95 % interval.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Precision {
+pub(crate) struct Precision {
     /// What the effect is on.
     pub measure: Measure,
     percent: f64,
@@ -16,7 +17,7 @@ pub struct Precision {
 
 impl Precision {
     /// Parses the value of `--until`, as in `p99 ±10%`; `+-10%` and `10%` mean the same.
-    pub fn parse(text: &str) -> Result<Self, OptionError> {
+    pub(crate) fn parse(text: &str) -> Result<Self, OptionError> {
         Self::parse_value(text).map_err(|error| OptionError::invalid("--until", error).value(format_args!("{text:?}")))
     }
 
@@ -41,7 +42,7 @@ impl Precision {
 
     /// Returns the distance between the logarithms of an effect and of the upper end of its interval. The lower end is
     /// as far away on this scale, and nearer in percent.
-    pub fn half_width(self) -> f64 {
+    pub(crate) fn half_width(self) -> f64 {
         (self.percent / 100.0).ln_1p()
     }
 }

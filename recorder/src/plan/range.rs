@@ -1,6 +1,6 @@
 //! Expands ranges in plans to lists of rounded values.
 
-use crate::system::error::{Error, Result};
+use recorder_system::error::{Error, Result};
 use run_folder::units::{Quantity, Scale};
 
 /// Maximum number of values of one option; more are probably a mistake.

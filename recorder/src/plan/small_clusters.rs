@@ -1,11 +1,10 @@
 //! Refuses what needs more members than a cluster has.
 
+use recorder_system::error::{Error, OptionError, Result};
 use run_folder::spec::{Attachment, ClientPlace, Effect, FaultSpec, Maintenance, Peer, RunSpec, Scope, Target};
 
-use crate::system::error::{Error, OptionError, Result};
-
 /// Refuses a fault that needs a second member.
-pub fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
+pub(crate) fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
     let what = match (&fault.target, &fault.peer, fault.scope) {
         _ if members > 1 => return Ok(()),
         (Target::Follower | Target::AllButLeader, ..) => "a fault on a follower",
@@ -24,7 +23,7 @@ pub fn check_partners(fault: &FaultSpec, members: u8) -> Result<()> {
 }
 
 /// Checks a run on a new cluster, all of whose members are known.
-pub fn check(spec: &RunSpec) -> Result<()> {
+pub(crate) fn check(spec: &RunSpec) -> Result<()> {
     let members = spec.cluster.nodes;
     let too_few = format!("use --nodes {} or more", members + 1);
     for fault in spec.faults() {

@@ -17,6 +17,7 @@ use std::collections::{BTreeSet, HashSet};
 use rand::seq::SliceRandom;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_system::error::{Error, Result};
 use run_folder::Label;
 use run_folder::manifest::Role;
 use run_folder::spec::{ClusterSpec, KeyDistribution, Pacing, RunSpec, WorkloadSpec};
@@ -25,7 +26,6 @@ use run_folder::sweep::Asked;
 use self::combination::Combination;
 use self::expansion::Expansion;
 use super::file::{Block, PlanFile};
-use crate::system::error::{Error, Result};
 
 /// Number of runs between two baselines if a plan does not set the number of baselines.
 const RUNS_PER_BASELINE: usize = 6;
@@ -40,7 +40,7 @@ const RUNS_MAX: usize = 100_000;
 
 /// A run of a sweep, without its folder.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Planned {
+pub(crate) struct Planned {
     /// Number of the repeat, from 1.
     pub repeat: u32,
     /// Its role in the sweep.
@@ -51,7 +51,7 @@ pub struct Planned {
 
 /// The runs of a sweep.
 #[derive(Debug, Clone, PartialEq)]
-pub struct SweepPlan {
+pub(crate) struct SweepPlan {
     /// Seed for the order and for the runs' seeds.
     pub seed: u64,
     /// Number of times that each run is repeated.
@@ -62,7 +62,7 @@ pub struct SweepPlan {
 
 impl SweepPlan {
     /// Plans the sweep. `overrides` replace values of the plan.
-    pub fn new(file: &PlanFile, overrides: &Asked) -> Result<Self> {
+    pub(crate) fn new(file: &PlanFile, overrides: &Asked) -> Result<Self> {
         let seed = overrides.seed.or(file.seed).unwrap_or_else(super::drawn_seed);
         let repeat = overrides.repeat.or(file.repeat).unwrap_or(1);
         let expansion = Expansion::new(file, overrides.duration.as_deref())?;
@@ -109,12 +109,6 @@ impl SweepPlan {
         let capacities = capacity_runs(&runs, &mut Xoshiro256PlusPlus::seed_from_u64(!seed));
         Ok(Self { seed, repeat, runs: [capacities, runs].concat() })
     }
-
-    /// Returns the total time of the runs with their warm-ups; those that only a number of operations limits count as
-    /// 0.
-    pub fn planned_ms(&self) -> u64 {
-        self.runs.iter().map(|run| length_ms(&run.spec)).sum()
-    }
 }
 
 /// Refuses a plan early, by the least number of runs that it can have with so many workloads.
@@ -139,12 +133,12 @@ fn check_total(file: &PlanFile, runs_per_repeat: usize, repeat: u32) -> Result<(
 }
 
 /// Returns the time of a run with its warm-up, as far as it is known.
-pub fn length_ms(spec: &RunSpec) -> u64 {
+pub(crate) fn length_ms(spec: &RunSpec) -> u64 {
     spec.workload.warm_up_ms + spec.planned_ms().unwrap_or(0)
 }
 
 /// Returns the run that measures the capacity of the cluster of `spec` for its workload.
-pub fn capacity_run(spec: &RunSpec) -> RunSpec {
+pub(crate) fn capacity_run(spec: &RunSpec) -> RunSpec {
     RunSpec {
         label: Label::new(CAPACITY).expect("a valid label"),
         seed: spec.seed,
@@ -167,7 +161,7 @@ pub fn capacity_run(spec: &RunSpec) -> RunSpec {
 }
 
 /// Whether a capacity run applies to another run: it has the same cluster and an equivalent workload.
-pub fn is_capacity_of(capacity: &RunSpec, spec: &RunSpec) -> bool {
+pub(crate) fn is_capacity_of(capacity: &RunSpec, spec: &RunSpec) -> bool {
     let asked = |spec: &RunSpec| -> (ClusterSpec, WorkloadSpec) {
         let spec = capacity_run(spec);
         // The distribution of keys has no influence on capacity, unless most operations use a few keys.

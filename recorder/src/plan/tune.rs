@@ -3,6 +3,10 @@
 
 use std::time::Duration;
 
+use recorder_cluster::etcd::action::request_timeout;
+use recorder_faults::faults::netem::FAULTS_MAX;
+use recorder_system::error::{OptionError, Result};
+use recorder_system::units::{Micros, Millis};
 use run_folder::Label;
 use run_folder::spec::{Effect, FaultSpec, Shape, Target};
 
@@ -11,10 +15,6 @@ use super::fault;
 use crate::cli::conditions::{ConditionOptions, Latency};
 use crate::cli::values::Nodes;
 use crate::cli::{Places, RunOptions};
-use crate::etcd::action::request_timeout;
-use crate::faults::netem::FAULTS_MAX;
-use crate::system::error::{OptionError, Result};
-use crate::system::units::{Micros, Millis};
 
 /// etcd refuses an election timeout below five heartbeat intervals, and one above 50 s.
 const ELECTION_HEARTBEATS_MIN: u64 = 5;
@@ -33,7 +33,7 @@ const RETURN_MS: u64 = 2_000;
 
 /// A pair of timeouts of etcd.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize)]
-pub struct Timeouts {
+pub(crate) struct Timeouts {
     /// `--election-timeout`.
     pub election_ms: u64,
     /// `--heartbeat-interval`.
@@ -42,12 +42,12 @@ pub struct Timeouts {
 
 impl Timeouts {
     /// Returns the shortest lease that etcd grants with these timeouts: 1.5 election timeouts, in whole seconds.
-    pub fn shortest_lease_s(self) -> u64 {
+    pub(crate) fn shortest_lease_s(self) -> u64 {
         (3 * self.election_ticks() / 2 * self.heartbeat_ms).div_ceil(1000)
     }
 
     /// Returns the time after which etcd fails a request that it cannot commit.
-    pub fn request_timeout(self) -> Duration {
+    pub(crate) fn request_timeout(self) -> Duration {
         request_timeout(Duration::from_millis(self.election_ticks() * self.heartbeat_ms))
     }
 
@@ -58,11 +58,11 @@ impl Timeouts {
 }
 
 /// etcd's defaults.
-pub const ETCD_DEFAULTS: Timeouts = Timeouts { election_ms: 1_000, heartbeat_ms: 100 };
+pub(crate) const ETCD_DEFAULTS: Timeouts = Timeouts { election_ms: 1_000, heartbeat_ms: 100 };
 
 /// Network and disk of the members.
 #[derive(Debug, Clone, Copy, PartialEq, Default)]
-pub struct Surroundings {
+pub(crate) struct Surroundings {
     /// Round-trip time between members.
     pub rtt_us: u64,
     /// Its random deviation.
@@ -75,7 +75,7 @@ pub struct Surroundings {
 
 /// What the trials have in common.
 #[derive(Debug, Clone)]
-pub struct TunePlan {
+pub(crate) struct TunePlan {
     surroundings: Surroundings,
     /// What the cluster must survive, in the order of a round.
     survive: Vec<FaultSpec>,
@@ -85,7 +85,7 @@ pub struct TunePlan {
 
 impl TunePlan {
     /// Checks the disturbances and the number of members.
-    pub fn new(
+    pub(crate) fn new(
         surroundings: Surroundings,
         survive: Vec<FaultSpec>,
         nodes: Nodes,
@@ -110,7 +110,7 @@ impl TunePlan {
     /// Returns timeouts that should survive the disturbances. A follower waits for at least its timeout less one heartbeat
     /// interval, because it counts in intervals. The leader's last heartbeat is up to one interval older than the
     /// disturbance.
-    pub fn first(&self) -> Timeouts {
+    pub(crate) fn first(&self) -> Timeouts {
         let heartbeat_ms = self.heartbeat_ms();
         let Surroundings { jitter_us, fsync_us, .. } = self.surroundings;
         let heartbeats = (self.silence_us() + jitter_us + fsync_us).div_ceil(1000 * heartbeat_ms) + 2;
@@ -119,7 +119,7 @@ impl TunePlan {
 
     /// Returns the range of election timeouts that may hold. Some followers time out right after the election timeout, so
     /// none that is shorter than the silence of a disturbance holds for certain, however many rounds go well.
-    pub fn election_range_ms(&self) -> (u64, u64) {
+    pub(crate) fn election_range_ms(&self) -> (u64, u64) {
         (self.silence_us().div_ceil(1000).max(self.with_election(0).election_ms), ELECTION_MS_MAX)
     }
 
@@ -130,12 +130,12 @@ impl TunePlan {
 
     /// Returns the timeouts of etcd's rule of thumb: the heartbeat interval is the round-trip time, the election timeout
     /// ten times that.
-    pub fn rule_of_thumb(&self) -> Timeouts {
+    pub(crate) fn rule_of_thumb(&self) -> Timeouts {
         self.with_election(10 * self.heartbeat_ms())
     }
 
     /// Returns timeouts with about this election timeout.
-    pub fn with_election(&self, election_ms: u64) -> Timeouts {
+    pub(crate) fn with_election(&self, election_ms: u64) -> Timeouts {
         let heartbeat_ms = self.heartbeat_ms();
         let election_ms = election_ms.clamp(ELECTION_HEARTBEATS_MIN * heartbeat_ms, ELECTION_MS_MAX);
         let election_ms = rounded_up(election_ms);
@@ -143,12 +143,12 @@ impl TunePlan {
     }
 
     /// Whether the election timeout is longer than the standing conditions, without which a run is refused.
-    pub fn can_keep_leader(&self, timeouts: Timeouts) -> bool {
+    pub(crate) fn can_keep_leader(&self, timeouts: Timeouts) -> bool {
         timeouts.election_ms * 1000 > self.surroundings.rtt_us.max(self.surroundings.added_fsync_us)
     }
 
     /// Returns the most rounds of a run.
-    pub fn rounds_max(&self) -> u64 {
+    pub(crate) fn rounds_max(&self) -> u64 {
         let on_packets = self.survive.iter().filter(|fault| fault.effect.is_on_packets()).count() as u64;
         u64::from(FAULTS_MAX).checked_div(on_packets).unwrap_or(ROUNDS_MAX).clamp(1, ROUNDS_MAX)
     }
@@ -177,7 +177,7 @@ impl TunePlan {
     }
 
     /// Returns the run that tries timeouts for a number of rounds.
-    pub fn run_at(&self, timeouts: Timeouts, rounds: u64, seed: u64) -> Result<PlannedRun> {
+    pub(crate) fn run_at(&self, timeouts: Timeouts, rounds: u64, seed: u64) -> Result<PlannedRun> {
         let Timeouts { election_ms, heartbeat_ms } = timeouts;
         let (mut faults, duration_ms) = self.faults(timeouts, rounds);
         // Followers take a write for a heartbeat, so there is only one to an interval.
@@ -200,7 +200,7 @@ impl TunePlan {
     }
 
     /// Describes what the cluster has to survive in a round, as in `pause on leader for 1 s`.
-    pub fn survive_in_words(&self) -> String {
+    pub(crate) fn survive_in_words(&self) -> String {
         let words = self.survive.iter().map(|fault| {
             let seconds = fault.for_ms.unwrap_or(0) as f64 / 1000.0;
             format!("{} on {} for {seconds} s", fault.in_words(), fault.target)

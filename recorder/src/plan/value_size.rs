@@ -1,11 +1,10 @@
 //! Limits on the size of values: etcd's, where it is known in advance, and those that protect memory.
 
+use recorder_cluster::etcd::member_name;
+use recorder_system::error::{OptionError, Result};
+use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, LIST_KEYS};
-
-use crate::etcd::member_name;
-use crate::system::error::{OptionError, Result};
-use crate::system::units::bytes_in_words;
 
 const VALUE_BYTES_MAX: u32 = 64 << 20;
 /// Limit on the values of all requests in flight, which pile up while a cluster stalls.
@@ -59,7 +58,7 @@ pub(super) fn check_lists(value_bytes: u32, keys: u32) -> Result<(), OptionError
 
 /// Refuses values that need a higher `max-request-bytes` than any member of a new cluster gets. Clusters that already run
 /// do not report their limit, and a lowered one may be the subject of the run; there, etcd's refusals are recorded.
-pub fn check_request_limit(spec: &RunSpec) -> Result<()> {
+pub(crate) fn check_request_limit(spec: &RunSpec) -> Result<()> {
     let RunSpec { cluster, workload, .. } = spec;
     let value_bytes = u64::from(workload.value_bytes);
     if !matches!(cluster.backend, Backend::Sandbox | Backend::Hosts) || value_bytes < DEFAULT_REQUEST_BYTES {

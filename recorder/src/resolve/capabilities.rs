@@ -1,12 +1,12 @@
 //! Which faults each backend supports. A fault that it does not is refused before anything is started.
 
 use itertools::Itertools;
+use recorder_faults::faults::{Mechanism, choose_mechanism, kinds, placement};
+use recorder_system::error::{Error, Result};
 use run_folder::spec::{Backend, ClientPlace, Direction, Effect, FaultSpec, Maintenance, Scope, Target};
 
 use super::containers::ContainerCluster;
 use super::external::ExternalCluster;
-use crate::faults::{Mechanism, choose_mechanism, kinds, placement};
-use crate::system::error::{Error, Result};
 
 /// Whether a mechanism can work on a backend, given a kernel that has it. A test compares this with docs/faults.md.
 fn supports(backend: Backend, mechanism: Mechanism) -> bool {

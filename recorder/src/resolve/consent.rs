@@ -5,12 +5,12 @@ use std::time::Duration;
 use itertools::Itertools;
 use nix::errno::Errno;
 use nix::sys::signal::SigSet;
+use recorder_faults::docker::{Engine, Selection};
+use recorder_system::error::{Error, Result};
+use recorder_system::{runtime, subprocess};
 use serde::{Deserialize, Serialize};
 
 use super::policy::{Decision, Owner, Purpose, decide};
-use crate::docker::{Engine, Selection};
-use crate::system::error::{Error, Result};
-use crate::system::{runtime, subprocess};
 use crate::ui::prompt::Prompt;
 use crate::ui::terminal;
 

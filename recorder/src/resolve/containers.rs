@@ -2,18 +2,18 @@
 
 use std::path::{Path, PathBuf};
 
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::cluster::containers;
+use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_faults::docker::{Engine, FoundCluster, Selection};
+use recorder_faults::faults::Mechanism;
+use recorder_system::data_dir::DATA_FOLDER;
+use recorder_system::error::{Error, Result};
+use recorder_system::{runtime, signals, subprocess};
 use serde::{Deserialize, Serialize};
 
 use super::in_use;
-use crate::access::credentials::Credentials;
 use crate::cli::Places;
-use crate::cluster::containers;
-use crate::docker::{Engine, FoundCluster, Selection};
-use crate::faults::Mechanism;
-use crate::system::data_dir::DATA_FOLDER;
-use crate::system::error::{Error, Result};
-use crate::system::{runtime, signals, subprocess};
-use crate::transport::addresses::{self, Endpoint};
 use crate::ui::terminal;
 
 /// The containers that runs use.
@@ -61,7 +61,7 @@ pub(super) fn selection(places: &Places) -> Result<Selection> {
 }
 
 /// Selects the containers behind these endpoints; `None` unless they all belong to one cluster on this machine.
-pub fn select_containers_behind(endpoints: &[Endpoint]) -> Result<Option<Selection>> {
+pub(crate) fn select_containers_behind(endpoints: &[Endpoint]) -> Result<Option<Selection>> {
     let Some(selection) = addresses::tcp_addresses(endpoints).map(Selection::behind) else { return Ok(None) };
     Ok(runtime()?.block_on(selection.exists()).then_some(selection))
 }

@@ -1,17 +1,18 @@
 //! Finds the members at `--endpoints`, and their processes on this machine.
 
-use crate::access::Access;
-use crate::access::credentials::Credentials;
+use recorder_cluster::access::Access;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::cluster::endpoints::check;
+use recorder_cluster::discovery::local_process::{self, LocalProcess};
+use recorder_cluster::discovery::query::count_voters;
+use recorder_cluster::discovery::survey::Survey;
+use recorder_cluster::etcd::common_version;
+use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_engine::run::source::RunningMembers;
+use recorder_system::error::{Error, Result};
+use recorder_system::runtime;
+
 use crate::cli::Places;
-use crate::cluster::endpoints::check;
-use crate::discovery::local_process::{self, LocalProcess};
-use crate::discovery::query::count_voters;
-use crate::discovery::survey::Survey;
-use crate::etcd::common_version;
-use crate::run::source::RunningMembers;
-use crate::system::error::{Error, Result};
-use crate::system::runtime;
-use crate::transport::addresses::{self, Endpoint};
 
 /// The cluster at `--endpoints`.
 #[derive(Debug)]
@@ -24,7 +25,7 @@ pub(super) struct ExternalCluster {
 }
 
 /// Asks each endpoint for its status, and leaves out learners.
-pub fn survey(endpoints: Vec<Endpoint>, credentials: &Credentials) -> Result<(Survey, Access)> {
+pub(crate) fn survey(endpoints: Vec<Endpoint>, credentials: &Credentials) -> Result<(Survey, Access)> {
     let access = addresses::access(&endpoints, credentials)?;
     Ok((runtime()?.block_on(Survey::new(endpoints, &access)).without_learners(), access))
 }

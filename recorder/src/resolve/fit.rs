@@ -2,6 +2,10 @@
 
 use itertools::Itertools;
 use nix::unistd::geteuid;
+use recorder_cluster::cluster::containers;
+use recorder_cluster::etcd::{installed, member_name};
+use recorder_faults::faults::Mechanism;
+use recorder_system::error::{Error, Result};
 use run_folder::RunSpec;
 use run_folder::spec::{
     Attachment, Backend, ClientPlace, ClusterSpec, CongestionControl, Effect, FaultSpec, Maintenance, Peer, Target,
@@ -10,12 +14,8 @@ use run_folder::spec::{
 
 use super::{Location, ResolvedCluster, capabilities, resolve_versions};
 use crate::cli::values::Nodes;
-use crate::cluster::containers;
-use crate::etcd::{installed, member_name};
-use crate::faults::Mechanism;
 use crate::plan;
 use crate::plan::small_clusters::{self, check_partners};
-use crate::system::error::{Error, Result};
 
 /// Key prefix of runs that share a cluster with other clients, and of nothing else, so that the next run removes the
 /// keys of one that was killed.
@@ -23,7 +23,7 @@ const KEY_PREFIX: &str = "laggard/run/";
 
 impl ResolvedCluster {
     /// Adapts the specs to this cluster. All get the same location of the clients, so that they can be compared.
-    pub fn fit<'a>(&self, specs: impl IntoIterator<Item = &'a mut RunSpec>) -> Result<()> {
+    pub(crate) fn fit<'a>(&self, specs: impl IntoIterator<Item = &'a mut RunSpec>) -> Result<()> {
         let specs: Vec<_> = specs.into_iter().collect();
         let size = self.location.size().filter(|_| asks_for_default_size(specs.iter().map(|spec| &**spec)));
         let needs = ClientNeeds {

@@ -6,14 +6,14 @@ use etcd_client::ResponseHeader;
 use itertools::Itertools;
 use procfs::net::TcpState;
 use procfs::process::Process;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::cluster::containers::members::access_to;
+use recorder_cluster::discovery::local_process::tcp_sockets;
+use recorder_cluster::discovery::query;
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_faults::docker::{FoundCluster, MemberContainer};
+use recorder_system::error::{Error, Result};
 
-use crate::access::credentials::Credentials;
-use crate::cluster::containers::members::access_to;
-use crate::discovery::local_process::tcp_sockets;
-use crate::discovery::query;
-use crate::docker::{FoundCluster, MemberContainer};
-use crate::system::error::{Error, Result};
-use crate::transport::sockets::Sockets;
 use crate::ui::terminal;
 
 /// How long the revision is watched for writes.

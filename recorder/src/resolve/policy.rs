@@ -1,12 +1,11 @@
 //! Decides, without any I/O, whether a command may use containers that no option has chosen.
 
+use recorder_cluster::etcd::action::MemberAction;
 use serde::{Deserialize, Serialize};
-
-use crate::etcd::action::MemberAction;
 
 /// What a command needs a cluster for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Purpose<'a> {
+pub(crate) enum Purpose<'a> {
     /// Runs with load and perhaps faults.
     Record,
     /// A run that was first recorded in containers, which are started if there are none.

@@ -4,22 +4,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use itertools::Itertools;
+use recorder_cluster::etcd::{self, member_name};
+use recorder_engine::app::definition;
+use recorder_engine::run::source::{ClusterSource, RunningMembers};
+use recorder_faults::faults::{self, Mechanism};
+use recorder_faults::sandbox;
+use recorder_system::error::{Error, ErrorKind, Result};
+use recorder_system::{etcd_flags, subprocess};
 use run_folder::spec::{Backend, ClusterSpec, RunSpec};
 
-use crate::app::definition;
 use crate::cli::{EtcdOptions, Places};
-use crate::etcd::{self, member_name};
-use crate::faults::{self, Mechanism};
 use crate::plan;
 use crate::resolve::{containers, external};
-use crate::run::source::{ClusterSource, RunningMembers};
-use crate::sandbox;
-use crate::system::error::{Error, ErrorKind, Result};
-use crate::system::{etcd_flags, subprocess};
 use crate::ui::terminal;
 
 /// Checks that a planned run can be made here, and creates the folders that it writes to.
-pub fn check(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
+pub(crate) fn check(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
     let members = programs(spec, places)?;
     create_folders(places)?;
     Ok(members)
@@ -27,7 +27,7 @@ pub fn check(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
 
 /// Checks all runs of a command before the first one starts, and returns their versions of etcd. Must be called while the
 /// process has a single thread.
-pub fn check_all<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Places) -> Result<String> {
+pub(crate) fn check_all<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Places) -> Result<String> {
     // Only repeats are skipped, so that no field of a spec can be overlooked. Specs contain floats, so their text is compared.
     let mut specs = specs.into_iter().unique_by(|spec| format!("{:?}", spec.as_planned())).collect_vec();
     let mut cache = Cache::default();
@@ -84,7 +84,7 @@ fn try_mechanisms(specs: &[&RunSpec]) -> Result<()> {
 }
 
 /// Checks that the programs for a planned run are installed.
-pub fn programs(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
+pub(crate) fn programs(spec: &RunSpec, places: &Places) -> Result<ClusterSource> {
     find_programs(spec, places, &mut Cache::default())
 }
 
@@ -138,14 +138,14 @@ fn check_app_can_verify(cluster: &ClusterSpec) -> Result<()> {
 }
 
 /// Checks that the programs for a cluster in a sandbox are installed, and returns the etcd of each member.
-pub fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etcd::Program>> {
+pub(crate) fn sandbox_programs(cluster: &ClusterSpec, options: &EtcdOptions) -> Result<Vec<etcd::Program>> {
     let programs = etcd_programs(cluster, options, &mut Cache::default())?;
     check_ip_command()?;
     Ok(programs)
 }
 
 fn check_ip_command() -> Result<()> {
-    if crate::system::programs::find("ip").is_none() {
+    if recorder_system::programs::find("ip").is_none() {
         return Err(Error::environment("the sandbox requires the `ip` command, which was not found on PATH")
             .hint("install iproute2 (Debian, Ubuntu: `apt install iproute2`)"));
     }
@@ -154,7 +154,7 @@ fn check_ip_command() -> Result<()> {
 
 /// Has etcd check the flags of all runs, for a dry run, which also works on a machine that lacks their versions. Containers
 /// check theirs only when they start.
-pub fn etcd_flags<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Places) -> Result<()> {
+pub(crate) fn etcd_flags<'a>(specs: impl IntoIterator<Item = &'a RunSpec>, places: &Places) -> Result<()> {
     let options = places.etcd.clone().with_environment();
     let mut cache = Cache::default();
     let mut missing = BTreeSet::new();
@@ -197,7 +197,7 @@ fn etcd_programs(cluster: &ClusterSpec, options: &EtcdOptions, cache: &mut Cache
 }
 
 /// Checks and creates the folders that runs write to.
-pub fn create_folders(places: &Places) -> Result<()> {
+pub(crate) fn create_folders(places: &Places) -> Result<()> {
     for (option, at) in [("--dir", Some(&places.dir)), ("--data-dir", places.own_data_dir())] {
         if let Some(at) = at {
             place(option, at)?;
@@ -207,7 +207,7 @@ pub fn create_folders(places: &Places) -> Result<()> {
 }
 
 /// Checks and creates a folder that is written to from the sandbox, and returns its resolved path.
-pub fn place(option: &str, place: &Path) -> Result<PathBuf> {
+pub(crate) fn place(option: &str, place: &Path) -> Result<PathBuf> {
     let message = |problem: String| {
         Error::new(format!("{option}: cannot use {}: {problem}", place.display())).hint("choose a different folder")
     };

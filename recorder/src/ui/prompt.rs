@@ -8,9 +8,8 @@ use std::time::{Duration, Instant};
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sys::signalfd::SignalFd;
-
-use crate::system::error::{Error, Result};
-use crate::system::signals;
+use recorder_system::error::{Error, Result};
+use recorder_system::signals;
 
 /// The terminal of an interactive command.
 #[derive(Debug)]

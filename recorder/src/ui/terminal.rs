@@ -4,8 +4,8 @@
 use std::io::Write;
 use std::path::Path;
 
-use crate::system::error::{Error, Result};
-use crate::system::reporter::Event;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter::Event;
 
 /// Returns the columns and rows of the terminal behind `stream`, or defaults if it is not a terminal.
 pub fn size_of(stream: impl std::os::fd::AsFd) -> (usize, usize) {

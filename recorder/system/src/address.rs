@@ -30,7 +30,7 @@ impl Address {
 
     /// Whether it is on this machine.
     pub fn is_local(self) -> bool {
-        self.tcp().is_none_or(|address| crate::system::is_own_address(address.ip()))
+        self.tcp().is_none_or(|address| crate::is_own_address(address.ip()))
     }
 }
 

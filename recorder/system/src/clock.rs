@@ -18,7 +18,7 @@ pub fn unix_ns() -> i64 {
 }
 
 /// Reads CLOCK_BOOTTIME, which also advances while the machine sleeps.
-pub fn boot_ns() -> i64 {
+pub(crate) fn boot_ns() -> i64 {
     nanoseconds(ClockId::CLOCK_BOOTTIME)
 }
 

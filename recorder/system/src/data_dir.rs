@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 
 use run_folder::RunFolder;
 
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
+use crate::error::{Error, Result};
+use crate::reporter;
 
 /// Folder next to the run folders, or in `--data-dir`, for the members' data during runs.
 pub const DATA_FOLDER: &str = ".laggard-data";

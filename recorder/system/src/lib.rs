@@ -17,7 +17,7 @@ pub mod programs;
 pub mod reporter;
 pub mod runtime_folder;
 pub mod scheduling;
-pub(crate) mod shell;
+pub mod shell;
 pub mod signals;
 pub mod stall_detector;
 pub mod subprocess;

@@ -5,7 +5,7 @@
 use std::fmt::Display;
 use std::sync::OnceLock;
 
-use crate::system::error::Error;
+use crate::error::Error;
 
 /// Something that the user should know while a command continues.
 #[derive(Clone, Copy)]

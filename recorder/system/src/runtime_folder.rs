@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use nix::unistd::geteuid;
 
-use crate::system::error::{Error, Result};
+use crate::error::{Error, Result};
 
 /// Returns the parent and the name of the recorder's folder: in the user's runtime folder if there is one.
 pub fn location() -> (PathBuf, String) {

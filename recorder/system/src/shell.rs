@@ -1,9 +1,9 @@
 //! Writes command lines that people run again.
 
-pub(crate) use run_folder::shell::quoted;
+pub use run_folder::shell::quoted;
 
 /// Returns arguments without these options, all of which have a value.
-pub(crate) fn without(arguments: Vec<String>, options: &[&str]) -> Vec<String> {
+pub fn without(arguments: Vec<String>, options: &[&str]) -> Vec<String> {
     let mut words = arguments.into_iter();
     let mut kept = Vec::new();
     while let Some(word) = words.next() {

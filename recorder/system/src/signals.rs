@@ -5,7 +5,7 @@ use nix::sys::signal::{SigSet, SigmaskHow, Signal, pthread_sigmask};
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
-use crate::system::error::{Error, Result};
+use crate::error::{Error, Result};
 
 /// The first signal that the process received.
 pub type Signals = watch::Receiver<Option<&'static str>>;

@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::system::clock::{self, RunClock};
-use crate::system::error::{Error, Result};
+use crate::clock::{self, RunClock};
+use crate::error::{Error, Result};
 
 const TICK: Duration = Duration::from_millis(100);
 /// If CLOCK_BOOTTIME advances by this much more than CLOCK_MONOTONIC, the machine slept. Otherwise their difference is

@@ -9,9 +9,9 @@ use nix::unistd::{ForkResult, Pid, fork, getpid, getppid, setpgid};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::messages::Connection;
-use crate::system::signals;
+use crate::error::{Error, Result, exit_code};
+use crate::messages::Connection;
+use crate::signals;
 
 /// Starts one child process after the other, and passes signals on to them.
 #[derive(Debug)]
@@ -51,7 +51,7 @@ impl Supervisor {
         match unsafe { fork() }.map_err(|errno| failed("fork", errno))? {
             ForkResult::Child => {
                 let code = bind_to(supervisor).and_then(|()| inside()).unwrap_or_else(|error| {
-                    crate::system::reporter::error(&error);
+                    crate::reporter::error(&error);
                     error.code()
                 });
                 std::process::exit(i32::from(code));
@@ -86,7 +86,7 @@ impl Supervisor {
                         .hint("if it left a run folder, run `recorder recover RUN_FOLDER` to repair it"));
                 }
                 Ok(WaitStatus::Signaled(_, signal, _)) => {
-                    crate::system::reporter::error(&Error::run(format!(
+                    crate::reporter::error(&Error::run(format!(
                         "the process recording the run was killed by {signal}"
                     )));
                     return Ok(exit_code::RUN_FAILED);

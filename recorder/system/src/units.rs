@@ -7,7 +7,7 @@ use itertools::Itertools;
 use run_folder::spec::ms_as_typed;
 use run_folder::units::{self, Quantity, Unit};
 
-use crate::system::error::Error;
+use crate::error::Error;
 
 /// A day is longer than any useful time, and keeps sums in nanoseconds far from overflow.
 pub const TIME_MS_MAX: u64 = 86_400_000;

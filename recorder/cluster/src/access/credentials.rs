@@ -47,7 +47,7 @@ impl Credentials {
     }
 
     /// Whether any setting for TLS is given, which then applies to endpoints without a scheme.
-    pub fn uses_tls(&self) -> bool {
+    pub(crate) fn uses_tls(&self) -> bool {
         self.insecure_skip_tls_verify || self.cacert.is_some() || self.cert.is_some() || self.key.is_some()
     }
 

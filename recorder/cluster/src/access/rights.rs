@@ -3,7 +3,7 @@
 //! The versions are those whose `api/v3rpc/maintenance.go`, `key.go` and `member.go` ask for the role root. They are
 //! listed in `docs/endpoints.md` too.
 
-use crate::system::error::Error;
+use recorder_system::error::Error;
 use run_folder::shell::quoted;
 use run_folder::spec::Maintenance;
 
@@ -25,7 +25,7 @@ pub enum Request<'a> {
 
 impl Request<'_> {
     /// Returns the missing right and how to get it, if `reason` is etcd's denial of this request.
-    pub fn missing_right(self, reason: &str) -> Option<Error> {
+    pub(crate) fn missing_right(self, reason: &str) -> Option<Error> {
         if !DENIALS.iter().any(|denial| reason.contains(denial)) {
             return None;
         }

@@ -8,6 +8,8 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
 use tokio::net::{TcpStream, UnixStream};
 use tokio_rustls::TlsConnector;
 use tokio_rustls::rustls::crypto::{CryptoProvider, aws_lc_rs};
@@ -20,8 +22,6 @@ use tokio_util::either::Either;
 use self::certificate::Certificate;
 use self::verifier::{Rejection, Trusted, Verifier};
 use crate::access::credentials::Credentials;
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
 
 /// A connection to a member, below TLS.
 pub type Socket = Either<TcpStream, UnixStream>;
@@ -56,7 +56,7 @@ pub enum TlsProblem {
 
 impl TlsProblem {
     /// Returns the problem that caused an error, if TLS is the cause.
-    pub fn from_io(error: &io::Error) -> Option<Self> {
+    pub(crate) fn from_io(error: &io::Error) -> Option<Self> {
         let cause = error.get_ref()?;
         cause.downcast_ref::<Self>().cloned().or_else(|| Some(Self::Refused(problem(cause.downcast_ref()?))))
     }

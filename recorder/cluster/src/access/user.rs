@@ -5,12 +5,12 @@ use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use hyper::header::HeaderValue;
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use tonic::Status;
 
 use crate::access::credentials::{Credentials, Secret};
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// A user, with its tokens at each address: a member that is started again has forgotten all tokens.
 #[derive(Debug)]

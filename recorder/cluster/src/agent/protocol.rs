@@ -1,12 +1,11 @@
 //! Messages between the recorder and an agent.
 
+use recorder_faults::faults::Mechanism;
+use recorder_system::error::{Error, Result};
 use serde::{Deserialize, Serialize};
 
-use crate::faults::Mechanism;
-use crate::system::error::{Error, Result};
-
 /// Name of the socket in the shared folder.
-pub const SOCKET: &str = "agents";
+pub(crate) const SOCKET: &str = "agents";
 
 /// An agent's first message.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -21,7 +20,7 @@ pub struct Hello {
 
 impl Hello {
     /// Returns the message of this process, with `name` as its location.
-    pub fn from_here(name: &str) -> Self {
+    pub(crate) fn from_here(name: &str) -> Self {
         let boot_id = procfs::sys::kernel::random::boot_id().unwrap_or_default();
         Self { name: name.to_owned(), build: build(), boot_id }
     }

@@ -5,12 +5,12 @@ use std::path::Path;
 
 use nix::sys::socket::{AddressFamily, SockFlag, SockType, socket};
 use nix::sys::wait::wait;
+use recorder_faults::faults::{self, congestion_control, connections, fault_process, leftovers};
+use recorder_faults::sandbox::offloads::Offloads;
+use recorder_system::error::{Error, Result};
+use recorder_system::messages::Connection;
 
 use super::protocol::{Hello, Reply, Request, SOCKET};
-use crate::faults::{self, congestion_control, connections, fault_process, leftovers};
-use crate::sandbox::offloads::Offloads;
-use crate::system::error::{Error, Result};
-use crate::system::messages::Connection;
 
 /// Serves the recorder that listens in `folder` until it is gone, then waits until every fault of this agent is healed.
 /// Meanwhile the offloads of the links here are off, unless `keep_offloads` is set.

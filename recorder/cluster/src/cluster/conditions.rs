@@ -4,6 +4,9 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::try_join_all;
 use itertools::Itertools;
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
+use recorder_system::etcd_flags::NO_FSYNC;
 use run_folder::manifest::{MeasuredConditions, MeasuredFsync, MeasuredRoundTrip};
 use run_folder::sample::etcd::WAL_FSYNC;
 use run_folder::spec::{CLIENTS, Maintenance, us_as_typed};
@@ -11,9 +14,6 @@ use telemetry::metrics::samples_with_prefix;
 
 use super::{Cluster, Member};
 use crate::discovery::metrics::MetricsSource;
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
-use crate::system::etcd_flags::NO_FSYNC;
 use crate::transport::client::{client, within};
 use crate::transport::sockets::Sockets;
 

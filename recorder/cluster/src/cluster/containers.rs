@@ -11,6 +11,17 @@ use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
 use itertools::Itertools;
+use recorder_faults::docker::{
+    ClusterLock, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, Selection, SessionLabel, Sidecar,
+    SidecarNetwork, Status, UpSpec,
+};
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::ProcessKind;
+use recorder_faults::faults::{Mechanism, process};
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
+use recorder_system::{lock, reporter};
 use run_folder::RunSpec;
 use run_folder::spec::{ClientPlace, CongestionControl};
 use tracing::debug;
@@ -23,18 +34,7 @@ use super::{Cluster, Footprint, LogSource, Member, MemberId, PacketPath, Platfor
 use crate::access::Access;
 use crate::access::credentials::Credentials;
 use crate::agent::Agent;
-use crate::docker::{
-    ClusterLock, Engine, FoundCluster, MemberContainer, Naming, PublishPorts, Role, Selection, SessionLabel, Sidecar,
-    SidecarNetwork, Status, UpSpec,
-};
 use crate::etcd::action::{ForcedKill, MemberAction};
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::placement::Site;
-use crate::faults::protocol::ProcessKind;
-use crate::faults::{Mechanism, process};
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
-use crate::system::{lock, reporter};
 use crate::transport::sockets::Sockets;
 
 /// Name of the location where mechanisms are tested.
@@ -188,7 +188,7 @@ impl Containers {
 
     /// Returns the kind of file system that holds the members' data, as far as the host can see it.
     fn data_file_system(&self) -> String {
-        let seen = self.data_path().map(|source| crate::system::host_info::file_system(&source)).unwrap_or_default();
+        let seen = self.data_path().map(|source| recorder_system::host_info::file_system(&source)).unwrap_or_default();
         if seen.is_empty() { self.engine.storage_driver().to_owned() } else { seen }
     }
 

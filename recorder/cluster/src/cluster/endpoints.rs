@@ -6,6 +6,12 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::time::{Duration, Instant};
 
 use futures_util::future::{BoxFuture, join_all};
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::ProcessKind;
+use recorder_faults::faults::{self, Mechanism};
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
 use tracing::debug;
 
 use super::member_index::MemberIndex;
@@ -17,12 +23,6 @@ use crate::discovery::local_process::LocalProcess;
 use crate::discovery::query::{Answer, count_voters};
 use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::placement::Site;
-use crate::faults::protocol::ProcessKind;
-use crate::faults::{self, Mechanism};
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
 use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
 

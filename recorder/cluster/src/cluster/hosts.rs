@@ -7,25 +7,25 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, join_all};
 use itertools::iproduct;
+use recorder_faults::docker::logs;
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::ProcessKind;
+use recorder_system::clock::monotonic_ns;
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
+use recorder_system::{CLIENT_PORT, PEER_PORT, host_info};
 use run_folder::manifest::MemberHost;
 use run_folder::spec::CongestionControl;
 
 use super::network_location::{NetworkLocation, client_threads};
 use super::{Cluster, LogSource, Member, MemberId, PacketPath, Platform, Ports};
 use crate::access::Access;
-use crate::docker::logs;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::{self, member_name};
-use crate::faults::Mechanism;
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::placement::Site;
-use crate::faults::protocol::ProcessKind;
 use crate::hosts::serve::LOG_INTERVAL;
 use crate::hosts::{Host, connect, log_of};
-use crate::system::clock::monotonic_ns;
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, PEER_PORT, host_info};
 use crate::transport::sockets::Sockets;
 
 /// Time limit for a connection of clients.

@@ -1,15 +1,15 @@
 //! Finds a cluster's metrics and its storage quota before the first run, and reports what remains unknown.
 
 use futures_util::future::{join_all, try_join_all};
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
+use recorder_system::units::bytes_in_words;
 
 use super::quota::db_size;
 use super::{Cluster, STATUS_TIMEOUT};
 
 use crate::discovery::metrics::{self, MetricsPage, MetricsSource, Scrape};
 use crate::etcd::quota::{self, Quota};
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
-use crate::system::units::bytes_in_words;
 use crate::transport::addresses::Endpoint;
 use crate::transport::client::member_id;
 

@@ -6,6 +6,16 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::ProcessKind;
+use recorder_faults::faults::queue::standing::StandingDelays;
+use recorder_faults::faults::{self, Mechanism, congestion_control};
+use recorder_faults::sandbox::network::{Host, Network};
+use recorder_system::address::Address;
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
+use recorder_system::{CLIENT_PORT, PEER_PORT, etcd_flags, host_info, reporter};
 use run_folder::spec::{CLIENTS, ClusterSpec, Conditions, CongestionControl, Distribution, Effect};
 
 use super::network_location::{NetworkLocation, client_threads};
@@ -18,16 +28,6 @@ use crate::etcd::filled_data::FilledData;
 use crate::etcd::member_name;
 use crate::etcd::member_processes::MemberProcesses;
 use crate::etcd::process::Process;
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::placement::Site;
-use crate::faults::protocol::ProcessKind;
-use crate::faults::queue::standing::StandingDelays;
-use crate::faults::{self, Mechanism, congestion_control};
-use crate::sandbox::network::{Host, Network};
-use crate::system::address::Address;
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, PEER_PORT, etcd_flags, host_info, reporter};
 use crate::transport::http;
 
 /// Time limit for a started member to answer its peers before the next one is started anyway.

@@ -4,14 +4,14 @@ use std::time::{Duration, Instant};
 
 use etcd_client::{Client, CompactionOptions, GetOptions, MemberAddOptions};
 use futures_util::future::join_all;
+use recorder_system::error::{Error, Result};
+use recorder_system::units::bytes_in_words;
 use run_folder::spec::Maintenance;
 
 use super::{Cluster, Member, STATUS_TIMEOUT};
 use crate::discovery::metrics::MetricsSource;
 use crate::etcd::action::{ForcedKill, MemberAction, shutdown_timeout};
 use crate::etcd::member_processes::{MemberProcesses, election_timeout_flag};
-use crate::system::error::{Error, Result};
-use crate::system::units::bytes_in_words;
 use crate::transport::client::{self, reason, within};
 
 /// Silence after which it is checked that a member is still there; a large database takes minutes.

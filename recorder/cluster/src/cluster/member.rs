@@ -7,13 +7,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use etcd_client::StatusResponse;
+use recorder_system::address::Address;
+use recorder_system::error::Result;
+use recorder_system::{CLIENT_PORT, PEER_PORT};
 use run_folder::spec::Scope;
 
 use super::network_location::NetworkLocation;
 use crate::discovery::query::{self, Answer};
-use crate::system::address::Address;
-use crate::system::error::Result;
-use crate::system::{CLIENT_PORT, PEER_PORT};
 use crate::transport::client;
 use crate::transport::sockets::Sockets;
 

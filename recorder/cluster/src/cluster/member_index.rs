@@ -3,8 +3,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 
+use recorder_system::lock;
+
 use super::member::{Member, MemberId};
-use crate::system::lock;
 use crate::transport::addresses::Endpoint;
 
 /// Maps etcd's ids to indices: first the members at the endpoints, then outside members in the order in which they are

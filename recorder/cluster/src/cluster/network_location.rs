@@ -6,14 +6,14 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use nix::sys::signal::{SigSet, Signal};
+use recorder_faults::sandbox::network::{Host, NetNamespace};
+use recorder_system::error::{Error, Result};
+use recorder_system::scheduling::wake_promptly;
 use tokio::runtime::{Builder, Handle};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 
 use crate::access::Access;
-use crate::sandbox::network::{Host, NetNamespace};
-use crate::system::error::{Error, Result};
-use crate::system::scheduling::wake_promptly;
 use crate::transport::sockets::Sockets;
 
 const NAMESPACE_LINK: &str = "/proc/thread-self/ns/net";
@@ -45,7 +45,7 @@ impl NetworkLocation {
     }
 
     /// Creates a location whose threads stay in this process's namespace and take their sockets from `sockets`.
-    pub fn with_sockets(sockets: Sockets, name: &str, threads: usize) -> Result<Self> {
+    pub(crate) fn with_sockets(sockets: Sockets, name: &str, threads: usize) -> Result<Self> {
         Self::with_threads(name, threads, sockets, wake_promptly)
     }
 
@@ -132,8 +132,9 @@ fn cannot_enter(error: std::io::Error) -> Error {
 mod tests {
     use std::cell::Cell;
 
+    use recorder_system::runtime;
+
     use super::*;
-    use crate::system::runtime;
 
     #[test]
     fn tasks_run_on_threads_that_have_entered_the_location_and_end_with_it() {

@@ -6,19 +6,19 @@ use std::future::ready;
 use std::path::PathBuf;
 
 use futures_util::future::BoxFuture;
+use recorder_faults::docker::Engine;
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::ProcessKind;
+use recorder_system::error::{Error, Result};
 use run_folder::manifest::MemberHost;
 
 use super::network_location::NetworkLocation;
 use crate::discovery::local_process::LocalProcess;
-use crate::docker::Engine;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::filled_data::FilledData;
 use crate::etcd::member_processes::MemberProcesses;
-use crate::faults::Mechanism;
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::placement::Site;
-use crate::faults::protocol::ProcessKind;
-use crate::system::error::{Error, Result};
 
 /// What a cluster's members run on. Members are named by their index. Dropping it stops what it started.
 pub trait Platform: Debug + Send + Sync {

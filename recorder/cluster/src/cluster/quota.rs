@@ -4,12 +4,12 @@
 use std::time::Duration;
 
 use etcd_client::{Client, StatusResponse};
+use recorder_system::error::{Error, Result};
+use recorder_system::units::bytes_in_words;
 use tokio::task::JoinSet;
 
 use super::Cluster;
 use crate::etcd::quota::{FULL_NEXT_STEP, Quota};
-use crate::system::error::{Error, Result};
-use crate::system::units::bytes_in_words;
 use crate::transport::client;
 
 /// Pause between two checks.

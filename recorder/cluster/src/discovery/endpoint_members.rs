@@ -2,15 +2,15 @@
 
 use std::collections::{BTreeMap, HashMap};
 
+use recorder_system::address::Address;
+use recorder_system::error::Result;
+use recorder_system::printable;
 use run_folder::spec::Backend;
 
 use crate::access::credentials::Credentials;
 use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, hexadecimal};
 use crate::discovery::query::{self, Answer};
 use crate::discovery::survey::Survey;
-use crate::system::address::Address;
-use crate::system::error::Result;
-use crate::system::printable;
 use crate::transport::addresses::{self, Endpoint};
 use crate::transport::sockets::Sockets;
 

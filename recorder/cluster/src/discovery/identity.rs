@@ -1,6 +1,6 @@
 //! Checks whether members form one cluster, from the ids that they report.
 
-use crate::system::error::Error;
+use recorder_system::error::Error;
 /// The ids that a member reports.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Identity {
@@ -14,12 +14,12 @@ pub struct Identity {
 
 /// Whether several members are independent clusters of one: each lists only itself. The ids do not show it, because all
 /// members that are started without `--initial-cluster` have the same ones.
-pub fn are_alone(members: &[Identity]) -> bool {
+pub(crate) fn are_alone(members: &[Identity]) -> bool {
     members.len() > 1 && members.iter().all(|its| its.listed == 1)
 }
 
 /// Returns why these members do not form one cluster; `None` when they do, or when nothing contradicts it.
-pub fn problem(members: &[(&str, Identity)]) -> Option<Error> {
+pub(crate) fn problem(members: &[(&str, Identity)]) -> Option<Error> {
     let names = |of: &dyn Fn(&Identity) -> bool| {
         let names: Vec<_> = members.iter().filter(|(_, its)| of(its)).map(|(name, _)| *name).collect();
         names.join(", ")

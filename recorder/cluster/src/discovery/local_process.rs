@@ -8,10 +8,9 @@ use nix::sys::socket::{UnixAddr, getsockopt, sockopt};
 use procfs::ProcResult;
 use procfs::net::{TcpNetEntry, TcpState};
 use procfs::process::{FDTarget, Process, all_processes};
-
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
-use crate::system::is_own_address;
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
+use recorder_system::is_own_address;
 
 /// The end of the path of the database that every member keeps open, and no gateway or proxy has.
 const DATABASE: &str = "member/snap/db";
@@ -109,7 +108,7 @@ fn has_socket(files: &[FDTarget], socket: &TcpNetEntry) -> bool {
 
 /// Returns the TCP sockets in a process's network namespace that are in `state`; none if the process has exited.
 /// IPv4 addresses that are mapped into IPv6 are returned as IPv4.
-pub(crate) fn tcp_sockets(process: ProcResult<Process>, state: TcpState) -> Vec<TcpNetEntry> {
+pub fn tcp_sockets(process: ProcResult<Process>, state: TcpState) -> Vec<TcpNetEntry> {
     let Ok(process) = process else { return Vec::new() };
     // A kernel without IPv6 has no second list.
     let mut sockets: Vec<_> = [process.tcp(), process.tcp6()].into_iter().flatten().flatten().collect();

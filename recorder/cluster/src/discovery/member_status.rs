@@ -1,9 +1,13 @@
 //! The status of a cluster and its members, one row a member, for every backend.
 
+pub mod fixtures;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
 
 use chrono::{DateTime, Utc};
+use recorder_system::address::Address;
+use recorder_system::printable;
 use run_folder::spec::Backend;
 use serde::{Deserialize, Serialize};
 
@@ -11,8 +15,6 @@ use super::identity::{self, Identity};
 use super::query::Answer;
 use crate::etcd::action::Condition;
 use crate::etcd::problem::{self, Problem};
-use crate::system::address::Address;
-use crate::system::printable;
 
 /// Status of a cluster and its members at one moment.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,10 +77,10 @@ pub struct MemberStatusRow {
     pub problem: Option<Problem>,
     /// Alarms that it reports: etcd's id of the member that raises it, and the alarm.
     #[serde(skip)]
-    pub(crate) reported: Vec<(String, String)>,
+    pub reported: Vec<(String, String)>,
     /// The ids that it reports.
     #[serde(skip)]
-    pub(crate) identity: Identity,
+    pub identity: Identity,
 }
 
 /// A member's role in its cluster.
@@ -174,7 +176,7 @@ pub fn hexadecimal(id: u64) -> String {
 }
 
 /// Splits the errors that a member reports into alarms, which are those of all members, and the rest.
-pub(crate) fn alarms_and_others(errors: &[String]) -> (Vec<(String, String)>, Vec<String>) {
+pub fn alarms_and_others(errors: &[String]) -> (Vec<(String, String)>, Vec<String>) {
     let (mut alarms, mut others) = (Vec::new(), Vec::new());
     for error in errors {
         let id = |whose: &str| whose.trim().strip_prefix("memberID:")?.parse().ok().map(hexadecimal);
@@ -270,43 +272,9 @@ impl ClusterStatus {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
+    use super::fixtures::{rows, status};
     use super::*;
-
-    /// Rows of three members: etcd0 leads, etcd1 is 34 entries behind, etcd2 does not answer.
-    pub(crate) fn rows() -> Vec<MemberStatusRow> {
-        let leader = MemberStatusRow {
-            member: "etcd0".into(),
-            member_id: Some("a0".into()),
-            cluster_id: Some("c".into()),
-            address: "10.77.0.2:2379".into(),
-            listener: Some("127.0.0.1:2379".into()),
-            role: Role::Leader,
-            raft_term: Some(2),
-            leader_id: Some("a0".into()),
-            raft_index: Some(1234),
-            raft_applied_index: Some(1234),
-            db_size_bytes: Some(20_480),
-            version: Some("3.4.23".into()),
-            ..MemberStatusRow::default()
-        };
-        let follower = MemberStatusRow {
-            member: "etcd1".into(),
-            member_id: Some("a1".into()),
-            address: "10.77.1.2:2379".into(),
-            listener: Some("127.0.0.1:2380".into()),
-            role: Role::Follower,
-            raft_index: Some(1200),
-            raft_applied_index: Some(1199),
-            ..leader.clone()
-        };
-        vec![leader, follower, MemberStatusRow::unreachable("etcd2", "10.77.2.2:2379", "connection refused".into())]
-    }
-
-    /// The status that these rows make.
-    pub(crate) fn status(rows: Vec<MemberStatusRow>) -> ClusterStatus {
-        ClusterStatus::new(DateTime::UNIX_EPOCH, Backend::Sandbox, String::new(), rows, &BTreeMap::new())
-    }
 
     #[test]
     fn the_lag_is_counted_from_the_leader_of_the_highest_term() {

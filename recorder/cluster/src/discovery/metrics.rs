@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use futures_util::future::join_all;
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
 use telemetry::metrics::{Metric, samples_with_prefix};
 
 use crate::access::Access;
 use crate::access::TlsProblem;
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
 use crate::transport::addresses::{self, Endpoint};
 use crate::transport::http;
 use crate::transport::sockets::Sockets;
@@ -87,7 +87,7 @@ impl MetricsSource {
     }
 
     /// Fetches the page. The error names the address.
-    pub async fn fetch(&self, timeout: Duration) -> std::result::Result<MetricsPage, String> {
+    pub(crate) async fn fetch(&self, timeout: Duration) -> std::result::Result<MetricsPage, String> {
         self.fetch_with_pause(timeout, ready(())).await
     }
 

@@ -5,11 +5,11 @@ use std::time::{Duration, Instant};
 use etcd_client::{MemberListResponse, StatusResponse};
 use futures_util::future::join_all;
 use futures_util::stream::{FuturesUnordered, StreamExt};
+use recorder_system::address::Address;
+use recorder_system::error::Error;
 
 use super::identity::Identity;
 use super::refusal;
-use crate::system::address::Address;
-use crate::system::error::Error;
 use crate::transport::client::{client, member_id, status, within};
 use crate::transport::sockets::Sockets;
 

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use etcd_client::{Compare, CompareOp, Txn, TxnOp};
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::access::rights::Request;
 use crate::access::{Protocol, TlsProblem};
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
 use crate::transport::client::{client, reason};
 use crate::transport::sockets::Sockets;
 
@@ -25,7 +25,7 @@ const NEEDS_USER: [&str; 2] = ["user name is empty", "invalid auth token"];
 const WRONG_USER: &str = "authentication failed";
 
 /// Returns why a member that does not answer refuses this client for good: it expects TLS, or other certificates.
-pub async fn tls_problem(sockets: &Sockets, address: Address) -> Option<TlsProblem> {
+pub(crate) async fn tls_problem(sockets: &Sockets, address: Address) -> Option<TlsProblem> {
     let is_tls = sockets.access().is_tls(address);
     let asked = async {
         let mut stream = sockets.open(address, Protocol::Grpc).await?;
@@ -58,7 +58,7 @@ fn access_problem(reason: &str, key: &[u8]) -> Option<Error> {
 }
 
 /// Returns what to do if a member's answer to a status request asks for a user, another one, or one with more rights.
-pub fn user_problem(reason: &str) -> Option<Error> {
+pub(crate) fn user_problem(reason: &str) -> Option<Error> {
     if NEEDS_USER.iter().any(|part| reason.contains(part)) {
         Some(Error::new(format!("etcd requires authentication ({reason})")).hint("add --user NAME"))
     } else if reason.contains(WRONG_USER) {

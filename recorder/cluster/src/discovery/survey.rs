@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
+use recorder_system::printable;
 
 use super::member_status::hexadecimal;
 use super::metrics::MetricsSource;
 use super::query::{self, Answer};
 use crate::access::Access;
-use crate::system::printable;
 use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
 

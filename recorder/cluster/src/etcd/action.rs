@@ -3,9 +3,8 @@
 use std::fmt;
 use std::time::Duration;
 
+use recorder_system::error::{Error, Result};
 use serde::{Deserialize, Serialize};
-
-use crate::system::error::{Error, Result};
 
 /// The flag of etcd that [`shutdown_timeout`] depends on.
 pub const ELECTION_TIMEOUT_FLAG: &str = "election-timeout";
@@ -27,7 +26,7 @@ pub const fn request_timeout(election_timeout: Duration) -> Duration {
 }
 
 /// Returns the time limit for a member's clean shutdown, given its value of [`ELECTION_TIMEOUT_FLAG`], if it has one.
-pub fn shutdown_timeout(election_timeout_ms: Option<&str>) -> Duration {
+pub(crate) fn shutdown_timeout(election_timeout_ms: Option<&str>) -> Duration {
     let election_timeout = match election_timeout_ms.map(str::parse) {
         None => ELECTION_TIMEOUT_DEFAULT,
         Some(Ok(ms)) => Duration::from_millis(ms).min(ELECTION_TIMEOUT_MAX),

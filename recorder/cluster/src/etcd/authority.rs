@@ -8,14 +8,13 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair, KeyUsagePurpose};
-
-use crate::system::error::{Error, Result};
+use recorder_system::error::{Error, Result};
 
 const CERTIFICATE_FILE: &str = "ca.pem";
 
 /// An authority whose key exists only in memory.
 #[derive(Debug)]
-pub(crate) struct Authority(CertifiedIssuer<'static, KeyPair>);
+pub struct Authority(CertifiedIssuer<'static, KeyPair>);
 
 /// The certificate that a member shows to its clients, and its key, as PEM.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,7 +37,7 @@ impl Authority {
     }
 
     /// Returns the file with the authority's certificate, if the cluster with this data folder has one.
-    pub(crate) fn certificate_file(data: &Path) -> Option<PathBuf> {
+    pub fn certificate_file(data: &Path) -> Option<PathBuf> {
         data.join(CERTIFICATE_FILE).canonicalize().ok()
     }
 

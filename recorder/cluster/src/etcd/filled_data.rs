@@ -5,11 +5,11 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io;
 use std::path::{Path, PathBuf};
 
+use recorder_system::error::{Error, Result};
+use recorder_system::etcd_flags::{USERS, is_set};
 use run_folder::spec::DatabaseSpec;
 
 use super::Program;
-use crate::system::error::{Error, Result};
-use crate::system::etcd_flags::{USERS, is_set};
 
 /// Data of all members, each in a folder of its name; absent until a run has filled the database.
 #[derive(Debug, Clone)]

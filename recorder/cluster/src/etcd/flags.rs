@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::process::Stdio;
 
+use recorder_system::error::{Error, Result};
+use recorder_system::etcd_flags::{self, EXPERIMENTAL, UNKNOWN_FLAG};
 use run_folder::shell::quoted;
 use run_folder::units::{Quantity, Unit};
 
 use super::Program;
-use crate::system::error::{Error, Result};
-use crate::system::etcd_flags::{self, EXPERIMENTAL, UNKNOWN_FLAG};
 
 const FEATURE_GATES: &str = "feature-gates";
 /// Obsolete flags that etcd accepts and ignores, in newer versions without a warning.

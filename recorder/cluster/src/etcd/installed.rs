@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 use itertools::Itertools;
+use recorder_system::error::{Error, Result};
+use recorder_system::{programs, reporter};
 use run_folder::known_faults::version_numbers;
 
 use super::Program;
-use crate::system::error::{Error, Result};
-use crate::system::{programs, reporter};
 
 /// Folder below the user's data folder in which releases of etcd can be unpacked.
 const RELEASES: &str = "laggard/etcd";

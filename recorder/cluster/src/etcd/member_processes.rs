@@ -6,14 +6,14 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::Instant;
 
 use nix::sys::signal::Signal;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_system::error::{Error, Result};
+use recorder_system::{lock, reporter};
 use tracing::debug;
 
 use super::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
 use super::problem::Problem;
 use super::process::Process;
-use crate::faults::fault_process::FaultProcess;
-use crate::system::error::{Error, Result};
-use crate::system::{lock, reporter};
 
 const END_POLL: std::time::Duration = std::time::Duration::from_millis(10);
 

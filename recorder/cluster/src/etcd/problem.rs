@@ -12,7 +12,7 @@ pub struct Problem {
     pub alarms: Vec<String>,
     /// The other causes, the most important first.
     pub causes: Vec<String>,
-    /// A quotation from its log, as [`crate::docker::logs::quoted`] returns it.
+    /// A quotation from its log, as [`recorder_faults::docker::logs::quoted`] returns it.
     pub log: String,
 }
 

@@ -11,19 +11,19 @@ use nix::sys::prctl;
 use nix::sys::signal::{Signal, killpg};
 use nix::sys::statvfs::statvfs;
 use nix::unistd::Pid;
+use recorder_faults::docker::logs;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::seccomp::slow_disk::Supervisor;
+use recorder_faults::sandbox::network::NetNamespace;
+use recorder_system::error::{Error, Result};
+use recorder_system::process_stat::ProcessStat;
+use recorder_system::units::bytes_in_words;
 use tracing::debug;
 
 use super::action::Condition;
 use super::authority::MemberCertificate;
 use super::problem::Problem;
 use super::{Program, installed};
-use crate::docker::logs;
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::seccomp::slow_disk::Supervisor;
-use crate::sandbox::network::NetNamespace;
-use crate::system::error::{Error, Result};
-use crate::system::process_stat::ProcessStat;
-use crate::system::units::bytes_in_words;
 
 /// Number of bytes that are read from the end of a log for an error message.
 const LOG_BYTES_READ: u64 = 64 * 1024;
@@ -255,7 +255,7 @@ fn end_with_this_thread(command: &mut Command) {
 }
 
 /// Returns the user and the group that this process had before sudo made it root.
-pub(crate) fn login_user() -> Option<(u32, u32)> {
+pub fn login_user() -> Option<(u32, u32)> {
     let id = |name: &str| std::env::var(name).ok()?.parse().ok();
     Some((id("SUDO_UID")?, id("SUDO_GID")?))
 }

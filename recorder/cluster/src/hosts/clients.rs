@@ -12,6 +12,10 @@ use std::process::Output;
 use std::sync::Arc;
 
 use openssh::Stdio;
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
+use recorder_system::signals::{self, Signals, first_signal, unless_interrupted};
 use tokio::sync::watch;
 use tracing::debug;
 
@@ -21,10 +25,6 @@ use self::forwarding::Forwarding;
 use super::route::VARIABLE;
 use super::ssh::{Prepared, Program, Ssh, scratch};
 use crate::etcd;
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
-use crate::system::signals::{self, Signals, first_signal, unless_interrupted};
 
 /// Runs `env` with the remaining arguments in the folder `$1`. SSH forwards no signals, so the command receives SIGINT
 /// when standard input closes, which includes a lost connection.

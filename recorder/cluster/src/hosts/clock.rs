@@ -6,7 +6,7 @@
 
 use std::sync::Mutex;
 
-use crate::system::lock;
+use recorder_system::lock;
 
 /// Largest difference between the speeds of two clocks, each of which the kernel corrects by up to 500 ppm.
 const DRIFT: f64 = 0.001;

@@ -11,6 +11,15 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use futures_util::future::BoxFuture;
+use recorder_faults::docker::logs;
+use recorder_faults::faults::connections::Connection as TcpConnection;
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::protocol as fault;
+use recorder_system::clock::{monotonic_ns, unix_ns};
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
+use recorder_system::messages::Connection;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 use tokio::sync::oneshot;
@@ -20,16 +29,7 @@ use super::clock::HostClock;
 use super::protocol::{Answer, Begin, Connected, HostFacts, HostState, Line, Request, Start};
 use super::route::{self, Route};
 use super::ssh::{Program, RemoteProcess, Ssh};
-use crate::docker::logs;
 use crate::etcd::action::{ACTION_TIMEOUT, ForcedKill, MemberAction};
-use crate::faults::connections::Connection as TcpConnection;
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::protocol as fault;
-use crate::system::clock::{monotonic_ns, unix_ns};
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
-use crate::system::messages::Connection;
 use crate::transport::sockets::RemoteObserver;
 
 /// Interval between two questions for the host's time.

@@ -6,12 +6,12 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
+use recorder_system::error::Error;
 use run_folder::manifest;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::etcd::action::MemberAction;
-use crate::system::error::Error;
 
 /// One message of a conversation. The recorder begins each with a [`Request`] and a new number. Most end with one answer;
 /// that with a fault process goes on until both ends have sent a line without a message. In conversation 0 the recorder sends

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::PathBuf;
 
+use recorder_system::error::{Error, Result};
 use serde::{Deserialize, Serialize};
-
-use crate::system::error::{Error, Result};
 
 /// Variable with the routes to the hosts by name, as JSON.
 pub(super) const VARIABLE: &str = "LAGGARD_HOSTS";

@@ -14,6 +14,12 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::{self, Mechanism, connections, leftovers};
+use recorder_system::clock::{monotonic_ns, unix_ns};
+use recorder_system::data_dir::{self, DataDir};
+use recorder_system::error::{Error, Result};
+use recorder_system::{CLIENT_PORT, PEER_PORT, host_info, runtime};
 use serde::Serialize;
 use serde_json::Value;
 use strum::VariantArray;
@@ -24,12 +30,6 @@ use crate::etcd;
 use crate::etcd::action::{ForcedKill, MemberAction};
 use crate::etcd::member_processes::MemberProcesses;
 use crate::etcd::process::{Process, login_user};
-use crate::faults::fault_process::FaultProcess;
-use crate::faults::{self, Mechanism, connections, leftovers};
-use crate::system::clock::{monotonic_ns, unix_ns};
-use crate::system::data_dir::{self, DataDir};
-use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, PEER_PORT, host_info, runtime};
 
 /// Time limit for an earlier process of a recorder to end.
 const LOCK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -39,7 +39,7 @@ pub(crate) const LOG_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Serves the recorder at standard input and output. Returns the exit code.
 pub fn serve() -> Result<u8> {
-    crate::system::scheduling::wake_promptly();
+    recorder_system::scheduling::wake_promptly();
     // Not through `Stdin`, whose buffer hides what has arrived.
     let input = io::stdin().as_fd().try_clone_to_owned();
     let mut input = BufReader::new(File::from(input.map_err(|error| no_input(&error.to_string()))?));

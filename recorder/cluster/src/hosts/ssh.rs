@@ -13,15 +13,15 @@ use std::time::Duration;
 
 use openssh::{Child, ControlPersist, KnownHosts, Session, SessionBuilder, Stdio};
 use rand::RngExt;
+use recorder_system::data_dir::{self, DataDir};
+use recorder_system::error::{Error, Result};
+use recorder_system::{CLIENT_PORT, runtime_folder};
 use run_folder::shell::quoted;
 use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 use tracing::debug;
 
 use super::route::Route;
-use crate::system::data_dir::{self, DataDir};
-use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, runtime_folder};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const ALIVE_INTERVAL: Duration = Duration::from_secs(4);

@@ -4,12 +4,12 @@ use std::net::{Ipv6Addr, SocketAddr, ToSocketAddrs};
 use std::path::Path;
 
 use nix::sys::socket::UnixAddr;
+use recorder_system::CLIENT_PORT;
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
 
 use crate::access::Access;
 use crate::access::credentials::Credentials;
-use crate::system::CLIENT_PORT;
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
 
 /// The port at which kubeadm, k3s and RKE2 serve etcd's metrics.
 const METRICS_PORT: u16 = 2381;

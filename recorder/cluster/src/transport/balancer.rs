@@ -7,12 +7,12 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_system::lock;
 use tokio::sync::Notify;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::channel::Channel;
 use super::unary::UnaryClient;
-use crate::system::lock;
 
 // gRPC's backoff between attempts to connect.
 const BACKOFF_FIRST: Duration = Duration::from_secs(1);

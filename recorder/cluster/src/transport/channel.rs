@@ -24,6 +24,9 @@ use hyper::body::{Bytes, Frame};
 use hyper::http::request::Parts as Head;
 use hyper::http::uri::{Authority, Parts, Scheme};
 use hyper::{Request, Response, StatusCode, Uri};
+use recorder_system::address::Address;
+use recorder_system::clock::monotonic_ns;
+use recorder_system::lock;
 use run_folder::spec::KEEPALIVE_TIMEOUT_MS;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
@@ -38,9 +41,6 @@ use tracing::debug;
 use super::http2_stream::Http2Stream;
 use super::sockets::Sockets;
 use crate::access::Protocol;
-use crate::system::address::Address;
-use crate::system::clock::monotonic_ns;
-use crate::system::lock;
 
 /// Bytes that a member may send before they are read, for each request and in total.
 const REQUEST_WINDOW_BYTES: u32 = 2 << 20;

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use etcd_client::{Client, ResponseHeader, StatusResponse};
+use recorder_system::address::Address;
+use recorder_system::error;
+use recorder_system::error::Error;
+use recorder_system::printable;
 
 use super::sockets::Sockets;
 use super::unary::{Keepalive, UnaryClient};
 use crate::access::TlsProblem;
-use crate::system::address::Address;
-use crate::system::error;
-use crate::system::error::Error;
-use crate::system::printable;
 
 /// How etcd and its gRPC server begin their errors for a request that exceeds `--max-request-bytes`.
 pub const TOO_LARGE_MESSAGES: [&str; 2] =

@@ -6,11 +6,11 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::body::Bytes;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use recorder_system::address::Address;
 use tower::BoxError;
 
 use super::sockets::Sockets;
 use crate::access::{Protocol, Stream};
-use crate::system::address::Address;
 
 /// Limit on a page, since an address that a user names may serve anything.
 const PAGE_BYTES_MAX: usize = 32 << 20;
@@ -21,7 +21,7 @@ pub async fn get(sockets: &Sockets, address: Address, path: &str) -> Result<Resp
 }
 
 /// As [`get`], but awaits `pause` between the response's head and its body.
-pub async fn get_with_pause(
+pub(crate) async fn get_with_pause(
     sockets: &Sockets,
     address: Address,
     path: &str,

@@ -7,12 +7,12 @@ use std::sync::atomic::{AtomicI64, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use recorder_system::clock::monotonic_ns;
 use tokio::io::{AsyncRead, AsyncWrite, BufWriter, ReadBuf};
 use tokio::sync::watch;
 use tokio::time::{Sleep, sleep};
 
 use crate::access::Stream;
-use crate::system::clock::monotonic_ns;
 
 /// Room for frames that leave together.
 const BUFFER_BYTES: usize = 32 * 1024;
@@ -91,12 +91,12 @@ impl AsyncWrite for Http2Stream {
 
 #[cfg(test)]
 mod tests {
+    use recorder_system::runtime;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::{TcpListener, TcpStream};
     use tokio_util::either::Either;
 
     use super::*;
-    use crate::system::runtime;
 
     #[test]
     fn only_the_answer_to_a_measuring_ping_is_held_back() {

@@ -12,6 +12,7 @@ use hyper::body::Bytes;
 use hyper::header::{HeaderMap, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Request, Response};
+use recorder_system::address::Address;
 use tokio::sync::oneshot;
 use tonic::body::Body;
 use tonic::{Code, Status};
@@ -22,7 +23,6 @@ use tracing::debug;
 use super::channel::Channel;
 use crate::access::credentials::Secret;
 use crate::access::user::{LastLogin, Login, Tokens, User};
-use crate::system::address::Address;
 
 /// etcd's error message where authentication is off, so that no token is needed.
 const NOT_ENABLED: &str = "authentication is not enabled";

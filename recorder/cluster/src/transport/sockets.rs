@@ -11,14 +11,14 @@ use std::{io, net};
 
 use futures_util::future::BoxFuture;
 use nix::sys::socket::{setsockopt, sockopt};
+use recorder_faults::faults::connections::{self, Connection};
+use recorder_system::address::Address;
+use recorder_system::clock::monotonic_ns;
 use run_folder::spec::CongestionControl;
 use tokio::net::{TcpSocket, TcpStream, UnixStream};
 use tokio_util::either::Either;
 
 use crate::access::{Access, Protocol, Stream};
-use crate::faults::connections::{self, Connection};
-use crate::system::address::Address;
-use crate::system::clock::monotonic_ns;
 
 /// A process in another network namespace of this machine that creates sockets there.
 pub trait SocketLender: Debug + Send + Sync {
@@ -57,12 +57,12 @@ impl Sockets {
     }
 
     /// Sockets that an agent lends.
-    pub fn lent(agent: Arc<dyn SocketLender>, access: Access) -> Self {
+    pub(crate) fn lent(agent: Arc<dyn SocketLender>, access: Access) -> Self {
         Self { agent: Some(agent), access, ..Self::default() }
     }
 
     /// Sockets for requests to the member on this host, with what is measured there.
-    pub fn at_host(host: Arc<dyn RemoteObserver>, access: Access) -> Self {
+    pub(crate) fn at_host(host: Arc<dyn RemoteObserver>, access: Access) -> Self {
         Self { host: Some(host), access, ..Self::default() }
     }
 
@@ -72,12 +72,12 @@ impl Sockets {
     }
 
     /// Asks for a congestion control on each socket, for clients in a network whose routes are not Laggard's.
-    pub fn with_congestion_control(self, congestion_control: Option<CongestionControl>) -> Self {
+    pub(crate) fn with_congestion_control(self, congestion_control: Option<CongestionControl>) -> Self {
         Self { congestion_control, ..self }
     }
 
     /// Whether the sockets belong to an agent's namespace instead of the calling thread's.
-    pub fn is_lent(&self) -> bool {
+    pub(crate) fn is_lent(&self) -> bool {
         self.agent.is_some()
     }
 

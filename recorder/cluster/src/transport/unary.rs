@@ -14,14 +14,14 @@ use hyper::http::request::Parts;
 use hyper::http::uri::PathAndQuery;
 use hyper::{Method, Request};
 use prost::Message;
+use recorder_system::address::Address;
+use recorder_system::error::{self, Error};
 use tonic::Status;
 
 use super::channel::Channel;
 pub use super::channel::{ConnectError, Keepalive};
 use super::login::UserChannel;
 use super::sockets::Sockets;
-use crate::system::address::Address;
-use crate::system::error::{self, Error};
 
 /// Before each message, gRPC has a byte that says whether it is compressed, and four with its length.
 const PREFIX_BYTES: usize = 5;

@@ -5,11 +5,11 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use itertools::Itertools;
+use recorder_system::error::{Error, Result};
 use run_folder::spec::{AppSpec, Copies, ProbeSpec, ProgramSpec};
 
 use super::launcher::find_program;
 use super::{log, placeholders};
-use crate::system::error::{Error, Result};
 
 /// The names and files of the applications that come with the recorder.
 pub const SHIPPED: [(&str, &str); 3] = [
@@ -231,7 +231,7 @@ fn probes(spec: &AppSpec) -> impl Iterator<Item = &ProbeSpec> {
 }
 
 /// Returns all commands of an application.
-pub fn commands(spec: &AppSpec) -> impl Iterator<Item = &Vec<String>> {
+pub(crate) fn commands(spec: &AppSpec) -> impl Iterator<Item = &Vec<String>> {
     let programs = spec.programs.iter().map(|program| &program.command);
     spec.setup
         .iter()
@@ -247,7 +247,7 @@ fn program_texts(spec: &AppSpec) -> impl Iterator<Item = &String> {
 }
 
 /// Whether an application is told to keep its keys below `{prefix}`.
-pub fn uses_prefix(spec: &AppSpec) -> bool {
+pub(crate) fn uses_prefix(spec: &AppSpec) -> bool {
     program_texts(spec).any(|text| placeholders::has_prefix(text))
 }
 

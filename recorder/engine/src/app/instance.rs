@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use itertools::Itertools;
+use recorder_system::clock::monotonic_ns;
+use recorder_system::lock;
 use run_folder::spec::{ProgramSpec, Time};
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -18,8 +20,6 @@ use super::launcher::PreparedCommand;
 use super::log::Log;
 use super::output::Output;
 use super::reporter::{InstanceName, Reporter};
-use crate::system::clock::monotonic_ns;
-use crate::system::lock;
 
 /// Time limit for the rest of a log after an exit. Its pipe stays open only if the keeper was killed.
 const LOG_DRAIN: Duration = Duration::from_secs(5);

@@ -15,9 +15,8 @@ use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{Pid, getegid, geteuid, getpid};
-
-use crate::system::error::Error;
-use crate::system::reporter;
+use recorder_system::error::Error;
+use recorder_system::reporter;
 
 /// The exit code of shells for a program that cannot be started.
 const NOT_STARTED: u8 = 127;

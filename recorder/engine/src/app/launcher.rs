@@ -13,6 +13,10 @@ use std::time::Duration;
 use itertools::Itertools;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, User, getegid, geteuid};
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::etcd::process::login_user;
+use recorder_system::error::{Error, Result};
+use recorder_system::{log_tail, programs};
 use run_folder::spec::AppSpec;
 use tokio::io::AsyncReadExt;
 use tokio::process::{Child, ChildStdin, Command};
@@ -20,10 +24,6 @@ use tokio::process::{Child, ChildStdin, Command};
 use super::log::printable;
 use super::placeholders::Placeholders;
 use super::secrets::{self, Ending};
-use crate::cluster::Cluster;
-use crate::etcd::process::login_user;
-use crate::system::error::{Error, Result};
-use crate::system::{log_tail, programs};
 
 /// The ids of the user and the group `nobody`.
 const NOBODY: (u32, u32) = (65534, 65534);
@@ -69,7 +69,7 @@ fn extra_folders(spec: &AppSpec) -> Vec<PathBuf> {
 }
 
 /// Finds a program of an application on `PATH`, or in the folders that the application adds.
-pub fn find_program(spec: &AppSpec, name: &str) -> Option<PathBuf> {
+pub(crate) fn find_program(spec: &AppSpec, name: &str) -> Option<PathBuf> {
     programs::find(name).or_else(|| {
         extra_folders(spec).into_iter().map(|folder| folder.join(name)).find(|path| programs::is_executable(path))
     })

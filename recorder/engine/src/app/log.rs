@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock, Mutex};
 
 use itertools::Itertools;
+use recorder_system::clock::{monotonic_ns, unix_ns};
+use recorder_system::error::{Error, Result};
+use recorder_system::{lock, log_tail};
 use regex::bytes::{Regex, RegexBuilder};
 use run_folder::spec::Election;
 use serde::Deserialize;
@@ -14,9 +17,6 @@ use serde::Deserialize;
 use super::output::strip_colours;
 use super::reporter::{InstanceName, Reporter};
 use super::secrets::{self, Ending};
-use crate::system::clock::{monotonic_ns, unix_ns};
-use crate::system::error::{Error, Result};
-use crate::system::{lock, log_tail};
 
 /// Limit on the beginning of a log that is kept. Writing more would slow down the disk that etcd uses.
 const FILE_MIB_MAX: u64 = 16;

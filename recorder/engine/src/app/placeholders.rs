@@ -7,15 +7,15 @@ use std::path::{Path, PathBuf};
 use std::sync::{LazyLock, Mutex};
 
 use itertools::Itertools;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::cluster::Cluster;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use regex::bytes::Regex;
 use strum::{EnumString, VariantNames};
 
 use super::log::compile;
 use super::secrets;
-use crate::access::credentials::Credentials;
-use crate::cluster::Cluster;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// The value of `{prefix}`. Keys below it are removed from a cluster that outlives the run.
 pub const KEY_PREFIX: &str = "/laggard-app/";

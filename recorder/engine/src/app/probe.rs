@@ -6,6 +6,11 @@ use std::sync::Arc;
 use hyper::body::Bytes;
 use hyper::header::HOST;
 use hyper::{Request, Uri};
+use recorder_cluster::access::{Access, Protocol};
+use recorder_cluster::transport::http;
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_system::clock::RunClock;
+use recorder_system::error::{Error, Result};
 use run_folder::AppRow;
 use run_folder::app::{AppKind, AppOutcome};
 use run_folder::spec::ProbeSpec;
@@ -15,11 +20,6 @@ use tokio::task::JoinSet;
 use super::launcher::{Launcher, PreparedCommand};
 use super::log::excerpt;
 use super::reporter::Reporter;
-use crate::access::{Access, Protocol};
-use crate::system::clock::RunClock;
-use crate::system::error::{Error, Result};
-use crate::transport::http;
-use crate::transport::sockets::Sockets;
 
 /// Default requests per second, and the limit on outstanding ones of each copy of a probe.
 const HTTP_RATE: f64 = 10.0;

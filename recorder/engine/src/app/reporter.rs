@@ -4,6 +4,9 @@ use std::fmt;
 use std::process::ExitStatus;
 use std::sync::Mutex;
 
+use recorder_system::clock::{RunClock, monotonic_ns};
+use recorder_system::error::Error;
+use recorder_system::lock;
 use run_folder::AppRow;
 use run_folder::app::{AppKind, AppOutcome};
 use tokio::sync::watch;
@@ -12,9 +15,6 @@ use super::launcher::describe_exit;
 use super::log::ReportedOperation;
 use super::secrets;
 use crate::recording::RowSink;
-use crate::system::clock::{RunClock, monotonic_ns};
-use crate::system::error::Error;
-use crate::system::lock;
 
 /// Limit on the rows that the programs cause in one run, which bounds the disk space that they take.
 const ROWS_MAX: u64 = 2_000_000;

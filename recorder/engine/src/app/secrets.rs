@@ -7,13 +7,13 @@ use std::sync::{LazyLock, Mutex, OnceLock};
 
 use base64::prelude::{BASE64_STANDARD_NO_PAD, Engine};
 use itertools::Itertools;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use regex::bytes::{Regex, RegexBuilder};
 use run_folder::spec::{AppSpec, ProbeSpec};
 
 use super::{definition, placeholders, url_passwords};
-use crate::access::credentials::Credentials;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Environment variables whose names end like this hold secrets.
 const SUFFIXES: [&str; 6] = ["PASSWORD", "PASSWD", "SECRET", "TOKEN", "API_KEY", "ACCESS_KEY"];

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use run_folder::spec::{AppSpec, ProbeSpec, ProgramSpec};
 use tokio::time::{Instant, sleep, timeout_at};
 
@@ -12,8 +14,6 @@ use super::launcher::Launcher;
 use super::log::{Log, Patterns};
 use super::probe::Probe;
 use super::reporter::{InstanceName, Reporter};
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 const READY_POLL: Duration = Duration::from_millis(200);
 

@@ -4,8 +4,7 @@ use std::collections::HashSet;
 use std::net::SocketAddr;
 
 use procfs::process::{FDTarget, Process, all_processes};
-
-use crate::faults::connections;
+use recorder_faults::faults::connections;
 
 /// A member counts as the only one in use if it has this share of the bytes.
 const CLEAR_SHARE: f64 = 2.0 / 3.0;

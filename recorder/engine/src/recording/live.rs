@@ -5,11 +5,10 @@ use std::sync::{Mutex, MutexGuard};
 use std::time::{Duration, Instant};
 
 use hdrhistogram::Histogram;
+use recorder_system::lock;
 use run_folder::Operation;
 use run_folder::manifest::Generator;
 use run_folder::operation::Outcome;
-
-use crate::system::lock;
 
 /// Upper limit of the histograms of latencies, in microseconds.
 const LATENCY_US_MAX: u64 = 600_000_000;
@@ -98,7 +97,7 @@ pub struct Recent {
 
 impl Live {
     /// Adds rows to the counts, those of the mix alone: an answer to a renewed lease says little about the others.
-    pub fn take_in(&self, operations: &[Operation]) {
+    pub(crate) fn take_in(&self, operations: &[Operation]) {
         let mut state = self.state();
         for operation in operations.iter().filter(|operation| operation.kind.is_of_mix()) {
             let measured = operation.intended_ns >= 0;
@@ -129,7 +128,7 @@ impl Live {
     }
 
     /// Whether operations were due well before this time, and none was acknowledged by then.
-    pub fn is_silent_until(&self, time_ns: i64) -> bool {
+    pub(crate) fn is_silent_until(&self, time_ns: i64) -> bool {
         let state = self.state();
         state.first_due_ns.saturating_add(ANSWER_NS) < time_ns && state.first_ok_ns >= time_ns
     }
@@ -144,7 +143,7 @@ impl Live {
     }
 
     /// Returns the longest lag since the last call, in microseconds. For a single caller, the sampler.
-    pub fn recent_lag_max_us(&self) -> f64 {
+    pub(crate) fn recent_lag_max_us(&self) -> f64 {
         std::mem::take(&mut self.state().recent_lag_max_ns) as f64 / 1000.0
     }
 
@@ -164,12 +163,12 @@ impl Live {
     }
 
     /// Adds the lag of an operation that only the generator delayed.
-    pub fn note_own_lag(&self, lag_ns: i64) {
+    pub(crate) fn note_own_lag(&self, lag_ns: i64) {
         lock(&self.generator).own_lag_ns.saturating_record(lag_ns.max(0).unsigned_abs());
     }
 
     /// Stores the share of time in which the clients' threads ran or waited for a CPU, in percent.
-    pub fn set_busy_percent(&self, percent: Option<f64>) {
+    pub(crate) fn set_busy_percent(&self, percent: Option<f64>) {
         lock(&self.generator).busy_percent = percent;
     }
 

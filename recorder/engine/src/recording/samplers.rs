@@ -12,16 +12,16 @@ use std::time::Duration;
 use member_logs::MemberLogs;
 use members::MemberSampler;
 use raw::MemberFiles;
+use recorder_cluster::cluster::Cluster;
+use recorder_system::clock::RunClock;
+use recorder_system::interference::InterferenceMeter;
+use recorder_system::{host_info, lock};
 use run_folder::Sample;
 use run_folder::interference::Interference;
 use run_folder::sample::metric;
 
-use crate::cluster::Cluster;
 use crate::recording::RowSink;
 use crate::recording::ticker::{Slot, Ticker};
-use crate::system::clock::RunClock;
-use crate::system::interference::InterferenceMeter;
-use crate::system::{host_info, lock};
 
 const RECORDER_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -5,15 +5,16 @@
 
 use std::time::Duration;
 
+use recorder_system::clock::RunClock;
+
 use super::RowSink;
-use crate::system::clock::RunClock;
 
 /// Longest wait for a response. A stalled cluster must still be sampled.
 const RESPONSE_WAIT: Duration = Duration::from_millis(15);
 
 /// A kind of periodic sample.
 #[derive(Debug, Clone, Copy)]
-pub enum Slot {
+pub(crate) enum Slot {
     /// The members' status, which is requested from all together so that their Raft indices can be compared.
     Status,
     /// The probes of links.
@@ -40,7 +41,7 @@ impl Slot {
 
 /// Times one periodic sample.
 #[derive(Debug)]
-pub struct Ticker {
+pub(crate) struct Ticker {
     slot: Slot,
     interval_ns: i64,
     clock: RunClock,
@@ -51,12 +52,12 @@ pub struct Ticker {
 
 impl Ticker {
     /// Creates a ticker for the run whose operations go to `sink`.
-    pub fn new(slot: Slot, interval: Duration, clock: RunClock, sink: &RowSink) -> Self {
+    pub(crate) fn new(slot: Slot, interval: Duration, clock: RunClock, sink: &RowSink) -> Self {
         Self { slot, interval_ns: interval.as_nanos() as i64, clock, sink: sink.clone(), due_ns: None }
     }
 
     /// Waits until the next sample is due. The first is due immediately, and missed ones are skipped.
-    pub async fn tick(&mut self) {
+    pub(crate) async fn tick(&mut self) {
         if let Some(due_ns) = self.due_ns {
             self.clock.sleep_until(due_ns).await;
             self.wait_for_response().await;
@@ -65,7 +66,7 @@ impl Ticker {
     }
 
     /// Waits for at least `duration`, between two steps of one sample.
-    pub async fn pause(&self, duration: Duration) {
+    pub(crate) async fn pause(&self, duration: Duration) {
         tokio::time::sleep(duration).await;
         self.wait_for_response().await;
     }

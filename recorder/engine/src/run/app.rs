@@ -1,13 +1,13 @@
 //! Starts and stops the application of a run, and removes its keys from a cluster that outlives it.
 
+use recorder_system::error::Result;
+use recorder_system::reporter;
+use recorder_system::signals::unless_interrupted;
 use run_folder::Manifest;
 
 use super::scenario::Scenario;
 use crate::app::{App, KEY_PREFIX, definition};
 use crate::run::PlannedRun;
-use crate::system::error::Result;
-use crate::system::reporter;
-use crate::system::signals::unless_interrupted;
 use crate::workload::cleanup;
 
 impl Scenario<'_> {

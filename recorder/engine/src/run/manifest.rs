@@ -1,16 +1,16 @@
 //! Fills in the manifest of a run: cluster, faults, machine, and how well the recorder itself kept up.
 
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::discovery::member_status::hexadecimal;
+use recorder_system::etcd_flags::{PEER_TLS, scheme};
+use recorder_system::host_info;
 use run_folder::known_faults;
 use run_folder::manifest::{self, Clock, Generator, Leaders, Manifest, Member, Rows, Status};
 use run_folder::spec::{Attachment, CongestionControl};
 
-use crate::cluster::Cluster;
-use crate::discovery::member_status::hexadecimal;
 use crate::recording::Recording;
 use crate::run::PlannedRun;
 use crate::run::timeline::Injected;
-use crate::system::etcd_flags::{PEER_TLS, scheme};
-use crate::system::host_info;
 use crate::workload::saturation;
 
 /// A workload that ended this long before its fault was healed leaves part of the window without load.
@@ -44,7 +44,7 @@ pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
 
 pub(super) fn cluster(manifest: &mut Manifest, cluster: &Cluster) {
     let scheme = scheme(&cluster.flags, PEER_TLS);
-    let member = |member: &crate::cluster::Member| Member {
+    let member = |member: &recorder_cluster::cluster::Member| Member {
         name: member.name.clone(),
         id: format!("{:x}", member.id.get()),
         client_url: member.client_url(),

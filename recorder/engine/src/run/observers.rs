@@ -4,6 +4,13 @@ use std::any::Any;
 use std::time::Duration;
 
 use futures_util::future::OptionFuture;
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::quota::QuotaWatch;
+use recorder_faults::faults::placement;
+use recorder_system::clock::RunClock;
+use recorder_system::error::{Error, Result};
+use recorder_system::signals::{Signals, first_signal};
+use recorder_system::stall_detector::StallDetector;
 use run_folder::spec::{RunSpec, Scope};
 use tokio::sync::watch;
 
@@ -12,16 +19,9 @@ use super::manifest::Usage;
 use super::start::is_quota_watched;
 use super::timeline::probe::Probes;
 use crate::app::App;
-use crate::cluster::Cluster;
-use crate::cluster::quota::QuotaWatch;
-use crate::faults::placement;
 use crate::recording::samplers::Samplers;
 use crate::recording::samplers::raw::MemberFiles;
 use crate::recording::{Recording, RowSink};
-use crate::system::clock::RunClock;
-use crate::system::error::{Error, Result};
-use crate::system::signals::{Signals, first_signal};
-use crate::system::stall_detector::StallDetector;
 
 /// Interval between checks of the members' processes.
 const PROCESS_POLL: Duration = Duration::from_millis(100);

@@ -1,16 +1,16 @@
 //! Creates the folder of a run, and completes or removes it at the end.
 
+use recorder_cluster::cluster::Cluster;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
+use recorder_system::signals::{Signals, first_signal};
 use run_folder::manifest::{Manifest, Status};
 use run_folder::{RunFolder, RunSpec, older_files};
 use tracing::debug;
 
 use super::manifest;
-use crate::cluster::Cluster;
 use crate::recording::{Finished, Recording};
 use crate::run::PlannedRun;
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
-use crate::system::signals::{Signals, first_signal};
 use crate::workload::final_state;
 
 /// Creates the folder with its tables and its manifest.
@@ -46,7 +46,7 @@ pub(super) fn abandon(
     manifest: Manifest,
     error: Error,
 ) -> Error {
-    if error.kind() == crate::system::error::ErrorKind::Run && planned.sweep.is_some() {
+    if error.kind() == recorder_system::error::ErrorKind::Run && planned.sweep.is_some() {
         return close(planned, folder, manifest, recording.finish(), Err(error)).expect_err("the run has failed");
     }
     drop(recording);

@@ -3,6 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use recorder_cluster::cluster::Cluster;
+use recorder_system::clock::{self, RunClock, ms_to_ns};
+use recorder_system::error::{Error, Result};
+use recorder_system::signals::unless_interrupted;
 use run_folder::RunFolder;
 use run_folder::manifest::{Manifest, Store};
 use run_folder::spec::{Attachment, RunSpec};
@@ -14,12 +18,8 @@ use super::observers::Observers;
 use super::start::{self, Setting};
 use super::timeline::{self, EndSignals, Injected, PREPARE_AHEAD_NS, Ready};
 use crate::app::App;
-use crate::cluster::Cluster;
 use crate::recording::Recording;
 use crate::recording::samplers::raw::MemberFiles;
-use crate::system::clock::{self, RunClock, ms_to_ns};
-use crate::system::error::{Error, Result};
-use crate::system::signals::unless_interrupted;
 use crate::workload::route::Route;
 use crate::workload::{Workloads, final_state};
 

@@ -2,13 +2,13 @@
 
 use std::path::PathBuf;
 
-use crate::access::Access;
-use crate::access::credentials::Credentials;
-use crate::discovery::local_process::LocalProcess;
-use crate::docker::Selection;
-use crate::etcd;
-use crate::system::error::Result;
-use crate::transport::addresses::Endpoint;
+use recorder_cluster::access::Access;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::discovery::local_process::LocalProcess;
+use recorder_cluster::etcd;
+use recorder_cluster::transport::addresses::Endpoint;
+use recorder_faults::docker::Selection;
+use recorder_system::error::Result;
 
 /// Where a run's cluster comes from: its backend, with what is needed to start or to reach the members.
 #[derive(Debug, Clone)]

@@ -2,23 +2,23 @@
 
 use std::any::Any;
 
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::containers::{self, Containers};
+use recorder_cluster::cluster::quota::QuotaWatch;
+use recorder_cluster::etcd::filled_data::FilledData;
+use recorder_cluster::etcd::{Program, member_name};
+use recorder_faults::faults::target;
+use recorder_system::error::{Error, ErrorKind, Result};
+use recorder_system::reporter;
+use recorder_system::signals::{Signals, unless_interrupted};
 use run_folder::RunFolder;
 use run_folder::spec::{ClientPlace, RunSpec, Target};
 
-use crate::cluster::Cluster;
-use crate::cluster::containers::{self, Containers};
-use crate::cluster::quota::QuotaWatch;
-use crate::etcd::filled_data::FilledData;
-use crate::etcd::{Program, member_name};
-use crate::faults::target;
 use crate::run::PlannedRun;
 
 use crate::run::LiveRun;
 use crate::run::source::{ClusterOptions, ClusterSource};
 use crate::run::timeline::Ready;
-use crate::system::error::{Error, ErrorKind, Result};
-use crate::system::reporter;
-use crate::system::signals::{Signals, unless_interrupted};
 use crate::workload::database;
 use crate::workload::operation_generator::OperationGenerator;
 use crate::workload::route::Route;
@@ -184,7 +184,7 @@ async fn check_version(cluster: Cluster, asked: Option<&str>) -> Result<Cluster>
 }
 
 /// Stops a cluster and returns the problems with that.
-pub(crate) async fn end_cluster(cluster: Cluster) -> Vec<String> {
+pub async fn end_cluster(cluster: Cluster) -> Vec<String> {
     let problems = cluster.end().await;
     for problem in &problems {
         reporter::warning(problem);

@@ -18,6 +18,13 @@ use std::sync::atomic::{AtomicI64, AtomicU32, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use recorder_cluster::cluster::{Cluster, Member, PacketPath};
+use recorder_faults::faults::evidence::Other;
+use recorder_faults::faults::placement::{Site, collide};
+use recorder_faults::faults::{Mechanism, choose_mechanism, queue};
+use recorder_system::clock::RunClock;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use run_folder::FaultEvent;
 use run_folder::spec::{FaultSpec, RunSpec};
 use tokio::sync::watch;
@@ -26,15 +33,8 @@ use tracing::debug;
 use self::fault_processes::FaultProcesses;
 use self::probe::Probes;
 use crate::app::App;
-use crate::cluster::{Cluster, Member, PacketPath};
-use crate::faults::evidence::Other;
-use crate::faults::placement::{Site, collide};
-use crate::faults::{Mechanism, choose_mechanism, queue};
 use crate::recording::RowSink;
 use crate::run::FaultPhase;
-use crate::system::clock::RunClock;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 use crate::workload::route::Route;
 
 /// How long before its window a fault's target is resolved and its slow preparation starts.

@@ -7,14 +7,14 @@ use std::pin::pin;
 use std::time::Duration;
 
 use futures_util::future::{Either, select};
+use recorder_cluster::transport::unary::UnaryClient;
+use recorder_system::clock::ms_to_ns;
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Outcome};
 use run_folder::spec::{OnTimeout, TimeoutSpec};
 
 use super::client::Due;
 use super::requests::RunningRequests;
-use crate::system::clock::ms_to_ns;
-use crate::transport::unary::UnaryClient;
 
 /// Pause after an attempt that failed at once, as of a member without a leader.
 const PAUSE: Duration = Duration::from_millis(25);

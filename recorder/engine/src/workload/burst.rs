@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use etcd_client::{GetOptions, KvClient};
 use futures_util::future::join_all;
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::maintenance::Seen;
+use recorder_cluster::transport::client::{client, reason};
+use recorder_system::error::Result;
+use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
 use run_folder::spec::BurstKind;
 use tokio::time::Instant;
-
-use crate::cluster::Cluster;
-use crate::cluster::maintenance::Seen;
-use crate::system::error::Result;
-use crate::system::units::bytes_in_words;
-use crate::transport::client::{client, reason};
 
 /// A read asks for as many keys as fit in this size.
 const READ_BYTES: u64 = 32 << 20;
@@ -42,7 +41,7 @@ struct Totals {
 }
 
 /// Lets `clients` clients send one request after the other to a member, and describes what it served.
-pub async fn send(
+pub(crate) async fn send(
     spec: &RunSpec,
     cluster: &Cluster,
     member: usize,

@@ -3,15 +3,15 @@
 use std::time::{Duration, Instant};
 
 use etcd_client::{DeleteOptions, GetOptions};
+use recorder_cluster::access::Access;
+use recorder_cluster::discovery::query;
+use recorder_cluster::transport;
+use recorder_cluster::transport::addresses::Endpoint;
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_system::address::Address;
 
 use super::failover::Failover;
 use super::initial_keys::PAGE_KEYS;
-use crate::access::Access;
-use crate::discovery::query;
-use crate::system::address::Address;
-use crate::transport;
-use crate::transport::addresses::Endpoint;
-use crate::transport::sockets::Sockets;
 
 /// Time limit for the whole removal.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -42,7 +42,7 @@ pub async fn remove(endpoints: &[Endpoint], access: &Access, prefix: &str) -> Re
 }
 
 /// As [`remove`], at the members with these names and addresses.
-pub async fn remove_at(members: &[(String, Address)], sockets: &Sockets, prefix: &str) -> Result<(), Left> {
+pub(crate) async fn remove_at(members: &[(String, Address)], sockets: &Sockets, prefix: &str) -> Result<(), Left> {
     let removed = async {
         let serving = serving(members, sockets).await.map_err(Left::Unserved)?;
         tracing::debug!(prefix, members = serving.len(), "removing the keys");

@@ -7,6 +7,12 @@ use etcd_client::proto::{
 };
 use etcd_client::{Client, Compare, CompareOp, KvClient, Txn, TxnOp};
 use futures_util::future::try_join_all;
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::member_index::MemberIndex;
+use recorder_cluster::transport::balancer::Balancer;
+use recorder_cluster::transport::client::reason;
+use recorder_cluster::transport::unary::{Keepalive, UnaryClient};
+use recorder_system::error::Result;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::{Attachment, KEEPALIVE_TIMEOUT_MS, LIST_KEYS, WorkloadSpec};
 use run_folder::{Operation, RunSpec};
@@ -16,12 +22,6 @@ use tracing::trace;
 use super::operation_generator::OperationContent;
 use super::outcome::{classify, is_too_large, ran_out_of_files};
 use super::requests::{Requests, RunningRequests};
-use crate::cluster::Cluster;
-use crate::cluster::member_index::MemberIndex;
-use crate::system::error::Result;
-use crate::transport::balancer::Balancer;
-use crate::transport::client::reason;
-use crate::transport::unary::{Keepalive, UnaryClient};
 
 /// Limit on a response. A key may hold a value of the largest `--value-size` from an earlier run.
 const ANSWER_BYTES: usize = 65 << 20;

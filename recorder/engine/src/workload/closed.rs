@@ -3,12 +3,12 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use recorder_cluster::cluster::network_location::NetworkLocation;
+use recorder_system::clock::ms_to_ns;
+use recorder_system::error::{Error, Result};
 use run_folder::operation::ErrorKind;
 
 use super::requests::RunningRequests;
-use crate::cluster::network_location::NetworkLocation;
-use crate::system::clock::ms_to_ns;
-use crate::system::error::{Error, Result};
 
 pub(super) async fn execute(workload: Arc<RunningRequests>, place: &NetworkLocation) -> Result<i64> {
     let claimed = Arc::new(AtomicU64::new(0));

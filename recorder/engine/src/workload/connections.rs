@@ -7,16 +7,16 @@ use std::vec;
 
 use etcd_client::{Client, ConnectOptions};
 use futures_util::future::try_join_all;
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::transport::balancer::Balancer;
+use recorder_cluster::transport::unary::UnaryClient;
+use recorder_system::error::Result;
+use recorder_system::open_files;
 use run_folder::RunSpec;
 use run_folder::spec::{Attachment, WorkloadSpec, ms_as_typed};
 
 use super::client::{keepalive, unary_clients_of};
 use super::failover::{Failover, Policy};
-use crate::cluster::Cluster;
-use crate::system::error::Result;
-use crate::system::open_files;
-use crate::transport::balancer::Balancer;
-use crate::transport::unary::UnaryClient;
 
 /// Open files that are left for recordings, probes, samplers and faults.
 const RESERVED_FILES: u64 = 256;

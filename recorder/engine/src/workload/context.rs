@@ -2,13 +2,13 @@
 
 use std::sync::atomic::{AtomicI64, Ordering};
 
+use recorder_system::clock::{RunClock, ms_to_ns};
 use run_folder::operation::Kind;
 use run_folder::spec::WorkloadSpec;
 use run_folder::{Operation, RunSpec};
 use tokio::sync::watch;
 
 use crate::recording::RowSink;
-use crate::system::clock::{RunClock, ms_to_ns};
 
 /// State shared by the running workloads of a run.
 pub(super) struct Context {

@@ -5,16 +5,16 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use etcd_client::{GetOptions, GetResponse, KvClient, Txn, TxnOp};
 use futures_util::future::join_all;
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::quota::QuotaWatch;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
+use recorder_system::units::bytes_in_words;
 use run_folder::RunSpec;
 use run_folder::spec::DatabaseSpec;
 
 use super::client::clients_of;
 use super::failover::Failover;
-use crate::cluster::Cluster;
-use crate::cluster::quota::QuotaWatch;
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
-use crate::system::units::bytes_in_words;
 
 /// Small values are batched into transactions of this size. Members keep thousands of log entries in memory, so larger
 /// ones would need gigabytes.
@@ -27,7 +27,7 @@ const FILLERS: u64 = 64;
 const HELD_PERCENT: u64 = 90;
 
 /// Fills the database, unless an earlier run on this cluster did so and nothing was deleted since. Returns whether it did.
-pub async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
+pub(crate) async fn fill(spec: &RunSpec, cluster: &Cluster) -> Result<bool> {
     let Some(database) = spec.cluster.database else { return Ok(false) };
     let puts = database.revisions();
     let keys = (puts * u64::from(100 - database.history_percent) / 100).max(1);

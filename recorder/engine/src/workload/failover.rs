@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use etcd_client::{Error as EtcdError, KvClient};
 use futures_util::FutureExt;
+use recorder_cluster::transport::balancer::Balancer;
+use recorder_cluster::transport::client::{reason, within};
+use recorder_cluster::transport::login::is_denial;
+use recorder_system::error::{self, Error};
 use tracing::trace;
 
 use super::initial_keys::ANSWER_BYTES_MAX;
-use crate::system::error::{self, Error};
-use crate::transport::balancer::Balancer;
-use crate::transport::client::{reason, within};
-use crate::transport::login::is_denial;
 
 /// Time limit for one member's answer to one request.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);

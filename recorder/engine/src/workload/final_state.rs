@@ -8,6 +8,10 @@ use std::time::{Duration, Instant};
 
 use etcd_client::GetOptions;
 use futures_util::future::join_all;
+use recorder_cluster::cluster::{Cluster, Member};
+use recorder_cluster::transport;
+use recorder_cluster::transport::client::reason;
+use recorder_system::error::Result;
 use run_folder::manifest::{MemberHash, Store};
 use run_folder::spec::RunSpec;
 use run_folder::{FinalKey, RunFolder, final_state};
@@ -16,10 +20,6 @@ use super::client::clients_of;
 use super::failover::Failover;
 use super::initial_keys::read_keys;
 use super::operation_generator::OperationGenerator;
-use crate::cluster::{Cluster, Member};
-use crate::system::error::Result;
-use crate::transport;
-use crate::transport::client::reason;
 
 /// Time limit for reading all keys; an election may take some of it.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -29,7 +29,7 @@ const HASH_TIMEOUT: Duration = Duration::from_secs(5);
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Returns the store's current revision; `None` if no member answers.
-pub async fn revision(spec: &RunSpec, cluster: &Cluster) -> Result<Option<i64>> {
+pub(crate) async fn revision(spec: &RunSpec, cluster: &Cluster) -> Result<Option<i64>> {
     let key = OperationGenerator::new(spec.seed, &spec.workload).key(0);
     let members = clients_of(cluster, None).await?;
     let asked = cluster.client.run(async move {
@@ -46,7 +46,7 @@ pub async fn revision(spec: &RunSpec, cluster: &Cluster) -> Result<Option<i64>> 
 }
 
 /// Reads the workload's keys, writes them into the folder, and completes `store`, which gets the reason if that fails.
-pub async fn record(spec: &RunSpec, cluster: &Cluster, folder: &RunFolder, store: &mut Store) {
+pub(crate) async fn record(spec: &RunSpec, cluster: &Cluster, folder: &RunFolder, store: &mut Store) {
     match read(spec, cluster).await {
         Ok((revision, keys)) => match final_state::write(folder, &keys) {
             Ok(rows) => {

@@ -2,9 +2,8 @@
 
 use std::sync::Mutex;
 
+use recorder_system::lock;
 use run_folder::spec::WorkloadSpec;
-
-use crate::system::lock;
 
 /// The newest observation of each key; empty in a workload without transactions.
 #[derive(Debug)]

@@ -7,6 +7,9 @@ use std::time::Duration;
 
 use etcd_client::Client;
 use futures_util::future::{LocalBoxFuture, join_all};
+use recorder_cluster::cluster::Cluster;
+use recorder_system::clock::ms_to_ns;
+use recorder_system::error::{Error, Result};
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::{LeaseKind, LeaseSpec};
@@ -16,9 +19,6 @@ use super::connections::ClientKind;
 use super::failover::Failover;
 use super::renewed::{self, Renewed};
 use super::{Context, Setup, Workload};
-use crate::cluster::Cluster;
-use crate::system::clock::ms_to_ns;
-use crate::system::error::{Error, Result};
 
 /// Leases that a workload will keep alive.
 pub(super) struct Leases {

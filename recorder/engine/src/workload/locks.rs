@@ -15,6 +15,10 @@ use etcd_client::{
 use futures_util::future::{LocalBoxFuture, join_all};
 use rand::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_cluster::cluster::Cluster;
+use recorder_system::clock::RunClock;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::{LockKind, LockSpec};
@@ -26,10 +30,6 @@ use super::leases::check_ttl;
 use super::patroni::LeaderKey;
 use super::renewed::{self, Renewed};
 use super::{Context, Setup, Workload};
-use crate::cluster::Cluster;
-use crate::system::clock::RunClock;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Candidates that will compete for a lock.
 pub(super) struct Candidates {

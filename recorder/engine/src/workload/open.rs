@@ -6,6 +6,9 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use futures_util::future::maybe_done;
+use recorder_cluster::cluster::network_location::NetworkLocation;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use run_folder::operation::ErrorKind;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
@@ -13,9 +16,6 @@ use super::client::Due;
 use super::pacer::Pacer;
 use super::requests::RunningRequests;
 use super::schedule::Schedule;
-use crate::cluster::network_location::NetworkLocation;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Runs the schedule. Returns its end, or the time at which it was stopped.
 pub(super) async fn execute(workload: Arc<RunningRequests>, place: &NetworkLocation) -> Result<i64> {

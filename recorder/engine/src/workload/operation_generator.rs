@@ -12,7 +12,7 @@ const POOL_SLACK_BYTES: usize = 64 * 1024;
 
 /// The content of one operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct OperationContent {
+pub(crate) struct OperationContent {
     /// Kind of operation.
     pub kind: Kind,
     /// Index of the key.
@@ -22,7 +22,7 @@ pub struct OperationContent {
 
 /// The generator.
 #[derive(Debug)]
-pub struct OperationGenerator {
+pub(crate) struct OperationGenerator {
     seed: u64,
     kinds: Vec<(u64, Kind)>,
     total_weight: u64,
@@ -36,7 +36,7 @@ pub struct OperationGenerator {
 
 impl OperationGenerator {
     /// Returns the generator for a workload.
-    pub fn new(seed: u64, spec: &WorkloadSpec) -> Self {
+    pub(crate) fn new(seed: u64, spec: &WorkloadSpec) -> Self {
         let value_bytes = spec.value_bytes as usize;
         let mut pool = vec![0; value_bytes + POOL_SLACK_BYTES];
         Xoshiro256PlusPlus::seed_from_u64(seed).fill_bytes(&mut pool);
@@ -55,7 +55,7 @@ impl OperationGenerator {
     }
 
     /// Returns the content of operation `op_id`.
-    pub fn draw(&self, op_id: i64) -> OperationContent {
+    pub(crate) fn draw(&self, op_id: i64) -> OperationContent {
         // Consecutive seeds give independent streams: seed_from_u64 passes them through SplitMix64.
         let mut random =
             Xoshiro256PlusPlus::seed_from_u64(self.seed ^ (op_id as u64).wrapping_mul(0x9E37_79B9_7F4A_7C15));
@@ -74,13 +74,13 @@ impl OperationGenerator {
     }
 
     /// Returns the put that fills a key before the first operation.
-    pub fn filling(&self, key: i32) -> OperationContent {
+    pub(crate) fn filling(&self, key: i32) -> OperationContent {
         OperationContent { kind: Kind::Put, key, ..self.draw(key.into()) }
     }
 
     /// Returns the bytes of a key: the prefix, and the number padded with zeros to the key length. Keys sort by their
     /// numbers.
-    pub fn key(&self, number: i32) -> Vec<u8> {
+    pub(crate) fn key(&self, number: i32) -> Vec<u8> {
         let mut key = vec![b'0'; self.key_bytes];
         let mut rest = number;
         for digit in key.iter_mut().rev() {
@@ -98,12 +98,12 @@ impl OperationGenerator {
     }
 
     /// Returns the first possible key after the last one.
-    pub fn end(&self) -> Vec<u8> {
+    pub(crate) fn end(&self) -> Vec<u8> {
         [self.key(self.keys as i32 - 1), vec![0]].concat()
     }
 
     /// Returns the number of a key; `None` for a key that is not this workload's.
-    pub fn number(&self, key: &[u8]) -> Option<i32> {
+    pub(crate) fn number(&self, key: &[u8]) -> Option<i32> {
         let digits = std::str::from_utf8(key.strip_prefix(&self.key_prefix[..])?).ok()?;
         let number: u32 = digits.parse().ok()?;
         // Only the exact spelling: keys of other lengths may exist in between.
@@ -111,7 +111,7 @@ impl OperationGenerator {
     }
 
     /// Returns the value's bytes.
-    pub fn value(&self, draw: OperationContent) -> Vec<u8> {
+    pub(crate) fn value(&self, draw: OperationContent) -> Vec<u8> {
         self.pool[draw.value_at..draw.value_at + self.value_bytes].to_vec()
     }
 }

@@ -2,11 +2,10 @@
 
 use std::error::Error as _;
 
+use recorder_cluster::transport::client::TOO_LARGE_MESSAGES;
+use recorder_cluster::transport::unary::ConnectError;
 use run_folder::operation::{ErrorKind, Outcome};
 use tonic::Code;
-
-use crate::transport::client::TOO_LARGE_MESSAGES;
-use crate::transport::unary::ConnectError;
 
 /// Parts of etcd's error messages (its `rpctypes`), with their classification.
 const ETCD_MESSAGES: &[(&str, Outcome, ErrorKind)] = &[

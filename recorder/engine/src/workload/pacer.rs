@@ -6,10 +6,9 @@ use std::os::fd::{AsFd, AsRawFd, RawFd};
 
 use nix::sys::time::TimeSpec;
 use nix::sys::timerfd::{ClockId, Expiration, TimerFd, TimerFlags, TimerSetTimeFlags};
+use recorder_system::clock::{RunClock, monotonic_ns};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
-
-use crate::system::clock::{RunClock, monotonic_ns};
 
 /// Limit on how much earlier than needed the timer is set.
 const AHEAD_NS_MAX: i64 = 40_000;
@@ -66,8 +65,9 @@ fn adjusted(ahead_ns: i64, was_early: bool) -> i64 {
 mod tests {
     use std::time::Duration;
 
+    use recorder_system::runtime;
+
     use super::*;
-    use crate::system::runtime;
 
     #[test]
     fn the_timer_settles_near_the_shortest_time_that_waking_takes() {

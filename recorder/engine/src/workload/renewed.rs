@@ -8,11 +8,11 @@ use etcd_client::{
     TxnOpResponse,
 };
 use rand::{Rng, RngExt};
+use recorder_cluster::transport::login::is_stale_token;
+use recorder_system::clock::{RunClock, ms_to_ns};
 
 use super::failover::Failover;
 use super::patroni::LeaderKey;
-use crate::system::clock::{RunClock, ms_to_ns};
-use crate::transport::login::is_stale_token;
 
 /// Time after which a request is sent to the next member.
 pub(super) const RETRY: Duration = Duration::from_millis(500);

@@ -6,6 +6,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 
 use futures_util::future::LocalBoxFuture;
+use recorder_cluster::cluster::Cluster;
+use recorder_system::error::Result;
 use run_folder::spec::{Pacing, WorkloadSpec};
 
 use super::client::{Clients, Due};
@@ -14,8 +16,6 @@ use super::operation_generator::OperationGenerator;
 use super::route::Route;
 use super::watches::Writes;
 use super::{Context, Setup, Workload, closed, initial_keys, open};
-use crate::cluster::Cluster;
-use crate::system::error::Result;
 
 /// The prepared mix of requests.
 pub(super) struct Requests {

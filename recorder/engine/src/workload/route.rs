@@ -1,12 +1,11 @@
 //! Chooses the member for each operation. The choice changes results several-fold, so it is explicit: each member has
 //! its own channel, and only [`super::attempts`] sends an operation to another one. The client library's balancer would choose
-//! at random and hide the member; `--attach balanced` uses [`crate::transport::balancer`] in place of the route.
+//! at random and hide the member; `--attach balanced` uses [`recorder_cluster::transport::balancer`] in place of the route.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use recorder_faults::faults::target;
 use run_folder::spec::Attachment;
-
-use crate::faults::target;
 
 /// The members that operations are sent to.
 #[derive(Debug)]
@@ -44,14 +43,14 @@ impl Route {
     }
 
     /// Moves all clients to `member`; has no effect on a round robin.
-    pub fn move_to(&self, member: usize) {
+    pub(crate) fn move_to(&self, member: usize) {
         if let Self::Sticky(index) = self {
             index.store(member, Ordering::Relaxed);
         }
     }
 
     /// Returns the member that all clients use, if there is only one.
-    pub fn sticky_member(&self) -> Option<usize> {
+    pub(crate) fn sticky_member(&self) -> Option<usize> {
         match self {
             Self::RoundRobin(_) => None,
             Self::Sticky(index) => Some(index.load(Ordering::Relaxed)),

@@ -7,8 +7,8 @@
 //! limit. Waiting for a CPU counts as busy, because it delays answers just the same. The generator's own lag was 0.1 to
 //! 11 ms.
 
-use crate::system::clock::RunClock;
-use crate::system::host_info::{self, ThreadTimes};
+use recorder_system::clock::RunClock;
+use recorder_system::host_info::{self, ThreadTimes};
 
 /// Name of the threads that send operations, those of the clients' location.
 const CLIENT_THREADS: &str = "client";
@@ -20,7 +20,7 @@ const OWN_LAG_P99_US_MAX: f64 = 20_000.0;
 /// Returns why the generator was the limit, in a sentence; `None` when it was not. The arguments are the share of time
 /// in which the clients' threads ran or waited for a CPU, and the 99th percentile of the lag that the limit on
 /// operations in flight did not cause. Either may be unknown.
-pub fn reason(busy_percent: Option<f64>, own_lag_p99_us: Option<f64>) -> Option<String> {
+pub(crate) fn reason(busy_percent: Option<f64>, own_lag_p99_us: Option<f64>) -> Option<String> {
     let busy = busy_percent.filter(|percent| *percent >= BUSY_PERCENT_MAX).map(|percent| {
         format!(
             "the load generator's threads were busy or waiting for a CPU {percent:.0} % of the time (threshold \

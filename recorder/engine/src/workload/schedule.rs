@@ -3,9 +3,8 @@
 use rand::SeedableRng;
 use rand_distr::{Distribution, Exp1};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_system::clock::ms_to_ns;
 use run_folder::spec::{Pacing, WorkloadSpec};
-
-use crate::system::clock::ms_to_ns;
 
 /// Separates the schedule's random numbers from those of keys and values.
 const STREAM: u64 = 0x5343_4845_4455_4C45;

@@ -10,6 +10,10 @@ use std::time::Duration;
 
 use etcd_client::{Client, Error as EtcdError, WatchOptions, WatchResponse};
 use futures_util::future::{LocalBoxFuture, join_all};
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::member_index::MemberIndex;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use run_folder::Operation;
 use run_folder::operation::{ErrorKind, Kind, Outcome};
 use run_folder::spec::WatchKind;
@@ -22,10 +26,6 @@ use super::failover::Failover;
 use super::final_state::revision;
 use super::operation_generator::OperationGenerator;
 use super::{Context, Setup, Workload};
-use crate::cluster::Cluster;
-use crate::cluster::member_index::MemberIndex;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Pause before a watch resumes at the next member; the longest backoff of etcd's client.
 const RETRY: Duration = Duration::from_millis(100);

@@ -3,8 +3,9 @@
 use std::future::Future;
 use std::time::Duration;
 
+use recorder_system::error::{Error, Result};
+
 use super::Engine;
-use crate::system::error::{Error, Result};
 
 /// Time limit for one call. The slowest, stopping a container, takes ten seconds.
 pub(super) const CALL_TIMEOUT: Duration = Duration::from_secs(60);

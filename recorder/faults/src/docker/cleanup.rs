@@ -8,11 +8,11 @@ use bollard::query_parameters::{
     ListContainersOptionsBuilder, ListNetworksOptionsBuilder, ListVolumesOptionsBuilder, RemoveContainerOptionsBuilder,
     RemoveVolumeOptions,
 };
+use recorder_system::error::{Error, Result};
 use tracing::debug;
 
 use super::session::{Liveness, SessionLabel};
 use super::{Engine, Removed, Role, labels};
-use crate::system::error::{Error, Result};
 
 /// Time limit for the engine to remove a container completely.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(15);

@@ -2,12 +2,12 @@
 
 use bollard::models::{ContainerCreateBody, HostConfig};
 use bollard::query_parameters::CreateContainerOptionsBuilder;
+use recorder_system::error::{Error, Result};
 use tracing::debug;
 
 use super::down::in_use;
 use super::session::{Liveness, SessionLabel, unique};
 use super::{Engine, FoundCluster};
-use crate::system::error::{Error, Result};
 
 /// The lock on a cluster, until it is released or its recorder has ended.
 #[derive(Debug)]

@@ -5,12 +5,12 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::{Arc, OnceLock};
 
 use bollard::models::{ContainerInspectResponse, ContainerSummary};
+use recorder_system::error::{Error, Result};
+use recorder_system::is_own_address;
 
 use super::find::{COMPOSE_PROJECT, labels_of, setting};
 use super::state::ContainerState;
 use super::{Engine, Naming, labels};
-use crate::system::error::{Error, Result};
-use crate::system::is_own_address;
 
 /// Which of the clusters in containers a command means.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use bollard::query_parameters::{KillContainerOptionsBuilder, RestartContainerOptionsBuilder};
 use chrono::{DateTime, Utc};
+use recorder_system::error::Result;
 
 use super::Engine;
 use super::calls::{CALL_TIMEOUT, call_within};
 use super::state::ContainerState;
-use crate::system::error::Result;
 
 impl Engine {
     /// Returns a container's state; [`super::Status::Gone`] when it does not exist.

@@ -1,10 +1,10 @@
 //! Reads and sets containers' limits on CPU time.
 
 use bollard::models::ContainerUpdateBody;
+use recorder_system::error::Result;
 use serde::{Deserialize, Serialize};
 
 use super::Engine;
-use crate::system::error::Result;
 
 /// The kernel's default period.
 const USUAL_PERIOD_US: i64 = 100_000;
@@ -34,7 +34,7 @@ impl CpuLimit {
     }
 
     /// Returns another limit in the form that the container's own has.
-    pub fn replaced_by(&self, quota_us: u64, period_us: u64) -> Self {
+    pub(crate) fn replaced_by(&self, quota_us: u64, period_us: u64) -> Self {
         let (quota_us, period_us) = (quota_us as i64, period_us as i64);
         if self.nano_cpus > 0 {
             let percent = quota_us as f64 / period_us as f64 * 100.0;
@@ -59,7 +59,7 @@ impl CpuLimit {
 
 impl Engine {
     /// Returns a container's limit on CPU time.
-    pub async fn cpu_limit(&self, container: &str) -> Result<CpuLimit> {
+    pub(crate) async fn cpu_limit(&self, container: &str) -> Result<CpuLimit> {
         let inspected = self.inspect(container).await?.and_then(|found| found.host_config).unwrap_or_default();
         Ok(CpuLimit {
             nano_cpus: inspected.nano_cpus.unwrap_or(0),
@@ -69,7 +69,7 @@ impl Engine {
     }
 
     /// Sets or removes a container's limit on CPU time.
-    pub async fn set_cpu_limit(&self, container: &str, limit: CpuLimit) -> Result<()> {
+    pub(crate) async fn set_cpu_limit(&self, container: &str, limit: CpuLimit) -> Result<()> {
         let call = self.docker.update_container(container, limit.update());
         self.call_to(&format!("to limit the CPU time of container {container}"), call).await
     }

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+use recorder_system::error::{Error, Result};
+
 use super::session::{Liveness, SessionLabel};
 use super::{Engine, Naming, labels};
-use crate::system::error::{Error, Result};
 
 /// Names of removed objects.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

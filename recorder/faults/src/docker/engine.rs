@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use bollard::models::{SystemInfo, SystemVersion};
 use bollard::{API_DEFAULT_VERSION, Docker};
+use recorder_system::error::{Error, Result};
 use tracing::debug;
 
 use super::calls::{CALL_TIMEOUT, Failure};
-use crate::system::error::{Error, Result};
 
 /// The oldest API version with all features that are used here: that of engine 20.10.
 const API_MIN: (u32, u32) = (1, 41);
@@ -249,7 +249,7 @@ mod tests {
         assert_eq!(context(folder, Some("far".into())).unwrap(), named("far"));
         assert_eq!(context(folder, Some("default".into())).unwrap(), None);
         let error = context(folder, Some("gone".into())).unwrap_err();
-        assert!(error.kind() == crate::system::error::ErrorKind::Environment, "{error}");
+        assert!(error.kind() == recorder_system::error::ErrorKind::Environment, "{error}");
         assert!(error.to_string().starts_with("cannot find Docker context gone in "), "{error}");
         write("config.json", "{");
         assert_eq!(context(folder, None).unwrap(), None);

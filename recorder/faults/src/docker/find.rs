@@ -5,12 +5,12 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use bollard::models::{ContainerInspectResponse, PortBinding};
 use itertools::Itertools;
+use recorder_system::error::{Error, Result};
+use recorder_system::{CLIENT_PORT, PEER_PORT};
 
 use super::naming::MEMBERS_USUAL;
 use super::state::ContainerState;
 use super::{Engine, Naming, labels};
-use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, PEER_PORT};
 
 /// Labels with which docker-compose marks its containers.
 pub(super) const COMPOSE_PROJECT: &str = "com.docker.compose.project";
@@ -24,7 +24,8 @@ const NETWORKS_WITHOUT_ADDRESSES: [&str; 2] = ["host", "none"];
 /// A cluster with all members running.
 #[derive(Debug, Clone)]
 pub struct FoundCluster {
-    pub(crate) naming: Naming,
+    /// How its containers are named.
+    pub naming: Naming,
     /// Its members, in the order of their numbers.
     pub members: Vec<MemberContainer>,
     /// The network that all members share.
@@ -34,18 +35,19 @@ pub struct FoundCluster {
     /// Whether the recorder created it. Other clusters are left running.
     pub made_by_us: bool,
     /// Whether one of the files in `compose/` started it.
-    pub(crate) is_from_our_compose_file: bool,
+    pub is_from_our_compose_file: bool,
     /// The first member's image, as it was requested.
     pub image: String,
-    pub(crate) image_id: String,
+    /// That image's id.
+    pub image_id: String,
     /// Identifies everything created together with the first member; `None` for other clusters.
     pub(super) made_in: Option<String>,
     /// Why that image was chosen, if none was requested.
-    pub(crate) image_note: Option<String>,
+    pub image_note: Option<String>,
     /// Arguments of the first member's program.
     pub flags: Vec<String>,
     /// The first member's limits and variables that can change a result.
-    pub(crate) settings: BTreeMap<String, String>,
+    pub settings: BTreeMap<String, String>,
 }
 
 /// A member's container.
@@ -58,11 +60,13 @@ pub struct MemberContainer {
     /// Its address in the cluster's network.
     pub address: Ipv4Addr,
     /// Its address in each network, by the network's name.
-    pub(crate) addresses: BTreeMap<String, Ipv4Addr>,
-    pub(crate) client_port: u16,
-    pub(crate) peer_port: u16,
+    pub addresses: BTreeMap<String, Ipv4Addr>,
+    /// Its port for clients.
+    pub client_port: u16,
+    /// Its port for other members.
+    pub peer_port: u16,
     /// The host that it advertises to clients, if it speaks TLS with them.
-    pub(crate) tls_host: Option<String>,
+    pub tls_host: Option<String>,
     /// Host address of its client port, when it is published.
     pub published_client: Option<SocketAddr>,
     /// Its state.
@@ -73,28 +77,30 @@ pub struct MemberContainer {
 
 impl MemberContainer {
     /// Returns its client address within its network.
-    pub(crate) fn client_address(&self) -> SocketAddr {
+    pub fn client_address(&self) -> SocketAddr {
         (self.address, self.client_port).into()
     }
 
     /// Returns the client addresses at which the host may reach it.
-    pub(crate) fn client_addresses(&self) -> impl Iterator<Item = SocketAddr> + use<> {
+    pub fn client_addresses(&self) -> impl Iterator<Item = SocketAddr> + use<> {
         [Some(self.client_address()), self.published_client].into_iter().flatten()
     }
 }
 
 /// A container with a member's name, running or not.
 #[derive(Debug, Clone)]
-pub(crate) struct Listed {
-    pub(crate) name: String,
+pub struct Listed {
+    /// Its name.
+    pub name: String,
     id: String,
     /// Whether the recorder created it.
-    pub(crate) made_by_us: bool,
+    pub made_by_us: bool,
     /// Its image, as it was requested.
-    pub(crate) image: String,
-    pub(crate) state: ContainerState,
+    pub image: String,
+    /// Its state.
+    pub state: ContainerState,
     /// Host address of its client port, when it is published.
-    pub(crate) published_client: Option<SocketAddr>,
+    pub published_client: Option<SocketAddr>,
     inspected: ContainerInspectResponse,
 }
 
@@ -104,7 +110,7 @@ impl Listed {
     }
 
     /// Returns the name of the session that created it, if a recorder did.
-    pub(crate) fn session(&self) -> Option<&str> {
+    pub fn session(&self) -> Option<&str> {
         self.label(labels::SESSION).filter(|_| self.made_by_us)
     }
 
@@ -128,7 +134,7 @@ impl Listed {
 
 impl Engine {
     /// Returns the containers with names of `names`, in order, running or not.
-    pub(crate) async fn list(&self, names: &Naming) -> Result<Vec<Listed>> {
+    pub async fn list(&self, names: &Naming) -> Result<Vec<Listed>> {
         let mut found = BTreeMap::new();
         for container in self.containers_with(&[]).await? {
             let its_names = container.names.unwrap_or_default();
@@ -156,10 +162,7 @@ impl Engine {
 
     /// Returns the requested cluster's running containers, if there are any, and those that do not run. Fails when the
     /// running ones share no network.
-    pub(crate) async fn find_members(
-        &self,
-        selection: &super::Selection,
-    ) -> Result<(Option<FoundCluster>, Vec<Listed>)> {
+    pub async fn find_members(&self, selection: &super::Selection) -> Result<(Option<FoundCluster>, Vec<Listed>)> {
         let names = self.names(selection).await?;
         let (running, idle): (Vec<_>, Vec<_>) =
             self.list(&names).await?.into_iter().partition(|member| member.state.is_running());
@@ -168,13 +171,13 @@ impl Engine {
     }
 
     /// Removes everything that was created together with a cluster, its data included, and nothing else.
-    pub(crate) async fn remove_made(&self, cluster: &FoundCluster) -> Result<()> {
+    pub async fn remove_made(&self, cluster: &FoundCluster) -> Result<()> {
         let Some(made_in) = &cluster.made_in else { return Ok(()) };
         self.remove_labelled(&[labels::is(labels::MADE_IN, made_in)], true).await.map(drop)
     }
 
     /// Returns the value of an etcd flag in a container, or of the corresponding environment variable.
-    pub(crate) async fn etcd_setting(&self, container: &str, flag: &str) -> Result<Option<String>> {
+    pub async fn etcd_setting(&self, container: &str, flag: &str) -> Result<Option<String>> {
         Ok(self.inspect(container).await?.and_then(|inspected| setting(&inspected, flag)))
     }
 

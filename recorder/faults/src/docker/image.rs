@@ -6,15 +6,15 @@ use bollard::query_parameters::CreateImageOptionsBuilder;
 use run_folder::known_faults::version_numbers;
 use run_folder::spec::is_version;
 // bollard returns tonic's streams; this trait reads them.
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
 use tonic::codegen::tokio_stream::StreamExt;
 
 use super::Engine;
 use super::calls::Failure;
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
 
 /// The public etcd image, used by default.
-pub const PUBLIC_IMAGE: &str = "quay.io/coreos/etcd:v3.7.4";
+pub(crate) const PUBLIC_IMAGE: &str = "quay.io/coreos/etcd:v3.7.4";
 /// Built by `make images`, for machines without access to the public image's registry.
 pub const OWN_IMAGE: &str = "laggard/etcd:latest";
 /// Built by `make images` for sidecars, with the programs that faults need.

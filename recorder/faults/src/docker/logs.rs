@@ -3,11 +3,11 @@
 use bollard::query_parameters::LogsOptionsBuilder;
 use telemetry::log::{Entry, Level};
 // bollard returns tonic's streams; this trait reads them.
+use recorder_system::{etcd_flags, log_tail};
 use tonic::codegen::tokio_stream::{Stream, StreamExt};
 
 use super::Engine;
 use super::calls::{CALL_TIMEOUT, Failure};
-use crate::system::{etcd_flags, log_tail};
 
 /// Number of bytes that are read from a log, however long its lines are.
 const BYTES_MAX: usize = 256 * 1024;

@@ -46,7 +46,7 @@ impl Naming {
     }
 
     /// Returns the names of the first `count` members, for a message.
-    pub(crate) fn members(&self, count: u8) -> String {
+    pub fn members(&self, count: u8) -> String {
         (0..count).map(|index| self.member(index)).join(", ")
     }
 }

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::net::{Ipv4Addr, TcpListener};
 
+use recorder_system::error::{Error, Result};
+
 use super::Engine;
-use crate::system::error::{Error, Result};
 
 /// The host ports for the members' client ports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,9 +5,9 @@ use std::path::Path;
 
 use nix::errno::Errno;
 use nix::unistd::Pid;
+use recorder_system::process_stat::ProcessStat;
 
 use super::{Naming, labels};
-use crate::system::process_stat::ProcessStat;
 
 /// One invocation of the recorder, as the labels of the objects that it creates. Create it in the process that outlives
 /// these objects: when that process has ended, they count as left behind.

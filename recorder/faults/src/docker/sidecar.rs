@@ -14,13 +14,13 @@ use bollard::models::{ContainerCreateBody, HostConfig, Mount, MountType, Restart
 use bollard::query_parameters::{AttachContainerOptionsBuilder, CreateContainerOptionsBuilder};
 use tracing::debug;
 // bollard returns tonic's streams; this trait reads them.
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use tonic::codegen::tokio_stream::StreamExt;
 
 use super::calls::Failure;
 use super::session::{SessionLabel, unique};
 use super::{Engine, Naming, logs};
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Path of the recorder's program in a sidecar.
 pub const RECORDER_INSIDE: &str = "/usr/local/bin/recorder";

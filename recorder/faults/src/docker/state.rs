@@ -42,7 +42,7 @@ impl fmt::Display for Status {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ContainerState {
     /// Its id, which changes when a container is replaced by another one with the same name.
-    pub(crate) id: String,
+    pub id: String,
     /// State of its program.
     pub status: Status,
     /// Id of its first process in the engine's process id namespace, while it runs.

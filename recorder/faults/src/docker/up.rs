@@ -7,6 +7,9 @@ use bollard::models::{
     PortBinding, RestartPolicy, RestartPolicyNameEnum, VolumeCreateRequest,
 };
 use bollard::query_parameters::CreateContainerOptionsBuilder;
+use recorder_system::error::{Error, Result};
+use recorder_system::etcd_flags::{self, PEER_TLS, TLS, scheme};
+use recorder_system::{CLIENT_PORT, PEER_PORT, reporter};
 use run_folder::spec::EtcdSpec;
 use tracing::debug;
 
@@ -15,9 +18,6 @@ use super::naming::MEMBERS_MAX;
 use super::ports::{PublishPorts, is_port_taken};
 use super::session::{Liveness, SessionLabel, unique};
 use super::{Engine, FoundCluster, Naming, labels};
-use crate::system::error::{Error, Result};
-use crate::system::etcd_flags::{self, PEER_TLS, TLS, scheme};
-use crate::system::{CLIENT_PORT, PEER_PORT, reporter};
 
 /// Path of a member's data in its container.
 const DATA_DIR: &str = "/var/lib/etcd";

@@ -2,9 +2,10 @@
 //!
 //! It is set on the routes. The sysctl would accept only what the host's `tcp_allowed_congestion_control` lists.
 
+use recorder_system::error::{Error, Result};
+
 use super::connections;
 use super::tools::Tool;
-use crate::system::error::{Error, Result};
 
 /// Makes the TCP connections of the calling thread's namespace use `algorithm`. An existing connection with another one
 /// is closed, so that its owner connects again.

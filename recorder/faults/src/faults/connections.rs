@@ -93,7 +93,7 @@ pub fn list(lister: &OwnedFd) -> io::Result<Vec<Connection>> {
 ///
 /// # Errors
 /// The kernel's error, for example when it lacks `CONFIG_INET_DIAG_DESTROY`.
-pub fn close(lister: &OwnedFd, connection: &Connection) -> io::Result<()> {
+pub(crate) fn close(lister: &OwnedFd, connection: &Connection) -> io::Result<()> {
     let ends = [connection.local, connection.remote];
     let mut id: Vec<u8> = ends.iter().flat_map(|end| end.port().to_be_bytes()).collect();
     for end in ends {

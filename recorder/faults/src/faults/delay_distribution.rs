@@ -10,7 +10,12 @@ use run_folder::spec::Distribution;
 const DEVIATION_MAX: f64 = 4.0;
 
 /// Returns a random delay in nanoseconds for a mean and a jitter in microseconds; never less than 0.
-pub fn hold_ns(delay_us: f64, jitter_us: f64, distribution: Distribution, random: &mut Xoshiro256PlusPlus) -> i64 {
+pub(crate) fn hold_ns(
+    delay_us: f64,
+    jitter_us: f64,
+    distribution: Distribution,
+    random: &mut Xoshiro256PlusPlus,
+) -> i64 {
     let deviation = if jitter_us == 0.0 { 0.0 } else { deviation(distribution, random) };
     ((delay_us + deviation * jitter_us).max(0.0) * 1000.0) as i64
 }

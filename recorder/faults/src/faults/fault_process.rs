@@ -8,11 +8,11 @@ use std::sync::Arc;
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
+use recorder_system::error::{Error, Result};
+use recorder_system::messages::Connection;
 use tracing::debug;
 
 use super::protocol::{Report, Request};
-use crate::system::error::{Error, Result};
-use crate::system::messages::Connection;
 
 /// Time that a fault process may take to heal and end; longer than netem may take to drain.
 const HEAL_MAX: Duration = Duration::from_secs(15);

@@ -9,13 +9,13 @@ mod random;
 mod tests;
 
 use itertools::Itertools;
+use recorder_system::error::OptionError;
 use run_folder::FaultEvent;
 use run_folder::spec::Effect;
 
 pub use self::parse::parse;
 pub use self::random::random_effect;
 use super::Mechanism;
-use crate::system::error::OptionError;
 
 /// Returns the mechanisms that support an effect, the best one first.
 pub fn mechanisms(effect: Effect) -> &'static [Mechanism] {

@@ -3,12 +3,13 @@
 
 use std::time::Duration;
 
+use recorder_system::error::{Result, all_done};
+use recorder_system::reporter;
+
 use super::netem;
 use super::process::cgroup::Groups;
 use super::process::engine;
 use super::queue::rules::Filter;
-use crate::system::error::{Result, all_done};
-use crate::system::reporter;
 
 /// Pause before a second attempt.
 const RETRY: Duration = Duration::from_millis(200);

@@ -15,6 +15,8 @@ mod tcp;
 
 use std::time::{Duration, Instant};
 
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result};
 use run_folder::spec::Effect;
 
 pub use self::links::{FAULTS_MAX, Tree, check_programs, clear, show, try_here};
@@ -22,8 +24,6 @@ use self::links::{INGRESS, Qdisc, ROOT, link_of, qdiscs, tool};
 use super::LINK_HEADER_BYTES;
 use super::protocol::{Counters, IPV4_HEADER_BYTES, Injection, Selector, Way};
 use super::tools::{StartedTool, Tool};
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Error, Result};
 
 /// The netem qdisc of fault 0; those of the other faults follow.
 const LEAF: u16 = 0x1a67;

@@ -1,10 +1,10 @@
 //! Defines where a fault can be placed, and which faults exclude each other.
 
+use recorder_system::error::{Error, Result};
 use run_folder::spec::{ClientPlace, Direction, Effect, FaultSpec, Scope};
 
 use super::Mechanism;
 use super::target;
-use crate::system::error::{Error, Result};
 
 /// Where a fault process runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -15,13 +15,13 @@ mod tests;
 mod watch;
 
 use itertools::Itertools;
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result, all_done};
 use run_folder::spec::Effect;
 
 use self::proc::Proc;
 use super::protocol::{Counters, Injection, MemberProcess, ProcessCounters};
 use super::{Fault, Mechanism};
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Error, Result, all_done};
 
 /// A fault on one member's process or container. Dropping it releases the member.
 trait ProcessFault {

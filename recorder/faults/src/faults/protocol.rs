@@ -4,11 +4,11 @@
 
 use std::net::Ipv4Addr;
 
+use recorder_system::error::Error;
 use run_folder::spec::{Effect, Shape};
 use serde::{Deserialize, Serialize};
 
 use super::Mechanism;
-use crate::system::error::Error;
 
 /// Lengths of IP headers without options.
 pub(super) const IPV4_HEADER_BYTES: u64 = 20;
@@ -98,7 +98,7 @@ impl Subjects {
     }
 
     /// Returns the packets; empty for other subjects.
-    pub fn packets(&self) -> &[Selector] {
+    pub(crate) fn packets(&self) -> &[Selector] {
         match self {
             Self::Packets(selectors) => selectors,
             Self::Members(_) => &[],

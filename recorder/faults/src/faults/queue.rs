@@ -5,21 +5,21 @@
 
 mod link;
 mod nfqueue;
-pub mod rules;
+pub(crate) mod rules;
 mod shaper;
 pub mod standing;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result};
 use run_folder::spec::{Effect, Shape};
 
 use self::rules::{Chains, Filter};
 use self::shaper::Shaper;
 use super::protocol::{Counters, Hook, Injection, Selector, Subjects, Way};
 use super::tools::StartedTool;
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Error, Result};
 
 /// Injection number for [`try_here`], so that its chains and queues differ from all others.
 const TRIAL: u32 = 4000;

@@ -12,20 +12,20 @@
 //! The supervisor is a separate process, because in the recorder it would share CPU time with the clients. One
 //! supervisor serves a member through all of its restarts.
 
-pub mod filter;
-pub mod notify;
+pub(crate) mod filter;
+pub(crate) mod notify;
 pub mod serve;
 pub mod slow_disk;
-pub mod supervisor;
+pub(crate) mod supervisor;
 
 use std::io;
 use std::os::fd::AsFd;
 use std::sync::mpsc::sync_channel;
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
+use recorder_system::error::{Error, Result};
 
 use self::notify::Listener;
-use crate::system::error::{Error, Result};
 
 /// Time limit for the trial's own call.
 const TRIAL_MS: u16 = 5_000;

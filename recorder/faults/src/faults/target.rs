@@ -26,7 +26,7 @@ pub fn follower(members: usize, leader: usize) -> usize {
 
 /// Returns the indices of the members that `peer` selects for a fault on `target`, while `leader` leads; none if that
 /// depends on the leader and there is none.
-pub fn resolve_peer(peer: &Peer, names: &[String], leader: Option<usize>, target: usize) -> Vec<usize> {
+pub(crate) fn resolve_peer(peer: &Peer, names: &[String], leader: Option<usize>, target: usize) -> Vec<usize> {
     let members = names.len();
     match peer {
         Peer::Leader => Vec::from_iter(leader.filter(|leader| *leader < members)),

@@ -8,9 +8,8 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 
 use itertools::Itertools;
-
-use crate::system::error::{Error, Result};
-use crate::system::programs;
+use recorder_system::error::{Error, Result};
+use recorder_system::programs;
 
 /// A program that shows rules, or that reads changes from its standard input, a line each, and makes them when that
 /// closes.

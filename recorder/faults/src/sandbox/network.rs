@@ -10,9 +10,9 @@ use std::process::{Command, Stdio};
 
 use nix::errno::Errno;
 use nix::sched::{CloneFlags, setns, unshare};
+use recorder_system::error::{Error, Result};
 
 use super::offloads::Offloads;
-use crate::system::error::{Error, Result};
 
 /// A network namespace; it exists as long as this value or a process in it does.
 #[derive(Debug)]
@@ -131,7 +131,7 @@ fn router_address(net: u8) -> Ipv4Addr {
 /// Runs `ip -batch` on `commands`, inside `host` or in the calling thread's namespace.
 fn ip_batch(commands: &str, host: Option<&Host>) -> Result<()> {
     let not_there = || network_error(Error::new("`ip` is not on PATH").hint("install it with `apt install iproute2`"));
-    let mut ip = Command::new(crate::system::programs::find("ip").ok_or_else(not_there)?);
+    let mut ip = Command::new(recorder_system::programs::find("ip").ok_or_else(not_there)?);
     ip.args(["-batch", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
     if let Some(host) = host {
         host.namespace.enter_on_exec(&mut ip);

@@ -38,7 +38,7 @@ impl Offloads {
     }
 
     /// Keeps them off when the value is dropped.
-    pub fn stay_off(mut self) {
+    pub(crate) fn stay_off(mut self) {
         self.were_on.clear();
     }
 }

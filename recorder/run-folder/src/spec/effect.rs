@@ -10,7 +10,7 @@ use strum::IntoStaticStr;
 use super::etcd::Version;
 
 /// The kinds of faults as typed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum, strum::VariantArray)]
 pub enum FaultKind {
     /// No fault
     None,

@@ -4,9 +4,8 @@ use std::fmt;
 use std::str::FromStr;
 
 use findings::app::AppTotals;
-
-use crate::system::error::Error;
-use crate::system::units::{Millis, Percent};
+use recorder_system::error::Error;
+use recorder_system::units::{Millis, Percent};
 
 /// Harm to an application, from the start of the fault to the end of the run. Gates use the same names.
 #[derive(Debug, Clone, Copy, PartialEq)]

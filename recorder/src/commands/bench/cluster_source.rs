@@ -5,22 +5,22 @@
 
 use std::net::SocketAddr;
 
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::cluster::endpoints;
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
+use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_engine::run::source::RunningMembers;
+use recorder_faults::sandbox::ParentDeathSignal;
+use recorder_system::error::{Error, Result};
+use recorder_system::subprocess;
 use run_folder::RunSpec;
 use run_folder::spec::{Backend, ClientPlace};
 
-use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::Places;
 use crate::cli::bench::BenchCommand;
-use crate::cluster::endpoints;
 use crate::commands::up;
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
 use crate::resolve::{self, Purpose, Request};
-use crate::run::source::RunningMembers;
-use crate::sandbox::ParentDeathSignal;
-use crate::system::error::{Error, Result};
-use crate::system::subprocess;
-use crate::transport::addresses::{self, Endpoint};
 use crate::ui::terminal;
 
 /// Chooses the cluster and plans the specs for it. Returns the members of a running cluster, `None` for a new one, and

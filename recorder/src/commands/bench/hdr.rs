@@ -6,11 +6,11 @@ use std::time::{Duration, SystemTime};
 use hdrhistogram::Histogram;
 use hdrhistogram::serialization::V2DeflateSerializer;
 use hdrhistogram::serialization::interval_log::{IntervalLogWriterBuilder, Tag};
+use recorder_system::error::{Error, Result};
 use run_folder::output;
 
 use super::results::Measured;
 use crate::plan::bench::BenchKind;
-use crate::system::error::{Error, Result};
 
 /// Significant decimal digits of each value.
 const DIGITS: u8 = 3;

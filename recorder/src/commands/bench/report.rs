@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, SecondsFormat};
 use itertools::Itertools;
+use recorder_cluster::transport::client::TOO_LARGE_MESSAGES;
+use recorder_system::error::{Error, Result};
 use run_folder::Manifest;
 use run_folder::spec::Pacing;
 use serde::Serialize;
@@ -11,8 +13,6 @@ use serde::Serialize;
 use super::ranges::Typical;
 use super::results::{KindResults, Measured};
 use crate::plan::bench::BenchKind;
-use crate::system::error::{Error, Result};
-use crate::transport::client::TOO_LARGE_MESSAGES;
 
 /// An open loop is behind if its last answer came later than its schedule's end by this factor.
 const BEHIND: f64 = 1.1;

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use recorder_system::error::Result;
 use run_folder::operation::Outcome;
 use run_folder::{Manifest, Operation, RunFolder, reader};
 use serde::Serialize;
 
 use crate::plan::bench::BenchKind;
-use crate::system::error::Result;
 
 /// Results of one kind of operation. Times are in milliseconds; unknown values are absent.
 #[derive(Debug, Clone, Default, Serialize)]

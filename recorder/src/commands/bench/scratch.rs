@@ -2,9 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::Result;
+
 use crate::commands::temporary_folder;
-use crate::system::data_dir::DataDir;
-use crate::system::error::Result;
 
 /// The folder. Dropping it removes it.
 pub(super) struct Scratch {

@@ -7,14 +7,14 @@ use etcd_client::{
     LeaseKeeper, LeaseTimeToLiveOptions, LeaseTimeToLiveResponse, PutOptions, ResponseHeader, StatusResponse, Txn,
     TxnResponse, WatchOptions, WatchResponse, WatchStream,
 };
+use recorder_cluster::access::rights::Request;
+use recorder_cluster::transport;
+use recorder_cluster::transport::client::{self, reason};
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_system::address::Address;
+use recorder_system::error::Result;
 
 use super::finding::{CheckError, in_words};
-use crate::access::rights::Request;
-use crate::system::address::Address;
-use crate::system::error::Result;
-use crate::transport;
-use crate::transport::client::{self, reason};
-use crate::transport::sockets::Sockets;
 
 /// Time limit for a call: about etcd's own limit for a proposal, which no check exceeds by much.
 const CALL_TIMEOUT: Duration = Duration::from_secs(5);

@@ -2,25 +2,25 @@
 
 use std::net::SocketAddr;
 
+use recorder_cluster::access::Access;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use recorder_cluster::discovery::query::count_voters;
+use recorder_cluster::discovery::survey::Survey;
+use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_system::address::Address;
+use recorder_system::error::{Error, Result};
 use run_folder::DEFAULT_RESULTS_DIR;
 use run_folder::spec::Backend;
 use serde::Serialize;
 
-use crate::access::Access;
-use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::cluster_test::{TestCommand, parse_node_count};
 use crate::cli::conditions::ConditionOptions;
 use crate::cli::up::{UpCommand, UpKind};
 use crate::cli::values::Nodes;
 use crate::commands::up;
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
-use crate::discovery::query::count_voters;
-use crate::discovery::survey::Survey;
 use crate::resolve::{self, Purpose};
-use crate::system::address::Address;
-use crate::system::error::{Error, Result};
-use crate::transport::addresses::{self, Endpoint};
 use crate::ui::terminal;
 
 /// Label of the containers that a test starts, so that they and their data can be removed together.

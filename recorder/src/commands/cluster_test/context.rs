@@ -7,16 +7,16 @@ use std::time::Duration;
 use etcd_client::StatusResponse;
 use findings::text::numbers::counted;
 use futures_util::future::join_all;
+use recorder_cluster::discovery::refusal;
+use recorder_cluster::etcd::problem::Problem;
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_system::error::{Error, Result};
 
 use super::client::{Answered, Member};
 use super::cluster_source::{Node, Reach, TestedCluster};
 use super::control::MemberControl;
 use super::finding::{CheckError, names};
 use crate::cli::cluster_test::CheckName;
-use crate::discovery::refusal;
-use crate::etcd::problem::Problem;
-use crate::system::error::{Error, Result};
-use crate::transport::sockets::Sockets;
 use crate::ui::terminal;
 
 /// Time to live of the test's leases. All keys are attached to one: revoking it removes them whatever writes are still

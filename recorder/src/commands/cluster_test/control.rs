@@ -3,17 +3,17 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::etcd::action::{Condition, MemberAction};
+use recorder_cluster::etcd::problem::Problem;
+use recorder_system::error::{Error, Result};
 use run_folder::shell::quoted;
 use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::client::Answered;
 use super::finding::CheckError;
-use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::commands::up::{self, member};
-use crate::etcd::action::{Condition, MemberAction};
-use crate::etcd::problem::Problem;
-use crate::system::error::{Error, Result};
 
 /// Access to the members of a running cluster.
 pub(super) struct MemberControl {

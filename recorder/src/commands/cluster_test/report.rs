@@ -230,7 +230,7 @@ skipped   lease             0.0 s  not selected";
         let cluster = TestedCluster {
             backend: run_folder::spec::Backend::Sandbox,
             nodes: vec![Node { name: "etcd0".into(), endpoint, address: None, problem: None }],
-            access: crate::access::Access::default(),
+            access: recorder_cluster::access::Access::default(),
             reach: crate::commands::cluster_test::cluster_source::Reach::All,
             kept: None,
             is_ours: true,

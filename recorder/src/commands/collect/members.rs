@@ -5,21 +5,21 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 use itertools::Itertools;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow, hexadecimal};
+use recorder_cluster::discovery::metrics::{self, MetricsSource, Scrape};
+use recorder_cluster::discovery::query::{self, Answer};
+use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_engine::recording::samplers::raw::MemberFiles;
+use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::printable;
 use run_folder::spec::Backend;
 use serde_json::json;
 use tokio::time::MissedTickBehavior;
 
 use super::write_file;
-use crate::access::credentials::Credentials;
 use crate::cli::collect::CollectCommand;
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, hexadecimal};
-use crate::discovery::metrics::{self, MetricsSource, Scrape};
-use crate::discovery::query::{self, Answer};
-use crate::recording::samplers::raw::MemberFiles;
-use crate::system::error::{Error, OptionError, Result};
-use crate::system::printable;
-use crate::transport::addresses::{self, Endpoint};
-use crate::transport::sockets::Sockets;
 use crate::ui::terminal;
 
 const INTERVAL_MIN_MS: u64 = 1_000;

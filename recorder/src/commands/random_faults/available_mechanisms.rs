@@ -1,9 +1,9 @@
 //! Detects which fault mechanisms work on this machine by testing each.
 
-use crate::faults::{self, Mechanism};
-use crate::sandbox;
-use crate::system::error::{Error, Result};
-use crate::system::subprocess;
+use recorder_faults::faults::{self, Mechanism};
+use recorder_faults::sandbox;
+use recorder_system::error::{Error, Result};
+use recorder_system::subprocess;
 
 /// The tested mechanisms, in the order of the bits in the exit code.
 const TRIED: [Mechanism; 5] =

@@ -1,16 +1,16 @@
 //! Plans the run of a timeline, and prints it as a command line of `recorder run`, so that it can be repeated by hand.
 
 use itertools::Itertools;
+use recorder_engine::run::PlannedRun;
+use recorder_system::error::Result;
+use recorder_system::shell::quoted;
+use recorder_system::units::Millis;
 use run_folder::Label;
 use run_folder::spec::{Effect, FaultSpec, Mix, Scope, ms_as_typed, us_as_typed};
 
 use super::random_timeline::Timeline;
 use crate::cli::{ClusterKind, Places, RunOptions, name_of};
 use crate::plan;
-use crate::run::PlannedRun;
-use crate::system::error::Result;
-use crate::system::shell::quoted;
-use crate::system::units::Millis;
 
 /// Puts, gets and transactions, so that the history can be checked.
 const MIX: Mix = Mix { put: 4, get: 3, txn: 3, ..Mix::PUTS };

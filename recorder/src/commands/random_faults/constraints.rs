@@ -1,8 +1,7 @@
 //! Decides which faults may be in one run, so that each can be injected and verified independently.
 
+use recorder_faults::faults::placement;
 use run_folder::spec::{Effect, FaultSpec, Peer, Scope, Target};
-
-use crate::faults::placement;
 
 /// Minimum time between two faults at one member: a fault is prepared half a second ahead, and must find the member
 /// unchanged.

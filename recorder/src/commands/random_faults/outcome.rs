@@ -2,13 +2,12 @@
 
 use std::path::Path;
 
+use recorder_system::error::Result;
 use run_folder::manifest::Status;
 use run_folder::message::one_line;
 use run_folder::operation::Outcome as Answer;
 use run_folder::sample::metric;
 use run_folder::{FaultEvent, Manifest, RunFolder, reader};
-
-use crate::system::error::Result;
 
 /// Time at the end of the run in which the cluster must work normally.
 const END_NS: i64 = 1_000_000_000;

@@ -8,10 +8,10 @@ use clap::ValueEnum;
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_faults::faults::{Mechanism, kinds};
 use run_folder::spec::{Direction, Effect, FaultKind, FaultSpec, Peer, Scope, Shape, Target};
 
 use super::constraints;
-use crate::faults::{Mechanism, kinds};
 
 /// Members of the cluster.
 pub(super) const MEMBERS: [&str; 3] = ["etcd0", "etcd1", "etcd2"];
@@ -31,7 +31,7 @@ const ATTEMPTS: u32 = 500;
 
 /// A run with its random faults.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Timeline {
+pub(crate) struct Timeline {
     /// The run's label.
     pub label: String,
     /// The run's seed.
@@ -43,7 +43,7 @@ pub struct Timeline {
 }
 
 /// Generates `count` timelines. Their first faults cycle through all kinds that `available` supports.
-pub fn timelines(seed: u64, count: u32, length_ms: u64, available: &[Mechanism]) -> Vec<Timeline> {
+pub(crate) fn timelines(seed: u64, count: u32, length_ms: u64, available: &[Mechanism]) -> Vec<Timeline> {
     let mut random = Xoshiro256PlusPlus::seed_from_u64(seed);
     // The parameters of the effects do not matter here. Kinds without an effect, which serve as controls, are left out.
     let is_able = |kind: &FaultKind| {

@@ -2,17 +2,17 @@
 
 use findings::app::AppSummary;
 use findings::recording::RunSummary;
+use recorder_system::error::{Error, Result};
 use run_folder::RunFolder;
 use run_folder::phases::Phase;
 use stats::Censored;
 
 use crate::cli::aim::AppHarm;
 use crate::cli::aim::SearchTarget;
-use crate::system::error::{Error, Result};
 
 /// The result of a run.
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub struct Measured {
+pub(crate) struct Measured {
     /// Acknowledged operations per second before the fault.
     pub before_per_s: f64,
     /// Acknowledged operations per second during the fault.
@@ -29,7 +29,7 @@ impl Measured {
     ///
     /// # Errors
     /// When the folder is incomplete, or the run has nothing to compare.
-    pub fn of(folder: &RunFolder, aim: SearchTarget) -> Result<Self> {
+    pub(crate) fn of(folder: &RunFolder, aim: SearchTarget) -> Result<Self> {
         let manifest = folder.manifest()?;
         let run = RunSummary::read(folder, &manifest)?;
         let (Some(before), Some(during)) = (run.phase(Phase::Before), run.phase(Phase::During)) else {

@@ -1,5 +1,6 @@
 //! Formats a search as text: a line for each value, then a table and the result.
 
+use recorder_system::error::exit_code;
 use run_folder::message::with_hints;
 use run_folder::units::Quantity;
 
@@ -7,7 +8,6 @@ use super::bisect::{Bracket, Estimate, Search, Stop, Surprise, Verdict};
 use super::measured::Measured;
 use crate::cli::aim::SearchTarget;
 use crate::plan::find::SearchPlan;
-use crate::system::error::exit_code;
 use crate::ui::columns::aligned;
 
 /// A value with the results of its runs.

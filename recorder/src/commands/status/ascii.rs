@@ -1,7 +1,8 @@
 //! Draws a status with ASCII characters: the leader, and below it the other members with their lag.
 
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
+
 use super::table::size;
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
 
 /// Length of the bar that shows how much of the leader's log a member has.
 const BAR: u64 = 20;
@@ -82,8 +83,9 @@ fn bar(lag: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use recorder_cluster::discovery::member_status::fixtures::{rows, status};
+
     use super::*;
-    use crate::discovery::member_status::tests::{rows, status};
 
     fn drawing(rows: Vec<MemberStatusRow>) -> String {
         lines(&status(rows)).into_iter().map(|(_, line)| line).collect::<Vec<_>>().join("\n")

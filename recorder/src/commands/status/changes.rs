@@ -3,10 +3,9 @@
 use std::collections::BTreeSet;
 use std::time::Instant;
 
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
 use run_folder::spec::Backend;
 use serde::Serialize;
-
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
 
 /// A member counts as behind above this lag, ...
 const BEHIND: u64 = 1000;
@@ -158,10 +157,11 @@ fn trouble(row: &MemberStatusRow) -> Option<&str> {
 mod tests {
     use std::time::Duration;
 
+    use recorder_cluster::discovery::member_status::Role;
+    use recorder_cluster::discovery::member_status::fixtures::{rows, status};
+    use recorder_cluster::etcd::problem::Problem;
+
     use super::*;
-    use crate::discovery::member_status::Role;
-    use crate::discovery::member_status::tests::{rows, status};
-    use crate::etcd::problem::Problem;
 
     /// Returns an observer's events for statuses that are a second apart.
     fn said(looks: Vec<Vec<MemberStatusRow>>) -> Vec<Vec<String>> {

@@ -1,9 +1,9 @@
 //! Formats a status as a graph for Mermaid and Graphviz.
 
 use itertools::Itertools;
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
 
 use super::ascii;
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow, Role};
 
 /// Returns a Mermaid flowchart.
 pub(super) fn mermaid(status: &ClusterStatus) -> Vec<String> {
@@ -107,8 +107,9 @@ fn graphviz_text(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
+    use recorder_cluster::discovery::member_status::fixtures::{rows, status};
+
     use super::*;
-    use crate::discovery::member_status::tests::{rows, status};
 
     #[test]
     fn names_cannot_break_out_of_their_quotes() {

@@ -1,11 +1,12 @@
 //! Reads the status of a running cluster, or of members at given addresses.
 
-use crate::access::credentials::Credentials;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::discovery::endpoint_members::EndpointMembers;
+use recorder_cluster::discovery::member_status::ClusterStatus;
+use recorder_system::error::{Error, Result};
+
 use crate::cli::ClusterKind;
 use crate::commands::up;
-use crate::discovery::endpoint_members::EndpointMembers;
-use crate::discovery::member_status::ClusterStatus;
-use crate::system::error::{Error, Result};
 
 /// The cluster whose status is shown.
 pub(super) enum Source {

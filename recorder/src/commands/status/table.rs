@@ -1,6 +1,7 @@
 //! Formats a status as a table with a line for each member.
 
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
+
 use crate::ui::columns::aligned;
 
 /// A column: its name, and its value for a member.
@@ -61,8 +62,9 @@ pub(super) fn size(bytes: i64) -> String {
 
 #[cfg(test)]
 mod tests {
+    use recorder_cluster::discovery::member_status::fixtures::{rows, status};
+
     use super::*;
-    use crate::discovery::member_status::tests::{rows, status};
 
     #[test]
     fn a_table_has_a_line_for_each_member_and_a_dash_for_what_is_not_known() {

@@ -5,13 +5,14 @@ mod frame;
 use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
+use recorder_cluster::discovery::member_status::ClusterStatus;
+use recorder_system::error::{Error, Result};
+use recorder_system::signals;
+
 use super::changes::{Change, Observer};
 use super::source::Source;
 
 use crate::cli::status::{StatusCommand, StatusFormat};
-use crate::discovery::member_status::ClusterStatus;
-use crate::system::error::{Error, Result};
-use crate::system::signals;
 use crate::ui::terminal;
 use frame::Frame;
 

@@ -10,11 +10,11 @@ use findings::text::interference::describe_load;
 use findings::text::numbers::counted;
 use findings::text::{enumerate, interference};
 use itertools::Itertools;
+use recorder_system::interference::measure_now;
 use run_folder::Manifest;
 use run_folder::interference::Interference;
 use run_folder::message::with_hints;
 
-use crate::system::interference::measure_now;
 use crate::ui::terminal;
 
 /// Second attempts may add this share to the time of the first ones.

@@ -1,18 +1,18 @@
 //! Expands a plan into runs, merges them with an earlier sweep, and turns them into the sweep's manifest.
 
+use recorder_engine::app::secrets;
+use recorder_system::error::Result;
 use run_folder::sweep::Asked;
 use run_folder::{Label, RunSpec, SweepManifest};
 
 use super::source::PlanSource;
 use super::until::{self, Until};
 use super::{parts, resume, sweep_run};
-use crate::app::secrets;
 use crate::cli::SweepCommand;
 use crate::plan::precision::Precision;
 use crate::plan::sweep::SweepPlan;
 use crate::plan::value_size;
 use crate::resolve::{ResolvedCluster, requirements};
-use crate::system::error::Result;
 
 /// The runs of a sweep before they are fitted to a cluster.
 pub(super) struct Draft {

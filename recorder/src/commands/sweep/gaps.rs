@@ -2,9 +2,9 @@
 
 use std::path::Path;
 
+use recorder_system::clock;
 use run_folder::{Manifest, RunFolder, SweepManifest};
 
-use crate::system::clock;
 use crate::ui::terminal;
 
 /// Prints the gaps between the runs that began at or after `since_unix_ns`, superseded attempts included.

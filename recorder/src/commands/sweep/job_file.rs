@@ -2,16 +2,16 @@
 
 use std::path::Path;
 
+use recorder_cluster::access::credentials;
+use recorder_system::error::{OptionError, Result};
+use recorder_system::shell::{quoted, without};
 use run_folder::manifest::Role;
 use run_folder::{Label, Part};
 use serde_json::json;
 
 use super::BETWEEN_RUNS_MS;
-use crate::access::credentials;
 use crate::cli::{Scheduler, SweepCommand};
 use crate::plan::sweep::{SweepPlan, length_ms};
-use crate::system::error::{OptionError, Result};
-use crate::system::shell::{quoted, without};
 
 /// Options that concern the file, not the parts; both have a value.
 const OF_FILE: [&str; 2] = ["--parts", "--print"];

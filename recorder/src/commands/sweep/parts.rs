@@ -3,12 +3,11 @@
 
 use std::path::Path;
 
+use recorder_system::error::{Error, Result};
+use recorder_system::host_info;
 use run_folder::sweep::{Asked, SweepLock};
 use run_folder::{Label, Part, SweepManifest};
 use sha2::{Digest, Sha256};
-
-use crate::system::error::{Error, Result};
-use crate::system::host_info;
 
 /// What all parts have in common without being told.
 pub(super) struct Common {

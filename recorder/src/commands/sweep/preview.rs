@@ -2,12 +2,12 @@
 
 use std::io::{self, IsTerminal};
 
+use recorder_system::error::{Error, Result};
 use run_folder::{RunSpec, SweepManifest};
 
 use super::estimate::Estimator;
 use super::plan_table;
 use super::until::Until;
-use crate::system::error::{Error, Result};
 use crate::ui::terminal;
 use std::path::Path;
 

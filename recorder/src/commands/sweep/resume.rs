@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use recorder_engine::app::secrets;
+use recorder_system::error::{Error, OptionError, Result};
 use run_folder::manifest::Role;
 use run_folder::spec::RunSpec;
 use run_folder::sweep::{Asked, SweepRun};
 use run_folder::{Label, SweepManifest};
 use serde_json::Value;
 
-use crate::app::secrets;
 use crate::cli::SweepCommand;
 use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
-use crate::system::error::{Error, OptionError, Result};
 
 /// Maximum number of differences that are listed.
 const LISTED_MAX: usize = 20;

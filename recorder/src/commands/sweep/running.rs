@@ -3,6 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
+use recorder_engine::run::PlannedRun;
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::{clock, units};
 use run_folder::manifest::{Role, Status};
 use run_folder::message::one_line;
 use run_folder::spec::Backend;
@@ -19,11 +23,7 @@ use crate::launch::{Batch, EndMessage, Stop};
 use crate::plan;
 use crate::plan::load::at_load;
 use crate::plan::sweep::{is_capacity_of, length_ms};
-use crate::run::PlannedRun;
 use crate::series::Series;
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::{clock, units};
 use crate::ui::terminal;
 
 /// The state of a running sweep.

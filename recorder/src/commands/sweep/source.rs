@@ -2,15 +2,15 @@
 
 use std::path::Path;
 
+use recorder_cluster::hosts;
+use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::units::Millis;
 use run_folder::Label;
 
 use super::default_plan;
 use crate::cli::values::parse_option;
 use crate::cli::{SweepCommand, name_of};
-use crate::hosts;
 use crate::plan::file::{CLIENT_AT, PlanFile};
-use crate::system::error::{Error, OptionError, Result};
-use crate::system::units::Millis;
 
 /// A plan as the user wrote it.
 pub(super) struct PlanSource {

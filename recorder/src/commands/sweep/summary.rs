@@ -6,12 +6,12 @@ use findings::overview::{self, Table};
 use findings::recording::{Recording, Sweep};
 use findings::text;
 use itertools::Itertools;
+use recorder_system::error::Error;
+use recorder_system::shell;
 use run_folder::manifest::Role;
 use run_folder::spec::FaultSpec;
 use run_folder::{DEFAULT_RESULTS_DIR, RunFolder, SweepManifest};
 
-use crate::system::error::Error;
-use crate::system::shell;
 use crate::ui::columns::aligned;
 use crate::ui::terminal;
 

@@ -12,14 +12,14 @@ mod effects;
 use std::path::Path;
 
 use findings::{Contrast, REPEATS_MAX};
+use recorder_system::error::{OptionError, Result, exit_code};
+use recorder_system::units;
 use run_folder::message::with_hints;
 use run_folder::{Label, SweepManifest};
 
 use self::effects::{Effects, EffectsReader};
 use crate::plan::precision::Precision;
 use crate::plan::sweep::{Planned, SweepPlan};
-use crate::system::error::{OptionError, Result, exit_code};
-use crate::system::units;
 use crate::ui::terminal;
 
 /// Number of repeats in the first stage.

@@ -1,12 +1,12 @@
 //! Formats what the trials showed: a table, the recommended flags with their uncertainty, and what they cost.
 
+use recorder_system::error::{Error, Result};
 use serde::Serialize;
 use stats::intervals::Bounded;
 use stats::{probability_at_least, probability_at_most};
 
 use super::Tried;
 use crate::plan::tune::{ETCD_DEFAULTS, Timeouts, TunePlan};
-use crate::system::error::{Error, Result};
 use crate::ui::columns::aligned;
 
 /// The result of all trials. The field names are those of `--json`.

@@ -5,22 +5,22 @@ use std::time::{Duration, Instant};
 
 use diagnosis::Description;
 use futures_util::future::join_all;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::discovery::metrics::{self, MetricsSource};
+use recorder_cluster::discovery::query::{self, Answer};
+use recorder_cluster::transport::addresses::{self, Endpoint};
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_system::address::Address;
+use recorder_system::error::{Error, OptionError, Result};
 use run_folder::sample::etcd::WAL_FSYNC;
 use telemetry::metrics::probers::Probers;
 use telemetry::metrics::samples_with_prefix;
 use telemetry::parse_version;
 
-use crate::access::credentials::Credentials;
 use crate::cli::TuneCommand;
 use crate::commands::like::RTT_US_MIN;
 use crate::commands::{block_on, doctor};
-use crate::discovery::metrics::{self, MetricsSource};
-use crate::discovery::query::{self, Answer};
 use crate::plan::tune::Surroundings;
-use crate::system::address::Address;
-use crate::system::error::{Error, OptionError, Result};
-use crate::transport::addresses::{self, Endpoint};
-use crate::transport::sockets::Sockets;
 use crate::ui::terminal;
 
 /// Time limit for an answer of a member.

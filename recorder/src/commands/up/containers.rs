@@ -3,27 +3,27 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use recorder_cluster::access::Access;
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::agent::Agent;
+use recorder_cluster::cluster::containers::faults::{self, clear_left_behind, clear_stale, undo_left};
+use recorder_cluster::cluster::containers::members::{access_to, condition_of, rows};
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use recorder_cluster::discovery::query;
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_faults::docker::{
+    ClusterLock, Engine, FoundCluster, Listed, Naming, PublishPorts, Selection, SessionLabel, Status, UpSpec,
+};
+use recorder_faults::faults::process;
+use recorder_system::error::{Error, Result};
+use recorder_system::{CLIENT_PORT, signals};
 use run_folder::shell::quoted;
 use run_folder::spec::Backend;
 
 use super::Reached;
-use crate::access::Access;
-use crate::access::credentials::Credentials;
-use crate::agent::Agent;
 use crate::cli::up::{FaultsAction, UpCommand};
-use crate::cluster::containers::faults::{self, clear_left_behind, clear_stale, undo_left};
-use crate::cluster::containers::members::{access_to, condition_of, rows};
 use crate::commands::block_on;
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
-use crate::discovery::query;
-use crate::docker::{
-    ClusterLock, Engine, FoundCluster, Listed, Naming, PublishPorts, Selection, SessionLabel, Status, UpSpec,
-};
-use crate::faults::process;
 use crate::plan;
-use crate::system::error::{Error, Result};
-use crate::system::{CLIENT_PORT, signals};
-use crate::transport::sockets::Sockets;
 use crate::ui::terminal;
 
 /// Time limit for all members to know a leader.

@@ -1,12 +1,13 @@
 //! `recorder faults show` and `clear`: lists or removes the faults at each member, as `tc qdisc show` and `tc qdisc
 //! del` do.
 
+use recorder_faults::faults::leftovers;
+use recorder_system::error::Result;
+
 use crate::cli::up::{FaultsAction, FaultsCommand};
-use crate::faults::leftovers;
-use crate::system::error::Result;
 
 /// Lists or clears the faults in the running cluster, and returns the exit code.
-pub fn execute(typed: &FaultsCommand) -> Result<u8> {
+pub(crate) fn execute(typed: &FaultsCommand) -> Result<u8> {
     let (FaultsAction::Show { cluster } | FaultsAction::Clear { cluster, .. }) = &typed.action;
     if matches!(typed.action, FaultsAction::Clear { .. }) {
         leftovers::release_groups();

@@ -2,21 +2,21 @@
 
 use std::time::{Duration, Instant};
 
+use recorder_cluster::access::credentials::Credentials;
+use recorder_cluster::cluster;
+use recorder_cluster::discovery::member_status::{ClusterStatus, MemberStatusRow};
+use recorder_cluster::etcd::action::{Condition, MemberAction};
+use recorder_faults::docker::Engine;
+use recorder_faults::faults::target;
+use recorder_system::error::{Error, Result};
 use run_folder::shell::quoted;
 use run_folder::spec::Backend;
 
 use super::{nothing_up, sandbox};
-use crate::access::credentials::Credentials;
 use crate::cli::ClusterKind;
 use crate::cli::up::MemberCommand;
-use crate::cluster;
 use crate::commands::block_on;
-use crate::discovery::member_status::{ClusterStatus, MemberStatusRow};
-use crate::docker::Engine;
-use crate::etcd::action::{Condition, MemberAction};
-use crate::faults::target;
 use crate::resolve::{Purpose, may_use_running_containers};
-use crate::system::error::{Error, Result};
 use crate::ui::terminal;
 
 /// Time limit for a started member to answer and to know a leader.
@@ -26,7 +26,7 @@ const BACK_POLL: Duration = Duration::from_millis(50);
 const ENDED_FOR_GOOD: Duration = Duration::from_millis(500);
 
 /// Executes a command, and returns the exit code.
-pub fn execute(action: MemberAction, typed: &MemberCommand, credentials: &Credentials) -> Result<u8> {
+pub(crate) fn execute(action: MemberAction, typed: &MemberCommand, credentials: &Credentials) -> Result<u8> {
     let (member, cluster) = act(&typed.cluster, action, &typed.member, credentials)?;
     let argument = quoted(&member);
     match action {
@@ -136,8 +136,9 @@ fn wait_until_back(cluster: &ClusterKind, member: &str, credentials: &Credential
 
 #[cfg(test)]
 mod tests {
+    use recorder_cluster::discovery::member_status::{self, Role};
+
     use super::*;
-    use crate::discovery::member_status::{self, Role};
 
     #[test]
     fn members_are_found_by_name_or_by_role() {
@@ -148,7 +149,7 @@ mod tests {
             leader_id: Some("etcd1".into()),
             ..MemberStatusRow::default()
         };
-        let mut status = member_status::tests::status(["etcd0", "etcd1", "etcd2"].map(row).into());
+        let mut status = member_status::fixtures::status(["etcd0", "etcd1", "etcd2"].map(row).into());
         for (typed, expected) in [("etcd2", "etcd2"), ("leader", "etcd1"), ("follower", "etcd2")] {
             assert_eq!(resolve(typed, &status).unwrap().member, expected);
         }

@@ -1,5 +1,5 @@
 //! A sandbox that stays up. `recorder up` starts a daemon, which is the parent of the sandbox as in
-//! [`crate::sandbox`]: when it is killed, the sandbox ends. Other commands find it by its [`state`] folder,
+//! [`recorder_faults::sandbox`]: when it is killed, the sandbox ends. Other commands find it by its [`state`] folder,
 //! and send requests to [`daemon`], its part inside the sandbox, by [`protocol`].
 
 mod daemon;
@@ -18,18 +18,18 @@ use nix::sched::{CloneFlags, setns};
 use nix::sys::signal::{Signal, kill};
 use nix::sys::stat::{fstat, stat};
 use nix::unistd::Pid;
+use recorder_cluster::access::Access;
+use recorder_cluster::discovery::member_status::ClusterStatus;
+use recorder_cluster::etcd::action::{ForcedKill, MemberAction};
+use recorder_cluster::etcd::authority::Authority;
+use recorder_faults::faults::leftovers;
+use recorder_system::error::{Error, ErrorKind, Result, all_done};
+use recorder_system::etcd_flags::{TLS, scheme};
+use recorder_system::messages::Connection;
+use recorder_system::subprocess;
 use serde::de::DeserializeOwned;
 
-use crate::access::Access;
 use crate::cli::up::FaultsAction;
-use crate::discovery::member_status::ClusterStatus;
-use crate::etcd::action::{ForcedKill, MemberAction};
-use crate::etcd::authority::Authority;
-use crate::faults::leftovers;
-use crate::system::error::{Error, ErrorKind, Result, all_done};
-use crate::system::etcd_flags::{TLS, scheme};
-use crate::system::messages::Connection;
-use crate::system::subprocess;
 use crate::ui::terminal;
 use daemon::CLIENT;
 use guests::Networks;

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use recorder_system::error::{Error, OptionError, Result};
+use recorder_system::units::Millis;
 use run_folder::Label;
 use run_folder::spec::{FaultKind, RunSpec};
 
@@ -9,8 +11,6 @@ use super::labels;
 use crate::cli::RunOptions;
 use crate::plan::file::{Block, PlanFile, WINDOW};
 use crate::plan::{self, etcd};
-use crate::system::error::{Error, OptionError, Result};
-use crate::system::units::Millis;
 
 /// A key of a plan with one of its values. Labels show the value as it is written.
 #[derive(Debug, Clone, Copy)]

@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use itertools::{Either, Itertools};
+use recorder_system::error::{Error, Result};
 
 use super::combination::{Combination, Setting};
 use super::{RUNS_MAX, labels};
 use crate::cli::ETCD_KEYS;
 use crate::plan::file::{Block, Combine, Factor, PlanFile};
-use crate::system::error::{Error, Result};
 
 /// The values of one key.
 type List<'a> = Vec<Setting<'a>>;

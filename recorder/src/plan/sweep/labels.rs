@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use recorder_engine::app::secrets;
+use recorder_system::error::{Error, Result};
 use run_folder::Label;
 use run_folder::units::Quantity;
 
 use super::combination::Setting;
-use crate::app::secrets;
 use crate::plan::file::{Located, PlanFile};
-use crate::system::error::{Error, Result};
 
 /// Fills in a template: `{key}` is the value without characters that labels cannot have, `{key.number}` the number in
 /// it. Those of `etcd_keys` that it does not name are appended, so that an `[[etcd]]` block suffices to compare versions.

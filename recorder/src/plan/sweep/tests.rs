@@ -30,6 +30,10 @@ fn refused(text: &str) -> String {
     plan_with(text, &Asked::default()).expect_err(text).to_string()
 }
 
+fn planned_ms(plan: &SweepPlan) -> u64 {
+    plan.runs.iter().map(|run| length_ms(&run.spec)).sum()
+}
+
 #[test]
 fn lists_are_crossed_or_zipped() {
     let head = "shuffle = false\nbaselines = 0\n[[experiment]]\nfault = \"delay\"\n";
@@ -279,10 +283,10 @@ fn presets_have_the_labels_of_the_older_scripts() {
     }
     let quick = plan_of(Preset::Quick);
     assert_eq!(labels(&quick), ["baseline", "delay50_mid", "loss5_mid", "loss20_mid", "null_mid", "unusedlink_mid"]);
-    assert!(quick.planned_ms() + 6 * 2_500 <= 120_000, "under two minutes");
+    assert!(planned_ms(&quick) + 6 * 2_500 <= 120_000, "under two minutes");
     let short = plan_of(Preset::SlowFollowerShort);
     assert_eq!(sorted(&short, Role::Experiment), sorted(&follower, Role::Experiment));
-    assert!(short.planned_ms() + 32 * 2_500 <= 600_000, "ten minutes");
+    assert!(planned_ms(&short) + 32 * 2_500 <= 600_000, "ten minutes");
     for plan in [follower, short, leader, quick].into_iter().chain(studies) {
         assert_eq!(sorted(&plan, Role::Control), ["null_mid", "unusedlink_mid"]);
         assert!(!sorted(&plan, Role::Baseline).is_empty());
@@ -316,7 +320,7 @@ fn the_paper_preset_has_a_baseline_for_each_run() {
 fn the_placement_preset_crosses_the_fault_with_the_clients() {
     let plan = plan(Preset::Placement.text());
     assert_eq!((plan.runs.len(), plan.runs.iter().filter(|run| run.role == Role::Experiment).count()), (29, 18));
-    assert!((7 * 60_000..8 * 60_000).contains(&(plan.planned_ms() + 29 * 2_500)), "seven to eight minutes");
+    assert!((7 * 60_000..8 * 60_000).contains(&(planned_ms(&plan) + 29 * 2_500)), "seven to eight minutes");
     assert_eq!(sorted(&plan, Role::Control), ["null-leader_mid", "null_mid", "unusedlink_mid"]);
     let mut placements = Vec::new();
     for run in plan.runs.iter().filter(|run| run.role == Role::Experiment) {

@@ -1,6 +1,6 @@
 //! Parses a flag of etcd in the forms that people copy from command lines, unit files and environment files.
 
-use crate::system::error::{Error, Result};
+use crate::error::{Error, Result};
 use run_folder::units::{Quantity, Unit};
 
 /// Returns the name and the value that etcd takes. The error lacks the name of the option.

@@ -9,7 +9,7 @@ use nix::sys::stat::{major, minor};
 use nix::unistd::Pid;
 
 use super::own_processes::{OwnUsage, counter};
-use crate::system::host_info::ticks_to_s;
+use crate::host_info::ticks_to_s;
 
 /// The unit of `/sys/block/*/stat`, whatever the size of the device's sectors.
 const SECTOR_BYTES: u64 = 512;

@@ -6,16 +6,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use recorder_faults::docker::image::TOOLS_IMAGE;
+use recorder_faults::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE};
+use recorder_faults::docker::{
+    Capability, Engine, FoundCluster, Naming, Role, SessionLabel, Sidecar, SidecarNetwork, SidecarSpec,
+};
+use recorder_system::error::{Error, ErrorKind, Result};
 use run_folder::spec::ClientPlace;
 
 use crate::agent::protocol::SOCKET;
 use crate::agent::{Agent, KEEP_OFFLOADS, Listener};
-use crate::docker::image::TOOLS_IMAGE;
-use crate::docker::sidecar::{RECORDER_INSIDE, SOCKET_DIR_INSIDE};
-use crate::docker::{
-    Capability, Engine, FoundCluster, Naming, Role, SessionLabel, Sidecar, SidecarNetwork, SidecarSpec,
-};
-use crate::system::error::{Error, ErrorKind, Result};
 
 /// Name of the clients' own location.
 pub(super) const CLIENT: &str = "client";

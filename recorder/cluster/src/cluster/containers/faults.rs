@@ -2,13 +2,14 @@
 
 use std::path::Path;
 
+use recorder_faults::docker::{Engine, FoundCluster, SessionLabel};
+use recorder_faults::faults::process;
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
+
 use super::agents::start_agents;
 use crate::agent::Agent;
-use crate::docker::{Engine, FoundCluster, SessionLabel};
-use crate::faults::process;
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
 
 /// Number of lines that an error quotes of a fault that Laggard did not make.
 const FAULT_LINES_QUOTED: usize = 4;

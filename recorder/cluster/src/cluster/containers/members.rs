@@ -1,15 +1,15 @@
 //! Operations on members in containers for which the Docker engine is enough, without agents.
 
 use futures_util::future::join_all;
+use recorder_faults::docker::{Engine, FoundCluster, MemberContainer, Selection, SessionLabel, Status};
+use recorder_system::error::{Error, Result};
 use tracing::debug;
 
 use crate::access::Access;
 use crate::access::credentials::Credentials;
 use crate::discovery::member_status::MemberStatusRow;
 use crate::discovery::query;
-use crate::docker::{Engine, FoundCluster, MemberContainer, Selection, SessionLabel, Status};
 use crate::etcd::action::{Condition, ELECTION_TIMEOUT_FLAG, ForcedKill, MemberAction, shutdown_timeout};
-use crate::system::error::{Error, Result};
 use crate::transport::addresses::Endpoint;
 use crate::transport::sockets::Sockets;
 

@@ -4,10 +4,10 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use procfs::process::Process;
+use recorder_system::CLIENT_PORT;
+use recorder_system::address::Address;
 
 use crate::discovery::local_process::processes;
-use crate::system::CLIENT_PORT;
-use crate::system::address::Address;
 use crate::transport::addresses::{self, Endpoint};
 
 /// Larger files are no configuration of etcd.

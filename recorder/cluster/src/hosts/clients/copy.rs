@@ -6,10 +6,10 @@ use std::io::{self, Seek};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+use recorder_system::error::{Error, Result};
 use run_folder::{RunFolder, Status, SweepManifest};
 
 use crate::hosts::ssh::sha256;
-use crate::system::error::{Error, Result};
 
 /// The SHA-256 of each file in a results folder, by its relative path.
 pub(super) type Checksums = BTreeMap<PathBuf, String>;

@@ -7,12 +7,12 @@ use std::fs::File;
 use std::path::{Component, Path};
 
 use openssh::Stdio;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
 use run_folder::shell::quoted;
 
 use super::copy::{self, Checksums};
 use crate::hosts::ssh::{Prepared, Ssh};
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
 
 /// Creates a folder next to the program `$1`, with the results folder `$2` in it. `hosts clean` looks for this name.
 const CREATE: &str =

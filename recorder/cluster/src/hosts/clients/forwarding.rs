@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use openssh::{Child, Session};
+use recorder_system::data_dir::DataDir;
+use recorder_system::error::{Error, Result};
 use tokio::net::{UnixListener, UnixStream};
 use tracing::debug;
 
 use crate::hosts::route::Route;
 use crate::hosts::ssh::{Prepared, RemoteProcess, Ssh};
-use crate::system::data_dir::DataDir;
-use crate::system::error::{Error, Result};
 
 /// Ports and sockets on the clients' host that lead to the members' hosts.
 pub(super) struct Forwarding {

@@ -1,8 +1,8 @@
+use recorder_system::runtime;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
-use crate::system::runtime;
 
 /// Answers this many requests on a connection, and then takes no more.
 async fn serve(listener: &TcpListener, requests: usize) {

@@ -13,14 +13,14 @@ use run_folder::Sample;
 use run_folder::sample::metric;
 use tokio::sync::watch;
 // bollard returns tonic's streams; this trait reads them.
+use recorder_cluster::cluster::{Cluster, LogSource};
+use recorder_faults::docker::Engine;
+use recorder_system::clock::{self, RunClock};
 use tonic::codegen::tokio_stream::StreamExt;
 
 use super::raw::MemberFiles;
 use super::signs::{Known, sign_of};
-use crate::cluster::{Cluster, LogSource};
-use crate::docker::Engine;
 use crate::recording::RowSink;
-use crate::system::clock::{self, RunClock};
 
 const READER_FAILED: &str =
     "reading the members' logs failed, so some etcd log warnings may be missing from the recording";

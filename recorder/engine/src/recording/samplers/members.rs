@@ -6,6 +6,13 @@ use std::time::{Duration, Instant};
 
 use etcd_client::{ResponseHeader, StatusResponse};
 use itertools::Itertools;
+use recorder_cluster::cluster::member_index::MemberIndex;
+use recorder_cluster::cluster::{Cluster, Member};
+use recorder_cluster::discovery::member_status::alarms_and_others;
+use recorder_cluster::discovery::metrics::{self, MetricsPage, MetricsSource};
+use recorder_cluster::transport::client;
+use recorder_system::clock::RunClock;
+use recorder_system::lock;
 use run_folder::Sample;
 use run_folder::leaders::outside_name;
 use run_folder::sample::{etcd, metric};
@@ -13,15 +20,8 @@ use telemetry::metrics::samples_with_prefixes;
 use tracing::{debug, trace};
 
 use super::raw::MemberFiles;
-use crate::cluster::member_index::MemberIndex;
-use crate::cluster::{Cluster, Member};
-use crate::discovery::member_status::alarms_and_others;
-use crate::discovery::metrics::{self, MetricsPage, MetricsSource};
 use crate::recording::RowSink;
 use crate::recording::ticker::{Slot, Ticker};
-use crate::system::clock::RunClock;
-use crate::system::lock;
-use crate::transport::client;
 
 const STATUS_INTERVAL: Duration = Duration::from_millis(100);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(1);

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-use crate::system::lock;
+use recorder_system::lock;
 
 /// A folder with files that are named after members. Clones share it.
 #[derive(Debug, Clone)]

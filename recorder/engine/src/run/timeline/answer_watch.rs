@@ -5,12 +5,12 @@ use std::convert::Infallible;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use recorder_cluster::transport::client::member_id;
+use recorder_faults::faults::evidence::StatusAnswer;
 use run_folder::spec::{Effect, Shape};
 
 use super::Context;
 use super::window::Stretch;
-use crate::faults::evidence::StatusAnswer;
-use crate::transport::client::member_id;
 
 /// Time limit of a request, and the pause after it.
 const INTERVAL: Duration = Duration::from_millis(250);

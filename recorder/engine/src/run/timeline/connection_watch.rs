@@ -4,10 +4,10 @@ use std::io;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use crate::cluster::Cluster;
-use crate::faults::connections::Reading;
-use crate::system::clock::RunClock;
-use crate::system::lock;
+use recorder_cluster::cluster::Cluster;
+use recorder_faults::faults::connections::Reading;
+use recorder_system::clock::RunClock;
+use recorder_system::lock;
 
 /// Time between two readings.
 const INTERVAL: Duration = Duration::from_millis(200);

@@ -4,15 +4,14 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use recorder_cluster::cluster::Cluster;
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::fault_process::{ENDED, FaultProcess};
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::{Report, Request};
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
 use tokio::sync::mpsc;
-
-use crate::cluster::Cluster;
-use crate::faults::Mechanism;
-use crate::faults::fault_process::{ENDED, FaultProcess};
-use crate::faults::placement::Site;
-use crate::faults::protocol::{Report, Request};
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Time limit for a preparation.
 const PREPARE_MAX: Duration = Duration::from_secs(20);
@@ -169,8 +168,9 @@ impl Drop for InjectionChannel<'_> {
 
 #[cfg(test)]
 mod tests {
+    use recorder_system::messages::Connection;
+
     use super::*;
-    use crate::system::messages::Connection;
 
     #[test]
     fn a_holder_that_cannot_be_told_anything_is_named() {

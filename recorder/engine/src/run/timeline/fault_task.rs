@@ -3,19 +3,19 @@
 
 use std::time::Duration;
 
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::etcd::action::MemberAction;
+use recorder_faults::faults::placement::{Site, resolve};
+use recorder_faults::faults::protocol::{HealReason, Injection, Request};
+use recorder_faults::faults::{Mechanism, process};
+use recorder_system::clock::ms_to_ns;
+use recorder_system::error::{Error, Result};
+use recorder_system::reporter;
 use run_folder::FaultEvent;
 use run_folder::spec::{Attachment, Effect, FaultSpec, Peer, Scope, Target};
 
 use super::window::{self, Stretch, WindowResult};
 use super::{Context, EndSignals, Injected, PREPARE_AHEAD_NS, Run, maintenance, sites};
-use crate::cluster::Cluster;
-use crate::etcd::action::MemberAction;
-use crate::faults::placement::{Site, resolve};
-use crate::faults::protocol::{HealReason, Injection, Request};
-use crate::faults::{Mechanism, process};
-use crate::system::clock::ms_to_ns;
-use crate::system::error::{Error, Result};
-use crate::system::reporter;
 
 /// How long a fault whose target depends on the leader waits for one.
 const LEADER_WAIT_NS: i64 = 5_000_000_000;

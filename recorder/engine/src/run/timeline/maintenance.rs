@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
+use recorder_cluster::access::rights::Request;
+use recorder_cluster::cluster::maintenance::MaintenanceResult;
+use recorder_faults::faults::Mechanism;
+use recorder_system::clock::ms_to_ns;
+use recorder_system::error::{Error, Result};
 use run_folder::spec::{FaultSpec, Maintenance};
 
 use super::fault_task::{choose_targets, conclude, wait_for_time};
 use super::window::{Stretch, asked_events};
 use super::{EndSignals, Injected, Run};
-use crate::access::rights::Request;
-use crate::cluster::maintenance::MaintenanceResult;
-use crate::faults::Mechanism;
-use crate::system::clock::ms_to_ns;
-use crate::system::error::{Error, Result};
 use crate::workload::burst;
 
 /// Maintains the targets one after the other, and writes to `injected` what became of it.

@@ -8,18 +8,18 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use recorder_cluster::cluster::Cluster;
+use recorder_cluster::cluster::network_location::NetworkLocation;
+use recorder_cluster::transport::sockets::Sockets;
+use recorder_faults::faults::evidence::{Probe, Standing};
+use recorder_system::clock::RunClock;
+use recorder_system::lock;
 use run_folder::Sample;
 use run_folder::sample::metric;
 use run_folder::spec::Scope;
 
-use crate::cluster::Cluster;
-use crate::cluster::network_location::NetworkLocation;
-use crate::faults::evidence::{Probe, Standing};
 use crate::recording::RowSink;
 use crate::recording::ticker::{Slot, Ticker};
-use crate::system::clock::RunClock;
-use crate::system::lock;
-use crate::transport::sockets::Sockets;
 
 const INTERVAL: Duration = Duration::from_millis(100);
 /// Probes kept in memory for the evidence.

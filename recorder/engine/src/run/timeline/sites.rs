@@ -7,14 +7,14 @@
 use std::net::Ipv4Addr;
 
 use itertools::Itertools;
+use recorder_cluster::cluster::{Cluster, PacketPath};
+use recorder_faults::faults::Mechanism;
+use recorder_faults::faults::placement::{Site, check_in_containers, holds_at_client};
+use recorder_faults::faults::protocol::{Hook, Selector, Subjects, Way};
+use recorder_system::error::Result;
 use run_folder::spec::{ClientPlace, Direction, Effect, FaultSpec, Target};
 
 use super::window::Stretch;
-use crate::cluster::{Cluster, PacketPath};
-use crate::faults::Mechanism;
-use crate::faults::placement::{Site, check_in_containers, holds_at_client};
-use crate::faults::protocol::{Hook, Selector, Subjects, Way};
-use crate::system::error::Result;
 
 /// Returns the sites at which a fault of this run may be injected, before its target is known.
 pub(super) fn possible_sites(

@@ -4,20 +4,20 @@
 use std::time::Duration;
 
 use itertools::Itertools;
+use recorder_faults::faults::connections::ConnectionFilter;
+use recorder_faults::faults::evidence::{self, Other, Own, StatusAnswer, Window};
+use recorder_faults::faults::placement::Site;
+use recorder_faults::faults::protocol::{Counters, HealReason, Report, Request, Subjects};
+use recorder_faults::faults::{Mechanism, kinds};
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result};
+use recorder_system::etcd_flags::NO_FSYNC;
 use run_folder::FaultEvent;
 use run_folder::spec::{Effect, FaultSpec, Mix, RunSpec};
 
 use super::connection_watch::ConnectionWatch;
 use super::fault_processes::InjectionChannel;
 use super::{Context, EndSignals, Run, answer_watch};
-use crate::faults::connections::ConnectionFilter;
-use crate::faults::evidence::{self, Other, Own, StatusAnswer, Window};
-use crate::faults::placement::Site;
-use crate::faults::protocol::{Counters, HealReason, Report, Request, Subjects};
-use crate::faults::{Mechanism, kinds};
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Error, Result};
-use crate::system::etcd_flags::NO_FSYNC;
 
 const KEEP_ALIVE_INTERVAL: Duration = Duration::from_secs(1);
 /// Time limit for evidence that a healed fault is gone.

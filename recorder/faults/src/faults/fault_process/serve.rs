@@ -10,17 +10,17 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use recorder_system::clock::{monotonic_ns, sleep_until_monotonic};
+use recorder_system::error::{Error, Result, exit_code};
+use recorder_system::messages::Connection;
 use tracing::debug;
 
 use crate::faults::protocol::{HealReason, Injection, Report, Request};
 use crate::faults::shape::Changes;
 use crate::faults::{Fault, Mechanism, netem, prepare};
-use crate::system::clock::{monotonic_ns, sleep_until_monotonic};
-use crate::system::error::{Error, Result, exit_code};
-use crate::system::messages::Connection;
 
 /// A recorder that is silent for longer counts as dead, and its faults are healed.
-pub const SILENCE_MAX_NS: i64 = 5_000_000_000;
+pub(crate) const SILENCE_MAX_NS: i64 = 5_000_000_000;
 /// Shortly before an edge the thread only sleeps, without reading requests, to be on time.
 const EXACT_STRETCH_NS: i64 = 2_000_000;
 /// Counters are not read this shortly before an edge, because reading takes milliseconds.
@@ -29,7 +29,7 @@ const LOOK_STRETCH_NS: i64 = 500_000_000;
 /// Serves requests from the connection on standard input until it closes. Returns the exit code.
 pub fn serve() -> u8 {
     // Inherited by its threads and by the programs that it starts.
-    crate::system::scheduling::wake_promptly();
+    recorder_system::scheduling::wake_promptly();
     let Ok(recorder) = Connection::from_stdin().map(Arc::new) else { return exit_code::RUN_FAILED };
     // Prepared for the whole run; dropping them removes them.
     let mut trees = Vec::new();
@@ -84,7 +84,7 @@ impl FaultThread {
     fn start(injection: Injection, recorder: Arc<Connection>) -> std::io::Result<Self> {
         let (requests, receiver) = channel();
         let work = move || {
-            crate::system::scheduling::wake_promptly();
+            recorder_system::scheduling::wake_promptly();
             if let Err(error) = run_fault(&injection, &receiver, &recorder) {
                 send(&recorder, &failed(Some(injection.id), error));
             }

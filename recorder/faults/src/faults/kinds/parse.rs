@@ -1,9 +1,8 @@
 //! Parses the strength of each kind of fault.
 
+use recorder_system::error::{Error, OptionError};
+use recorder_system::units::Amount;
 use run_folder::spec::{BurstKind, Distribution, Effect, FaultKind, Maintenance};
-
-use crate::system::error::{Error, OptionError};
-use crate::system::units::Amount;
 
 /// Returns the effect of a fault whose strength is `value` of the option `name`; `None` if it means no fault, which is
 /// impossible for kinds without a strength. `jitter_us` and `distribution` go into the kinds that have them.

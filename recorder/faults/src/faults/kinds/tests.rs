@@ -1,7 +1,7 @@
-use clap::ValueEnum;
 use rand::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use run_folder::spec::{Distribution, FaultKind, SeverityScale};
+use strum::VariantArray;
 
 use super::*;
 
@@ -9,10 +9,9 @@ fn random() -> Xoshiro256PlusPlus {
     Xoshiro256PlusPlus::seed_from_u64(3)
 }
 
-/// An effect of each kind, with its name as typed.
-fn all() -> Vec<(String, Effect)> {
+/// An effect of each kind.
+fn all() -> Vec<(FaultKind, Effect)> {
     let named = |kind: &FaultKind| {
-        let name = kind.to_possible_value()?.get_name().to_owned();
         // The values of tasks are not drawn.
         let value = match kind {
             FaultKind::Upgrade => Some("3.7.4".into()),
@@ -20,30 +19,30 @@ fn all() -> Vec<(String, Effect)> {
             _ => None,
         };
         let without_value = || parse(*kind, "--value", value.as_ref(), 0, Distribution::Uniform).ok().flatten();
-        Some((name, random_effect(*kind, &mut random()).or_else(without_value)?))
+        Some((*kind, random_effect(*kind, &mut random()).or_else(without_value)?))
     };
-    let all: Vec<_> = FaultKind::value_variants().iter().filter_map(named).collect();
-    assert_eq!(all.len(), FaultKind::value_variants().len() - 1, "all but `none`");
+    let all: Vec<_> = FaultKind::VARIANTS.iter().filter_map(named).collect();
+    assert_eq!(all.len(), FaultKind::VARIANTS.len() - 1, "all but `none`");
     all
 }
 
 #[test]
 fn each_kind_is_parsed_described_and_documented() {
     let documentation =
-        concat!(include_str!("../../../../docs/faults.md"), include_str!("../../../../docs/maintenance.md"));
-    for (name, effect) in all() {
-        assert_eq!(effect.kind(), name);
+        concat!(include_str!("../../../../../docs/faults.md"), include_str!("../../../../../docs/maintenance.md"));
+    for (kind, effect) in all() {
+        let name = effect.kind();
         let (jitter_us, distribution) = match effect {
             Effect::Delay { jitter_us, distribution, .. } | Effect::Fsync { jitter_us, distribution, .. } => {
                 (jitter_us, distribution)
             }
             _ => (0, Distribution::Uniform),
         };
-        let kind = FaultKind::from_str(&name, false).unwrap();
+
         let value = effect.typed_value().map(|value| value.as_str().into());
         let parsed = parse(kind, "--value", value.as_ref(), jitter_us, distribution).unwrap();
         assert_eq!(parsed, Some(effect));
-        assert_eq!(SeverityScale::of_kind(&name).is_some(), effect.severity().is_some(), "{name}");
+        assert_eq!(SeverityScale::of_kind(name).is_some(), effect.severity().is_some(), "{name}");
         let of_packets = |mechanism: &Mechanism| matches!(mechanism, Mechanism::Netem | Mechanism::Queue);
         assert_eq!(effect.is_on_packets(), mechanisms(effect).iter().any(of_packets), "{name}");
         assert!(documentation.contains(&format!("\n| `{name}` | ")), "the tables of faults and tasks lack {name}");

@@ -2,12 +2,12 @@
 
 use std::net::Ipv4Addr;
 
+use recorder_system::error::{Error, Result};
 use serde::Deserialize;
 
 use super::{IFB, Place};
 use crate::faults::protocol::Way;
 use crate::faults::tools::Tool;
-use crate::system::error::{Error, Result};
 
 /// Handle of the recorder's `prio` qdisc.
 pub(super) const ROOT: &str = "1a66:";

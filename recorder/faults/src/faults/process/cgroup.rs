@@ -14,6 +14,8 @@ mod hierarchy;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
 
+use recorder_system::error::{Error, Result, all_done};
+
 pub(super) use self::group::Reader as GroupReader;
 use self::group::{Group, Throttled};
 use self::hierarchy::Hierarchy;
@@ -21,7 +23,6 @@ use super::proc::Proc;
 use super::watch::Watch;
 use super::{ProcessFault, percent_at};
 use crate::faults::protocol::ProcessCounters;
-use crate::system::error::{Error, Result, all_done};
 
 /// The period of a quota.
 const PERIOD_US: u64 = 20_000;

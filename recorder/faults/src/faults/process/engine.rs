@@ -9,6 +9,9 @@ mod marks;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result, all_done};
+use recorder_system::lock;
 use run_folder::spec::Effect;
 use tokio::runtime::{Builder, Runtime};
 use tokio::task::JoinHandle;
@@ -20,9 +23,6 @@ use super::watch::HeldTime;
 use super::{ProcessFault, percent_at};
 use crate::docker::{CpuLimit, Engine, Status};
 use crate::faults::protocol::{MemberProcess, ProcessCounters, ProcessKind};
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Error, Result, all_done};
-use crate::system::lock;
 
 /// Time between observations; each costs the engine about a millisecond.
 const LOOK_EVERY: Duration = Duration::from_millis(100);

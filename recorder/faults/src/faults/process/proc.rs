@@ -5,10 +5,10 @@ use nix::errno::Errno;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::time::{clock_getcpuclockid, clock_gettime};
 use nix::unistd::{Pid, getpgid};
+use recorder_system::error::{Error, Result};
+use recorder_system::process_stat::ProcessStat;
 
 use crate::faults::protocol::{MemberProcess, ProcessKind};
-use crate::system::error::{Error, Result};
-use crate::system::process_stat::ProcessStat;
 
 /// A member's process, with its process group if the recorder started it.
 #[derive(Debug, Clone)]

@@ -7,13 +7,14 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
+
 use super::proc::Proc;
 use super::watch::Watch;
 use super::{ProcessFault, online_cpus, percent_at};
 use crate::faults::protocol::ProcessCounters;
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Budget that a process may save: what it earns in this time.
 const SAVED_NS: f64 = 20e6;
@@ -55,7 +56,7 @@ impl Limit {
         let shared = Arc::new(Shared { process, state: Mutex::default(), changed: Condvar::new() });
         let limiting = Arc::clone(&shared);
         let work = move || {
-            crate::system::scheduling::wake_promptly();
+            recorder_system::scheduling::wake_promptly();
             limiting.limit();
         };
         let limiter = std::thread::Builder::new()

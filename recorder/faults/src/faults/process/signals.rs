@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::Result;
+
 use super::ProcessFault;
 use super::proc::Proc;
 use super::watch::Watch;
 use crate::faults::protocol::ProcessCounters;
-use crate::system::clock::monotonic_ns;
-use crate::system::error::Result;
 
 /// Time within which a killed process ends, unless it waits for the disk.
 const DEATH_NS: i64 = 2_000_000_000;

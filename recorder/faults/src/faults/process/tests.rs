@@ -213,7 +213,7 @@ fn a_control_group_that_a_holder_left_is_cleared_and_one_in_use_is_not() {
     let used = Busy::start();
     let fault = injected(&used.injection(Mechanism::Cgroup, Effect::Cpu { cpu_percent: 10.0 }));
     let again = prepare(&used.injection(Mechanism::Cgroup, Effect::Cpu { cpu_percent: 30.0 })).err().unwrap();
-    assert!(again.kind() == crate::system::error::ErrorKind::Run, "{again}");
+    assert!(again.kind() == recorder_system::error::ErrorKind::Run, "{again}");
     assert!(again.to_string().contains("is already limited by another fault"), "{again}");
 
     let cleared = once_unlocked(|| Some(release(&injection).unwrap()).filter(|cleared| !cleared.is_empty()));
@@ -254,7 +254,7 @@ fn a_process_is_paused_without_the_others_of_its_group() {
     let mut fault = prepare(&injection).unwrap();
     fault.inject().unwrap();
     assert_eq!(fault.commands(), format!("kill -STOP {}", shared.0.id()));
-    let is_stopped = || crate::system::process_stat::ProcessStat::of(shared.0.id() as i32).unwrap().is_stopped();
+    let is_stopped = || recorder_system::process_stat::ProcessStat::of(shared.0.id() as i32).unwrap().is_stopped();
     // It stops and goes on a moment after its signal.
     once_unlocked(|| is_stopped().then_some(()));
     fault.heal().unwrap();

@@ -3,11 +3,12 @@
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::{Error, Result};
+use recorder_system::lock;
+
 use super::proc::Proc;
 use crate::faults::protocol::ProcessCounters;
-use crate::system::clock::monotonic_ns;
-use crate::system::error::{Error, Result};
-use crate::system::lock;
 
 /// Time between observations; each takes about 20 us.
 const LOOK_EVERY: Duration = Duration::from_millis(20);

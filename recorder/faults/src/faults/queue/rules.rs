@@ -8,9 +8,10 @@
 mod iptables;
 mod nft;
 
+use recorder_system::error::{Error, Result, all_done};
+
 use crate::faults::protocol::{Hook, IPV4_HEADER_BYTES, IPV6_HEADER_BYTES, Selector};
 use crate::faults::tools::{StartedTool, Tool};
-use crate::system::error::{Error, Result, all_done};
 
 /// A version of IP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -47,7 +48,7 @@ struct Syntax {
 /// The programs that change and show rules of one syntax and family. `iptables-legacy` changes a rule in 1 ms, the
 /// others take up to 28 ms.
 #[derive(Debug)]
-pub struct Filter {
+pub(crate) struct Filter {
     syntax: &'static Syntax,
     family: Family,
     change: Tool,
@@ -59,7 +60,7 @@ impl Filter {
     ///
     /// # Errors
     /// An environment error that says what to install when there are none.
-    pub fn find() -> Result<Vec<Self>> {
+    pub(crate) fn find() -> Result<Vec<Self>> {
         let programs = [
             (&iptables::SYNTAX, Family::Ipv4, "iptables-legacy-restore", "iptables-legacy-save"),
             (&iptables::SYNTAX, Family::Ipv4, "iptables-restore", "iptables-save"),
@@ -132,7 +133,7 @@ impl Filter {
     ///
     /// # Errors
     /// A run error when they can be read by no program.
-    pub fn left_behind() -> Result<Vec<String>> {
+    pub(crate) fn left_behind() -> Result<Vec<String>> {
         Self::each_readable(&Self::find()?, |filter, shown| Ok((filter.syntax.left_behind)(shown, filter.family)))
     }
 
@@ -141,7 +142,7 @@ impl Filter {
     /// # Errors
     /// A run error when no program can read them, or when those of one syntax cannot be removed; the others are
     /// removed all the same.
-    pub fn clear_left_behind() -> Result<Vec<String>> {
+    pub(crate) fn clear_left_behind() -> Result<Vec<String>> {
         Self::each_readable(&Self::find()?, |filter, shown| {
             let (lines, cleared) = (filter.syntax.clear)(shown, filter.family);
             if !lines.is_empty() {

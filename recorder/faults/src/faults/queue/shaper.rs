@@ -14,13 +14,13 @@ use nix::sys::eventfd::{EfdFlags, EventFd};
 use nix::sys::time::TimeSpec;
 use rand::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_system::clock::{monotonic_ns, unix_ns};
 use run_folder::spec::Effect;
 
 use super::link::{Fate, Link};
 use super::nfqueue::{Packet, Queue, Verdict};
 use crate::faults::LINK_HEADER_BYTES;
 use crate::faults::protocol::Counters;
-use crate::system::clock::{monotonic_ns, unix_ns};
 
 /// Packets that may be held at once: ten seconds at 100,000 a second.
 const PACKETS_MAX: u32 = 1_000_000;
@@ -118,7 +118,7 @@ struct Work {
 
 impl Work {
     fn run(mut self, stage: &AtomicU8, wake: &EventFd, passes: &Sender<()>) -> io::Result<Counters> {
-        crate::system::scheduling::wake_promptly();
+        recorder_system::scheduling::wake_promptly();
         loop {
             match stage.load(Ordering::SeqCst) {
                 DRAIN => break,

@@ -5,12 +5,12 @@
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use recorder_system::error::{Error, Result};
 use run_folder::spec::Effect;
 
 use super::rules::{Chains, Filter};
 use super::shaper::Shaper;
 use crate::faults::protocol::{Hook, Selector, Way};
-use crate::system::error::{Error, Result};
 
 /// The delays of the packets that arrive at one host. Their rules disappear with its network namespace.
 #[derive(Debug)]

@@ -54,7 +54,7 @@ const fn program(audit_arch: u32) -> [sock_filter; 7] {
 ///
 /// # Errors
 /// The system's error; EBUSY when the thread already has another filter with a listener.
-pub fn install() -> io::Result<OwnedFd> {
+pub(crate) fn install() -> io::Result<OwnedFd> {
     let Some(audit_arch) = AUDIT_ARCH else { return Err(io::Error::from_raw_os_error(libc::ENOSYS)) };
     let mut instructions = program(audit_arch);
     let filter = libc::sock_fprog { len: instructions.len() as u16, filter: instructions.as_mut_ptr() };
@@ -84,7 +84,7 @@ pub fn install() -> io::Result<OwnedFd> {
 ///
 /// # Errors
 /// The system's error; EPIPE when the supervisor is gone.
-pub fn hand_over(listener: OwnedFd, socket: BorrowedFd<'_>) -> io::Result<()> {
+pub(crate) fn hand_over(listener: OwnedFd, socket: BorrowedFd<'_>) -> io::Result<()> {
     /// Buffer for one control message with one descriptor, aligned as the kernel requires.
     #[repr(C)]
     union Control {

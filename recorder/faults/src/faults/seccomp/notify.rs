@@ -7,7 +7,7 @@ use libc::{seccomp_notif, seccomp_notif_resp};
 
 /// The descriptor at which the calls under one filter wait.
 #[derive(Debug)]
-pub struct Listener(OwnedFd);
+pub(crate) struct Listener(OwnedFd);
 
 impl From<OwnedFd> for Listener {
     fn from(listener: OwnedFd) -> Self {
@@ -24,7 +24,7 @@ impl AsFd for Listener {
 impl Listener {
     /// Waits for the next call and returns the kernel's id of it; `None` when its process has just been killed or was
     /// interrupted by a signal.
-    pub fn receive(&self) -> io::Result<Option<u64>> {
+    pub(crate) fn receive(&self) -> io::Result<Option<u64>> {
         // SAFETY: the structure is plain numbers. The kernel wants them all 0.
         let mut notification: seccomp_notif = unsafe { std::mem::zeroed() };
         // SAFETY: the structure lives through the call, which writes into it; its size is part of the request's number.
@@ -43,7 +43,7 @@ impl Listener {
     /// Continues a call. Returns false when the call no longer exists: its process was killed or, on kernels before
     /// 5.19, a signal has restarted it. The kernel checks the id, so this needs no check before
     /// (`SECCOMP_IOCTL_NOTIF_ID_VALID`).
-    pub fn release(&self, id: u64) -> io::Result<bool> {
+    pub(crate) fn release(&self, id: u64) -> io::Result<bool> {
         let flags = libc::SECCOMP_USER_NOTIF_FLAG_CONTINUE as u32;
         let mut response = seccomp_notif_resp { id, val: 0, error: 0, flags };
         loop {

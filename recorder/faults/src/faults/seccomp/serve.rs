@@ -13,20 +13,20 @@ use std::os::fd::AsFd;
 use nix::errno::Errno;
 use nix::poll::{PollFd, PollFlags, ppoll};
 use nix::sys::time::TimeSpec;
+use recorder_system::clock::monotonic_ns;
+use recorder_system::messages::Connection;
 
 use super::supervisor::Supervisor;
 use crate::faults::protocol::{HealReason, Report};
-use crate::system::clock::monotonic_ns;
-use crate::system::messages::Connection;
 
 /// Message with a starting member's listener.
-pub const LISTENER: u8 = 0;
+pub(crate) const LISTENER: u8 = 0;
 /// Message with a connection on which the recorder sends requests.
-pub const RECORDER: u8 = 1;
+pub(crate) const RECORDER: u8 = 1;
 
 /// Runs until the recorder and the members are gone. Returns the exit code.
 pub fn serve(latency_us: u64) -> u8 {
-    crate::system::scheduling::wake_promptly();
+    recorder_system::scheduling::wake_promptly();
     let result = Connection::from_stdin().and_then(|arrivals| Serving::new(arrivals, latency_us).run());
     tracing::debug!(?result, "the supervisor exits");
     u8::from(result.is_err())

@@ -5,10 +5,11 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::sync::Arc;
 
+use recorder_system::error::{Error, Result};
+use recorder_system::messages::Connection;
+
 use super::{filter, serve};
 use crate::faults::fault_process::FaultProcess;
-use crate::system::error::{Error, Result};
-use crate::system::messages::Connection;
 
 /// A member's supervisor process, which serves all restarts of the member. Dropping the value kills it, so the member
 /// must have ended.

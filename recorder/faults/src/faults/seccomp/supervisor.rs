@@ -10,6 +10,8 @@ use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 
 use rand::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
+use recorder_system::clock::monotonic_ns;
+use recorder_system::error::Error;
 use run_folder::spec::Effect;
 
 use super::notify::Listener;
@@ -17,12 +19,10 @@ use crate::faults::delay_distribution;
 use crate::faults::fault_process::serve::SILENCE_MAX_NS;
 use crate::faults::protocol::{Counters, HealReason, Injection, ProcessCounters, Report, Request};
 use crate::faults::shape::Changes;
-use crate::system::clock::monotonic_ns;
-use crate::system::error::Error;
 
 /// A supervisor with its listeners and held calls.
 #[derive(Debug, Default)]
-pub struct Supervisor {
+pub(crate) struct Supervisor {
     /// Each with its own number, because a restarted member has a new listener.
     listeners: Vec<(u64, Listener)>,
     listeners_adopted: u64,
@@ -62,29 +62,29 @@ struct Held {
 
 impl Supervisor {
     /// Returns a supervisor with a standing latency.
-    pub fn new(latency_us: u64) -> Self {
+    pub(crate) fn new(latency_us: u64) -> Self {
         Self { latency_ns: latency_us as i64 * 1000, ..Self::default() }
     }
 
     /// Adds a listener, whose calls are handled from then on.
-    pub fn adopt(&mut self, listener: OwnedFd) {
+    pub(crate) fn adopt(&mut self, listener: OwnedFd) {
         self.listeners.push((self.listeners_adopted, listener.into()));
         self.listeners_adopted += 1;
     }
 
     /// Returns the listeners, to wait for them.
-    pub fn listeners(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
+    pub(crate) fn listeners(&self) -> impl Iterator<Item = BorrowedFd<'_>> {
         self.listeners.iter().map(|(_, listener)| listener.as_fd())
     }
 
     /// Removes the listener at this position of [`Supervisor::listeners`], when its process is gone.
-    pub fn forget(&mut self, place: usize) {
+    pub(crate) fn forget(&mut self, place: usize) {
         self.listeners.remove(place);
     }
 
     /// Returns when [`Supervisor::step`] has something to do next; absent when no call is held and nothing is
     /// scheduled.
-    pub fn next_ns(&self) -> Option<i64> {
+    pub(crate) fn next_ns(&self) -> Option<i64> {
         self.delayed.front().map(|call| call.due_ns).into_iter().chain(self.fault_next_ns()).min()
     }
 
@@ -96,7 +96,7 @@ impl Supervisor {
     }
 
     /// Does everything that is due.
-    pub fn step(&mut self) -> io::Result<()> {
+    pub(crate) fn step(&mut self) -> io::Result<()> {
         let now_ns = monotonic_ns();
         // Whether a call is within the window depends on the clock, not on how busy this loop was.
         self.step_at(now_ns)?;
@@ -133,7 +133,7 @@ impl Supervisor {
     }
 
     /// Receives the call that waits at the listener at this position.
-    pub fn receive(&mut self, place: usize) -> io::Result<()> {
+    pub(crate) fn receive(&mut self, place: usize) -> io::Result<()> {
         let (listener, waiting) = &self.listeners[place];
         let (listener, received) = (*listener, waiting.receive()?);
         let Some(id) = received else { return Ok(()) };
@@ -143,7 +143,7 @@ impl Supervisor {
     }
 
     /// Handles a request from the recorder.
-    pub fn handle(&mut self, request: Request) -> io::Result<()> {
+    pub(crate) fn handle(&mut self, request: Request) -> io::Result<()> {
         let now_ns = monotonic_ns();
         self.step_at(now_ns)?;
         match (request, &mut self.fault) {
@@ -168,7 +168,7 @@ impl Supervisor {
     }
 
     /// Ends the fault, if there is one, and releases all held calls at once.
-    pub fn heal(&mut self, reason: HealReason) -> io::Result<()> {
+    pub(crate) fn heal(&mut self, reason: HealReason) -> io::Result<()> {
         let began_ns = monotonic_ns();
         while let Some(Reverse(held)) = self.held.pop() {
             let waited = self.release(&held)?;
@@ -186,7 +186,7 @@ impl Supervisor {
     }
 
     /// Returns the reports since the last call.
-    pub fn take_reports(&mut self) -> Vec<Report> {
+    pub(crate) fn take_reports(&mut self) -> Vec<Report> {
         std::mem::take(&mut self.reports)
     }
 

@@ -109,7 +109,7 @@ fn no_two_faults_take_from_each_other_what_proves_them() {
                 let meet = one.at_ms < end(other) && other.at_ms < end(one);
                 let named = |fault: &FaultSpec| matches!(fault.target, Target::Member(_));
                 let at_one_member = !(named(one) && named(other)) || one.target == other.target;
-                let exclude = crate::faults::placement::collide(one, other);
+                let exclude = recorder_faults::faults::placement::collide(one, other);
                 assert!(!(meet && at_one_member && exclude), "{timeline:?}");
                 assert!(named(other) || other.target == Target::All || other.at_ms == one.at_ms, "{timeline:?}");
                 let is_delay = |fault: &FaultSpec| matches!(fault.effect, Effect::Delay { .. });

@@ -3,9 +3,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use recorder_cluster::discovery::member_status::ClusterStatus;
+
 use crate::commands::status::changes::Change;
 use crate::commands::status::{ascii, table};
-use crate::discovery::member_status::ClusterStatus;
 
 const REVERSE: &str = "\x1b[7m";
 const RESET: &str = "\x1b[0m";
@@ -88,8 +89,9 @@ fn fitting(line: &str, width: usize) -> String {
 
 #[cfg(test)]
 mod tests {
+    use recorder_cluster::discovery::member_status::fixtures::{rows, status};
+
     use super::*;
-    use crate::discovery::member_status::tests::{rows, status};
 
     fn frame(is_drawing: bool, count: usize, columns: usize, rows_high: usize) -> Vec<String> {
         let change = |at: usize| Change {

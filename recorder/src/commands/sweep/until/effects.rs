@@ -8,6 +8,7 @@ use std::path::Path;
 use findings::recording::{RunSummary, has_leader_change};
 use findings::summary::Counts;
 use findings::{Against, Contrast, Scale};
+use recorder_system::error::Error;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::spec::{ClusterSpec, WorkloadSpec};
@@ -15,7 +16,6 @@ use run_folder::{Label, RunFolder, SweepManifest};
 use stats::intervals::Bounded;
 
 use crate::cli::aim::Measure;
-use crate::system::error::Error;
 use crate::ui::terminal;
 
 /// The effect of each experiment, or the reason why it cannot be measured.

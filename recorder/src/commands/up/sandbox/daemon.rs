@@ -10,6 +10,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use recorder_cluster::cluster::{Cluster, Member};
+use recorder_cluster::discovery::member_status::{self, ClusterStatus, MemberStatusRow};
+use recorder_cluster::etcd;
+use recorder_cluster::etcd::action::{Condition, ForcedKill, MemberAction};
+use recorder_cluster::etcd::member_processes::MemberProcesses;
+use recorder_system::error::{Error, Result};
+use recorder_system::messages::{self, Connection, Listener};
+use recorder_system::signals::{self, first_signal};
 use run_folder::spec::{Backend, ClusterSpec};
 use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
@@ -17,15 +25,7 @@ use tokio::sync::watch;
 use super::protocol::{self, Request, StatusResponse, respond};
 use super::state::{State, StateFolder};
 use super::{listeners, start};
-use crate::cluster::{Cluster, Member};
 use crate::commands::block_on;
-use crate::discovery::member_status::{self, ClusterStatus, MemberStatusRow};
-use crate::etcd;
-use crate::etcd::action::{Condition, ForcedKill, MemberAction};
-use crate::etcd::member_processes::MemberProcesses;
-use crate::system::error::{Error, Result};
-use crate::system::messages::{self, Connection, Listener};
-use crate::system::signals::{self, first_signal};
 use crate::ui::terminal;
 
 /// Pause after a connection that could not be accepted.

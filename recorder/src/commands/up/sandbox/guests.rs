@@ -10,9 +10,9 @@ use itertools::Itertools;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use procfs::process::{Process, all_processes};
+use recorder_system::error::{Error, Result};
+use recorder_system::printable;
 
-use crate::system::error::{Error, Result};
-use crate::system::printable;
 use crate::ui::terminal;
 
 /// Time for programs to exit after each signal.

@@ -6,12 +6,12 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::sync::Arc;
 use std::time::Duration;
 
+use recorder_cluster::cluster::Cluster;
+use recorder_system::CLIENT_PORT;
+use recorder_system::error::{Error, Result};
+use recorder_system::open_files;
 use tokio::sync::Semaphore;
 
-use crate::cluster::Cluster;
-use crate::system::CLIENT_PORT;
-use crate::system::error::{Error, Result};
-use crate::system::open_files;
 use crate::ui::terminal;
 
 /// Connections to all members together, if the limit of open files allows them. Each needs two files.

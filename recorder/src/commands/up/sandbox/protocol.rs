@@ -4,14 +4,13 @@ use std::io;
 use std::os::fd::OwnedFd;
 use std::time::Duration;
 
+use recorder_cluster::discovery::member_status::ClusterStatus;
+use recorder_cluster::etcd::action::{ACTION_TIMEOUT, MemberAction};
+use recorder_cluster::etcd::problem::Problem;
+use recorder_system::error::{Error, Result};
+use recorder_system::messages::{self, Connection};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-
-use crate::discovery::member_status::ClusterStatus;
-use crate::etcd::action::{ACTION_TIMEOUT, MemberAction};
-use crate::etcd::problem::Problem;
-use crate::system::error::{Error, Result};
-use crate::system::messages::{self, Connection};
 
 /// Time limit for a request, and for its answer unless it is an action on a member.
 const MESSAGE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -93,9 +92,10 @@ pub(super) async fn request(command: &Connection) -> Option<Request> {
 
 #[cfg(test)]
 mod tests {
+    use recorder_cluster::discovery::member_status::fixtures::{rows, status};
+    use recorder_faults::docker::logs;
+
     use super::*;
-    use crate::discovery::member_status::tests::{rows, status};
-    use crate::docker::logs;
 
     #[test]
     fn status_keeps_problem_parts_and_works_with_older_recorders() {

@@ -13,6 +13,10 @@ use nix::sys::signal::{SigmaskHow, Signal, kill, pthread_sigmask};
 use nix::sys::signalfd::SignalFd;
 use nix::sys::wait::{WaitStatus, waitpid};
 use nix::unistd::{ForkResult, Pid, dup2_stderr, dup2_stdin, dup2_stdout, fork, setsid};
+use recorder_cluster::etcd::{self, member_name};
+use recorder_faults::sandbox;
+use recorder_system::error::{Error, ErrorKind, Result, exit_code};
+use recorder_system::signals;
 use run_folder::spec::ClusterSpec;
 
 use super::daemon::run_cluster;
@@ -20,12 +24,9 @@ use super::listeners;
 use super::state::{Listener, ProcessIdentity, State, StateFolder};
 use crate::cli::up::UpCommand;
 use crate::commands::temporary_folder;
-use crate::etcd::{self, member_name};
+use crate::plan;
 use crate::resolve::requirements;
-use crate::system::error::{Error, ErrorKind, Result, exit_code};
-use crate::system::signals;
 use crate::ui::terminal;
-use crate::{plan, sandbox};
 
 /// The byte that the daemon sends when the cluster is ready.
 pub(super) const READY: u8 = b'R';

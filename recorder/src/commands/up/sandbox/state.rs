@@ -15,12 +15,12 @@ use nix::errno::Errno;
 use nix::fcntl::{OFlag, openat, renameat};
 use nix::sys::stat::{Mode, fstat, mkdirat};
 use nix::unistd::{UnlinkatFlags, geteuid, unlinkat};
+use recorder_system::data_dir;
+use recorder_system::error::{Error, Result};
+use recorder_system::process_stat::ProcessStat;
+use recorder_system::runtime_folder::location;
 use serde::{Deserialize, Serialize};
 
-use crate::system::data_dir;
-use crate::system::error::{Error, Result};
-use crate::system::process_stat::ProcessStat;
-use crate::system::runtime_folder::location;
 use crate::ui::terminal;
 
 const STATE_FILE: &str = "state.json";

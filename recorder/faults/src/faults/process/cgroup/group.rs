@@ -6,9 +6,10 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use recorder_system::error::{Error, Result};
+
 use super::Quota;
 use super::hierarchy::{CONTROL, Hierarchy, has_named, stop_dividing};
-use crate::system::error::{Error, Result};
 
 /// Prefix of the groups' names.
 pub(super) const PREFIX: &str = "laggard-";
@@ -97,7 +98,7 @@ impl Group {
             let name = format!(
                 "{prefix}{}-{purpose}-{:x}",
                 std::process::id(),
-                crate::system::clock::monotonic_ns() + attempt
+                recorder_system::clock::monotonic_ns() + attempt
             );
             let folder = place.join(name);
             if let Err(error) = std::fs::create_dir(&folder) {

@@ -6,8 +6,7 @@ use std::path::{Path, PathBuf};
 
 use procfs::process::{MountInfo, Process};
 use procfs::{FromRead, ProcessCGroups};
-
-use crate::system::error::{Error, Result};
+use recorder_system::error::{Error, Result};
 
 /// Search depth for groups; systemd nests them five deep, containers in containers a few more.
 const DEPTH_MAX: usize = 12;

@@ -1,9 +1,10 @@
 //! Reads a container's CPU use from this machine's kernel, because the engine's own statistics are up to two seconds
 //! old.
 
+use recorder_system::clock::monotonic_ns;
+
 use crate::faults::process::cgroup::GroupReader;
 use crate::faults::process::proc::cpu_ns;
-use crate::system::clock::monotonic_ns;
 
 /// CPU time of a container's first process, and how often its control group throttled it.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

@@ -8,11 +8,11 @@ use std::io::{Error as IoError, Read, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
+use recorder_system::error::{Error, Result};
+use recorder_system::runtime_folder;
 use serde::{Deserialize, Serialize};
 
 use crate::docker::CpuLimit;
-use crate::system::error::{Error, Result};
-use crate::system::runtime_folder;
 
 /// Suffix of complete marks; incomplete ones have another.
 const SUFFIX: &str = ".json";
@@ -53,7 +53,7 @@ impl Mark {
     /// Writes a mark.
     pub(super) fn write(folder: &Path, contents: &MarkContents) -> Result<Self> {
         open_folder(folder)?;
-        let name = format!("{}-{:x}", std::process::id(), crate::system::clock::monotonic_ns());
+        let name = format!("{}-{:x}", std::process::id(), recorder_system::clock::monotonic_ns());
         let (new, path) = (folder.join(format!("{name}{NEW_SUFFIX}")), folder.join(format!("{name}{SUFFIX}")));
         let written = || -> std::io::Result<File> {
             let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
@@ -202,7 +202,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         std::fs::set_permissions(folder.path(), std::fs::Permissions::from_mode(0o777)).unwrap();
         let error = Mark::left(folder.path()).unwrap_err();
-        assert!(error.kind() == crate::system::error::ErrorKind::Environment, "{error}");
+        assert!(error.kind() == recorder_system::error::ErrorKind::Environment, "{error}");
         assert!(error.to_string().contains("that you own and that other users cannot access"), "{error}");
         assert!(error.to_string().contains(&folder.path().display().to_string()), "{error}");
     }
