@@ -122,20 +122,7 @@ impl Containers {
         let adopted = found.is_some();
         let cluster = match found {
             Some(found) => found,
-            None => {
-                let spec = UpSpec {
-                    naming: Naming::etcd(),
-                    nodes,
-                    image: image.map(str::to_owned),
-                    etcd: spec.cluster.etcd.clone(),
-                    publish: PublishPorts::Free,
-                    session: session.clone(),
-                    kept: false,
-                };
-                let made = engine.up(&spec).await?;
-                made.image_note.iter().for_each(reporter::status);
-                made
-            }
+            None => create_cluster(engine, spec, image, &session).await?,
         };
         debug!(adopted, members = cluster.members.len(), image = %cluster.image, "using containers");
         check_size(cluster.members.len(), nodes)?;
@@ -319,6 +306,27 @@ impl Containers {
             }
         }
     }
+}
+
+/// Creates containers that last as long as the session.
+async fn create_cluster(
+    engine: &Engine,
+    spec: &RunSpec,
+    image: Option<&str>,
+    session: &SessionLabel,
+) -> Result<FoundCluster> {
+    let spec = UpSpec {
+        naming: Naming::etcd(),
+        nodes: spec.cluster.nodes,
+        image: image.map(str::to_owned),
+        etcd: spec.cluster.etcd.clone(),
+        publish: PublishPorts::Free,
+        session: session.clone(),
+        kept: false,
+    };
+    let cluster = engine.up(&spec).await?;
+    cluster.image_note.iter().for_each(reporter::status);
+    Ok(cluster)
 }
 
 impl Platform for Containers {
