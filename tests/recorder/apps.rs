@@ -2,6 +2,7 @@
 
 mod bad_programs;
 mod clusters;
+mod examples;
 mod ordinary_programs;
 mod recording;
 mod secrets;

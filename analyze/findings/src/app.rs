@@ -1,5 +1,6 @@
 //! Summarises what a run's application did: its requests, exits, events and failovers, and when no copy was active.
 
+mod alerts;
 mod election;
 mod observe;
 mod requests;
@@ -7,12 +8,13 @@ mod requests;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use run_folder::app::{AppKind, AppOutcome};
+use run_folder::app::{AlertRule, AppKind, AppOutcome};
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::AppSpec;
 use run_folder::{AppRow, Manifest, Result, RunFolder, reader};
 
 use crate::recovery::NEVER_NS;
+pub use alerts::{Alert, AlertOutcome};
 pub use election::ActiveSpan;
 use election::ElectionHistory;
 use requests::RequestCounter;
@@ -29,6 +31,8 @@ pub struct Incident {
     pub copy: i32,
     /// Nanoseconds after time 0.
     pub time_ns: i64,
+    /// The members that an alert names.
+    pub members: Option<String>,
 }
 
 /// The kind of an [`Incident`].
@@ -38,7 +42,7 @@ pub enum IncidentKind {
     Exit,
     /// A copy was started again.
     Restart,
-    /// A log line matched the pattern of an event.
+    /// A log line matched the pattern of an event, or an alert started firing.
     Event,
     /// A copy became active in place of another one.
     Failover,
@@ -84,6 +88,7 @@ pub struct AppSummary {
     pub overlaps: Vec<Range<i64>>,
     /// Whether events are defined, and either occurred or every program printed something.
     measures_events: bool,
+    alert_rules: Vec<AlertRule>,
     requests: BTreeMap<(String, Phase), Requests>,
     /// The intended start and the latency of each request, in order; [`NEVER_NS`] if it did not succeed.
     responses: Vec<(i64, i64)>,
@@ -118,7 +123,15 @@ impl AppSummary {
                 AppKind::Restart => IncidentKind::Restart,
                 AppKind::Event => IncidentKind::Event,
             };
-            incidents.push(Incident { kind, name: display_name(&row), copy: row.copy, time_ns: row.intended_ns });
+            let members = row.detail.as_ref().filter(|_| kind == IncidentKind::Event);
+            let members = members.map(|members| members.replace(char::is_control, " "));
+            incidents.push(Incident {
+                kind,
+                name: display_name(&row),
+                copy: row.copy,
+                time_ns: row.intended_ns,
+                members,
+            });
         })?;
         let election = spec.elected().map(|_| ElectionHistory::new(changes, phases.end_ns())).unwrap_or_default();
         incidents.extend(election.failovers);
@@ -132,7 +145,13 @@ impl AppSummary {
             active: election.active,
             inactive: election.inactive,
             overlaps: election.overlaps,
-            measures_events: !spec.events.is_empty() && (has_events || manifest.silent_programs.is_empty()),
+            measures_events: (!spec.events.is_empty() || !manifest.alert_rules.is_empty())
+                && (has_events || manifest.silent_programs.is_empty()),
+            alert_rules: manifest
+                .alert_rules
+                .iter()
+                .map(|rule| AlertRule { name: rule.name.replace(char::is_control, " "), ..rule.clone() })
+                .collect(),
             responses,
             requests: counters.into_iter().map(|(key, counter)| (key, counter.finish())).collect(),
         }))

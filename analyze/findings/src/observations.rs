@@ -43,6 +43,8 @@ pub struct Observation {
     pub since_restart_ms: Option<f64>,
     /// For the age of the oldest stale read: how many there were, and where.
     pub stale_reads: Option<StaleReads>,
+    /// For the number of alerts that fired: what became of each rule.
+    pub alerts: Vec<crate::app::Alert>,
     /// The same quantity before the fault's start, which is reported but not attributed to the fault.
     pub earlier: Option<Box<Observation>>,
 }

@@ -95,6 +95,8 @@ pub enum Quantity {
     CpuPerRequest,
     /// The largest resident memory of any member.
     PeakMemory,
+    /// The application's alert rules that fired from the fault's start on.
+    Alerts,
     /// Age of the oldest stale serializable read. This and the following are no harm themselves.
     StaleReads,
     /// Members that were sent a snapshot. It applies only to runs that have one.
@@ -235,6 +237,7 @@ impl Quantity {
             Self::Cpu => ("cpu", "CPU use", Unit::Cores),
             Self::CpuPerRequest => ("cpu_per_request", "CPU per request", Unit::Us),
             Self::PeakMemory => ("memory_peak", "peak memory", Unit::Mib),
+            Self::Alerts => ("alerts", "alerts", Unit::Count),
             Self::StaleReads => ("stale_read_age", "stale reads", Unit::Ms),
             Self::Snapshots => ("snapshots", "snapshots", Unit::Count),
             Self::Fsync => ("wal_fsync_p99", "fsync p99", Unit::Ms),
@@ -288,7 +291,8 @@ impl Quantity {
             | Self::Alarms
             | Self::Reelections
             | Self::LeaderChanges => Scale::Difference { margin: 0.0 },
-            Self::StaleReads
+            Self::Alerts
+            | Self::StaleReads
             | Self::Snapshots
             | Self::Fsync
             | Self::Commit

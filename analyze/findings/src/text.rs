@@ -1,5 +1,6 @@
 //! Renders findings as headlines and lists, for the terminal, the report, JSON, Python and the end of a run.
 
+mod alerts;
 mod app;
 mod clause;
 pub mod fault;

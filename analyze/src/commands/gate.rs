@@ -38,6 +38,7 @@ A rule is QUANTITY OP LIMIT:
             recovery, first_write, backlog_drained, member.caught_up, response_p50_recovery,
             response_p99_recovery, longest_gap, unavailable (s), ops_lost
     HEALTH  leader_changes, elections, leaderless_s;
+            alerts, alerts.NAME (how often the application's alerts started firing);
             fsync.p99, commit.p99 (ms) on the slowest member; without PHASE, the higher of
             the whole run and the fault window; only these two take a FACTOR;
             without PHASE, see `analyze verdict`:

@@ -115,7 +115,7 @@ pub(crate) fn needs(rules: &[Rule]) -> Needs {
             Source::Summary(_) if matches!(rule.condition.limit, Limit::Relative { .. }) => Need::Intervals,
             Source::Summary(_) => Need::Summary,
             Source::Recovery(_) => Need::Recovery,
-            Source::Health(HealthMetric::App(_)) => Need::App,
+            Source::Health(HealthMetric::App(_) | HealthMetric::Alerts) => Need::App,
             Source::Health(HealthMetric::FsyncP99 | HealthMetric::CommitP99) => Need::Disks,
             Source::Health(HealthMetric::LeaderChanges | HealthMetric::Elections | HealthMetric::Leaderless) => {
                 Need::Causes

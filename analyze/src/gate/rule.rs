@@ -110,6 +110,8 @@ pub(crate) enum HealthMetric {
     WatchLate,
     WatchMissed,
     App(AppMetric),
+    /// How often alerts of the application started firing.
+    Alerts,
 }
 
 /// A metric of a run's application.
@@ -134,7 +136,8 @@ impl HealthMetric {
     }
 
     fn has_phases(self) -> bool {
-        self.is_latency() || matches!(self, Self::LeaderChanges | Self::Elections | Self::Leaderless | Self::App(_))
+        self.is_latency()
+            || matches!(self, Self::LeaderChanges | Self::Elections | Self::Leaderless | Self::App(_) | Self::Alerts)
     }
 }
 
@@ -147,6 +150,8 @@ pub(crate) struct Quantity {
     pub(crate) phase: Phase,
     /// The kind of operation; `None` for all kinds together.
     pub(crate) kind: Option<&'static str>,
+    /// The name of an alert; `None` for all alerts together.
+    pub(crate) alert: Option<String>,
 }
 
 /// The comparison of a quantity with its limit.

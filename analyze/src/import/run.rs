@@ -150,6 +150,7 @@ pub(super) fn read(source: &Source, sha256: &str, options: Options) -> Result<Ol
         store: None,
         interference: None,
         silent_programs: Vec::new(),
+        alert_rules: Vec::new(),
         status: match metadata.get("status").and_then(|status| status.strip_prefix("failed")) {
             Some(reason) => {
                 Status::Failed { reason: reason.trim_start_matches([':', ' ']).to_owned(), recovered: false }

@@ -4,6 +4,7 @@
 //! ([`launcher`]), each under a [`keeper`] that ends it. Each [`instance`] of a program has a [`log`], whose lines become
 //! rows through the [`reporter`], like the results of each [`probe`].
 
+mod alerts;
 pub mod definition;
 mod instance;
 pub mod keeper;
@@ -29,6 +30,7 @@ use recorder_system::data_dir::DataDir;
 use recorder_system::error::{Error, Result};
 use recorder_system::lock;
 use run_folder::RunFolder;
+use run_folder::app::AlertRule;
 use run_folder::spec::AppSpec;
 use tokio::sync::watch;
 
@@ -67,7 +69,7 @@ impl App {
             spec: spec.clone(),
             members: cluster.members.len(),
             launcher: Arc::new(Launcher::new(spec, cluster, files.path())?),
-            reporter: Arc::new(Reporter::new(sink.clone())),
+            reporter: Arc::new(Reporter::new(sink.clone(), cluster.names())),
             logs,
             instances: Instances::default(),
             probes: Default::default(),
@@ -121,6 +123,11 @@ impl App {
             Error::run(format!("cannot find the member that the application uses ('--target used'): {problem}"))
                 .hint("use --target with a member name instead")
         })
+    }
+
+    /// Returns the alert rules that the programs have reported.
+    pub(crate) fn alert_rules(&self) -> Vec<AlertRule> {
+        self.startup.reporter.alert_rules()
     }
 
     /// Returns the programs of which no copy has printed anything.

@@ -23,9 +23,20 @@ table_row! {
         pub end_ns: i64,
         /// Result of the probe or operation.
         pub outcome: Option<AppOutcome>,
-        /// Why a probe or operation failed, or how a program exited.
+        /// Why a probe or operation failed, how a program exited, or which members an alert names.
         pub detail: Option<String>,
     }
+}
+
+/// An alert rule that a program of the application watches. When it fires, there is an event with its name.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct AlertRule {
+    /// The alert's name.
+    pub name: String,
+    /// How long a fault must last to be sure to reach the alert, in seconds.
+    pub needs_s: f64,
+    /// Why it is unable to fire.
+    pub obstacle: Option<String>,
 }
 
 /// The kind of an [`AppRow`].
@@ -39,7 +50,7 @@ pub enum AppKind {
     Probe,
     /// An operation that a program reported.
     Operation,
-    /// A log line matched the pattern of an event.
+    /// A log line matched the pattern of an event, or an alert started firing.
     Event,
     /// A copy exited.
     Exit,

@@ -59,6 +59,9 @@ pub struct Manifest {
     /// Programs of the application that printed nothing during the run, so that their events are unknown.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub silent_programs: Vec<String>,
+    /// The alert rules that the application watched.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub alert_rules: Vec<crate::app::AlertRule>,
     /// Sentences for readers of the results.
     pub warnings: Vec<String>,
 }

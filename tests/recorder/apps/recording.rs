@@ -8,15 +8,23 @@ use run_folder::app::{AppKind, AppOutcome};
 
 use super::{log, rows, script, seconds};
 
-#[test]
-fn go_example_reports_its_writes_and_its_lost_lease() {
+/// Returns the folder with the programs of docs/examples; `None` if the test has to be skipped.
+pub(super) fn build_go_examples() -> Option<String> {
     let built = run(&mut Command::new(workspace().join("tests/support/example-app")));
     if built.code != Some(0) {
-        return skip(&format!("the example needs Go: {}", built.stderr));
+        skip(&format!("the examples need Go: {}", built.stderr));
+        return None;
     }
+    Some(built.stdout.trim().to_owned())
+}
+
+#[test]
+fn go_example_reports_its_writes_and_its_lost_lease() {
+    let Some(examples) = build_go_examples() else { return };
     let place = Workplace::new();
     let mut command = place.recorder("run writer --fault pause --target all --at 2 --for 7 --duration 14 --warm-up 1");
-    let stderr = run(command.args(["--app", built.stdout.trim(), "--event", "lost the lease"])).expect_code(0).stderr;
+    let stderr =
+        run(command.args(["--app", &format!("{examples}/writer"), "--event", "lost the lease"])).expect_code(0).stderr;
     assert!(stderr.lines().any(|line| line.starts_with("With ") && line.contains("lost the lease")), "{stderr}");
 
     let recorded = Recorded::only_one_in(&place.results());

@@ -40,7 +40,13 @@ impl ElectionHistory {
                     let is_initial = time_ns < 0 && !open.is_empty();
                     if holder.is_some_and(|holder| holder != row.copy) && !is_initial {
                         let name = display_name(row);
-                        failovers.push(Incident { kind: IncidentKind::Failover, name, copy: row.copy, time_ns });
+                        failovers.push(Incident {
+                            kind: IncidentKind::Failover,
+                            name,
+                            copy: row.copy,
+                            time_ns,
+                            members: None,
+                        });
                     }
                     open.push(active.len());
                     active.push(ActiveSpan { copy: row.copy, span_ns: time_ns..end_ns });

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use run_folder::phases::{Phase, Window};
 
-use super::{AppSummary, IncidentKind};
+use super::{AlertOutcome, AppSummary, IncidentKind};
 use crate::recovery::{HOLD_S, LatencyRecovery, NEVER_NS, Responses};
 use crate::{Observation, Observations, Period, PhaseLevels, Quantity};
 
@@ -17,7 +17,13 @@ impl AppSummary {
     pub fn observe(&self, observations: &mut Observations) {
         let since: &[Phase] =
             if self.phases.window().is_some() { &[Phase::During, Phase::After] } else { &[Phase::All] };
-        observations.set(Quantity::AppExits, Some(self.observe_incidents(since, IncidentKind::Exit)));
+        if !self.alert_rules.is_empty() {
+            observations.set(Quantity::Alerts, Some(self.observe_alerts()));
+        }
+        // The survival of a mere monitor is no news.
+        if self.alert_rules.is_empty() || !self.requests.is_empty() || self.totals(Phase::All).exits > 0 {
+            observations.set(Quantity::AppExits, Some(self.observe_incidents(since, IncidentKind::Exit)));
+        }
         if !self.spec.events.is_empty() {
             observations.set(
                 Quantity::AppEvents,
@@ -116,6 +122,14 @@ impl AppSummary {
             is_lower_bound: median.s().is_none() || end_ns - failed_ns < latency.hold_ns,
             ..Observation::new(time_ms)
         })
+    }
+
+    fn observe_alerts(&self) -> Observation {
+        let alerts = self.alerts();
+        let fired = alerts.iter().filter(|alert| matches!(alert.outcome, AlertOutcome::Fired { .. })).count();
+        let is_lower_bound =
+            alerts.iter().any(|alert| matches!(alert.outcome, AlertOutcome::NotTested(_) | AlertOutcome::Unable(_)));
+        Observation { is_raised: fired > 0, is_lower_bound, alerts, ..Observation::new(fired as f64) }
     }
 
     fn role(&self) -> Vec<String> {

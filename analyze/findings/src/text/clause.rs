@@ -58,6 +58,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
             numbers::value(quantity.unit(), level.range().1)
         ),
         Quantity::MemberAway => format!("{member} was away for {longest}{}", since_restart(level)),
+        Quantity::Alerts => super::alerts::clause(finding, level),
         Quantity::StaleReads => stale_reads(level)?,
         Quantity::Snapshots => format!("the leader sent a snapshot to {}{runs}", enumerate(&app::names(level), 3)),
         Quantity::LeaderChanges => format!("the leader changed {}{when}{runs}", times(events)),

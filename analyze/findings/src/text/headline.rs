@@ -54,7 +54,9 @@ fn add_remarks(sentences: &mut Vec<String>, findings: &[Finding], subject: Subje
     for finding in findings {
         let Some(clause) = clause(finding, subject).map(|clause| capitalized(&clause) + ".") else { continue };
         match (finding.quantity, finding.answer, &finding.split) {
-            (Quantity::Snapshots | Quantity::StaleReads, Answer::Worse(_), _) => sentences.push(clause),
+            (Quantity::Alerts, ..) | (Quantity::Snapshots | Quantity::StaleReads, Answer::Worse(_), _) => {
+                sentences.push(clause)
+            }
             (_, Answer::CannotTell { doubt: Doubt::NoReference, .. }, Some(split))
                 if !findings.iter().any(|other| other.is_harm() && other.split.is_some()) =>
             {

@@ -40,6 +40,7 @@ pub fn is_listed(finding: &Finding) -> bool {
             | Cpu
             | CpuPerRequest
             | PeakMemory
+            | Alerts
             | StaleReads
             | LeaderChanges
             | Recovery
@@ -151,7 +152,7 @@ pub fn describe(finding: &Finding) -> String {
     let quantity = finding.quantity;
     let reference = shown_reference(finding);
     match finding.answer {
-        _ if finding.level.is_none() || is_plain_count(finding) => text,
+        _ if finding.level.is_none() || is_plain_count(finding) || quantity == Quantity::Alerts => text,
         Answer::CannotTell { doubt: Doubt::NoReference, .. } if quantity.is_ratio() => text,
         Answer::Worse(Certainty::EveryRun) => format!("{text} ({})", every_run(finding)),
         Answer::Better(Certainty::EveryRun) => format!("{text} ({}): better", every_run(finding)),
@@ -200,6 +201,7 @@ fn observed(finding: &Finding, level: &Level) -> String {
         Quantity::WatchLate => format!("up to {highest} (a delay that watchers share with the writer is not counted)"),
         Quantity::WatchDelay => format!("up to {highest} after the write was sent"),
         Quantity::MemberAway => format!("{size}{}", since_restart(level)),
+        Quantity::Alerts => super::alerts::describe(finding, level),
         Quantity::StaleReads => stale_reads(level).unwrap_or_else(|| "none".to_owned()),
         Quantity::Snapshots => format!("sent to {}", enumerate(&app::names(level), 3)),
         Quantity::AppExits | Quantity::AppFailovers | Quantity::AppEvents if level.events() > 0 => {

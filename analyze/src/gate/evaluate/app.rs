@@ -1,10 +1,11 @@
 //! Reads the values of rules about a run's application.
 
+use findings::app::{Alert, AlertOutcome};
 use run_folder::phases::Phase;
 
 use super::Reading;
 use super::health::Bounds;
-use crate::gate::rule::AppMetric;
+use crate::gate::rule::{AppMetric, near};
 use crate::model::RunAnalysis;
 use crate::tables::seconds;
 
@@ -55,4 +56,23 @@ pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Rea
         }
     };
     Ok(why_open.map_or(Bounds::exact(value), |why| Bounds::at_least(value, why)))
+}
+
+/// Counts how often the alert with this name, or any alert, started firing.
+pub(super) fn count_alerts(name: Option<&str>, phase: Phase, run: &RunAnalysis) -> Reading<Bounds> {
+    let summary = run.results.app.as_ref().ok_or("not measured: the run has no application")?;
+    let mut alerts = summary.alerts();
+    let similar = name.map(|name| near(name, alerts.iter().map(|alert| alert.name.as_str())));
+    alerts.retain(|alert| name.is_none_or(|name| name == alert.name));
+    if alerts.is_empty() {
+        return Err(format!("not measured: the application watched no such alert{}", similar.unwrap_or_default()));
+    }
+    let count: u64 = alerts.iter().filter_map(|alert| summary.totals_by_name(phase, &alert.name).events).sum();
+    let why_open = alerts.iter().find_map(|Alert { name, outcome }| match outcome {
+        AlertOutcome::Fired { .. } | AlertOutcome::Silent => None,
+        AlertOutcome::FiredEarlier => Some(format!("{name} fired before the fault")),
+        AlertOutcome::NotTested(reason) => Some(format!("{name} was not tested, because {reason}")),
+        AlertOutcome::Unable(reason) => Some(format!("{name} is unable to fire, because {reason}")),
+    });
+    Ok(why_open.map_or(Bounds::exact(count as f64), |why| Bounds::at_least(count as f64, why)))
 }

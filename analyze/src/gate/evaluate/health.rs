@@ -53,6 +53,7 @@ fn measure(run: &RunAnalysis, metric: HealthMetric, phase: Phase) -> Reading<Bou
     let span_ns = span_ns(run, phase)?;
     let value = match metric {
         HealthMetric::App(metric) => return app::measure(metric, phase, run),
+        HealthMetric::Alerts => return app::count_alerts(None, phase, run),
         HealthMetric::FsyncP99 => return disk_p99(run, &run.results.fsyncs, "fsyncs", phase),
         HealthMetric::CommitP99 => return disk_p99(run, &run.results.commits, "commits", phase),
         HealthMetric::LeaderChanges | HealthMetric::Elections => {
@@ -168,7 +169,11 @@ struct Comparison {
 
 fn compare(rule: &Rule, metric: HealthMetric, run: &RunAnalysis, analysis: &Analysis) -> Reading<Comparison> {
     let condition = &rule.condition;
-    let value = measure(run, metric, condition.quantity.phase)?;
+    let phase = condition.quantity.phase;
+    let value = match &condition.quantity.alert {
+        Some(name) => span_ns(run, phase).and_then(|_| app::count_alerts(Some(name), phase, run))?,
+        None => measure(run, metric, phase)?,
+    };
     let limit = match condition.limit {
         Limit::Number(limit) => Bounds::exact(limit),
         Limit::Relative { factor, to } => {

@@ -73,7 +73,7 @@ const METRICS: [(&str, Source, &str, Unit); 19] = [
 ];
 
 /// The metrics of the cluster and the application, named as in `analyze verdict`, `causes` and `app`.
-const HEALTH_METRICS: [(&str, HealthMetric, Unit); 21] = [
+const HEALTH_METRICS: [(&str, HealthMetric, Unit); 22] = [
     ("leader_changes", HealthMetric::LeaderChanges, Unit::Events),
     ("elections", HealthMetric::Elections, Unit::Events),
     ("leaderless", HealthMetric::Leaderless, Unit::S),
@@ -86,6 +86,7 @@ const HEALTH_METRICS: [(&str, HealthMetric, Unit); 21] = [
     ("lock_free", HealthMetric::LockFree, Unit::S),
     ("watch_late", HealthMetric::WatchLate, Unit::S),
     ("watch_missed", HealthMetric::WatchMissed, Unit::Events),
+    ("alerts", HealthMetric::Alerts, Unit::Events),
     ("app.exits", HealthMetric::App(AppMetric::Exits), Unit::Events),
     ("app.restarts", HealthMetric::App(AppMetric::Restarts), Unit::Events),
     ("app.events", HealthMetric::App(AppMetric::Events), Unit::Events),
@@ -182,7 +183,7 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
         }
         let column = format!("{time}_{name}_ms");
         let source = Source::Summary(Metric::from_column(&column).expect("the summary has every latency"));
-        let quantity = Quantity { source, column, unit: Unit::Ms, phase: phase_or_all, kind };
+        let quantity = Quantity { source, column, unit: Unit::Ms, phase: phase_or_all, kind, alert: None };
         return Ok((quantity, phase.is_some()));
     }
     let known = METRICS.into_iter().find(|(name, _, _, unit)| names(metric, name, *unit));
@@ -196,11 +197,23 @@ fn parse_quantity(text: &str) -> Result<(Quantity, bool), String> {
             phase.as_str()
         ));
     }
-    Ok((Quantity { source, column: column.to_owned(), unit, phase: phase_or_all, kind }, phase.is_some()))
+    Ok((Quantity { source, column: column.to_owned(), unit, phase: phase_or_all, kind, alert: None }, phase.is_some()))
 }
 
 /// Parses the parts after the phase as a metric of the cluster; `None` if they do not name one.
 fn parse_health(parts: &[&str], phase: Option<Phase>) -> Result<Option<Quantity>, String> {
+    if let ["alerts", name] = parts {
+        let source = Source::Health(HealthMetric::Alerts);
+        let column = parts.join(".");
+        return Ok(Some(Quantity {
+            source,
+            column,
+            unit: Unit::Events,
+            phase: phase.unwrap_or(Phase::All),
+            kind: None,
+            alert: Some((*name).to_owned()),
+        }));
+    }
     for (name, metric, unit) in HEALTH_METRICS {
         let (prefix, tail) = parts.split_at(parts.len().saturating_sub(name.split('.').count()));
         if !names(&tail.join("."), name, unit) {
@@ -218,7 +231,7 @@ fn parse_health(parts: &[&str], phase: Option<Phase>) -> Result<Option<Quantity>
             ));
         }
         let column = format!("{name}{}", unit.suffix());
-        return Ok(Some(Quantity { source: Source::Health(metric), column, unit, phase, kind: None }));
+        return Ok(Some(Quantity { source: Source::Health(metric), column, unit, phase, kind: None, alert: None }));
     }
     match parts {
         [disk @ ("fsync" | "commit"), ..] => {
@@ -362,7 +375,7 @@ mod tests {
             let path = [phase_name, kind, Some(name)].into_iter().flatten().collect::<Vec<_>>().join(".");
             let suffix = if has_suffix { unit.suffix() } else { "" };
             let text = format!("{path}{suffix}{space}{}{space}{limit_text}", op.as_str());
-            (text, Condition { quantity: Quantity { source, column, unit, phase, kind }, op, limit })
+            (text, Condition { quantity: Quantity { source, column, unit, phase, kind, alert: None }, op, limit })
         }
     }
 

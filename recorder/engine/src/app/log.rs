@@ -34,6 +34,8 @@ const OPERATION_AGE_S_MAX: f64 = 86_400.0;
 
 static OPERATION_KEY: LazyLock<Regex> =
     LazyLock::new(|| compile(r#""laggard_operation""#).expect("a literal is a valid pattern"));
+static ALERT_KEY: LazyLock<Regex> =
+    LazyLock::new(|| compile(r#""laggard_(alert|rule)""#).expect("the pattern is valid"));
 
 /// Compiles a pattern for log lines, which need not be UTF-8. The error is one line.
 pub(super) fn compile(pattern: &str) -> Result<Regex> {
@@ -176,26 +178,30 @@ impl Log {
             // A program that is killed may leave half a line.
             if let Some(problem) = problem.filter(|_| is_complete) {
                 self.reporter.fail(
-                    Error::new(format!(
-                        "{} printed an invalid operation record ({}){}",
-                        self.name,
-                        problem.one_line(),
-                        self.quote_end()
-                    ))
-                    .hint(
-                        "print one JSON object per line, with the keys laggard_operation, start_unix_s, duration_s and \
-                     (on failure) error",
-                    ),
+                    problem.map_message(|problem| format!("{} printed {problem}{}", self.name, self.quote_end())),
                 );
             }
         }
     }
 
-    /// Reports what a line means. Fails for a malformed operation.
+    /// Reports what a line means. Fails for a malformed record.
     fn inspect(&self, line: &[u8]) -> Result<()> {
         if OPERATION_KEY.is_match(line) {
-            self.reporter.operation(&self.name, ReportedOperation::parse(line, unix_ns() as f64 / 1e9)?);
+            let operation = ReportedOperation::parse(line, unix_ns() as f64 / 1e9).map_err(|error| {
+                error.map_message(|problem| format!("an invalid operation record ({problem})")).hint(
+                    "print one JSON object per line, with the keys laggard_operation, start_unix_s, duration_s and \
+                     (on failure) error",
+                )
+            })?;
+            self.reporter.operation(&self.name, operation);
             return Ok(());
+        }
+        if ALERT_KEY.is_match(line) {
+            return self.reporter.alert(&self.name, line).map_err(|error| {
+                error
+                    .map_message(|problem| format!("an invalid alert record ({problem})"))
+                    .hint("see \"Alerts\" in docs/applications.md for the keys")
+            });
         }
         for (event, _) in self.patterns.events.iter().filter(|(_, pattern)| pattern.is_match(line)) {
             self.reporter.event(&self.name, event);

@@ -1,16 +1,18 @@
 //! Turns what the programs do into rows, tracks which copy is active, and reports what fails the run.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::process::ExitStatus;
 use std::sync::Mutex;
 
 use recorder_system::clock::{RunClock, monotonic_ns};
-use recorder_system::error::Error;
+use recorder_system::error::{Error, Result};
 use recorder_system::lock;
 use run_folder::AppRow;
-use run_folder::app::{AppKind, AppOutcome};
+use run_folder::app::{AlertRule, AppKind, AppOutcome};
 use tokio::sync::watch;
 
+use super::alerts::AlertRecord;
 use super::launcher::describe_exit;
 use super::log::ReportedOperation;
 use super::secrets;
@@ -18,6 +20,8 @@ use crate::recording::RowSink;
 
 /// Limit on the rows that the programs cause in one run, which bounds the disk space that they take.
 const ROWS_MAX: u64 = 2_000_000;
+/// Limit on alert rules, which the manifest lists.
+const ALERTS_MAX: usize = 10_000;
 
 /// Identifies one copy of a program.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,6 +42,7 @@ impl fmt::Display for InstanceName {
 #[derive(Debug)]
 pub(super) struct Reporter {
     sink: RowSink,
+    member_names: Vec<String>,
     state: Mutex<State>,
     failure: watch::Sender<Option<Error>>,
 }
@@ -48,6 +53,9 @@ struct State {
     /// In the order in which they became active.
     active: Vec<InstanceName>,
     rows: u64,
+    alert_rules: BTreeMap<String, AlertRule>,
+    /// Alerts that fired while the application was starting.
+    early_alerts: Vec<AppRow>,
 }
 
 #[derive(Debug, Default, Clone, Copy)]
@@ -62,8 +70,8 @@ enum Stage {
 }
 
 impl Reporter {
-    pub(super) fn new(sink: RowSink) -> Self {
-        Self { sink, state: Mutex::default(), failure: watch::Sender::new(None) }
+    pub(super) fn new(sink: RowSink, member_names: Vec<String>) -> Self {
+        Self { sink, member_names, state: Mutex::default(), failure: watch::Sender::new(None) }
     }
 
     /// Starts to record what happens until `end_ns`.
@@ -72,6 +80,10 @@ impl Reporter {
         state.stage = Stage::Recording { clock, end_ns };
         for instance in state.active.clone() {
             self.record(&mut state, instance.row(AppKind::Active), monotonic_ns());
+        }
+        for row in std::mem::take(&mut state.early_alerts) {
+            // Before time 0 even without a warm-up, so that no fault counts as their cause.
+            self.record(&mut state, row, monotonic_ns().min(clock.to_monotonic_ns(-1)));
         }
     }
 
@@ -112,6 +124,35 @@ impl Reporter {
     pub(super) fn event(&self, instance: &InstanceName, name: &str) {
         let row = AppRow { name: name.to_owned(), ..instance.row(AppKind::Event) };
         self.record(&mut lock(&self.state), row, monotonic_ns());
+    }
+
+    /// Records a line about alerts. Fails if it is malformed.
+    pub(super) fn alert(&self, instance: &InstanceName, line: &[u8]) -> Result<()> {
+        let record = AlertRecord::parse(line, &self.member_names)?;
+        let mut state = lock(&self.state);
+        match record {
+            AlertRecord::Rule(rule) => drop(state.alert_rules.insert(rule.name.clone(), rule)),
+            AlertRecord::Firing { name, members } => {
+                state.alert_rules.entry(name.clone()).or_insert_with(|| AlertRule {
+                    name: name.clone(),
+                    needs_s: 0.0,
+                    obstacle: None,
+                });
+                let row = AppRow { name, detail: members, ..instance.row(AppKind::Event) };
+                match state.stage {
+                    Stage::Starting => state.early_alerts.push(row),
+                    Stage::Recording { .. } | Stage::Ended => self.record(&mut state, row, monotonic_ns()),
+                }
+            }
+        }
+        if state.alert_rules.len().max(state.early_alerts.len()) > ALERTS_MAX {
+            return Err(Error::new(format!("more than {ALERTS_MAX} alerts")));
+        }
+        Ok(())
+    }
+
+    pub(super) fn alert_rules(&self) -> Vec<AlertRule> {
+        lock(&self.state).alert_rules.values().cloned().collect()
     }
 
     pub(super) fn restart(&self, instance: &InstanceName) {

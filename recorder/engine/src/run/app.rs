@@ -37,6 +37,7 @@ impl Scenario<'_> {
     /// Stops the application, and adds what is known about it afterwards to the manifest.
     pub(super) async fn stop_app(&self, app: App, manifest: &mut Manifest) {
         manifest.silent_programs = app.silent_programs();
+        manifest.alert_rules = app.alert_rules();
         if self.spec.workload.app.as_ref().is_some_and(|app| !app.events.is_empty()) {
             manifest.warnings.extend(manifest.silent_programs.iter().map(|program| {
                 format!(

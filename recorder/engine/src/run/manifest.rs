@@ -38,6 +38,7 @@ pub(super) fn manifest(planned: &PlannedRun) -> Manifest {
         rows: Rows::default(),
         store: None,
         silent_programs: Vec::new(),
+        alert_rules: Vec::new(),
         warnings: Vec::new(),
     }
 }
