@@ -89,7 +89,7 @@ impl SweepPlan {
         }
         let default_count = kinds.len().div_ceil(RUNS_PER_BASELINE * bases.len().max(1)) + 1;
         let count = file.baselines.map_or(default_count, |count| count as usize);
-        let baselines = labelled(file, bases)?;
+        let baselines = if count == 0 { Vec::new() } else { labelled(file, bases)? };
         check_labels(file, &kinds, &baselines)?;
         check_total(file, kinds.len() + count * baselines.len(), repeat)?;
         let experiments: Vec<_> = kinds.into_iter().map(|(spec, block)| (block.role, spec)).collect();

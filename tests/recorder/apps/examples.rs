@@ -95,6 +95,7 @@ fn prometheus_alerts_become_events_with_their_member() {
     ] {
         assert!(verdict.contains(expected), "{expected}: {verdict}");
     }
+    assert!(!verdict.contains("the application"), "a monitor's survival is no result: {verdict}");
     let fails = 4;
     let cannot_tell = 5;
     for (rule, code) in [

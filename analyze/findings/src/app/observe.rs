@@ -20,10 +20,10 @@ impl AppSummary {
         if !self.alert_rules.is_empty() {
             observations.set(Quantity::Alerts, Some(self.observe_alerts()));
         }
-        // The survival of a mere monitor is no news.
-        if self.alert_rules.is_empty() || !self.requests.is_empty() || self.totals(Phase::All).exits > 0 {
-            observations.set(Quantity::AppExits, Some(self.observe_incidents(since, IncidentKind::Exit)));
+        if self.is_only_a_monitor() {
+            return;
         }
+        observations.set(Quantity::AppExits, Some(self.observe_incidents(since, IncidentKind::Exit)));
         if !self.spec.events.is_empty() {
             observations.set(
                 Quantity::AppEvents,
@@ -54,6 +54,9 @@ impl AppSummary {
 
     /// Adds the requests of one phase, which is all that a reference needs.
     pub fn observe_requests(&self, phase: Phase, observations: &mut Observations) {
+        if self.is_only_a_monitor() {
+            return;
+        }
         observations.extend_for_app(Observations::from_phase(
             &self.levels(phase).unwrap_or_default(),
             self.reports_operations(),
@@ -122,6 +125,15 @@ impl AppSummary {
             is_lower_bound: median.s().is_none() || end_ns - failed_ns < latency.hold_ns,
             ..Observation::new(time_ms)
         })
+    }
+
+    /// Whether there is nothing to say about the application except for its alerts.
+    fn is_only_a_monitor(&self) -> bool {
+        !self.alert_rules.is_empty()
+            && self.requests.is_empty()
+            && self.spec.events.is_empty()
+            && self.spec.elected().is_none()
+            && self.totals(Phase::All).exits == 0
     }
 
     fn observe_alerts(&self) -> Observation {

@@ -456,3 +456,11 @@ fn every_run_is_made_with_every_etcd() {
     hint: move the setting to the [[etcd]] blocks
     ");
 }
+
+#[test]
+fn long_commands_need_no_baseline_label_without_baselines() {
+    let block = |label: &str| {
+        format!("[[experiment]]\nlabel = \"{label}\"\nfault = \"pause\"\napp = \"sleep {}\"\n", label.repeat(80))
+    };
+    assert_eq!(labels(&plan(&format!("baselines = 0\nshuffle = false\n{}{}", block("1"), block("2")))), ["1", "2"]);
+}
