@@ -18,7 +18,7 @@ pub(super) fn clause(finding: &Finding, level: &Level) -> String {
     match (fired.is_empty(), open) {
         (false, _) => format!("the alert {}", enumerate(&fired, NAMES_MAX)),
         (true, 0) => "no alert fired".to_owned(),
-        (true, _) => format!("no alert started firing, but this says nothing about {}", counted(open, "rule")),
+        (true, _) => format!("no new alert fired, but this says nothing about {}", counted(open, "rule")),
     }
 }
 

@@ -25,8 +25,16 @@ pub(crate) fn problem(members: &[(&str, Identity)]) -> Option<Error> {
         names.join(", ")
     };
     if are_alone(&members.iter().map(|(_, its)| *its).collect::<Vec<_>>()) {
-        return Some(Error::new(format!("{} are not one cluster: each lists itself as the only member", names(&|_| true))).hint("start them with an --initial-cluster that lists all members (in a Compose `environment` list, write \
-             ETCD_INITIAL_CLUSTER=..., not ETCD_INITIAL_CLUSTER: ...)").hint("if these addresses all belong to a single member, use only one of them"));
+        let error = Error::new(format!(
+            "{} are not one cluster: each lists itself as the only member",
+            names(&|_| true)
+        ))
+        .hint(
+            "start them with an --initial-cluster that lists all members (in a Compose `environment` list, write \
+                 ETCD_INITIAL_CLUSTER=..., not ETCD_INITIAL_CLUSTER: ...)",
+        )
+        .hint("if these addresses all belong to a single member, use only one of them");
+        return Some(error);
     }
     let (_, first) = members.first()?;
     if members.iter().any(|(_, its)| its.cluster != first.cluster) {

@@ -37,7 +37,9 @@ impl Startup {
         tokio::select! {
             biased;
             Ok(failure) = failure.wait_for(Option::is_some) => Err(failure.clone().expect("it was awaited")),
-            () = self.instances.stopping() => Err("the run was interrupted or failed before the application was ready".into()),
+            () = self.instances.stopping() => {
+                Err(Error::new("the run was interrupted or failed before the application was ready"))
+            }
             started = self.start_all(Instant::now() + self.spec.ready_timeout.duration()) => started,
         }
     }

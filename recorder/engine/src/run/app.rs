@@ -67,8 +67,8 @@ impl Scenario<'_> {
                 Err(error) => error.one_line(),
             };
         Some(format!(
-            "the application's keys may remain in the cluster ({problem}); run `etcdctl del --prefix {KEY_PREFIX}` to remove \
-             them"
+            "the application's keys may remain in the cluster ({problem}); run `etcdctl del --prefix {KEY_PREFIX}` to \
+             remove them"
         ))
     }
 }

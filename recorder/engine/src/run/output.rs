@@ -1,7 +1,7 @@
 //! Creates the folder of a run, and completes or removes it at the end.
 
 use recorder_cluster::cluster::Cluster;
-use recorder_system::error::{Error, Result};
+use recorder_system::error::{Error, ErrorKind, Result};
 use recorder_system::reporter;
 use recorder_system::signals::{Signals, first_signal};
 use run_folder::manifest::{Manifest, Status};
@@ -46,7 +46,7 @@ pub(super) fn abandon(
     manifest: Manifest,
     error: Error,
 ) -> Error {
-    if error.kind() == recorder_system::error::ErrorKind::Run && planned.sweep.is_some() {
+    if error.kind() == ErrorKind::Run && planned.sweep.is_some() {
         return close(planned, folder, manifest, recording.finish(), Err(error)).expect_err("the run has failed");
     }
     drop(recording);

@@ -137,7 +137,8 @@ pub(super) async fn wait_for_time(fault: &FaultSpec, at_ns: i64, run: &Run<'_>, 
         () = run.context.clock.sleep_until(at_ns - PREPARE_AHEAD_NS) => Ok(()),
         () = over.wait(false) => {
             let at_s = fault.at_ms as f64 / 1000.0;
-            Err(Error::run(format!("the workload finished before the fault was due to start at {at_s} s")).hint("make the run longer, or start the fault earlier"))
+            Err(Error::run(format!("the workload finished before the fault was due to start at {at_s} s"))
+                .hint("make the run longer, or start the fault earlier"))
         }
     }
 }
