@@ -133,7 +133,8 @@ impl RunningTimelines<'_> {
 
     /// Makes and judges one run. Returns the reason if no further runs are possible.
     fn make(&mut self, planned: PlannedRun, sweep_progress: SweepProgress) -> Result<Option<Stop>> {
-        let (label, data) = (planned.spec.label.clone(), planned.data_folder.clone());
+        let label = planned.spec.label.clone();
+        let data = planned.data_folder.clone();
         let run = self.series.append(planned, Role::Experiment, 1, sweep_progress)?;
         if run.stop.is_some() {
             return Ok(run.stop);

@@ -122,7 +122,8 @@ struct Display {
 
 impl Display {
     async fn run(self: Arc<Self>) {
-        let (mut ticks, mut changes) = (tokio::time::interval(INTERVAL), self.run.phase.clone());
+        let mut ticks = tokio::time::interval(INTERVAL);
+        let mut changes = self.run.phase.clone();
         let mut silent = 0;
         // The first tick comes at once, when there is nothing to show yet.
         ticks.tick().await;
@@ -164,7 +165,8 @@ impl Display {
 
     fn line(&self, phase: &str) -> String {
         let now_s = self.run.clock.now_ns() as f64 / 1e9;
-        let (recent, counts) = (self.run.sink.live().recent(), self.run.sink.live().counts());
+        let recent = self.run.sink.live().recent();
+        let counts = self.run.sink.live().counts();
         let p99 = recent.p99_ms.map_or_else(|| "-".into(), |p99_ms| format!("{p99_ms:.1} ms"));
         let planned_s = self.spec.planned_ms().map(|ms| ms as f64 / 1000.0);
         // The end is cut off on a narrow terminal, so the most important part comes first.

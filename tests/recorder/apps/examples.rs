@@ -42,6 +42,7 @@ groups:
     expr: rate(etcd_disk_wal_fsync_duration_seconds_sum{job="store"}[4s]) / rate(etcd_disk_wal_fsync_duration_seconds_count[4s]) > 0.4
   - alert: Quiet
     expr: sum by (job) (up{instance=~"or|absent"}) < 0 or never_exported
+    for: 3s
   - alert: Patient
     expr: up == 1
     for: 10m
@@ -103,6 +104,7 @@ fn prometheus_alerts_become_events_with_their_member() {
         ("alerts>=1", 0),
         ("alerts.Quiet==0", 0),
         ("alerts.Quiet>=1", fails),
+        ("before.alerts.Quiet==0", cannot_tell),
         ("alerts.Patient==0", cannot_tell),
         ("alerts.NeedsExtensive==0", cannot_tell),
         ("during.alerts.Watchdog==0", cannot_tell),

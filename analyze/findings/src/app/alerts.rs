@@ -9,6 +9,8 @@ use super::{AppSummary, IncidentKind};
 pub struct Alert {
     /// The alert's name.
     pub name: String,
+    /// How long its condition must last to be sure that it fires, in seconds.
+    pub needs_s: f64,
     /// Whether it fired, or why not.
     pub outcome: AlertOutcome,
 }
@@ -36,7 +38,10 @@ pub enum AlertOutcome {
 impl AppSummary {
     /// Returns what became of each alert rule.
     pub fn alerts(&self) -> Vec<Alert> {
-        self.alert_rules.iter().map(|rule| Alert { name: rule.name.clone(), outcome: self.outcome(rule) }).collect()
+        self.alert_rules
+            .iter()
+            .map(|rule| Alert { name: rule.name.clone(), needs_s: rule.needs_s, outcome: self.outcome(rule) })
+            .collect()
     }
 
     fn outcome(&self, rule: &AlertRule) -> AlertOutcome {

@@ -68,7 +68,11 @@ pub(super) fn count_alerts(name: Option<&str>, phase: Phase, run: &RunAnalysis) 
         return Err(format!("not measured: the application watched no such alert{}", similar.unwrap_or_default()));
     }
     let count: u64 = alerts.iter().filter_map(|alert| summary.totals_by_name(phase, &alert.name).events).sum();
-    let why_open = alerts.iter().find_map(|Alert { name, outcome }| match outcome {
+    let before_s = summary.phases.window().map_or(0.0, |window| seconds(window.from_ns));
+    let why_open = alerts.iter().find_map(|Alert { name, needs_s, outcome }| match outcome {
+        _ if phase == Phase::Before && before_s < *needs_s => {
+            Some(format!("{name} was not tested, because the time before the fault was too short"))
+        }
         AlertOutcome::Fired { .. } | AlertOutcome::Silent => None,
         AlertOutcome::FiredEarlier => Some(format!("{name} fired before the fault")),
         AlertOutcome::NotTested(reason) => Some(format!("{name} was not tested, because {reason}")),

@@ -38,12 +38,12 @@ pub fn check_in_containers(fault: &FaultSpec, mechanism: Mechanism, client: &Cli
         )
         .hint("limit one link (--peer), client traffic (--scope clients), or incoming traffic (--direction ingress)"));
     }
-    match holds_at_client(fault) && *client == ClientPlace::Host {
-        true => Err(Error::usage("without netem, a fault cannot affect packets sent to clients on the host")
+    if holds_at_client(fault) && *client == ClientPlace::Host {
+        return Err(Error::usage("without netem, a fault cannot affect packets sent to clients on the host")
             .hint("use --scope peers or --direction ingress")
-            .hint("alternatively, run the clients in a container with --client-at own (not available with --hosts)")),
-        false => Ok(()),
+            .hint("alternatively, run the clients in a container with --client-at own (not available with --hosts)"));
     }
+    Ok(())
 }
 
 /// Whether packets to clients must be held in the clients' network namespace.

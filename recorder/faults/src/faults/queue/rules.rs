@@ -140,7 +140,7 @@ impl Filter {
     /// Removes the recorder's rules and chains, of every syntax. Returns what was removed, one a line.
     ///
     /// # Errors
-    /// A run error when no program can read them, or when those of one syntax cannot be removed; the others are
+    /// A run error when no program can read them, or when the rules of one syntax cannot be removed; the others are
     /// removed all the same.
     pub(crate) fn clear_left_behind() -> Result<Vec<String>> {
         Self::each_readable(&Self::find()?, |filter, shown| {
