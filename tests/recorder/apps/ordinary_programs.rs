@@ -1,7 +1,7 @@
 //! Programs that were not written for the recorder work with it.
 
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, run};
+use end_to_end::{Workplace, run, skip};
 use run_folder::app::AppKind;
 
 use super::{log, rows, script};
@@ -56,4 +56,17 @@ fn etcdctl_may_have_the_flag_for_endpoints() {
     let mut command = place.recorder("run wrapped --nodes 1 --ready false --app");
     let stderr = run(command.arg("./server {endpoints}")).expect_code(1).stderr;
     assert!(stderr.contains("ETCDCTL_ENDPOINTS") && !stderr.contains("foreground"), "{stderr}");
+}
+
+#[test]
+fn programs_under_sudo_can_open_their_standard_streams() {
+    if !nix::unistd::geteuid().is_root() {
+        return skip("only root can become the user who called sudo");
+    }
+    let place = Workplace::new();
+    script(&place, "server", "set -e\nid -u >/dev/stdout\necho warning >/dev/stderr\nexec sleep 600");
+    let mut command = place.recorder("run sudo --nodes 1 --duration 1 --warm-up 0 --app ./server");
+    command.args(["--ready", "sh -c ': >/dev/stderr'"]).envs([("SUDO_UID", "65534"), ("SUDO_GID", "65534")]);
+    run(&mut command).expect_code(0);
+    assert_eq!(log(&Recorded::only_one_in(&place.results()), "server-0.log"), "65534\nwarning\n");
 }

@@ -80,7 +80,7 @@ impl Instance {
 
     async fn run_once(&self) -> io::Result<End> {
         let (output, stdout, stderr) = Output::open()?;
-        let mut process = self.command.spawn(stdout, stderr)?;
+        let mut process = self.command.spawn(Some(stdout), stderr)?;
         self.keeper_id.store(process.id(), Ordering::Relaxed);
         debug!(instance = %self.name, pid = process.id(), "program started");
         let log = self.log.clone();

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, chown};
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::{DirBuilderExt, chown, fchown};
 use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::sync::LazyLock;
@@ -19,6 +20,7 @@ use recorder_system::error::{Error, Result};
 use recorder_system::{log_tail, programs};
 use run_folder::spec::AppSpec;
 use tokio::io::AsyncReadExt;
+use tokio::net::unix::pipe;
 use tokio::process::{Child, ChildStdin, Command};
 
 use super::log::printable;
@@ -190,7 +192,12 @@ pub(super) struct PreparedCommand {
 
 impl PreparedCommand {
     /// Starts the command in the calling thread's network namespace.
-    pub(super) fn spawn(&self, stdout: Stdio, stderr: Stdio) -> io::Result<KeptProcess> {
+    pub(super) fn spawn(&self, stdout: Option<OwnedFd>, stderr: OwnedFd) -> io::Result<KeptProcess> {
+        if let Identity::Switched(user, group) = self.identity {
+            // Opening /dev/stdout or /dev/stderr checks the owner of the terminal or pipe behind it.
+            stdout.iter().chain([&stderr]).try_for_each(|stream| fchown(stream, Some(user), Some(group)))?;
+        }
+        let stdout = stdout.map_or_else(Stdio::null, Stdio::from);
         let mut command = Command::new("/proc/self/exe");
         command.arg0("recorder").arg("keep");
         match self.identity {
@@ -206,8 +213,9 @@ impl PreparedCommand {
     /// Runs the command. The error has its exit code and the fatal line, or else the beginning, of its error output.
     pub(super) async fn run_to_end(&self) -> Result<()> {
         let run = async {
-            let mut process = self.spawn(Stdio::null(), Stdio::piped())?;
-            let mut stderr = process.keeper.stderr.take().expect("it is piped");
+            let (reader, writer) = io::pipe()?;
+            let mut stderr = pipe::Receiver::from_owned_fd(reader.into())?;
+            let mut process = self.spawn(None, writer.into())?;
             let mut message = Vec::new();
             (&mut stderr).take(ERROR_BYTES_MAX).read_to_end(&mut message).await?;
             tokio::io::copy(&mut stderr, &mut tokio::io::sink()).await?;

@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::OpenOptionsExt;
-use std::process::Stdio;
+
 use std::sync::LazyLock;
 
 use itertools::Itertools;
@@ -39,7 +39,7 @@ pub(super) struct Output {
 
 impl Output {
     /// Returns the reading end, and the program's standard output and standard error.
-    pub(super) fn open() -> io::Result<(Self, Stdio, Stdio)> {
+    pub(super) fn open() -> io::Result<(Self, OwnedFd, OwnedFd)> {
         let (terminal, stdout) = open_terminal().map_err(|error| {
             io::Error::other(format!("cannot open a pseudo-terminal: {error}; check that /dev/pts is mounted"))
         })?;
