@@ -94,9 +94,7 @@ impl Local {
         }
         // Before the members start, so that all their own measurements include the delays.
         let delays = delay_links(&network, conditions)?;
-        if !conditions.disk_latencies.is_empty() {
-            faults::try_here(Mechanism::Seccomp)?;
-        }
+
         let access = access(programs, &network)?;
         let has_tls = programs.iter().any(|program| etcd_flags::is_set(program.flags(), etcd_flags::TLS));
         let authority = has_tls.then(|| Authority::generate(data.path())).transpose()?;

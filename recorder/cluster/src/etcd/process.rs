@@ -13,6 +13,7 @@ use nix::sys::statvfs::statvfs;
 use nix::unistd::Pid;
 use recorder_faults::docker::logs;
 use recorder_faults::faults::fault_process::FaultProcess;
+use recorder_faults::faults::seccomp;
 use recorder_faults::faults::seccomp::slow_disk::Supervisor;
 use recorder_faults::sandbox::network::NetNamespace;
 use recorder_system::error::{Error, Result};
@@ -64,6 +65,10 @@ impl Process {
         install(certificate.as_ref(), &flags)
             .map_err(|error| Error::run(format!("cannot write the certificate for {name}: {error}")))?;
         let (program, namespace) = (program.clone(), namespace.cloned());
+        if program.supervised {
+            // Otherwise only the member's start would fail, without a reason.
+            seccomp::try_here()?;
+        }
         let supervisor = program.supervised.then(|| Supervisor::start(name, program.disk_latency_us)).transpose()?;
         let child = spawn(&program, namespace.as_ref(), name, &flags, &log, supervisor.as_ref())?;
         Ok(Self { name: name.to_owned(), program, namespace, flags, log, log_start: 0, certificate, child, supervisor })

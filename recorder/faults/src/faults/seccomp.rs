@@ -32,16 +32,24 @@ const TRIAL_MS: u16 = 5_000;
 
 /// Tries the mechanism in a separate thread, without changing any file.
 pub fn try_here() -> Result<()> {
-    match trial() {
-        Ok(()) => Ok(()),
-        Err(error) => Err(Error::environment(format!(
-            "disk faults need seccomp user notification, which is not available: {error}"
+    trial().map_err(|error| unavailable(&error))
+}
+
+fn unavailable(error: &io::Error) -> Error {
+    let problem = "disk faults need seccomp user notification, which is not available";
+    if error.kind() == io::ErrorKind::ResourceBusy {
+        return Error::environment(format!(
+            "{problem}: another program already uses it, and the kernel allows only one"
         ))
         .hint(
-            "use Linux 5.5 or later on x86_64 or aarch64 with CONFIG_SECCOMP_FILTER; in a container, allow the \
-             seccomp system call",
-        )),
+            "on WSL2, remove networkingMode=mirrored from .wslconfig and run `wsl --shutdown`; elsewhere, run outside \
+             the container or sandbox that intercepts system calls; faults such as --fault delay work without it",
+        );
     }
+    Error::environment(format!("{problem}: {error}")).hint(
+        "use Linux 5.5 or later on x86_64 or aarch64 with CONFIG_SECCOMP_FILTER; in a container, allow the \
+         seccomp system call",
+    )
 }
 
 fn trial() -> io::Result<()> {
@@ -80,5 +88,13 @@ mod tests {
     #[test]
     fn the_trial_succeeds_where_the_tests_run() {
         super::try_here().expect("the kernel asks");
+    }
+
+    #[test]
+    fn another_listener_is_explained() {
+        // WSL2's mirrored networking puts every process below such a filter. This one ends with its thread.
+        let below_listener = std::thread::spawn(|| super::filter::install().map(|_listener| super::try_here()));
+        let message = below_listener.join().unwrap().unwrap().unwrap_err().to_string();
+        assert!(message.contains("already uses it") && message.contains("networkingMode"), "{message}");
     }
 }
