@@ -665,9 +665,20 @@ fn a_socket_without_permission_is_told_with_what_to_do() {
 
 #[test]
 fn an_engine_that_is_too_old_or_none_is_told() {
-    let old = r#"{"Version":"19.03.15","ApiVersion":"1.40"}"#;
-    message(connect_to(&answering(old)), &["too old", "19.03.15", "1.40", "20.10"]);
-    message(connect_to(&answering("what?")), &["Docker API", "DOCKER_HOST"]);
+    const OLD: &str = r#"{"Version":"19.03.15","ApiVersion":"1.40"}"#;
+    message(connect_to(&answering(&[OLD])), &["too old", "19.03.15", "1.40", "20.10"]);
+    message(connect_to(&answering(&["what?"])), &["Docker API", "DOCKER_HOST"]);
+}
+
+/// A stub, because Podman leaves this state by itself moments later.
+#[test]
+fn stopped_container_of_podman_is_not_an_error() {
+    const CONTAINERS: &str = r#"[{"Id":"1","Names":["/web"],"Image":"nginx","State":"stopped"}]"#;
+    let host = answering(&[r#"{"Version":"5.4.2","ApiVersion":"1.41"}"#, "{}", CONTAINERS]);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let cluster =
+        runtime.block_on(async { Engine::connect_to(Some(&host)).await?.find_cluster(&Naming::etcd()).await });
+    assert!(cluster.unwrap().is_none());
 }
 
 #[test]
@@ -790,13 +801,13 @@ fn a_member_of_the_group_docker_needs_no_root() {
 }
 
 /// Opens a socket that gives the same answer to every request.
-fn answering(body: &'static str) -> String {
+fn answering(bodies: &'static [&'static str]) -> String {
     let place = tempfile::tempdir().unwrap().keep();
     let socket = place.join("docker.sock");
     let listener = UnixListener::bind(&socket).unwrap();
     std::thread::spawn(move || {
-        // The first connection only tests whether the engine accepts one, the second one has a request.
-        for _ in 0..2 {
+        // The first connection only tests whether the engine accepts one.
+        for body in [""].iter().chain(bodies) {
             let (mut stream, _) = listener.accept().unwrap();
             let _ = stream.read(&mut [0; 4096]);
             let _ = write!(

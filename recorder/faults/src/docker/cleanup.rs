@@ -9,6 +9,7 @@ use bollard::query_parameters::{
     RemoveVolumeOptions,
 };
 use recorder_system::error::{Error, Result};
+use serde::Deserialize;
 use tracing::debug;
 
 use super::session::{Liveness, SessionLabel};
@@ -195,7 +196,8 @@ impl Engine {
 
     pub(super) async fn containers_with(&self, filters: &[String]) -> Result<Vec<ContainerSummary>> {
         let options = ListContainersOptionsBuilder::new().all(true).filters(&by_labels(filters)).build();
-        self.call_to("to list containers", self.docker.list_containers(Some(options))).await
+        let listing = async { self.docker.list_containers(Some(options)).await.or_else(parse_podman_list) };
+        self.call_to("to list containers", listing).await
     }
 
     async fn networks_with(&self, filters: &[String]) -> Result<Vec<Network>> {
@@ -208,6 +210,16 @@ impl Engine {
         let list = self.call_to("to list volumes", self.docker.list_volumes(Some(options))).await?;
         Ok(list.volumes.unwrap_or_default().into_iter().map(|volume| (volume.name, volume.labels)).collect())
     }
+}
+
+/// Parses a list again that bollard refused, because Podman has states that Docker lacks, such as `stopped`. These become unknown.
+fn parse_podman_list(error: bollard::errors::Error) -> Result<Vec<ContainerSummary>, bollard::errors::Error> {
+    let bollard::errors::Error::JsonDataError { contents, .. } = &error else { return Err(error) };
+    let mut containers: Vec<serde_json::Map<String, serde_json::Value>> = serde_json::from_str(contents)?;
+    for container in &mut containers {
+        container.retain(|field, value| field != "State" || ContainerSummaryStateEnum::deserialize(&*value).is_ok());
+    }
+    Ok(serde_json::from_value(containers.into())?)
 }
 
 /// Returns a filter for the engine's lists that requires all of these labels.
