@@ -37,6 +37,9 @@ INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm 
 PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
 
+# Ubuntu 22.04's pip has no --config-settings.
+PIP := pip>=23.1
+
 # Profile of wheels. dev builds in half the time of release, which pip uses.
 PROFILE ?= dev
 NEWEST_WHEEL = $$(ls -t $(WHEELS)/laggard-*.whl | head -1)
@@ -70,6 +73,7 @@ install: needs-build ## Build optimised programs, and put them into ~/.local/bin
 
 notebook: needs-python ## Open the quick start in Jupyter, with the demo's build (JUPYTER_FLAGS=--no-browser: only print its address)
 	python3 -m venv $(JUPYTER)
+	$(JUPYTER)/bin/pip install --quiet --disable-pip-version-check '$(PIP)'
 	$(JUPYTER)/bin/pip install --quiet --disable-pip-version-check --config-settings profile=$(PROFILE) '.[notebooks]'
 	source $(JUPYTER)/bin/activate && jupyter lab --ServerApp.root_dir=. $(if $(filter 0,$(shell id -u)),--allow-root) \
 		$(JUPYTER_FLAGS) notebooks/1_quick_start.ipynb
@@ -96,7 +100,7 @@ test-all: needs-integration build-tests images ## Run all tests, also the varian
 $(TESTED)/made: pybindings/tests/requirements.txt
 	rm -rf $(TESTED)
 	python3 -m venv $(TESTED)
-	$(TESTED)/bin/pip install --quiet --no-compile --disable-pip-version-check --requirement $<
+	$(TESTED)/bin/pip install --quiet --no-compile --disable-pip-version-check '$(PIP)' --requirement $<
 	touch $@
 
 python-env: needs-python $(TESTED)/made ## Make an environment with the module, the programs and all that their tests need

@@ -4,14 +4,18 @@ maturin builds either a module or programs, and from one crate only.
 `pip install --config-settings profile=dev .` reuses the unoptimised build of `make demo`.
 """
 
+from __future__ import annotations
+
 import json
 import os
+import platform
 import shutil
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
 
+PYTHON_MIN = (3, 10)
 PROTOC_HINT = "install it (Debian, Ubuntu: apt install protobuf-compiler libprotobuf-dev)"
 
 
@@ -27,6 +31,11 @@ def run(*command: str | Path) -> str:
 
 
 def check_tools() -> None:
+    if sys.version_info < PYTHON_MIN:
+        sys.exit(
+            f"error: Laggard needs Python {'.'.join(map(str, PYTHON_MIN))} or later, but this is {platform.python_version()}; "
+            "use the pip of a newer one (RHEL 9: dnf install python3.12-pip, then python3.12 -m pip install .)"
+        )
     if sys.platform != "linux":
         sys.exit("error: recorder needs Linux; `pip install ./pybindings` installs only the module")
     for tool, hint in [("cargo", "install Rust from https://rustup.rs"), (os.environ.get("PROTOC", "protoc"), PROTOC_HINT)]:
