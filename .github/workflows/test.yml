@@ -26,3 +26,31 @@ jobs:
       - run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - run: make lint
       - run: make test
+
+  # The recorder needs Linux. `analyze` and the Python module only read files.
+  analyze:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-2025, macos-15]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 90
+    defaults:
+      run:
+        shell: bash
+    steps:
+      # Snapshots and fixtures must keep their line ends, and some have long names.
+      - run: git config --global core.autocrlf false && git config --global core.longpaths true
+      - uses: actions/checkout@v5
+      - run: rustup toolchain install stable --profile minimal
+      - uses: Swatinem/rust-cache@v2
+      - uses: actions/setup-python@v6
+        with:
+          python-version: "3.13"
+      # For sha256sum.
+      - if: runner.os == 'macOS'
+        run: brew install coreutils
+      - run: cargo test --locked --package analyze --no-fail-fast
+      - run: python -m pip install --config-settings 'build-args=--profile dev' './pybindings[pandas]' pytest
+      # The example saves a PNG, for which these machines have no rsvg-convert.
+      - run: python -m pytest pybindings/tests/test_dataframes.py -k 'not example'

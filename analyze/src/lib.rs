@@ -53,6 +53,7 @@ pub mod effects;
 mod error;
 mod gate;
 pub mod grouped;
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
 mod hypot;
 mod import;
 pub mod interruption;

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import subprocess
+import sysconfig
 from pathlib import Path
 
 import pyarrow
@@ -30,7 +31,7 @@ def unpack(bundle: Path, folder: Path) -> Path:
 def program(name: str) -> Path:
     """A built program of this workspace."""
     target = Path(os.environ.get("CARGO_TARGET_DIR") or WORKSPACE / "target")
-    path = target / "debug" / name
+    path = target / "debug" / (name + sysconfig.get_config_var("EXE"))
     if not path.exists():
         pytest.fail(f"{path} is not there: build it with `cargo build --workspace --bins --examples`")
     return path

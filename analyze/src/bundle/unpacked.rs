@@ -152,6 +152,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(windows, ignore = "Windows cannot open a folder as a file")]
     fn only_old_folders_without_a_lock_are_removed() {
         let parent = tempfile::tempdir().expect("a folder");
         let make = |name: &str, old: bool| {

@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use polars::prelude::*;
 use polars_plan::dsl::{JoinOptionsIR, JoinTypeOptionsIR};
 use polars_plan::plans::{ArenaLpIter, FunctionIR, IR};
+use sysinfo::{MemoryRefreshKind, RefreshKind, System};
 
 /// Runs a plan. The checks are inserted after optimisation, so that they see only the rows and columns that are really joined.
 pub(super) fn collect(frame: LazyFrame) -> PolarsResult<DataFrame> {
@@ -123,12 +124,21 @@ fn key_name(side: usize, index: usize) -> String {
 
 /// Returns the least of the machine's memory and the limits of the container and the process.
 fn memory_bytes() -> u64 {
-    let mut process = libc::rlimit { rlim_cur: libc::RLIM_INFINITY, rlim_max: libc::RLIM_INFINITY };
-    // SAFETY: the pointer is valid, and `sysconf` has no preconditions.
-    let machine = unsafe {
-        libc::getrlimit(libc::RLIMIT_AS, &mut process);
-        libc::sysconf(libc::_SC_PHYS_PAGES) * libc::sysconf(libc::_SC_PAGESIZE)
-    };
+    let system =
+        System::new_with_specifics(RefreshKind::nothing().with_memory(MemoryRefreshKind::nothing().with_ram()));
+    let machine = Some(system.total_memory()).filter(|bytes| *bytes > 0);
     let container = fs::read_to_string("/sys/fs/cgroup/memory.max").ok().and_then(|limit| limit.trim().parse().ok());
-    (machine as u64).min(process.rlim_cur).min(container.unwrap_or(u64::MAX))
+    [machine, container, address_space_limit()].into_iter().flatten().min().unwrap_or(u64::MAX)
+}
+
+#[cfg(unix)]
+fn address_space_limit() -> Option<u64> {
+    let mut limit = libc::rlimit { rlim_cur: 0, rlim_max: 0 };
+    // SAFETY: the pointer is valid.
+    (unsafe { libc::getrlimit(libc::RLIMIT_AS, &mut limit) } == 0).then_some(limit.rlim_cur)
+}
+
+#[cfg(not(unix))]
+fn address_space_limit() -> Option<u64> {
+    None
 }

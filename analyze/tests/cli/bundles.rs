@@ -244,6 +244,7 @@ fn the_report_can_be_left_out() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "needs sha256sum")]
 fn it_can_be_opened_without_this_program() {
     let place = Place::with_two_runs();
     place.bundle(&[], "all.tar.zst");
@@ -323,6 +324,7 @@ fn a_file_that_is_there_is_replaced_on_request_only() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "expects Unix paths")]
 fn runs_of_a_bundle_have_names() {
     let place = Place::with_two_runs();
     place.bundle(&["20270115_080500_delay20_mid"], "one.tar.zst");

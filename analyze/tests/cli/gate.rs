@@ -327,6 +327,7 @@ fn several_outputs_in_one_go() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "expects Unix paths")]
 fn mistakes_in_rules_show_before_any_run_is_read() {
     let nowhere = Path::new("nowhere/at/all");
     let file = tempfile::NamedTempFile::new().expect("a file");
@@ -350,6 +351,7 @@ fn mistakes_in_rules_show_before_any_run_is_read() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "expects Unix paths")]
 fn rules_up_to_the_limits_are_accepted_and_more_are_refused() {
     let dir = tempfile::tempdir().expect("a folder");
     plant(dir.path(), "baseline", &[put(0, MS), put(29 * S, MS)], false, same);
@@ -383,6 +385,7 @@ fn rules_up_to_the_limits_are_accepted_and_more_are_refused() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "needs a Unix shell")]
 fn rules_are_read_from_a_pipe_unless_it_is_endless() {
     let results = results();
     for (writer, code) in [("printf '[[rule]]\\nrule = \"p99 <= 1s\"'", 0), ("yes '#'", 2)] {

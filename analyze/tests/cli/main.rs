@@ -297,6 +297,7 @@ fn wrong_command_lines_end_with_2() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "expects Unix paths")]
 fn unfinished_and_failed_runs_are_left_out_and_named() {
     let results = results();
     plant(results.path(), "killed", &slow_middle(), true, |manifest| manifest.status = Status::Running);
@@ -358,6 +359,7 @@ fn one_damaged_run_does_not_stop_the_others() {
 }
 
 #[test]
+#[cfg(unix)]
 fn endless_files_are_refused() {
     let results = tempfile::tempdir().expect("a folder");
     let dir = results.path();

@@ -121,6 +121,7 @@ fn tables_have_the_documented_columns() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "expects Unix paths")]
 fn bad_queries_get_one_message_with_a_next_step() {
     let results = two_repeats();
     let deep = format!("SELECT 1{}", " + 1".repeat(4000));

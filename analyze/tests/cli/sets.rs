@@ -190,6 +190,7 @@ fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "expects Unix paths")]
 fn a_name_that_is_two_things() {
     let results = tempfile::tempdir().expect("a folder");
     sweep(results.path(), FIRST, 0, 1, Some(&["delay20_mid"]));
@@ -236,6 +237,7 @@ fn pictures_of_comparisons() {
 }
 
 #[test]
+#[cfg_attr(windows, ignore = "expects Unix paths")]
 fn every_name_of_a_sweep_gives_the_same_comparison() {
     let results = tempfile::tempdir().expect("a folder");
     sweep(results.path(), FIRST, 0, 1, Some(&["delay20_mid"]));
