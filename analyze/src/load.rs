@@ -33,6 +33,7 @@ use listed::FAULT_COLUMNS_NEEDED;
 pub use factors::{Comparable, Factors};
 pub(crate) use findings::overview::reading_order;
 pub(crate) use for_checks::OlderFiles;
+pub use frames::read_source;
 pub use listed::Listed;
 pub use parts::{missing, other_etcds};
 pub use run_info::RunInfo;

@@ -5,6 +5,7 @@
 pub mod arrow;
 mod csv;
 pub mod html;
+pub mod image;
 mod json;
 pub mod markdown;
 mod parquet;

@@ -212,6 +212,15 @@ pub(crate) fn seconds(ns: i64) -> f64 {
     ns as f64 / 1e9
 }
 
+/// Makes counts signed, so that their differences do not wrap around. A seed may be too large for that.
+pub(crate) fn with_signed_integers(frame: &DataFrame) -> DataFrame {
+    let columns = frame.columns().iter().map(|column| match column.dtype() {
+        dtype if dtype.is_unsigned_integer() => column.strict_cast(&DataType::Int64).unwrap_or_else(|_| column.clone()),
+        _ => column.clone(),
+    });
+    DataFrame::new(frame.height(), columns.collect()).expect("a cast keeps names and lengths")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -28,13 +28,13 @@ mod _core {
     #[pymodule_export]
     use crate::diagnosis::diagnose;
     #[pymodule_export]
-    use crate::pictures::{Picture, draw, report, write_file};
+    use crate::pictures::{Picture, draw, encode_image, report, write_file};
     #[pymodule_export]
     use crate::recorded::Rows;
     #[pymodule_export]
     use crate::selection::{FoundRun, Place, Selection, matching};
     #[pymodule_export]
-    use crate::tables::Answer;
+    use crate::tables::{Answer, column_units};
 
     #[pymodule_init]
     fn init(module: &pyo3::Bound<'_, pyo3::types::PyModule>) -> pyo3::PyResult<()> {

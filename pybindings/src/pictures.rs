@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use analyze::Messages;
 use analyze::commands;
+use analyze::output::image::ImageFile;
 use pyo3::prelude::*;
 
 use crate::arguments::{choice, grouping};
@@ -83,8 +84,14 @@ pub(crate) fn report(py: Python<'_>, runs: &Selection) -> PyResult<(String, Vec<
     })
 }
 
+/// Returns a plot in the format that the path's suffix names.
+#[pyfunction]
+pub(crate) fn encode_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResult<Vec<u8>> {
+    apart(py, move || ImageFile::new(&path)?.encode(&svg))
+}
+
 /// Saves a plot or a report in the same way as `analyze`.
 #[pyfunction]
-pub(crate) fn write_file(py: Python<'_>, path: PathBuf, text: &str) -> io::Result<()> {
-    py.detach(|| run_folder::output::write(&path, text.as_bytes()))
+pub(crate) fn write_file(py: Python<'_>, path: PathBuf, content: &[u8]) -> io::Result<()> {
+    py.detach(|| run_folder::output::write(&path, content))
 }

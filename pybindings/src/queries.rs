@@ -166,8 +166,9 @@ fn verdict(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) 
 }
 
 #[pyfunction]
-fn findings(py: Python<'_>, runs: &Selection, by: &str) -> PyResult<Answer> {
-    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, findings: true, ..Default::default() })
+fn findings(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64) -> PyResult<Answer> {
+    let rule = RecoveryOptions { hold_s, share };
+    answer(py, runs, commands::Verdict { by: choice(py, "by", by)?, rule, findings: true })
 }
 
 #[pyfunction]

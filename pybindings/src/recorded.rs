@@ -14,7 +14,7 @@ use run_folder::stream::{RecordedTable, Source, Stream};
 
 use crate::errors::{self, Failure};
 use crate::selection::Place;
-use crate::tables::STREAM;
+use crate::tables::{Answer, STREAM};
 use crate::work::{apart, not_forked};
 
 /// Rows of a recorded table. They are decoded each time they are read, and not kept in memory. The second field keeps a
@@ -85,6 +85,17 @@ impl Rows {
     /// Number of rows.
     fn __len__(&self) -> usize {
         usize::try_from(self.0.rows()).unwrap_or(usize::MAX)
+    }
+
+    /// The first rows.
+    fn head(&self, count: u64) -> Self {
+        Self(self.0.head(count), self.1.clone())
+    }
+
+    /// Decodes all rows.
+    fn read(&self, py: Python<'_>) -> PyResult<Answer> {
+        let source = self.0.clone();
+        apart(py, move || Answer::from_frame(analyze::load::read_source(&source)?))
     }
 
     /// Names of the columns.

@@ -7,10 +7,11 @@ use analyze::output::arrow::{Frame, stream};
 use analyze::output::html;
 use analyze::output::text::TextTable;
 use analyze::{Messages, Result, commands};
+use itertools::Itertools;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
 
-use crate::errors::{error_text, internal, message_text};
+use crate::errors::{error_text, internal, message_text, raised};
 use crate::work::not_forked;
 
 /// Name of streams in the Arrow PyCapsule interface.
@@ -25,7 +26,7 @@ pub(crate) struct Answer {
     frame: Frame,
     /// The table as the command line prints it, or its first rows.
     text: TextTable,
-    /// Notes that are not in the table, and runs that were left out.
+    /// Notes that are printed with the table, and runs that were left out.
     #[pyo3(get)]
     notes: Vec<String>,
     /// Runs that could not be read.
@@ -40,16 +41,22 @@ impl Answer {
     /// Creates the answer from a table and the messages about it.
     pub(crate) fn of(answer: commands::Answer, messages: Messages) -> Self {
         let commands::Answer { frame, text, beside } = answer;
-        let mut table = Self::new(frame, text);
-        table.notes = messages.notes.iter().map(message_text).chain(beside).collect();
-        table.unreadable = messages.errors.iter().map(error_text).collect();
-        table.verdict = messages.verdict;
-        table
+        let unreadable: Vec<String> = messages.errors.iter().map(error_text).collect();
+        let notes = messages.notes.iter().map(message_text).chain(beside).chain(text.notes().to_vec());
+        let notes = notes.chain(unreadable.clone()).unique().collect();
+        Self { notes, unreadable, verdict: messages.verdict, ..Self::new(frame, text) }
     }
 
     /// Creates the answer from a plotted table.
     pub(crate) fn of_data(data: &commands::Data) -> Result<Self> {
-        Ok(Self::new(data.frame.clone(), data.text()?))
+        let answer = commands::Answer { frame: data.frame.clone(), text: data.text()?, beside: Vec::new() };
+        Ok(Self::of(answer, Messages::default()))
+    }
+
+    /// Shows every column of a frame.
+    pub(crate) fn from_frame(frame: Frame) -> Result<Self> {
+        let commands::Answer { frame, text, .. } = commands::Answer::from_frame(frame)?;
+        Ok(Self::new(frame, text))
     }
 
     fn new(frame: Frame, text: TextTable) -> Self {
@@ -62,6 +69,13 @@ impl Answer {
     /// Number of rows.
     fn __len__(&self) -> usize {
         self.frame.height()
+    }
+
+    /// The first rows, with the notes and the verdict of the whole table.
+    fn head(&self, py: Python<'_>, count: usize) -> PyResult<Self> {
+        not_forked(py)?;
+        let head = Self::from_frame(self.frame.head(Some(count))).map_err(|error| raised(py, error.into()))?;
+        Ok(Self { notes: self.notes.clone(), unreadable: self.unreadable.clone(), verdict: self.verdict, ..head })
     }
 
     /// The table as the command line prints it, or its first rows.
@@ -95,4 +109,11 @@ impl Answer {
         let made = py.detach(|| catch_unwind(AssertUnwindSafe(|| stream(&self.frame))));
         PyCapsule::new_with_value(py, made.map_err(|panic| internal(py, &*panic))?, STREAM)
     }
+}
+
+/// Returns table, column and unit for every documented column.
+#[pyfunction]
+pub(crate) fn column_units() -> Vec<(&'static str, String, &'static str)> {
+    let tables = commands::TABLES.iter();
+    tables.flat_map(|table| table.names().into_iter().map(|(name, column)| (table.name, name, column.unit))).collect()
 }

@@ -5,6 +5,7 @@ from __future__ import annotations
 import xml.etree.ElementTree as ElementTree
 from pathlib import Path
 
+import matplotlib.image
 import pytest
 
 import laggard
@@ -57,3 +58,16 @@ def test_reports_need_nothing_else(runs: laggard.Runs, tmp_path: Path) -> None:
     assert page.startswith("<!DOCTYPE html>") and all(run.name in page for run in few)
     assert "<script" not in page
     assert laggard.report(few[0], tmp_path / "one.html").exists()
+
+
+def test_plots_are_saved_in_the_format_of_their_suffix(runs, tmp_path, monkeypatch):
+    plot = runs[:1].plot("cdf")
+    width = int(ElementTree.fromstring(plot.svg).get("width"))
+    assert matplotlib.image.imread(plot.save(tmp_path / "plot.png")).shape[1] == 2 * width
+    assert plot.save(tmp_path / "plot.PDF").read_bytes().startswith(b"%PDF-")
+    with pytest.raises(errors.ArgumentError, match=r"\.svg, \.png or \.pdf"):
+        plot.save(tmp_path / "plot.jpg")
+    monkeypatch.setenv("PATH", str(tmp_path))
+    with pytest.raises(errors.OutputError, match="apt install librsvg2-bin"):
+        plot.save(tmp_path / "other.png")
+    assert sorted(path.name for path in tmp_path.iterdir()) == ["plot.PDF", "plot.png"]

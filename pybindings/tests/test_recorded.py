@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import duckdb
 import fastparquet
 import polars
+import polars.testing
 import pyarrow
 import pyarrow.parquet
 import pytest
@@ -65,6 +67,7 @@ def test_a_damaged_file_is_an_error_and_no_crash(tmp_path: Path, runs: laggard.R
     for take in ("to_arrow", "to_pandas", "to_polars"):
         with pytest.raises(errors.UnreadableRunError, match="damaged"):
             getattr(opened.operations(), take)()
+    assert "damaged" in repr(opened.operations())
     with pytest.raises(errors.UnreadableRunError, match=r"operations\.parquet"):
         opened.summary()
     (place / "operations.parquet").unlink()
@@ -97,3 +100,25 @@ def test_other_readers_take_every_table(tmp_path, recorder):
         assert list(frame.columns) == expected.column_names
         for number, name in enumerate(expected.column_names):
             assert [row[number] for row in rows] == expected[name].to_pylist(), f"{table.stem}.{name}"
+
+
+def test_recorded_tables_show_their_first_rows(runs):
+    operations = runs[0].operations(rows=slice(100, None))
+    expected = pyarrow.parquet.read_table(runs[0].path / "operations.parquet").slice(100)
+    assert operations.head(7).to_arrow().equals(expected.slice(0, 7))
+    assert len(operations.head(10**30)) == len(expected) and operations.head(0).to_arrow().num_rows == 0
+    times = [str(time) for time in expected["end_ns"].to_pylist()]
+    for shown in (repr(operations), operations._repr_html_()):
+        assert times[4] in shown and times[5] not in shown and f"{len(expected)} rows" in shown
+    assert times[19] in repr(operations.head(20)) and "end_ns" in repr(operations.head(0))
+    for n in (-1, 1.5, "3"):
+        with pytest.raises(errors.ArgumentError, match="^n=.*whole number"):
+            operations.head(n)
+
+
+def test_to_polars_needs_no_pyarrow(runs, monkeypatch):
+    tables = [runs[0].operations(), runs[0].faults, runs[0].samples(rows=slice(0, 0)), runs[0].summary()]
+    expected = [polars.from_arrow(table.to_arrow()) for table in tables]
+    monkeypatch.setitem(sys.modules, "pyarrow", None)
+    for table, frame in zip(tables, expected, strict=True):
+        polars.testing.assert_frame_equal(table.to_polars(), frame)

@@ -27,6 +27,33 @@ fn recorded_application_is_drawn_with_its_gap() {
 }
 
 #[test]
+fn images_have_the_format_of_their_suffix_or_are_not_written() {
+    let place = Workplace::with_runs(FORMAT_7, &["stacked"]);
+    let name = Recorded::only_one_in(&place.results()).folder.name();
+    fs::write(place.path().join("metrics.txt"), "etcd_server_has_leader 1\n").unwrap();
+    // Makes the folder a PATH with which the tests can start programs, but without the converter.
+    std::os::unix::fs::symlink("/usr/bin/nice", place.path().join("nice")).unwrap();
+    let commands = [
+        "plot --output".to_owned(),
+        format!("compare {name} {name} --plot"),
+        format!("diagram --type timeline --run {name} --output"),
+        "diagnose metrics.txt --svg".to_owned(),
+    ];
+    for command in commands {
+        let refused = run(&mut place.analyze(&format!("{command} x.jpg"))).expect_code(2).stderr;
+        assert!(refused.contains("x.jpg") && refused.contains(".svg, .png or .pdf"), "{refused}");
+        let missing = run(place.analyze(&format!("{command} x.png")).env("PATH", place.path())).expect_code(1).stderr;
+        assert!(missing.contains("x.png") && missing.contains("apt install librsvg2-bin"), "{missing}");
+        assert!(!place.path().join("x.jpg").exists() && !place.path().join("x.png").exists());
+        for (file, signature) in [("y.png", &b"\x89PNG"[..]), ("y.pdf", b"%PDF-")] {
+            run(&mut place.analyze(&format!("{command} {file}"))).expect_code(0);
+            assert!(fs::read(place.path().join(file)).unwrap().starts_with(signature), "{command} {file}");
+            fs::remove_file(place.path().join(file)).unwrap();
+        }
+    }
+}
+
+#[test]
 fn recorded_runs_are_drawn_in_every_kind_with_their_data() {
     let place = Workplace::with_runs(FIXTURE, &["baseline", "delay60_mid"]);
     // These runs have no application, and vary no setting.

@@ -24,6 +24,7 @@ use crate::tables::recovery::Rule;
 use crate::tables::table_row::TableRow;
 use crate::{Error, Message, Messages, OptionName, Result, plots, text};
 
+use crate::output::image::ImageFile;
 use side::Resolved;
 
 pub(super) const HELP: &str = "\
@@ -98,7 +99,7 @@ pub struct Compare {
     /// List how B differs from A, one row per measured quantity
     #[arg(long)]
     pub findings: bool,
-    /// Also plot the comparison to this SVG file
+    /// Also plot the comparison to this file: .svg, .png or .pdf
     #[arg(long, value_name = "FILE")]
     pub plot: Option<PathBuf>,
 }
@@ -282,7 +283,7 @@ fn write_plot(rows: &[CompareRow], names: (&str, &str), runs: &[Vec<&RunAnalysis
         .each_ref()
         .map(|runs| runs.iter().filter(|_| has_one_label).map(|run| DataFrame::clone(&run.results.cdf)).collect());
     let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b))?;
-    output::write_extra_file(svg.as_bytes(), "--plot", path)
+    output::write_extra_file(&ImageFile::new(path)?.encode(&svg)?, "--plot", path)
 }
 
 /// Returns why two sets cannot be compared, with the labels of each.

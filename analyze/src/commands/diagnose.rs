@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use clap::{Args, ValueEnum};
 use diagnosis::Diagnosis;
 
+use crate::output::image::ImageFile;
 use crate::output::{self, Destination};
 use crate::{Error, Messages, Result, interruption, plots, report, text};
 
@@ -42,7 +43,7 @@ pub(crate) struct Diagnose {
     /// Write to this file instead of standard output
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
-    /// Also draw a timeline of each member to this SVG file
+    /// Also draw a timeline of each member to this file: .svg, .png or .pdf
     #[arg(long, value_name = "FILE")]
     svg: Option<PathBuf>,
     /// Also write the findings and timeline to this HTML file
@@ -86,14 +87,16 @@ pub fn diagnose(paths: &[PathBuf]) -> Result<RenderedDiagnosis> {
 impl Diagnose {
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         self.check_outputs()?;
+        let timeline = self.svg.as_deref().map(ImageFile::new).transpose()?;
         if self.paths.iter().any(|path| path == Path::new("-")) && io::stdin().is_terminal() {
             let _ = writeln!(io::stderr(), "Paste the log, then press Ctrl-D.");
         }
         let rendered = diagnose(&self.paths)?;
-        for (option, path, content) in [("--svg", &self.svg, &rendered.svg), ("--html", &self.html, &rendered.html)] {
-            if let Some(path) = path {
-                output::write_extra_file(content.as_bytes(), option, path)?;
-            }
+        if let Some((path, timeline)) = self.svg.as_ref().zip(timeline) {
+            output::write_extra_file(&timeline.encode(&rendered.svg)?, "--svg", path)?;
+        }
+        if let Some(path) = &self.html {
+            output::write_extra_file(rendered.html.as_bytes(), "--html", path)?;
         }
         let findings = match self.format {
             DiagnosisFormat::Text => rendered.text,

@@ -9,6 +9,7 @@ use crate::diagrams::recorded::{self, Recorded};
 use crate::diagrams::{Drawing, Form, Subject, ascii, graphviz, mermaid, textbook};
 use crate::load::Run;
 use crate::model::select;
+use crate::output::image::ImageFile;
 use crate::output::{self, Destination};
 use crate::plots;
 use crate::tables::{replication, runs, writes};
@@ -28,7 +29,7 @@ pub(crate) struct Diagram {
     subject: Subject,
     /// Output format: mermaid, graphviz, ascii or svg
     ///
-    /// Default: svg if --output ends in .svg, otherwise mermaid.
+    /// Default: svg if --output ends in .svg, .png or .pdf, otherwise mermaid.
     #[arg(long, value_enum)]
     format: Option<Language>,
     /// Draw this run instead of textbook Raft
@@ -90,7 +91,7 @@ const MERMAID_CHARS_MAX: usize = 50_000;
 
 /// Draws the diagram.
 pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
-    let picture = asked.output.as_ref().filter(|file| file.extension().is_some_and(|end| end == "svg"));
+    let picture = asked.output.as_ref().filter(|file| ImageFile::has_image_suffix(file));
     let language = asked.format.unwrap_or(if picture.is_some() { Language::Svg } else { Language::Mermaid });
     if language == Language::Svg && asked.subject != Subject::Timeline {
         return Err(Error::usage(format!(
@@ -101,7 +102,7 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     }
     if let Some(file) = picture.filter(|_| language != Language::Svg) {
         return Err(Error::usage(format!(
-            "--output {} is an SVG file, but --format selects a text format\n\
+            "--output {} is an image file, but --format selects a text format\n\
              hint: omit --format, or use another file extension",
             file.display()
         )));
@@ -120,7 +121,11 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
              graphviz"
         ));
     }
-    output::write_bytes(text.as_bytes(), &Destination::new(asked.output.clone()))
+    let bytes = match picture {
+        Some(path) => ImageFile::new(path)?.encode(&text)?,
+        None => text.into_bytes(),
+    };
+    output::write_bytes(&bytes, &Destination::new(asked.output.clone()))
 }
 
 fn written(drawing: &Drawing, language: Language) -> Result<String> {

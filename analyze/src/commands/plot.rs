@@ -25,6 +25,7 @@ use crate::plots::cdf::Scale;
 use crate::tables::runs;
 use crate::{Error, Message, Messages, OptionName, Result};
 
+use crate::output::image::ImageFile;
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
 pub(super) use kinds::latency_bin_ns;
@@ -50,9 +51,9 @@ pub(crate) struct Plot {
     /// Also write the plotted data as CSV next to the plot
     #[arg(long)]
     with_data: bool,
-    /// File to write
+    /// File to write: .svg, .png or .pdf
     ///
-    /// By default, a plot goes to DIR/plots/ and data goes to standard output.
+    /// PNG and PDF need rsvg-convert. By default, a plot goes to DIR/plots/ and data goes to standard output.
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
 }
@@ -126,6 +127,10 @@ impl Plot {
                 "--with-data only works with --format svg\nhint: remove --format to get the plot and CSV files",
             ));
         }
+        if let (Some(path), None) = (&self.output, format) {
+            // Fails before the runs are read.
+            ImageFile::new(path)?;
+        }
         let mut drawn = draw(&self.runs, self.kind, self.scale, &self.grouping, messages)?;
         messages.notes.extend(drawn.iter_mut().flat_map(|drawn| drawn.notes.drain(..)));
         match format {
@@ -166,7 +171,7 @@ impl Plot {
                     })?
                 }
             };
-            write_file(drawn.svg.as_bytes(), &path)?;
+            write_file(&ImageFile::new(&path)?.encode(&drawn.svg)?, &path)?;
             for (at, data) in drawn.tables.into_iter().enumerate().filter(|_| self.with_data) {
                 let path = data_path(&path, (at > 0).then_some(data.name));
                 let to = Destination::File(path.clone());

@@ -71,22 +71,24 @@ impl Query for Sql {
         messages.notes.retain(|note| seen.insert(note.clone()));
         let frame = query.run(&runs, tables, selection, messages)?;
         let notes = notes(&query, &frame, selection, &runs);
-        let text = text(&frame)?;
-        Ok(Answer::new(frame, text).with_notes(notes))
+        Ok(Answer::from_frame(frame)?.with_notes(notes))
     }
 }
 
-fn text(frame: &DataFrame) -> Result<TextTable> {
-    let columns: Vec<Column> = frame.get_column_names().into_iter().map(|name| Column::new(name, name)).collect();
-    let mut text = TextTable::new(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
-    if frame.height() > TEXT_ROWS_MAX {
-        text.omitted_rows = frame.height() - TEXT_ROWS_MAX;
-        text.hint(&format!(
-            "showing the first {TEXT_ROWS_MAX} of {} rows; use --format csv for all of them",
-            frame.height()
-        ));
+impl Answer {
+    /// Shows every column of a frame under its own name.
+    pub fn from_frame(frame: DataFrame) -> Result<Self> {
+        let columns: Vec<Column> = frame.get_column_names().into_iter().map(|name| Column::new(name, name)).collect();
+        let mut text = TextTable::new(&frame.head(Some(TEXT_ROWS_MAX)), &columns, None)?;
+        if frame.height() > TEXT_ROWS_MAX {
+            text.omitted_rows = frame.height() - TEXT_ROWS_MAX;
+            text.hint(&format!(
+                "showing the first {TEXT_ROWS_MAX} of {} rows; use --format csv for all of them",
+                frame.height()
+            ));
+        }
+        Ok(Self::new(frame, text))
     }
-    Ok(text)
 }
 
 fn notes(query: &sql::Query, result: &DataFrame, selection: &Selection, runs: &[Run]) -> Vec<String> {

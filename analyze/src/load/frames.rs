@@ -9,9 +9,10 @@ use arrow_array::{Array, RecordBatch};
 use polars::prelude::*;
 use polars_arrow::array::StructArray;
 use polars_arrow::ffi::{ArrowArray, ArrowSchema, import_array_from_c, import_field_from_c};
+use run_folder::stream::Source;
 
 use super::undamaged;
-use crate::{Error, Result};
+use crate::{Error, Result, interruption};
 
 /// Returns a frame for each batch of the table at `path`, which `open` opens.
 pub(super) fn frames<Batches: Iterator<Item = run_folder::Result<RecordBatch>>>(
@@ -22,6 +23,16 @@ pub(super) fn frames<Batches: Iterator<Item = run_folder::Result<RecordBatch>>>(
     Ok(std::iter::from_fn(move || {
         let taken = |batch: run_folder::Result<_>| frame(batch?).map_err(Error::unreadable(&path));
         undamaged(&path, || batches.next().map(taken).transpose()).transpose()
+    }))
+}
+
+/// Decodes the selected rows of a recorded table.
+pub fn read_source(source: &Source) -> Result<DataFrame> {
+    let empty = RecordBatch::new_empty(source.schema());
+    let batches = std::iter::once(Ok(empty)).chain(source.stream());
+    whole(batches.map(|batch| {
+        interruption::check()?;
+        Ok(frame(batch.map_err(Error::unreadable(source.path()))?)?)
     }))
 }
 

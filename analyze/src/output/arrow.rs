@@ -7,7 +7,9 @@ use polars_arrow::array::StructArray;
 use polars_arrow::datatypes::{ArrowDataType, Field};
 pub use polars_arrow::ffi::ArrowArrayStream;
 
-/// Returns a table as a stream of its rows. Numbers are not copied; text is, into the older layout (large UTF-8) that
+use crate::tables::with_signed_integers;
+
+/// Returns a table as a stream of its rows. Integers are signed. Text is copied into the older layout (large UTF-8) that
 /// every library reads.
 pub fn stream(frame: &DataFrame) -> ArrowArrayStream {
     stream_at(frame, CompatLevel::oldest())
@@ -15,7 +17,7 @@ pub fn stream(frame: &DataFrame) -> ArrowArrayStream {
 
 /// As [`stream`], with text in the layout of `level`.
 pub(super) fn stream_at(frame: &DataFrame, level: CompatLevel) -> ArrowArrayStream {
-    let mut frame = frame.clone();
+    let mut frame = with_signed_integers(frame);
     frame.align_chunks_par();
     let fields = frame.columns().iter().map(|column| column.field().to_arrow(level)).collect();
     let rows = ArrowDataType::Struct(fields);

@@ -184,6 +184,11 @@ impl TextTable {
         self.notes.push(note.to_owned());
     }
 
+    /// Returns the sentences below the table.
+    pub fn notes(&self) -> &[String] {
+        &self.notes
+    }
+
     /// Adds a line about the command line below the table, which is shown only in a terminal.
     pub fn hint(&mut self, hint: &str) {
         self.hints.push(hint.to_owned());

@@ -13,6 +13,7 @@ use super::scan::{RunSet, TableScan};
 use super::syntax::{self, Names};
 use super::{join_size, per_run, plan, rewrite, widen};
 use crate::load::{Run, Selection};
+use crate::tables::with_signed_integers;
 use crate::{Error, Messages, Result, interruption};
 
 /// A query with valid syntax.
@@ -68,7 +69,7 @@ impl Query {
             tables.push((table.name(), TableScan::new(table, &set).lazy()?));
         }
         for (name, frame) in computed {
-            tables.push((name, with_signed_integers(&frame)?.lazy()));
+            tables.push((name, with_signed_integers(&frame).lazy()));
         }
         // polars panics on some SQL that it does not implement.
         let result = catch_unwind(AssertUnwindSafe(|| self.collect(&tables)))
@@ -139,15 +140,6 @@ fn root_cause(error: &PolarsError) -> &PolarsError {
         PolarsError::Context { error, .. } | PolarsError::ExprContext { error, .. } => root_cause(error),
         other => other,
     }
-}
-
-/// Makes counts signed, so that their differences do not wrap around. Seeds may be too large for that.
-fn with_signed_integers(frame: &DataFrame) -> PolarsResult<DataFrame> {
-    let columns = frame.columns().iter().map(|column| match column.dtype() {
-        dtype if dtype.is_unsigned_integer() => column.strict_cast(&DataType::Int64).unwrap_or_else(|_| column.clone()),
-        _ => column.clone(),
-    });
-    DataFrame::new(frame.height(), columns.collect())
 }
 
 /// Converts a result to the types that every output format has: 64-bit numbers, booleans and text.

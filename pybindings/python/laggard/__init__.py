@@ -2,11 +2,20 @@
 
     >>> import laggard
     >>> runs = laggard.open("etcd_bench_results", pattern="loss*_mid")
-    >>> runs.delta().to_pandas()
-    >>> runs["loss20_mid"].operations(columns=["intended_ns", "end_ns"]).to_polars()
-    >>> runs.plot("throughput")
+    >>> print(runs.verdict())                       # what each fault did, in words
+    >>> runs.summary(by="label,member").to_pandas() # percentiles for each label and member
+    >>> runs.plot("latency").save("latency.png")    # or .svg, .pdf
 
-Tables have the same names, columns and values as in `analyze`. Long calls release the GIL and can be interrupted.
+For your own analysis, join the operations with the settings of their runs. This is p99 by packet loss and member:
+
+    >>> operations = runs.operations(["run", "phase", "outcome", "member_name", "response_ms"]).to_pandas()
+    >>> rows = operations.merge(runs.factors().to_pandas(), on="run").query("phase == 'during' and outcome == 'ok'")
+    >>> rows.groupby(["fault_value", "member_name"])["response_ms"].quantile(0.99).unstack()
+
+The slow member can have another name in each run; the column `role` tells "slow follower" from "healthy leader".
+
+Tables have the same names, columns and values as in `analyze`; `laggard.columns("summary")` describes those of one
+table. Long calls release the GIL and can be interrupted.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Self-contained plots (SVG) and reports (HTML)."""
+"""Plots, and the writing of plots and reports."""
 
 from __future__ import annotations
 
@@ -25,15 +25,18 @@ class Plot:
         self.kind = kind
         self.notes = notes
         self.svg: str = picture.svg
-        self.data: dict[str, Table] = {name: Table(name, rows) for name, rows in picture.tables}
+        self.data: dict[str, Table] = {name: Table(name, rows, notes) for name, rows in picture.tables}
 
     def save(self, path: str | os.PathLike[str]) -> Path:
-        """Writes the plot to an SVG file and returns its path.
+        """Writes the plot to a ``.svg``, ``.png`` or ``.pdf`` file and returns its path.
+
+        PNG and PDF need the program ``rsvg-convert`` (Debian, Ubuntu: ``apt install librsvg2-bin``).
 
         Raises:
-            OutputError: The file cannot be written.
+            ArgumentError: The suffix names another image format.
+            OutputError: The file cannot be written, or ``rsvg-convert`` is missing.
         """
-        return write_text(path, self.svg)
+        return write_file(path, _core.encode_image(path, self.svg))
 
     def _repr_svg_(self) -> str:
         return self.svg
@@ -43,11 +46,11 @@ class Plot:
         return "\n".join([head, *self.notes])
 
 
-def write_text(path: str | os.PathLike[str], text: str) -> Path:
+def write_file(path: str | os.PathLike[str], content: bytes) -> Path:
     """Writes a file atomically. Links, pipes and devices are written through."""
     place = Path(path)
     try:
-        _core.write_file(place, text)
+        _core.write_file(place, content)
     except (OSError, ValueError) as problem:
         raise OutputError(f"cannot write {place}: {problem}\nhint: use a path in an existing, writable folder") from problem
     return place

@@ -15,9 +15,9 @@ from pathlib import Path
 from typing import Any, overload
 
 from laggard import _core, errors
-from laggard._plot import write_text
+from laggard._plot import write_file
 from laggard._table import Table
-from laggard._tables import Tables, words
+from laggard._tables import Tables, computed_table, words
 from laggard.errors import AmbiguousLabelError, ArgumentError, FolderNotFoundError, LaggardWarning, NoRunsError, UnknownFieldError
 
 __all__ = ["Run", "Runs", "open"]
@@ -138,7 +138,8 @@ class Run(Tables):
     def operations(self, columns: Iterable[str] | None = None, *, rows: slice | None = None) -> Table:
         """One row for each scheduled operation, including failed and unsent ones, in order of completion.
 
-        Times are nanoseconds since the end of the warm-up.
+        Times are nanoseconds since the end of the warm-up. :meth:`Runs.operations` adds the phase, the member's name and
+        latencies in milliseconds; for one run, use ``runs[:1].operations()``.
 
         Args:
             columns: The columns to read, returned in file order. Default: all.
@@ -358,6 +359,39 @@ class Runs(Tables, Sequence["Run"]):
             return lambda value: value in matching
         return lambda value: bool(value == wanted)
 
+    def operations(self, columns: str | Iterable[str] | None = None) -> Table:
+        """One row for each scheduled operation of these runs, including failed and unsent ones, and the warm-up.
+
+        It has the recorded columns, such as ``kind`` (``put``, ``get``, ...) and ``outcome`` (``ok`` if acknowledged), and:
+
+        - ``run`` and ``label``, on which :meth:`factors` joins;
+        - ``phase``: ``warm_up``, ``before``, ``during``, ``after`` or ``edge``; ``all`` in a run without a fault;
+        - ``second``: the second in which the operation finished;
+        - ``response_ms`` (from the scheduled start) and ``service_ms`` (from sending the request), for any outcome;
+        - ``member_name`` and ``role``, such as ``slow follower``, of the member that the request was sent to.
+
+        The percentiles of :meth:`summary` cover only ``outcome == "ok"``. ``laggard.columns("operations")`` describes all columns.
+
+        Args:
+            columns: The columns to return, in this order. Only these are read into memory. Default: all.
+
+        Raises:
+            ArgumentError: A column is unknown.
+            UnreadableRunError: All runs are damaged.
+        """
+        names = builtins.list(dict.fromkeys(words("columns", columns)))
+        known = [column for table, column, _ in _core.column_units() if table == "operations"]
+        for name in names:
+            if name not in known:
+                raise ArgumentError(
+                    f"unknown column {name!r}\nhint: the columns are {', '.join(known)}; factors() has the settings of each run"
+                )
+        selected = ", ".join(f'"{name}"' for name in names) or "*"
+        answer = _core.query(self._selected(), f"SELECT {selected} FROM operations")
+        if len(answer.unreadable) >= len(self):
+            raise errors.UnreadableRunError(answer.unreadable[0])
+        return computed_table("operations", answer)
+
     def report(self, path: _StrPath) -> Path:
         """Writes a report of these runs to one HTML file; see :func:`laggard.report`."""
         return write_report(self, path)
@@ -384,4 +418,4 @@ def write_report(runs: Run | Runs, path: _StrPath) -> Path:
     page, _, unreadable = _core.report(runs._selected())
     for message in unreadable:
         warnings.warn(message, LaggardWarning, stacklevel=3)
-    return write_text(path, page)
+    return write_file(path, page.encode())

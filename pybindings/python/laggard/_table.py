@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import functools
 import importlib
-from collections.abc import Iterator
+import importlib.util
+import operator
+from collections.abc import Iterable, Iterator
 from html import escape
 from types import ModuleType
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, SupportsIndex
 
 from laggard import _core
-from laggard.errors import MissingDependencyError, UnreadableRunError
+from laggard.errors import ArgumentError, LaggardError, MissingDependencyError, UnreadableRunError
 
 if TYPE_CHECKING:
     import pandas
@@ -17,6 +20,19 @@ if TYPE_CHECKING:
     import pyarrow
 
 __all__ = ["Table"]
+
+# A recorded table is shown whole up to the first number of rows; of a longer one, the second number is shown.
+_SHOWN_ROWS_MAX = 60
+_PREVIEW_ROWS = 5
+# The tables that `analyze columns` lists under another name.
+_DOCUMENTED_AS = {
+    "app": "app.parquet",
+    "app_summary": "app",
+    "delta_by_run": "delta",
+    "member_samples": "samples",
+    "samples": "samples.parquet",
+    "severity_crossings": "crossings",
+}
 
 
 class Table:
@@ -29,10 +45,11 @@ class Table:
     Recorded tables (``Run.operations()`` and the like) are decoded in batches on every read; the table itself holds no rows.
     """
 
-    __slots__ = ("_rows", "name")
+    __slots__ = ("_plot_notes", "_rows", "name")
 
-    def __init__(self, name: str, rows: _core.Answer | _core.Rows) -> None:
+    def __init__(self, name: str, rows: _core.Answer | _core.Rows, plot_notes: Iterable[str] = ()) -> None:
         self.name = name
+        self._plot_notes = tuple(plot_notes)
         self._rows = rows
 
     @property
@@ -51,8 +68,31 @@ class Table:
 
     @property
     def notes(self) -> list[str]:
-        """Notes on the table: what was omitted and, for a comparison, the overall verdict."""
-        return self._rows.notes if isinstance(self._rows, _core.Answer) else []
+        """The notes that qualify the numbers, such as skipped or disturbed runs, and a comparison's overall verdict."""
+        own = self._rows.notes if isinstance(self._rows, _core.Answer) else []
+        return list(dict.fromkeys([*self._plot_notes, *own]))
+
+    @property
+    def units(self) -> dict[str, str]:
+        """The unit of each column, as in :func:`laggard.columns`. Columns that a query names itself are omitted."""
+        table = _DOCUMENTED_AS.get(self.name, self.name)
+        units = {}
+        for column in self.columns:
+            by_table = _units_by_column().get(column, {})
+            candidates = {by_table[table]} if table in by_table else set(by_table.values())
+            if len(candidates) == 1:
+                units[column] = candidates.pop()
+        return units
+
+    def head(self, n: int = 5) -> Table:
+        """The first ``n`` rows. Of a recorded table, only these are decoded.
+
+        Raises:
+            ArgumentError: ``n`` is not a whole number of 0 or more.
+        """
+        if not isinstance(n, SupportsIndex) or operator.index(n) < 0:
+            raise ArgumentError(f"n={n!r}: expected a whole number of 0 or more")
+        return Table(self.name, self._rows.head(min(operator.index(n), len(self))), self._plot_notes)
 
     @property
     def verdict(self) -> str | None:
@@ -92,6 +132,7 @@ class Table:
     def to_pandas(self, **options: Any) -> pandas.DataFrame:
         """The rows as a ``pandas.DataFrame``, with pandas 2 and 3.
 
+        ``frame.attrs["notes"]`` and ``frame.attrs["units"]`` hold :attr:`notes` and :attr:`units`.
         Integer columns with missing values become floats with NaN, as usual in pandas.
 
         Args:
@@ -103,6 +144,7 @@ class Table:
         """
         _needed("pandas", "to_pandas")
         frame: pandas.DataFrame = self.to_arrow().to_pandas(**options)
+        frame.attrs.update(notes=self.notes, units=self.units)
         return frame
 
     def _reader(self, arrow: Any) -> Any:
@@ -112,25 +154,55 @@ class Table:
         """The rows as a ``polars.DataFrame``.
 
         Raises:
-            MissingDependencyError: polars or pyarrow is not installed; without pyarrow, use ``polars.DataFrame(table)``.
+            MissingDependencyError: polars is not installed.
             UnreadableRunError: Recorded rows are damaged.
         """
-        frame: polars.DataFrame = _needed("polars", "to_polars").from_arrow(self.to_arrow())
+        library = _needed("polars", "to_polars")
+        if isinstance(self._rows, _core.Answer):
+            frame: polars.DataFrame = library.DataFrame(self._rows)
+        elif importlib.util.find_spec("pyarrow"):
+            frame = library.from_arrow(self.to_arrow())
+        else:
+            # Slower, but polars cannot be interrupted while it reads a file's stream itself.
+            frame = library.DataFrame(self._rows.read())
         return frame
 
-    def __repr__(self) -> str:
+    def _title(self) -> str:
         rows, columns = self.shape
-        head = f"<laggard.Table {self.name}: {rows} rows, {columns} columns>"
+        return f"{self.name}: {rows} rows, {columns} columns"
+
+    def _preview(self) -> _core.Answer:
         if isinstance(self._rows, _core.Answer):
-            return f"{head}\n{self._rows.text.rstrip()}"
-        return f"{head}\n{', '.join(self.columns)}"
+            return self._rows
+        return (self._rows if len(self) <= _SHOWN_ROWS_MAX else self._rows.head(_PREVIEW_ROWS)).read()
+
+    def _describe_failure(self, error: LaggardError) -> str:
+        return f"{', '.join(self.columns)}\ncannot show the rows: {error}"
+
+    def __repr__(self) -> str:
+        try:
+            text = self._preview().text.rstrip()
+        except LaggardError as error:
+            text = self._describe_failure(error)
+        return f"<laggard.Table {self._title()}>\n{text}"
 
     def _repr_html_(self) -> str:
         if isinstance(self._rows, _core.Answer):
             return self._rows.html
-        rows, _ = self.shape
-        names = "".join(f"<li><code>{escape(name)}</code></li>" for name in self.columns)
-        return f"<p><b>{self.name}</b>: {rows} rows</p><ul>{names}</ul>"
+        try:
+            html = self._preview().html
+        except LaggardError as error:
+            html = f"<pre>{escape(self._describe_failure(error))}</pre>"
+        return f"<p>{escape(self._title())}</p>{html}"
+
+
+@functools.cache
+def _units_by_column() -> dict[str, dict[str, str]]:
+    """For each name of a column, its unit in each table that has it."""
+    units: dict[str, dict[str, str]] = {}
+    for table, column, unit in _core.column_units():
+        units.setdefault(column, {})[table] = unit
+    return units
 
 
 def _read(arrow: Any, reader: Any) -> Iterator[pyarrow.RecordBatch]:

@@ -15,7 +15,7 @@ from laggard.errors import ArgumentError, LaggardWarning
 if TYPE_CHECKING:
     from laggard._runs import Run, Runs
 
-__all__ = ["Tables", "words"]
+__all__ = ["Tables", "computed_table", "words"]
 
 _StrPath = str | os.PathLike[str]
 _Keys = str | Iterable[str] | None
@@ -38,7 +38,7 @@ def _keys(by: _Keys) -> list[str]:
     return [key.strip() for key in ",".join(words("by", by)).split(",")]
 
 
-def _table(name: str, answer: _core.Answer) -> Table:
+def computed_table(name: str, answer: _core.Answer) -> Table:
     """A table, with a warning for each run that it had to leave out."""
     for message in answer.unreadable:
         warnings.warn(message, LaggardWarning, stacklevel=3)
@@ -67,7 +67,19 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return _table("list", _core.list_runs(self._selected()))
+        return computed_table("list", _core.list_runs(self._selected()))
+
+    def factors(self) -> Table:
+        """One row for each run with its settings, such as ``fault_kind``, ``fault_value`` and ``rate_per_s``.
+
+        ``fault_value`` is the fault's strength: percent for loss, milliseconds for a delay. To add the settings to a table with a row
+        for each run or operation, use ``frame.merge(runs.factors().to_pandas()[["run", "fault_value"]], on="run")``.
+        ``laggard.columns("factors")`` describes all columns.
+
+        Raises:
+            UnreadableRunError: All runs are damaged.
+        """
+        return computed_table("factors", _core.query(self._selected(), "SELECT * FROM factors"))
 
     def summary(self, by: _Keys = None, *, where: str | None = None) -> Table:
         """Counts, throughput and exact percentiles, one row for each run, kind of operation and phase.
@@ -85,7 +97,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("summary", _core.summary(self._selected(), _keys(by), where))
+        return computed_table("summary", _core.summary(self._selected(), _keys(by), where))
 
     def throughput(self, by: _Keys = "run", *, where: str | None = None) -> Table:
         """Operations in each second after the warm-up, by outcome; with ``by="member"`` one row for each second and member.
@@ -98,7 +110,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("throughput", _core.throughput(self._selected(), _keys(by), where))
+        return computed_table("throughput", _core.throughput(self._selected(), _keys(by), where))
 
     def cdf(self, by: _Keys = None, *, where: str | None = None) -> Table:
         """Distributions of service and response time (ms) by run, kind of operation and phase.
@@ -111,7 +123,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("cdf", _core.cdf(self._selected(), _keys(by), where))
+        return computed_table("cdf", _core.cdf(self._selected(), _keys(by), where))
 
     def delta(self, by: _Keys = "label", *, where: str | None = None) -> Table:
         """How much each fault changed latency and throughput, with 95 % intervals.
@@ -129,7 +141,7 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         keys = _keys(by)
-        return _table("delta_by_run" if "run" in keys else "delta", _core.delta(self._selected(), keys, where))
+        return computed_table("delta_by_run" if "run" in keys else "delta", _core.delta(self._selected(), keys, where))
 
     def query(self, sql: str) -> Table:
         """The result of an SQL ``SELECT`` over these runs, as in `analyze query`.
@@ -142,7 +154,7 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return _table("query", _core.query(self._selected(), sql))
+        return computed_table("query", _core.query(self._selected(), sql))
 
     def recovery(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """How runs recovered after their faults; the recovery time is null if no recovery was observed.
@@ -157,7 +169,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("recovery", _core.recovery(self._selected(), by, hold_s, share))
+        return computed_table("recovery", _core.recovery(self._selected(), by, hold_s, share))
 
     def severity(
         self,
@@ -180,7 +192,7 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         name = "severity_crossings" if crossings else "severity"
-        return _table(name, _core.severity(self._selected(), words("metric", metric), crossings, begins, certain))
+        return computed_table(name, _core.severity(self._selected(), words("metric", metric), crossings, begins, certain))
 
     def etcd(self, *, findings: bool = False) -> Table:
         """Compares etcd versions and flags under the same fault: which is worse, in which metric, and with what confidence.
@@ -192,7 +204,7 @@ class Tables:
             NoRunsError: No runs with the same fault differ only in etcd version or flags.
             UnreadableRunError: All runs are damaged.
         """
-        return _table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings)))
+        return computed_table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings)))
 
     def detection(self) -> Table:
         """Seconds from fault injection to each of four events: clients slow down, a member reports a problem, an election
@@ -202,7 +214,7 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return _table("detection", _core.detection(self._selected()))
+        return computed_table("detection", _core.detection(self._selected()))
 
     def placement(self) -> Table:
         """How the effect of a fault depends on which member is slow and which member the clients connect to.
@@ -211,7 +223,7 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return _table("placement", _core.placement(self._selected()))
+        return computed_table("placement", _core.placement(self._selected()))
 
     def causes(self) -> Table:
         """Member metrics during a fault (fsync, peer latency, replication lag), and whether each one rose.
@@ -220,7 +232,7 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return _table("causes", _core.causes(self._selected()))
+        return computed_table("causes", _core.causes(self._selected()))
 
     def app_summary(self, by: str = "label") -> Table:
         """What applications did, as in `analyze app`: requests, exits, events, failovers and downtime, by phase of the run.
@@ -233,7 +245,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("app_summary", _core.app_summary(self._selected(), by))
+        return computed_table("app_summary", _core.app_summary(self._selected(), by))
 
     def verdict(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """Effect of the faults in one sentence per ``"run"``, ``"label"`` or ``"sweep"``, with its numbers.
@@ -243,17 +255,20 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("verdict", _core.verdict(self._selected(), by, hold_s, share))
+        return computed_table("verdict", _core.verdict(self._selected(), by, hold_s, share))
 
-    def findings(self, by: str = "label") -> Table:
+    def findings(self, by: str = "label", *, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """Whether the fault changed each measured quantity, such as p99, per ``"run"`` or ``"label"``; worst first.
+
+        Args:
+            hold_s, share: As in :meth:`recovery`.
 
         Raises:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("findings", _core.findings(self._selected(), by))
+        return computed_table("findings", _core.findings(self._selected(), by, hold_s, share))
 
     def member_samples(self, metric: str | Iterable[str] | None = None) -> Table:
         """The members' sampled metrics by second, as in `analyze samples`: one row per second, member and metric.
@@ -263,7 +278,7 @@ class Tables:
             UnreadableRunError: All runs are damaged.
             ArgumentError: An argument is invalid.
         """
-        return _table("member_samples", _core.samples(self._selected(), words("metric", metric)))
+        return computed_table("member_samples", _core.samples(self._selected(), words("metric", metric)))
 
     def check(self) -> Table:
         """Whether the cluster's responses are consistent, and whether recordings are complete; see ``Table.verdict``.
@@ -272,7 +287,7 @@ class Tables:
             NoRunsError: No run has the required data; the message explains why.
             UnreadableRunError: All runs are damaged.
         """
-        return _table("check", _core.check(self._selected()))
+        return computed_table("check", _core.check(self._selected()))
 
     def gate(self, rules: str | Iterable[str] = (), *, file: _StrPath | None = None) -> Table:
         """Checks the runs against rules, such as ``"during.put.p99 <= 3 * before"``; see ``Table.verdict``.
@@ -285,7 +300,7 @@ class Tables:
             ArgumentError: A rule is invalid, or no rule was given.
             NoRunsError: No run can be evaluated.
         """
-        return _table("gate", _core.gate(self._selected(), [rules] if isinstance(rules, str) else list(rules), file))
+        return computed_table("gate", _core.gate(self._selected(), [rules] if isinstance(rules, str) else list(rules), file))
 
     def compare(
         self, other: Run | Runs, *, metric: str | Iterable[str] | None = None, margin: float = 1.25, findings: bool = False
@@ -307,7 +322,7 @@ class Tables:
             ArgumentError: An argument is invalid.
         """
         a, b = (self._name(), self._selected()), (other._name(), other._selected())
-        return _table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
+        return computed_table("findings" if findings else "compare", _core.compare(a, b, words("metric", metric), margin, findings))
 
     def plot(self, kind: str | None = None, *, scale: str | None = None, by: _Keys = None, where: str | None = None) -> Plot:
         """Draws a plot.

@@ -107,6 +107,16 @@ impl Source {
         self.schema.clone()
     }
 
+    /// The table's file.
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the first `count` of the selected rows.
+    pub fn head(&self, count: u64) -> Self {
+        Self { rows: self.rows.start..self.rows.start + count.min(self.rows()), ..self.clone() }
+    }
+
     /// Number of rows.
     pub fn rows(&self) -> u64 {
         self.rows.end - self.rows.start
