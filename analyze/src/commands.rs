@@ -97,7 +97,7 @@ pub(crate) enum Command {
     /// Find which member is slow or broken, and why, from logs and metrics
     #[command(after_long_help = diagnose::HELP)]
     Diagnose(diagnose::Diagnose),
-    /// Plot runs as an SVG file, and print its path
+    /// Plot runs as SVG, PNG or PDF, and print the file's path
     #[command(after_long_help = EXIT_CODES)]
     Plot(plot::Plot),
     /// Draw how Raft works, or the terms, elections and replication lag of a run

@@ -243,7 +243,7 @@ options! {
         ///
         /// 'host' is the machine that runs the containers. 'own' is a dedicated container or namespace. A member's name
         /// selects that member's network, and 'target' selects the fault target's network. With --hosts, name a host.
-        /// [default: own; for containers: host, if the kernel has netem]
+        /// [default: own; for containers: host, or own with rootless Docker, the queue shaper or a kernel without netem]
         #[arg(long, value_name = "PLACE", value_parser = ClientPlace::from_text, help_heading = "Workload")]
         pub client_at: Option<ClientPlace>,
         /// Maximum requests in flight [default: 16; with --rate: 512]
@@ -360,7 +360,8 @@ options! {
         pub db_value_size: Option<Size>,
         /// Number of members, 1 to 7 [default: 3]
         ///
-        /// Ignored for containers that are already running.
+        /// Must match running containers, --endpoints or --hosts. A different number is an error, except 3, which is
+        /// ignored with a warning.
         #[arg(long, value_name = "N", help_heading = "Cluster")]
         pub nodes: Option<Nodes>,
         /// What holds for the whole run.
