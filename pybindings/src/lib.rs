@@ -28,7 +28,7 @@ mod _core {
     #[pymodule_export]
     use crate::diagnosis::diagnose;
     #[pymodule_export]
-    use crate::pictures::{Picture, draw, encode_image, report, write_file};
+    use crate::pictures::{Picture, draw, report, write_file, write_image};
     #[pymodule_export]
     use crate::recorded::Rows;
     #[pymodule_export]

@@ -84,14 +84,16 @@ pub(crate) fn report(py: Python<'_>, runs: &Selection) -> PyResult<(String, Vec<
     })
 }
 
-/// Returns a plot in the format that the path's suffix names.
+/// Saves a plot in the format that the path's suffix names.
 #[pyfunction]
-pub(crate) fn encode_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResult<Vec<u8>> {
-    apart(py, move || ImageFile::new(&path)?.encode(&svg))
+pub(crate) fn write_image(py: Python<'_>, path: PathBuf, svg: String) -> PyResult<()> {
+    let image = path.clone();
+    let content = apart(py, move || ImageFile::new(&image)?.encode(&svg))?;
+    Ok(py.detach(|| run_folder::output::write(&path, &content))?)
 }
 
-/// Saves a plot or a report in the same way as `analyze`.
+/// Saves a report in the same way as `analyze`.
 #[pyfunction]
-pub(crate) fn write_file(py: Python<'_>, path: PathBuf, content: &[u8]) -> io::Result<()> {
-    py.detach(|| run_folder::output::write(&path, content))
+pub(crate) fn write_file(py: Python<'_>, path: PathBuf, text: &str) -> io::Result<()> {
+    py.detach(|| run_folder::output::write(&path, text.as_bytes()))
 }

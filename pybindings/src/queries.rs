@@ -172,8 +172,8 @@ fn findings(py: Python<'_>, runs: &Selection, by: &str, hold_s: f64, share: f64)
 }
 
 #[pyfunction]
-fn etcd(py: Python<'_>, runs: &Selection, findings: bool) -> PyResult<Answer> {
-    answer(py, runs, commands::Etcd { findings, ..Default::default() })
+fn etcd(py: Python<'_>, runs: &Selection, findings: bool, hold_s: f64, share: f64) -> PyResult<Answer> {
+    answer(py, runs, commands::Etcd { findings, rule: RecoveryOptions { hold_s, share } })
 }
 
 #[pyfunction]

@@ -6,7 +6,7 @@ import shutil
 import pandas
 import pyarrow.parquet
 import pytest
-from conftest import RECORDED
+from conftest import RECORDED, WORKSPACE
 
 import laggard
 from laggard import errors
@@ -80,3 +80,13 @@ def test_example_of_the_module_runs(losses, tmp_path, monkeypatch):
     names = {}
     exec(doctest.script_from_examples(laggard.__doc__), names)
     assert (tmp_path / "latency.png").exists() and names["rows"]["fault_value"].nunique() > 1
+
+
+def test_example_of_the_manual_has_its_real_output(monkeypatch):
+    monkeypatch.chdir(WORKSPACE)
+    result = doctest.testfile("docs/python.md", module_relative=False, encoding="utf-8")
+    assert result.attempted > 0 and result.failed == 0
+
+
+def test_findings_take_the_rule_of_recovery(losses):
+    assert not losses.findings(hold_s=60).to_pandas().equals(losses.findings().to_pandas())

@@ -6,13 +6,18 @@
     >>> runs.summary(by="label,member").to_pandas() # percentiles for each label and member
     >>> runs.plot("latency").save("latency.png")    # or .svg, .pdf
 
+`open` takes a results folder, a run folder or a bundle. `pattern` selects runs by label, where `_mid` marks a fault in the
+middle of a run; without it, all runs are opened, and `runs.labels` lists them. `help(laggard.open)` has its other options.
+
 For your own analysis, join the operations with the settings of their runs. This is p99 by packet loss and member:
 
-    >>> operations = runs.operations(["run", "phase", "outcome", "member_name", "response_ms"]).to_pandas()
+    >>> operations = runs.operations(["run", "phase", "outcome", "role", "response_ms"]).to_pandas()
     >>> rows = operations.merge(runs.factors().to_pandas(), on="run").query("phase == 'during' and outcome == 'ok'")
-    >>> rows.groupby(["fault_value", "member_name"])["response_ms"].quantile(0.99).unstack()
+    >>> rows.groupby(["fault_value", "role"])["response_ms"].quantile(0.99).unstack()
 
-The slow member can have another name in each run; the column `role` tells "slow follower" from "healthy leader".
+It tells members apart by `role`, such as "slow follower" or "healthy leader", because the slow member can have another
+`member_name` in each run. Requests that timed out are not `ok`, so count them too. pandas interpolates percentiles, so they
+can differ slightly from those of `summary`.
 
 Tables have the same names, columns and values as in `analyze`; `laggard.columns("summary")` describes those of one
 table. Long calls release the GIL and can be interrupted.

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from pathlib import Path
 
 from laggard import _core
 from laggard._table import Table
-from laggard.errors import OutputError
+from laggard.errors import LaggardError, OutputError
 
 __all__ = ["Plot"]
 
@@ -36,7 +37,7 @@ class Plot:
             ArgumentError: The suffix names another image format.
             OutputError: The file cannot be written, or ``rsvg-convert`` is missing.
         """
-        return write_file(path, _core.encode_image(path, self.svg))
+        return _write(_core.write_image, path, self.svg)
 
     def _repr_svg_(self) -> str:
         return self.svg
@@ -46,11 +47,17 @@ class Plot:
         return "\n".join([head, *self.notes])
 
 
-def write_file(path: str | os.PathLike[str], content: bytes) -> Path:
+def write_text(path: str | os.PathLike[str], text: str) -> Path:
     """Writes a file atomically. Links, pipes and devices are written through."""
+    return _write(_core.write_file, path, text)
+
+
+def _write(write: Callable[[Path, str], None], path: str | os.PathLike[str], text: str) -> Path:
     place = Path(path)
     try:
-        _core.write_file(place, content)
+        write(place, text)
+    except LaggardError:
+        raise
     except (OSError, ValueError) as problem:
         raise OutputError(f"cannot write {place}: {problem}\nhint: use a path in an existing, writable folder") from problem
     return place

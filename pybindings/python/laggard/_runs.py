@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any, overload
 
 from laggard import _core, errors
-from laggard._plot import write_file
+from laggard._plot import write_text
 from laggard._table import Table
 from laggard._tables import Tables, computed_table, words
 from laggard.errors import AmbiguousLabelError, ArgumentError, FolderNotFoundError, LaggardWarning, NoRunsError, UnknownFieldError
@@ -418,4 +418,4 @@ def write_report(runs: Run | Runs, path: _StrPath) -> Path:
     page, _, unreadable = _core.report(runs._selected())
     for message in unreadable:
         warnings.warn(message, LaggardWarning, stacklevel=3)
-    return write_file(path, page.encode())
+    return write_text(path, page)

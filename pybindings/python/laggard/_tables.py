@@ -194,17 +194,18 @@ class Tables:
         name = "severity_crossings" if crossings else "severity"
         return computed_table(name, _core.severity(self._selected(), words("metric", metric), crossings, begins, certain))
 
-    def etcd(self, *, findings: bool = False) -> Table:
+    def etcd(self, *, findings: bool = False, hold_s: float = 2.0, share: float = 95.0) -> Table:
         """Compares etcd versions and flags under the same fault: which is worse, in which metric, and with what confidence.
 
         Args:
             findings: Instead, return one row per pair of etcd configurations and measured quantity, such as p99.
+            hold_s, share: As in :meth:`recovery`.
 
         Raises:
             NoRunsError: No runs with the same fault differ only in etcd version or flags.
             UnreadableRunError: All runs are damaged.
         """
-        return computed_table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings)))
+        return computed_table("findings" if findings else "etcd", _core.etcd(self._selected(), bool(findings), hold_s, share))
 
     def detection(self) -> Table:
         """Seconds from fault injection to each of four events: clients slow down, a member reports a problem, an election
