@@ -263,7 +263,7 @@ bench-pacing: needs-demo ## How exactly the open loop starts operations against 
 	cargo build --release --workspace --example pacing
 	$(TARGET)/release/examples/pacing
 
-bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measured from outside, as the Markdown of docs/trust.md (5 minutes; PARTS='--only delay': a part of it)
+bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measured from outside, as the Markdown of docs/results/accuracy.md (5 minutes; PARTS='--only delay': a part of it)
 	@cargo run --quiet --release --package recorder --example shaper -- $(PARTS)
 
 bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, beside etcd's own load generator (10 minutes)

@@ -18,8 +18,9 @@ struct Step {
 /// The steps on the page about CI.
 fn steps() -> Vec<Step> {
     let page = std::fs::read_to_string(workspace().join("docs/ci.md")).expect("the page can be read");
+    let section = page.split("\n## ").find(|section| section.starts_with("GitHub Actions")).expect("the recipe");
     let mut steps: Vec<Step> = Vec::new();
-    for line in page.lines().filter_map(|line| line.strip_prefix("    ")) {
+    for line in section.lines().filter_map(|line| line.strip_prefix("    ")) {
         if let Some(name) = line.strip_prefix("- name: ") {
             steps.push(Step { name: name.into(), script: String::new() });
         } else if let Some(step) = steps.last_mut() {
@@ -192,16 +193,35 @@ fn the_readme_leads_to_every_page_through_the_index() {
     assert!(missing.is_empty(), "{missing:?}");
 }
 
+/// Returns the arguments and the shown output of a page's examples that analyze files of the repository.
+fn examples(page: &Path) -> Vec<(Vec<String>, Vec<String>)> {
+    let text = std::fs::read_to_string(page).expect("a page").replace("\\\n", " ");
+    let examples = text.split("\n    $ analyze ").skip(1).map(|example| {
+        let (command, rest) = example.split_once('\n').expect("output follows the command");
+        let output = rest.lines().map_while(|line| line.strip_prefix("    ")).map(str::to_owned).collect();
+        (shlex::split(command).expect("a shell command"), output)
+    });
+    examples
+        .filter(|(args, _)| args.iter().any(|arg| arg.starts_with("notebooks/") || arg.starts_with("tests/")))
+        .collect()
+}
+
 #[test]
-fn manual_shows_the_real_output_of_its_verdict() {
-    let page = std::fs::read_to_string(workspace().join("docs/findings.md")).expect("a page");
-    let (_, example) = page.split_once("    $ analyze ").expect("an example");
-    let mut lines = example.lines().take_while(|line| !line.is_empty());
-    let args = lines.next().expect("a command").split(' ');
-    let shown: Vec<&str> = lines.map(|line| line.strip_prefix("    ").expect("a line of code")).collect();
-    let finished = run(Command::new(&binaries().analyze).args(args).current_dir(workspace())).expect_code(0);
-    let printed: Vec<&str> = finished.stdout.lines().take_while(|line| !line.is_empty()).collect();
-    assert_eq!(printed, shown);
+fn manual_shows_the_real_output_of_its_examples() {
+    let place = Workplace::new();
+    for folder in ["notebooks", "tests"] {
+        std::os::unix::fs::symlink(workspace().join(folder), place.path().join(folder)).unwrap();
+    }
+    let examples: Vec<_> = pages().iter().flat_map(|page| examples(page)).collect();
+    assert!(examples.len() >= 7, "{examples:#?}");
+    for (args, shown) in examples {
+        let stdout = run(Command::new(&binaries().analyze).args(&args).current_dir(place.path())).stdout;
+        let mut printed = stdout.lines();
+        assert!(!shown.is_empty(), "{args:?}");
+        for line in shown.iter().filter(|line| *line != "...") {
+            assert!(printed.any(|printed| printed == line), "{args:?} does not print\n{line}\nbut\n{stdout}");
+        }
+    }
 }
 
 /// The commands of ours in a page's blocks of code, each as its words, without what a shell does with it.

@@ -1,6 +1,6 @@
 //! Measures the machine's load that is not Laggard's, as the machine's total minus the use of our own processes.
 //!
-//! Totals also include processes that we cannot see, for example in other containers. docs/trust.md has the
+//! Totals also include processes that we cannot see, for example in other containers. docs/results/accuracy.md has the
 //! measurements behind the thresholds.
 
 mod counters;
