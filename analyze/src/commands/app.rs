@@ -16,8 +16,8 @@ pub(super) const HELP: &str = "\
 Requests are the recorder's probes and the operations that the application's programs reported. A request counts as \
 failed if it did not succeed or exceeded the application's too-slow limit. It belongs to the phase in which it was \
 scheduled, or to `during` if it was in flight when the fault started and not yet too slow; there is no `edge`. \
-Exits, restarts, events and failovers in the warm-up count as `before`, and in `all`. \
-p50 and p99 cover successful requests; max covers all requests.
+Exits, restarts, events and failovers in the warm-up count as `before`, and in `all`. p50 and p99 cover successful \
+requests; max covers all requests.
 
 A failover is one copy of the application taking over from another. `inactive` is the time with no active \
 copy, and `overlap` the time in which several claimed to be active. These are measured only if the application \
