@@ -6,7 +6,7 @@ import shutil
 import pandas
 import pyarrow.parquet
 import pytest
-from conftest import RECORDED, WORKSPACE
+from conftest import FIXTURES, RECORDED, WORKSPACE
 
 import laggard
 from laggard import errors
@@ -68,7 +68,7 @@ def test_frames_keep_notes_and_units(losses):
     assert attrs["notes"] == table.notes and any("kind = 'put'" in note for note in attrs["notes"])
     assert any("for successful operations" in note for note in attrs["notes"])
     assert attrs["units"]["response_p99_ms"] == "ms" and attrs["units"]["ok"] == "count"
-    assert losses.query("SELECT run, MAX(response_ms) / 1000 AS slowest FROM operations GROUP BY run").units == {"run": "text"}
+    assert losses.query("SELECT response_ms / 1000 FROM operations").units == {}
     run = losses[0]
     for table in (losses.factors(), losses.delta("run"), losses.severity(crossings=True), run.samples(), run.member_samples(), run.faults):
         assert list(table.units) == table.columns, table.name
@@ -90,3 +90,9 @@ def test_example_of_the_manual_has_its_real_output(monkeypatch):
 
 def test_findings_take_the_rule_of_recovery(losses):
     assert not losses.findings(hold_s=60).to_pandas().equals(losses.findings().to_pandas())
+
+
+def test_operations_name_disturbed_runs():
+    runs = laggard.open(FIXTURES / "neighbours.tar.zst")
+    disturbed = [note for note in runs.summary().notes if "other programs" in note]
+    assert disturbed and set(disturbed) <= set(runs.operations("response_ms").to_pandas().attrs["notes"])

@@ -215,12 +215,22 @@ fn manual_shows_the_real_output_of_its_examples() {
     let examples: Vec<_> = pages().iter().flat_map(|page| examples(page)).collect();
     assert!(examples.len() >= 7, "{examples:#?}");
     for (args, shown) in examples {
-        let stdout = run(Command::new(&binaries().analyze).args(&args).current_dir(place.path())).stdout;
-        let mut printed = stdout.lines();
-        assert!(!shown.is_empty(), "{args:?}");
-        for line in shown.iter().filter(|line| *line != "...") {
-            assert!(printed.any(|printed| printed == line), "{args:?} does not print\n{line}\nbut\n{stdout}");
+        let finished = run(Command::new(&binaries().analyze).args(&args).current_dir(place.path()));
+        // The example of a gate shows a rule that fails.
+        let stdout = finished.expect_code(if args[0] == "gate" { 4 } else { 0 }).stdout;
+        let printed: Vec<&str> = stdout.lines().collect();
+        assert!(!shown.is_empty() && is_excerpt(&shown, &printed), "{args:?} shows\n{shown:#?}\nbut prints\n{stdout}");
+    }
+}
+
+/// Whether the shown lines are exactly the printed ones up to a paragraph's end, where `...` stands for any lines.
+fn is_excerpt(shown: &[String], printed: &[&str]) -> bool {
+    match shown {
+        [] => printed.first().is_none_or(|line| line.is_empty()),
+        [first, rest @ ..] if first == "..." => {
+            (0..=printed.len()).any(|skipped| is_excerpt(rest, &printed[skipped..]))
         }
+        [first, rest @ ..] => printed.first() == Some(&first.as_str()) && is_excerpt(rest, &printed[1..]),
     }
 }
 

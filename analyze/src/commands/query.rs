@@ -71,7 +71,7 @@ impl Query for Sql {
         messages.notes.retain(|note| seen.insert(note.clone()));
         let frame = query.run(&runs, tables, selection, messages)?;
         let notes = notes(&query, &frame, selection, &runs);
-        Ok(Answer::from_frame(frame)?.with_notes(notes))
+        Ok(Answer::from_frame(frame)?.with_notes(notes).with_distortions(runs.iter().map(|run| &run.listed)))
     }
 }
 

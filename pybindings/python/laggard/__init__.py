@@ -16,11 +16,11 @@ For your own analysis, join the operations with the settings of their runs. This
     >>> rows.groupby(["fault_value", "role"])["response_ms"].quantile(0.99).unstack()
 
 It tells members apart by `role`, such as "slow follower" or "healthy leader", because the slow member can have another
-`member_name` in each run. Requests that timed out are not `ok`, so count them too. pandas interpolates percentiles, so they
-can differ slightly from those of `summary`.
+`member_name` in each run. Requests that timed out are not `ok`, so count them too. pandas interpolates percentiles, and
+`summary` does not, so they can differ slightly.
 
-Tables have the same names, columns and values as in `analyze`; `laggard.columns("summary")` describes those of one
-table. Long calls release the GIL and can be interrupted.
+Tables have the same names, columns and values as in `analyze`; `laggard.columns("summary")` describes one table's
+columns. Long calls release the GIL and can be interrupted.
 """
 
 from __future__ import annotations

@@ -68,13 +68,18 @@ class Table:
 
     @property
     def notes(self) -> list[str]:
-        """The notes that qualify the numbers, such as skipped or disturbed runs, and a comparison's overall verdict."""
+        """The notes that qualify the numbers, such as skipped or disturbed runs, and a comparison's overall verdict.
+
+        The recorded tables of a single run have no notes, even if the run was disturbed.
+        """
         own = self._rows.notes if isinstance(self._rows, _core.Answer) else []
         return list(dict.fromkeys([*self._plot_notes, *own]))
 
     @property
     def units(self) -> dict[str, str]:
-        """The unit of each column, as in :func:`laggard.columns`. Columns that a query names itself are omitted."""
+        """The unit of each column, as in :func:`laggard.columns`. Empty for a query, which may rescale a column and keep its name."""
+        if self.name == "query":
+            return {}
         table = _DOCUMENTED_AS.get(self.name, self.name)
         units = {}
         for column in self.columns:
