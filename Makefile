@@ -26,15 +26,15 @@ USER_PATH := $(PATH)
 export PATH := $(abspath $(TARGET))/etcd/$(CURRENT_ETCD):$(PATH)
 
 # program=package pairs for .ci/need.
-BUILD_NEEDS := cc=gcc protoc=protobuf-compiler /usr/include/google/protobuf/descriptor.proto=libprotobuf-dev
-RUN_NEEDS := ip=iproute2 iptables-restore=iptables
+BUILD_NEEDS := cc=gcc protoc=protobuf-compiler proto:google/protobuf/descriptor.proto=libprotobuf-dev
+RUN_NEEDS := ip=iproute2 tc=iproute2 iptables-restore=iptables
 TEST_NEEDS := jq=jq script=bsdutils setpriv=util-linux unshare=util-linux openssl=openssl zstd=zstd \
-	rsvg-convert=librsvg2-bin /usr/lib/python3/dist-packages/pandas/__init__.py=python3-pandas
+	rsvg-convert=librsvg2-bin xz=xz-utils pgrep=procps python:pandas=python3-pandas
 INTEGRATION_NEEDS := /usr/bin/etcd=etcd-server dot=graphviz node=nodejs npm=npm chromium=chromium \
 	slurmctld=slurmctld slurmd=slurmd munged=munge sbatch=slurm-client parallel=parallel sshd=openssh-server rsync=rsync \
 	patroni=patroni /usr/lib/python3/dist-packages/etcd/__init__.py=python3-etcd /usr/share/doc/postgresql=postgresql \
 	prometheus=prometheus curl=curl
-PYTHON_NEEDS := python3=python3 /usr/share/doc/python3-venv=python3-venv
+PYTHON_NEEDS := python3=python3 python:ensurepip=python3-venv
 VM_NEEDS := qemu-system-x86_64=qemu-system-x86 mkfs.ext4=e2fsprogs depmod=kmod setpriv=util-linux flock=util-linux
 
 # Ubuntu 22.04's pip has no --config-settings.
@@ -66,7 +66,7 @@ demo: needs-demo ## Record a follower with a delay and with packet loss, and plo
 	@printf 'Report: ' && $(ANALYZE) report --sweep latest --dir "$(RESULTS)"
 	@echo 'To use both programs: export PATH="$(abspath $(PROGRAMS)):$$PATH"'
 
-install: needs-build ## Build optimised programs, and put them into ~/.local/bin (PREFIX=/usr/local: into its bin)
+install: needs-install ## Build optimised programs, and put them into ~/.local/bin (PREFIX=/usr/local: into its bin)
 	cargo build --release --workspace --bins
 	install -D --strip --target-directory "$(BIN)" $(TARGET)/release/recorder $(TARGET)/release/analyze
 	@[ "$$(command -v analyze)" -ef "$(BIN)/analyze" ] || echo 'To use them: export PATH="$(BIN):$$PATH"'
@@ -84,6 +84,10 @@ ifdef TEST
 else
 	.ci/nextest --tests
 endif
+
+test-as-user: needs-test build-tests ## As root: run the recorder's part of `make test` as an ordinary user
+	.ci/nextest --tests --filterset 'package(/^recorder/) | package(run-folder) | test(/^recorder::/)' \
+		--config 'target."cfg(unix)".runner = ["unshare", "--mount", "$(CURDIR)/.ci/as-user"]'
 
 test-integration: test-live ## Run the other tests of CI: test-live, test-python and the short test-netem
 	$(MAKE) test-python
@@ -182,26 +186,43 @@ build-tests:
 images: needs-images build ## Build the Docker images laggard/etcd and laggard/tools
 	compose/images/build all --recorder $(RECORDER)
 
-needs-build:
+needs-rust:
+	@.ci/need-rust
+
+needs-sandbox: needs-rust
+	@.ci/need-namespaces
+
+needs-build: needs-rust
 	@.ci/need $(BUILD_NEEDS)
 
-needs-demo:
+needs-install: needs-build
+	@mkdir -p "$(BIN)" 2>/dev/null && [ -w "$(BIN)" ] || { \
+		echo 'error: PREFIX: cannot write to $(BIN)'; \
+		echo 'hint: run: make install && sudo install -D -t "$(BIN)" ~/.local/bin/{recorder,analyze}'; exit 1; } >&2
+	@.ci/need-namespaces || echo 'Installing anyway, since only the sandbox needs them.' >&2
+
+needs-demo: needs-sandbox
 	@.ci/need $(BUILD_NEEDS) $(RUN_NEEDS)
 	@PATH="$(USER_PATH)" .ci/need-etcd $(CURRENT_ETCD)
 
 needs-images: needs-etcd
 	@.ci/need docker=docker.io
 
-needs-python:
+needs-python: needs-rust
 	@.ci/need $(BUILD_NEEDS) $(PYTHON_NEEDS)
+	@python3 -c 'import sys; sys.exit(sys.version_info < (3, 10))' || { \
+		echo "error: Laggard needs Python 3.10 or later, but PATH has $$(python3 --version)"; \
+		echo 'hint: install a newer one, then run: python3.12 -m venv .venv && . .venv/bin/activate'; exit 1; } >&2
 
 needs-etcd: needs-python
 	@tests/support/etcd/build $(CURRENT_ETCD) >/dev/null || { [ -z "$$LAGGARD_REQUIRE_ALL" ] && \
 		echo "etcd $(CURRENT_ETCD) cannot be built, see above; the one on PATH is taken instead" >&2; }
 	@.ci/need etcd=etcd-server etcdctl=etcd-client
 
-needs-test: needs-etcd
-	@.ci/need $(RUN_NEEDS) $(TEST_NEEDS)
+# etcd comes last, because building it takes minutes.
+needs-test: needs-sandbox
+	@.ci/need $(BUILD_NEEDS) $(PYTHON_NEEDS) $(RUN_NEEDS) $(TEST_NEEDS)
+	@$(MAKE) --no-print-directory needs-etcd
 
 needs-integration: needs-test
 	@.ci/need $(INTEGRATION_NEEDS) $(VM_NEEDS)
