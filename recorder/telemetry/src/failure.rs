@@ -58,6 +58,15 @@ mod tests {
     }
 
     #[test]
+    fn restoring_excludes_a_damaged_database_before_it_names_a_source() {
+        for failure in [Failure::DamagedData, Failure::QuorumLost] {
+            let repair = failure.repair().concat();
+            let (before, _) = repair.split_once("member/snap/db").unwrap();
+            assert!(before.contains("Do not restore from the database of a member with damaged"), "{repair}");
+        }
+    }
+
+    #[test]
     fn only_the_tested_repair_has_commands_that_change_a_cluster() {
         let changes = [
             "member remove",

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use telemetry::failure::Failure;
+
 use crate::cluster::Cluster;
 use crate::cluster::member::Member;
 use crate::observations::{Cause, Confidence, Wanted};
@@ -21,6 +23,10 @@ pub(super) fn next_step(cluster: &Cluster, weighed: &Weighed, requested: &mut BT
     }
     let mut steps = Vec::from_iter(observation.first_step.clone());
     match (&observation.advice, observation.cause) {
+        // Neither disarming the alarm nor a restart repairs the data.
+        (_, Cause::Failure(failure @ Failure::InconsistentData)) if *stage == Stage::Over => {
+            steps = vec![format!("The members' data may still differ. {}", failure.advice())];
+        }
         (_, Cause::Failure(_)) if *stage == Stage::Over => {
             steps = vec![
                 "It is over, so change nothing now. Find out what happened at that time, so that it does not recur."

@@ -42,14 +42,17 @@ macro_rules! failures {
 const REPLACE_MEMBER: &str = "\
 If a majority has a leader without this member, replace it. k3s, Talos and operators have their own procedures; etcd's is:
   https://etcd.io/docs/v3.6/op-guide/data_corruption/#replace-member
-Keep its supervisor from restarting it meanwhile, and move its WAL folder away too if that is separate. Before it starts \
-again, set initial-cluster to all members and initial-cluster-state to existing where the member is configured: in its \
-flags, configuration file or manifest. Otherwise it can start a second, empty cluster.";
+Keep its supervisor from restarting it meanwhile. Move its data folder away instead of deleting it, and its WAL folder too \
+if that is separate. Before it starts again, set initial-cluster to all members and initial-cluster-state to existing where \
+the member is configured: in its flags, configuration file or manifest. Otherwise it can start a second, empty cluster.";
 
 const RESTORE_CLUSTER: &str = "\
-Only if a majority is lost for good, copy all data folders and restore the cluster. The newest data is usually in the file \
-member/snap/db of the survivor with the highest revision (restore it with --skip-hash-check), although that may lack the last \
-writes. A backup lacks all later ones. If clients watch keys, as Kubernetes does, use --bump-revision and --mark-compacted:
+Only if a majority is lost for good, copy all data folders and restore the cluster. Do not restore from the database of a \
+member with damaged, missing or inconsistent data: that can succeed and still lose every key. Use the file member/snap/db \
+of an undamaged member (with --skip-hash-check), which may lack the last writes, or else a backup, which lacks all later \
+ones. First compare the revisions and key counts of these files:
+  etcdutl snapshot status -w table FILE
+If clients watch keys, as Kubernetes does, restore with --bump-revision and --mark-compacted:
   https://etcd.io/docs/v3.6/op-guide/recovery/#restoring-a-cluster";
 
 const FREE_QUOTA: &str = "\
@@ -139,8 +142,8 @@ failures! {
                  etcdctl endpoint hashkv --cluster -w json --rev \"$(etcdctl endpoint status --cluster -w json | \
                  jq '[.[].Status.header.revision] | min')\"\n\
                  Healthy members differ too if their compact_revision differs; in that case, repeat the command.",
-        repair: ["Go on only if the same member differs from a majority in two comparisons. Disarm the alarm after it is \
-                  replaced.", REPLACE_MEMBER],
+        repair: ["Go on only if the same member differs from a majority in two comparisons, and if the majority has your \
+                  latest writes. Disarm the alarm after the member is replaced.", REPLACE_MEMBER],
     }
     QuotaReached {
         title: "a database at its quota (NOSPACE)",
@@ -151,9 +154,10 @@ failures! {
     ClusterIdMismatch {
         title: "a cluster ID mismatch",
         signatures: ["request cluster ID mismatch", "request received was ignored (cluster ID", "cluster ID mismatch"],
-        advice: "Compare the cluster_id of all members. One that shares it with a majority is not at fault.\n  \
+        advice: "Compare the cluster_id and the revision of all members:\n  \
                  etcdctl endpoint status -w json --endpoints HOST1:2379,HOST2:2379,HOST3:2379",
-        repair: ["The odd member may have accepted writes that no other has, so copy its data folder.", REPLACE_MEMBER],
+        repair: ["Go on only if the majority has your keys: if it was set up anew, the odd member has the only copy. That \
+                  member may also have accepted writes that no other has, so copy its data folder.", REPLACE_MEMBER],
     }
     MemberRemoved {
         title: "revoked cluster membership",
@@ -172,7 +176,8 @@ failures! {
         advice: "Compare --name, --initial-advertise-peer-urls and --initial-cluster with etcdctl member list. If a \
                  host's address has changed, give it the old one again, or see:\n  \
                  https://etcd.io/docs/v3.6/op-guide/runtime-configuration/#update-advertise-peer-urls",
-        repair: ["A listed member that has lost its data cannot start again as it is.", REPLACE_MEMBER],
+        repair: ["Go on only if the member is listed and has lost its data. A wrong --data-dir or a volume that is not \
+                  mounted looks the same.", REPLACE_MEMBER],
     }
     VersionMismatch {
         title: "an incompatible version",
