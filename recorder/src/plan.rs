@@ -46,6 +46,7 @@ pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> Plan
         reproduces: None,
         filled_databases: None,
         is_temporary: false,
+        requires_congestion_control: false,
     }
 }
 
@@ -275,7 +276,8 @@ fn planned(
         fault: faults.pop(),
         also,
     };
-    Ok(planned_run(command, spec, &shared.places))
+    let requires_congestion_control = shared.conditions.congestion_control.is_some();
+    Ok(PlannedRun { requires_congestion_control, ..planned_run(command, spec, &shared.places) })
 }
 
 /// Returns a random seed of 32 bits, short enough to be typed again.

@@ -4,6 +4,7 @@
 //! [`ResolvedCluster::fit`] then adapts runs to the result, and [`requirements`] checks what they need of this machine.
 
 mod capabilities;
+mod congestion_control;
 mod consent;
 mod containers;
 mod external;
@@ -124,6 +125,7 @@ pub(crate) fn cluster(request: &Request<'_>, specs: &[&RunSpec]) -> Result<Resol
             with_etcd(locate(&Request { places, ..*request })?, etcd, places)
         }
     };
+    congestion_control::check(request, &cluster.location, specs)?;
     // An error would break scripts that pass the default.
     if let Some(size) = cluster.location.size().filter(|size| Nodes(*size) != Nodes::default())
         && request.sets_nodes

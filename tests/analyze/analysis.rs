@@ -5,7 +5,7 @@
 use std::process::Command;
 
 use end_to_end::recorded::Recorded;
-use end_to_end::{Workplace, run, skip, workspace};
+use end_to_end::{Workplace, python_with_pandas, run, workspace};
 
 #[test]
 fn a_recorded_fault_shows_in_tables_verdict_and_plot() {
@@ -51,11 +51,7 @@ fn recorder_and_verdict_measure_the_same_time_of_several_faults() {
 
 /// Checks that the older files, read by pandas, agree with the summary.
 fn pandas_agrees(recorded: &Recorded, all: &serde_json::Value) {
-    let python = "/usr/bin/python3";
-    if !Command::new(python).args(["-c", "import pandas"]).output().is_ok_and(|output| output.status.success()) {
-        skip("python3 has no pandas (apt install python3-pandas)");
-        return;
-    }
+    let Some(python) = python_with_pandas() else { return };
     let script = workspace().join("tests/fixtures/older_percentiles.py");
     let found = run(Command::new(python).arg(script).arg(recorded.folder.dir())).expect_code(0);
     let found: serde_json::Value = serde_json::from_str(&found.stdout).expect("valid JSON");

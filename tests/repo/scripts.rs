@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use end_to_end::{Workplace, run, workspace};
+use end_to_end::{Finished, Workplace, run, workspace};
 
 #[test]
 fn notebook_recordings_are_kept_if_bundling_fails() {
@@ -13,4 +13,48 @@ fn notebook_recordings_are_kept_if_bundling_fails() {
     let stderr = run(&mut record).expect_code(1).stderr;
     let kept = place.path().read_dir().expect("a folder").next().expect("the recordings are kept").expect("an entry");
     assert!(stderr.contains(&*kept.path().to_string_lossy()), "{stderr}");
+}
+
+/// Runs a script at the top of the checkout, in a user namespace. `stub NAME BODY` puts a program first on its PATH.
+fn run_with_stubs(script: &str) -> Finished {
+    let stubs = Workplace::new();
+    let prelude = r#"PATH=$STUBS:$PATH; stub() { printf '#!/bin/sh\n%s\n' "$2" >"$STUBS/$1"; chmod +x "$STUBS/$1"; }"#;
+    let mut shell = Command::new("unshare");
+    shell.args(["-Urm", "bash", "-ec", &format!("{prelude}\n{script}")]);
+    run(shell.env("STUBS", stubs.path()).env_remove("MAKEFLAGS").current_dir(workspace()))
+}
+
+#[test]
+fn targets_refuse_an_old_rust_before_they_build() {
+    for target in ["demo", "test", "install", "notebook"] {
+        let finished =
+            run_with_stubs(&format!("stub cargo 'echo cargo 1.63.0'; make --silent {target}")).expect_code(2);
+        assert!(finished.error().contains("but PATH has 1.63.0\nhint: run: "), "{finished:?}");
+        assert_eq!(finished.stdout, "");
+    }
+}
+
+#[test]
+fn restriction_of_namespaces_is_lifted_only_after_a_yes() {
+    // The kernel refuses a new /proc to an ordinary user while a part of the old one is covered.
+    let setup = "mount -t tmpfs tmpfs /proc/sys/kernel
+                 echo 1 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+                 stub sudo 'echo \"ran $*\"'";
+    let check = "setpriv --bounding-set=-all --inh-caps=-all .ci/need-namespaces";
+    let on_terminal = format!("script -qec '{check}' /dev/null");
+    let remedy = "sysctl -w kernel.apparmor_restrict_unprivileged_userns=0";
+    for (reply, command, is_run) in [("y", check, false), ("", &on_terminal, false), ("y", &on_terminal, true)] {
+        let output = run_with_stubs(&format!("{setup}\necho {reply} | {command} 2>&1")).expect_code(1).stdout;
+        assert!(output.contains(&format!("sudo {remedy}")), "{output}");
+        assert_eq!(output.contains(&format!("ran {remedy}")), is_run, "{output}");
+    }
+}
+
+#[test]
+fn packages_are_installed_with_a_sudo_that_cannot_validate() {
+    let script = r#"stub sudo '[ "$1" != -v ] && exec env -i PATH="$PATH" "$@"'
+                    stub apt-get 'echo "$DEBIAN_FRONTEND $*"'
+                    unshare --user .ci/need sh=present python:json=present absent=one python:absent=two"#;
+    let output = run_with_stubs(script).expect_code(0).stdout;
+    assert!(output.ends_with("noninteractive install -q -y --no-install-recommends one two\n"), "{output}");
 }

@@ -507,15 +507,21 @@ fn a_bomb_takes_neither_disk_nor_memory() {
 #[test]
 fn an_interrupted_command_leaves_no_temporary_folder() {
     use std::io::Write;
-    use std::os::unix::process::ExitStatusExt;
+    use std::os::unix::process::{CommandExt, ExitStatusExt};
     use std::process::Stdio;
 
     let place = Place::with_sweep();
     place.bundle(&["--no-report"], "all.tar.zst");
     for (name, number) in [("INT", 2), ("TERM", 15), ("HUP", 1)] {
         // Signals that are ignored where the tests run, as by `nohup`, are ignored by what is started there too.
-        let mut command = Command::new("env");
-        command.args(["--default-signal=HUP,INT,TERM", env!("CARGO_BIN_EXE_analyze")]);
+        let mut command = Command::new(env!("CARGO_BIN_EXE_analyze"));
+        // SAFETY: `signal` may be called between fork and exec, and the default action runs no code.
+        unsafe {
+            command.pre_exec(move || {
+                libc::signal(number, libc::SIG_DFL);
+                Ok(())
+            })
+        };
         command.args(["cdf", "--dir", "all.tar.zst", "--format", "csv"]).current_dir(place.path(""));
         let mut running = command.env("TMPDIR", place.temporary()).stdout(Stdio::piped()).spawn().expect("the program");
         // More is written than a pipe holds, so the program waits for its reader.

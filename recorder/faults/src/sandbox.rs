@@ -6,6 +6,7 @@
 
 pub mod network;
 pub mod offloads;
+mod restriction;
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -21,6 +22,8 @@ use nix::sys::signal::Signal;
 use nix::unistd::{ForkResult, Pid, fork, getegid, geteuid, getppid, setpgid};
 use recorder_system::error::{Error, Result};
 use recorder_system::subprocess::Supervisor;
+
+use self::restriction::namespaces_refused;
 
 /// Runs `inside` as pid 1 of new namespaces and returns its exit code.
 ///
@@ -163,16 +166,6 @@ impl Kept {
             }
         }
     }
-}
-
-fn namespaces_refused(problem: &str) -> Error {
-    Error::environment(format!("the sandbox needs user namespaces, which this machine does not allow ({problem})"))
-        .hint(
-            "run as root, or enable them with `sysctl -w kernel.apparmor_restrict_unprivileged_userns=0` (Ubuntu 23.10 \
-         and later), `sysctl -w kernel.unprivileged_userns_clone=1` (older Debian) or `sysctl -w \
-         user.max_user_namespaces=10000`",
-        )
-        .hint("in a container, allow unshare and mount in the seccomp profile")
 }
 
 fn refused(what: &str, errno: Errno) -> Error {

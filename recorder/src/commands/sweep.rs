@@ -65,7 +65,7 @@ pub(crate) fn record(args: &SweepCommand) -> Result<u8> {
         (None, Some(lock)) => lock,
         (None, None) => SweepLock::take(results)?,
     };
-    RunningSweep::new(args, Series::open(&args.places, manifest, lock)?, until).record()
+    RunningSweep::new(args, &source.file, Series::open(&args.places, manifest, lock)?, until).record()
 }
 
 fn print_job_file(source: &PlanSource, args: &SweepCommand, scheduler: Scheduler, parts: u32) -> Result<()> {

@@ -15,11 +15,12 @@ use recorder_cluster::access::credentials::Credentials;
 use recorder_cluster::access::{Access, OWN_PASSWORD, OWN_USER};
 use recorder_cluster::discovery::member_status::ClusterStatus;
 use recorder_faults::docker::Engine;
+use recorder_faults::faults::congestion_control;
 use recorder_faults::faults::leftovers;
 use recorder_system::error::{Error, Result};
 use recorder_system::etcd_flags::{TLS, USERS, is_set};
 use recorder_system::{programs, subprocess};
-use run_folder::spec::Backend;
+use run_folder::spec::{Backend, CongestionControl};
 
 use super::block_on;
 use crate::cli::ClusterKind;
@@ -90,11 +91,15 @@ pub(super) fn access(cluster: &ClusterKind, status: &ClusterStatus, credentials:
     }
 }
 
-fn warn_of_congestion_control(problem: &str) {
+/// Handles a congestion control that cannot be set: an error if the user chose it, and a warning for the default.
+fn report_congestion_control(problem: &str, chosen: Option<CongestionControl>) -> Result<()> {
+    if let Some(algorithm) = chosen.and_then(CongestionControl::algorithm) {
+        return Err(congestion_control::refusal(algorithm, problem));
+    }
     terminal::line(format_args!(
-        "warning: cannot set TCP's congestion control, so the members use this machine's: {}",
-        problem
+        "warning: cannot set TCP's congestion control, so the members use this machine's: {problem}"
     ));
+    Ok(())
 }
 
 /// Prints which options of etcdctl a new cluster with these flags needs.
@@ -149,7 +154,7 @@ pub(crate) fn exec(typed: &ExecCommand, credentials: &Credentials) -> Result<u8>
     let Reached { endpoints, flags, authority } = found.ok_or_else(nothing_up)?;
     let (program, arguments) = typed.program.split_first().expect("clap asks for one");
     let mut command = Command::new(program);
-    command.args(arguments).env("ETCDCTL_API", "3");
+    command.args(arguments).env("ETCDCTL_API", "3").env("PATH", programs::search_path());
     match flags {
         // The user's variables are for clusters that others have started.
         Some(_) => ["CACERT", "CERT", "KEY", "USER", "PASSWORD", "INSECURE_SKIP_TLS_VERIFY"].iter().for_each(|name| {

@@ -211,13 +211,11 @@ pub(crate) fn place(option: &str, place: &Path) -> Result<PathBuf> {
     let message = |problem: String| {
         Error::new(format!("{option}: cannot use {}: {problem}", place.display())).hint("choose a different folder")
     };
-    // Created first, because only an existing path can be resolved.
-    let resolved = std::fs::create_dir_all(place).and_then(|()| place.canonicalize());
-    let resolved = resolved.map_err(|error| Error::run(message(error.to_string())))?;
-    if resolved.starts_with("/run") {
-        // An error means that the folder is not empty, so it was not created here.
-        let _ = std::fs::remove_dir(&resolved);
+    // Only an existing path can be resolved.
+    let absolute = std::path::absolute(place).unwrap_or_default();
+    if absolute.ancestors().find_map(|path| path.canonicalize().ok()).is_some_and(|path| path.starts_with("/run")) {
         return Err(Error::usage(message("folders under /run are not visible inside the sandbox".into())));
     }
-    Ok(resolved)
+    let resolved = std::fs::create_dir_all(place).and_then(|()| place.canonicalize());
+    resolved.map_err(|error| Error::run(message(error.to_string())))
 }

@@ -1,9 +1,10 @@
 //! Finds the programs that the recorder starts.
 
+use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 /// Folders of system programs, which unprivileged users often lack on their `PATH`.
-const SYSTEM_FOLDERS: [&str; 3] = ["/usr/local/sbin", "/usr/sbin", "/sbin"];
+const SYSTEM_FOLDERS: &str = "/usr/local/sbin:/usr/sbin:/sbin";
 
 /// Finds a program by name on `PATH` and in [`SYSTEM_FOLDERS`]. Relative entries of `PATH` are skipped, so that no
 /// program in the current folder is run by accident.
@@ -16,11 +17,19 @@ pub fn find(name: &str) -> Option<PathBuf> {
     all(name).next()
 }
 
+/// Returns `PATH`, followed by [`SYSTEM_FOLDERS`].
+pub fn search_path() -> OsString {
+    // The default of the C library.
+    let mut path = std::env::var_os("PATH").unwrap_or_else(|| "/bin:/usr/bin".into());
+    path.push(":");
+    path.push(SYSTEM_FOLDERS);
+    path
+}
+
 /// Returns all programs of this name, in the order of the folders.
 pub fn all(name: &str) -> impl Iterator<Item = PathBuf> + use<> {
     let name = name.to_owned();
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let folders: Vec<_> = std::env::split_paths(&path).chain(SYSTEM_FOLDERS.map(PathBuf::from)).collect();
+    let folders: Vec<_> = std::env::split_paths(&search_path()).collect();
     let files = folders.into_iter().filter(|folder| folder.is_absolute()).map(move |folder| folder.join(&name));
     files.filter(|path| is_executable(path))
 }

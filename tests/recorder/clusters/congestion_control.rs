@@ -42,16 +42,29 @@ fn members_and_clients_use_the_algorithm_without_root() {
 }
 
 #[test]
-fn run_warns_once_and_goes_on_if_the_algorithm_cannot_be_set() {
+fn algorithm_that_cannot_be_set_is_refused_unless_it_is_the_default() {
     let place = Workplace::new();
-    // An algorithm that no kernel has, as BBR on a host without its module.
-    write_script(&place.path().join("ip"), "sed 's/congctl reno/congctl absent/' | PATH=${PATH#*:} ip \"$@\"");
+    // The default becomes Reno, and Reno an algorithm that no kernel has.
+    let script = "sed 's/congctl reno/congctl absent/; s/congctl cubic/congctl reno/' | PATH=${PATH#*:} ip \"$@\"";
+    write_script(&place.path().join("ip"), script);
     let path = format!("{}:{}:/usr/sbin:/sbin", place.path().display(), std::env::var("PATH").unwrap());
-    let mut command = place.recorder("run x --rate 20 --warm-up 0 --duration 1 --congestion-control reno");
-    let finished = run(command.env("PATH", path)).expect_code(0);
-    let warning = format!("warning: TCP's congestion control is {} instead of reno", host_algorithm());
-    assert_eq!(finished.stderr.matches(&warning).count(), 1, "{}", finished.stderr);
-    assert_eq!(Recorded::only_one_in(&place.results()).manifest.congestion_control().unwrap(), host_algorithm());
+    let plan = format!("{SHORT_RUNS}congestion-control = 'reno'\n[[experiment]]\nlabel = 'x'\nfault = 'null'");
+    fs::write(place.path().join("plan.toml"), plan).unwrap();
+    for (arguments, message) in [
+        ("run x --congestion-control reno", "sudo modprobe tcp_reno"),
+        ("run x --congestion-control cubic", "the connections use reno"),
+        ("up --cluster sandbox --congestion-control reno", "sudo modprobe tcp_reno"),
+        ("sweep plan.toml", "sudo modprobe tcp_reno"),
+    ] {
+        let mut command = place.recorder(arguments);
+        let finished = run(command.env("PATH", &path).env("XDG_RUNTIME_DIR", place.path())).expect_code(3);
+        assert!(finished.stderr.contains(message), "{}", finished.stderr);
+    }
+
+    let finished = run(place.recorder("run x --rate 20 --warm-up 0 --duration 1").env("PATH", path)).expect_code(0);
+    let warning = "warning: TCP's congestion control is reno instead of cubic";
+    assert_eq!(finished.stderr.matches(warning).count(), 1, "{}", finished.stderr);
+    assert_eq!(Recorded::only_one_in(&place.results()).manifest.congestion_control().unwrap(), "reno");
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use end_to_end::processes::{assert_nothing_left, signal, wait_until};
-use end_to_end::{Finished, Workplace, run, skip, workspace, wrapped};
+use end_to_end::{Finished, Workplace, python_with_pandas, run, workspace, wrapped};
 use nix::sys::signal::Signal;
 use run_folder::manifest::Role;
 use run_folder::{Manifest, RunFolder, Status, SweepManifest};
@@ -117,13 +117,7 @@ fn a_sweep_ties_its_runs_together_and_old_plotting_code_reads_them() {
 /// Code of the shape that people plot with: labels by regular expression from the folders' names, throughput.csv by
 /// pandas.
 fn old_plotting_code(place: &Workplace) {
-    let python = "/usr/bin/python3";
-    let has_pandas =
-        Command::new(python).args(["-c", "import pandas"]).output().is_ok_and(|output| output.status.success());
-    if !has_pandas {
-        skip("python3 has no pandas (apt install python3-pandas)");
-        return;
-    }
+    let Some(python) = python_with_pandas() else { return };
     let script = workspace().join("tests/fixtures/older_plot.py");
     let finished = run(Command::new(python).arg(script).arg(place.results())).expect_code(0);
     let groups: Vec<(&str, f64)> = finished

@@ -148,12 +148,8 @@ fn places_that_cannot_be_written() {
 #[test]
 fn folders_that_others_own() {
     let place = Workplace::new();
-    let mut recorder = place.recorder_unprivileged("run x --duration 1 --dir closed");
-    std::fs::create_dir(place.path().join("closed")).unwrap();
-    let mode = std::os::unix::fs::PermissionsExt::from_mode(0o555);
-    std::fs::set_permissions(place.path().join("closed"), mode).unwrap();
-    let finished = run(&mut recorder).expect_code(1);
-    assert!(finished.stderr.contains("closed") && finished.stderr.contains("ermission denied"), "{}", finished.stderr);
+    let finished = run(&mut place.recorder_unprivileged("run x --duration 1 --dir /etc")).expect_code(1);
+    assert!(finished.stderr.contains("/etc") && finished.stderr.contains("ermission denied"), "{}", finished.stderr);
 }
 
 #[test]

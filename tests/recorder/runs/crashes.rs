@@ -200,7 +200,7 @@ fn a_disk_that_fills_up_fails_the_run_and_keeps_what_fits() {
         run=$(echo etcd_bench_results/*_full)
         cat "$run/manifest.json"
         ls -a "$run"
-        mount -o remount,size=20m etcd_bench_results
+        mount --options-mode ignore -o remount,size=20m etcd_bench_results
         "$1" recover "$run"
         echo "recover's exit code $?"
         wc -l "$run/latency.log"
@@ -234,7 +234,7 @@ fn refused_namespaces_are_an_error_that_says_what_to_allow() {
         return skip("the limit of user namespaces cannot be set in one; allow user namespaces, or run as root");
     }
     let finished = finished.expect_code(3);
-    for part in ["needs user namespaces", "run as root", "max_user_namespaces"] {
+    for part in ["needs user namespaces", "sudo sysctl -w user.max_user_namespaces=10000"] {
         assert!(finished.stderr.contains(part), "{part} in: {}", finished.stderr);
     }
     assert!(RunFolder::list(&place.results()).unwrap_or_default().is_empty(), "nothing half-written");
@@ -246,6 +246,7 @@ fn a_user_namespace_in_which_nothing_may_be_done_is_refused_like_none() {
     // As AppArmor does on Ubuntu: the namespace is made, and the next write fails.
     let script = r#"
         mount --bind /proc /proc && mount -o remount,bind,ro /proc || exit 99
+        mount -t tmpfs tmpfs /proc/sys/kernel && echo 1 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
         exec setpriv --bounding-set=-all --inh-caps=-all "$1" run refused --duration 1
     "#;
     let finished = in_own_mounts(&place, script).expect_code(3);
@@ -292,7 +293,8 @@ fn a_recorder_that_falls_silent_loses_its_fault() {
 #[test]
 fn a_fault_process_that_dies_fails_the_run_and_its_fault_has_an_end() {
     let place = Workplace::new();
-    let recorder = start(&place, "run held --duration 60 --rate 100 --fault delay --value 20ms --warm-up 0.5");
+    let recorder =
+        start(&place, "run held --duration 60 --rate 100 --fault delay --value 20ms --mechanism queue --warm-up 0.5");
     wait_for_rows(&place);
     std::thread::sleep(Duration::from_secs(2));
     signal(mentioning(place.path(), "hold")[0], Signal::SIGKILL);

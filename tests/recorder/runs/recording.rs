@@ -155,7 +155,8 @@ fn a_run_is_reproduced_from_its_manifest() {
     let folders = RunFolder::list(&place.results()).unwrap();
     let [first, second] = [0, 1].map(|at: usize| folders[at].manifest().unwrap());
     let mut spec = first.spec.clone();
-    spec.fault.as_mut().unwrap().mechanism = Some(run_folder::spec::Mechanism::Queue);
+    let used = run_folder::reader::faults(&folders[0]).unwrap().remove(0).mechanism;
+    spec.fault.as_mut().unwrap().mechanism = Some(serde_json::from_value(used.into()).unwrap());
     assert_eq!(second.spec, spec, "the same run, by the mechanism that was used");
     let compared = run(&mut place.analyze(&format!("compare {}", again.stdout.trim()))).expect_code(0);
     for part in ["original", "agree", "response_p50_ms", "differences in settings", "fault.mechanism"] {
@@ -169,7 +170,7 @@ mod alone {
 
     #[test]
     fn slow_follower_mid_delay() {
-        let (_place, run) = record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7");
+        let (_place, run) = record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7 --mechanism queue");
         let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
         assert_window(fault, 4, 8);
         assert_eq!((fault.role.as_str(), fault.mechanism.as_str()), ("follower", "queue"));

@@ -76,6 +76,17 @@ pub fn skip(why: &str) {
     eprintln!("skipped: {why}");
 }
 
+/// Returns a Python that has pandas: the one on PATH, or the system's. Without one, it calls [`skip`].
+pub fn python_with_pandas() -> Option<&'static str> {
+    let found = ["python3", "/usr/bin/python3"].into_iter().find(|python| {
+        Command::new(python).args(["-c", "import pandas"]).output().is_ok_and(|output| output.status.success())
+    });
+    if found.is_none() {
+        skip("python3 has no pandas (apt install python3-pandas)");
+    }
+    found
+}
+
 /// A temporary working folder, with the recorder's results in `etcd_bench_results` below it. All users may read it,
 /// since some recorders run as another user.
 #[derive(Debug)]

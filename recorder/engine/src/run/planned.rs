@@ -26,6 +26,8 @@ pub struct PlannedRun {
     pub filled_databases: Option<PathBuf>,
     /// Whether the run folder is temporary and removed with the command.
     pub is_temporary: bool,
+    /// Whether the user chose the congestion control, so that the run must not start with another one.
+    pub requires_congestion_control: bool,
     /// The bytes that it will write, if it is one of the runs of `recorder bench`.
     pub benchmark_bytes: Option<u64>,
 }

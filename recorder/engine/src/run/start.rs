@@ -7,12 +7,12 @@ use recorder_cluster::cluster::containers::{self, Containers};
 use recorder_cluster::cluster::quota::QuotaWatch;
 use recorder_cluster::etcd::filled_data::FilledData;
 use recorder_cluster::etcd::{Program, member_name};
-use recorder_faults::faults::target;
+use recorder_faults::faults::{congestion_control, target};
 use recorder_system::error::{Error, ErrorKind, Result};
 use recorder_system::reporter;
 use recorder_system::signals::{Signals, unless_interrupted};
 use run_folder::RunFolder;
-use run_folder::spec::{ClientPlace, RunSpec, Target};
+use run_folder::spec::{Backend, ClientPlace, CongestionControl, RunSpec, Target};
 
 use crate::run::PlannedRun;
 
@@ -84,6 +84,9 @@ async fn prepare(
         if let Some(member) = client_member(&planned.spec, &cluster).await? {
             cluster.place_clients(member)?;
         }
+        if planned.requires_congestion_control {
+            check_congestion_control(&planned.spec, &cluster).await?;
+        }
         match planned.spec.fault {
             None => Ok(None),
             Some(_) => Ready::make(&planned.spec, &cluster).await.map(Some),
@@ -95,6 +98,28 @@ async fn prepare(
             end_cluster(cluster).await;
             Err(error)
         }
+    }
+}
+
+/// Fails if connections use another algorithm than the spec's, or if it could be neither set nor measured.
+async fn check_congestion_control(spec: &RunSpec, cluster: &Cluster) -> Result<()> {
+    let Some(algorithm) = spec.cluster.congestion_control.and_then(CongestionControl::algorithm) else {
+        return Ok(());
+    };
+    let measured = cluster.measure_congestion_control().await.map(|measured| measured.to_string());
+    let keeps_algorithm = cluster.adopted || spec.cluster.backend == Backend::Hosts;
+    match (measured.as_deref(), &cluster.congestion_control_problem) {
+        (Some(used), _) if used == algorithm => Ok(()),
+        (None, None) if !keeps_algorithm => Ok(()),
+        (_, Some(problem)) if !keeps_algorithm => Err(congestion_control::refusal(algorithm, problem)),
+        (used, _) => Err(Error::environment(format!(
+            "cannot set --congestion-control {algorithm}: the connections use {}",
+            used.unwrap_or("an unknown algorithm")
+        ))
+        .hint(format!(
+            "run `sudo sysctl -w net.ipv4.tcp_congestion_control={algorithm}` on the machines of the members and the \
+             clients before the members start, or use --congestion-control host"
+        ))),
     }
 }
 

@@ -2,10 +2,28 @@
 //!
 //! It is set on the routes. The sysctl would accept only what the host's `tcp_allowed_congestion_control` lists.
 
+use nix::errno::Errno;
+use nix::sys::socket::{AddressFamily, SockFlag, SockType, setsockopt, socket, sockopt};
 use recorder_system::error::{Error, Result};
 
 use super::connections;
 use super::tools::Tool;
+
+/// Fails if the kernel lacks `algorithm`. It loads a missing module only for the host's root.
+pub fn check_available(algorithm: &str) -> Result<()> {
+    let socket = socket(AddressFamily::Inet, SockType::Stream, SockFlag::SOCK_CLOEXEC, None);
+    // EPERM only means that a socket may not choose it; a route still can.
+    if socket.and_then(|socket| setsockopt(&socket, sockopt::TcpCongestion, &algorithm.into())) == Err(Errno::ENOENT) {
+        return Err(refusal(algorithm, "the kernel has not loaded it"));
+    }
+    Ok(())
+}
+
+/// Returns the error for an algorithm that the user chose, and that cannot be set.
+pub fn refusal(algorithm: &str, cause: &str) -> Error {
+    Error::environment(format!("cannot set --congestion-control {algorithm}: {cause}"))
+        .hint(format!("load it with `sudo modprobe tcp_{algorithm}`, or use --congestion-control host"))
+}
 
 /// Makes the TCP connections of the calling thread's namespace use `algorithm`. An existing connection with another one
 /// is closed, so that its owner connects again.
@@ -25,4 +43,16 @@ fn close_others(algorithm: &str) -> std::io::Result<()> {
     let Ok(mut others) = connections::list(&lister) else { return Ok(()) };
     others.retain(|connection| connection.congestion_control.as_deref() != Some(algorithm));
     others.iter().try_for_each(|connection| connections::close(&lister, connection))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn refuses_only_an_algorithm_that_the_kernel_lacks() {
+        let available = std::fs::read_to_string("/proc/sys/net/ipv4/tcp_available_congestion_control").unwrap();
+        available.split_whitespace().try_for_each(check_available).unwrap();
+        assert!(check_available("absent").unwrap_err().one_line().contains("sudo modprobe tcp_absent"));
+    }
 }

@@ -21,6 +21,7 @@ use crate::cli::{Places, SweepCommand};
 use crate::launch::progress::{Estimate, SweepProgress};
 use crate::launch::{Batch, EndMessage, Stop};
 use crate::plan;
+use crate::plan::file::PlanFile;
 use crate::plan::load::at_load;
 use crate::plan::sweep::{is_capacity_of, length_ms};
 use crate::series::Series;
@@ -40,10 +41,11 @@ pub(super) struct RunningSweep<'a> {
     start_unix_ns: i64,
     estimator: Estimator,
     reruns: Reruns,
+    requires_congestion_control: bool,
 }
 
 impl<'a> RunningSweep<'a> {
-    pub(super) fn new(args: &'a SweepCommand, series: Series, until: Option<Until>) -> Self {
+    pub(super) fn new(args: &'a SweepCommand, file: &PlanFile, series: Series, until: Option<Until>) -> Self {
         let places = &args.places;
         Self {
             places,
@@ -54,6 +56,7 @@ impl<'a> RunningSweep<'a> {
             start: Instant::now(),
             start_unix_ns: clock::unix_ns(),
             estimator: Estimator::default(),
+            requires_congestion_control: file.sets("congestion-control"),
             reruns: Reruns::new(!args.keep_disturbed, places.own_data_dir().unwrap_or(&places.dir).clone()),
         }
     }
@@ -213,6 +216,7 @@ impl<'a> RunningSweep<'a> {
         let mut planned = PlannedRun {
             sweep: Some(self.series.position(run)),
             filled_databases: self.filled_databases.as_ref().map(|data| data.path().to_owned()),
+            requires_congestion_control: self.requires_congestion_control,
             ..plan::planned_run(COMMAND, run.spec.clone(), self.places)
         };
         if planned.lacks_capacity() {

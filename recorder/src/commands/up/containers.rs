@@ -120,10 +120,11 @@ async fn prepare(engine: &Engine, cluster: &FoundCluster, args: &UpCommand, cred
         let setting = faults::at_each_member(engine, cluster, &session, &folder, |agent| {
             agent.set_congestion_control(algorithm).map(|()| Vec::new())
         });
-        if let Err(error) = setting.await {
-            super::warn_of_congestion_control(&error.one_line());
-        }
+        let result = setting.await;
         engine.remove_session(&session).await?;
+        if let Err(error) = result {
+            super::report_congestion_control(&error.one_line(), args.conditions.congestion_control)?;
+        }
     }
     wait_until_ready(engine, cluster, args, credentials).await
 }

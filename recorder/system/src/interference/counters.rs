@@ -1,5 +1,6 @@
 //! Reads the kernel's counters of the CPUs and of one disk.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
@@ -86,9 +87,43 @@ impl Machine {
 }
 
 /// Returns the statistics of the whole disk under a path. File systems without a device of their own, such as tmpfs,
-/// overlayfs and btrfs, have none.
+/// overlayfs, btrfs and ZFS, have none.
 fn disk_stat(path: &Path) -> Option<PathBuf> {
     let device = std::path::absolute(path).ok()?.ancestors().find_map(|path| path.metadata().ok())?.dev();
-    let folder = fs::canonicalize(format!("/sys/dev/block/{}:{}", major(device), minor(device))).ok()?;
-    Some(folder.join(if folder.join("partition").exists() { "../stat" } else { "stat" }))
+    let folder = format!("/sys/dev/block/{}:{}", major(device), minor(device));
+    Some(whole_disk(Path::new(&folder))?.join("stat"))
+}
+
+/// Follows a device's folder in sysfs through partitions, LVM and LUKS. It stops at a device on several disks, since a
+/// RAID multiplies our own writes.
+fn whole_disk(device: &Path) -> Option<PathBuf> {
+    let device = fs::canonicalize(device).ok()?;
+    if device.join("partition").exists() {
+        return whole_disk(device.parent()?);
+    }
+    let lower = fs::read_dir(device.join("slaves")).into_iter().flatten().flatten();
+    let mut disks: BTreeSet<_> = lower.filter_map(|entry| whole_disk(&entry.path())).collect();
+    if disks.len() == 1 { disks.pop_first() } else { Some(device) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_the_disk_below_mapped_devices_but_not_below_a_raid() {
+        let folder = tempfile::tempdir().unwrap();
+        let sysfs = folder.path().canonicalize().unwrap();
+        for partition in ["sda/sda1", "sdb/sdb1"] {
+            fs::create_dir_all(sysfs.join(partition).join("partition")).unwrap();
+        }
+        for (upper, lower) in [("luks", "sda/sda1"), ("lvm", "luks"), ("raid", "sda/sda1"), ("raid", "sdb/sdb1")] {
+            let links = sysfs.join(upper).join("slaves");
+            fs::create_dir_all(&links).unwrap();
+            std::os::unix::fs::symlink(sysfs.join(lower), links.join(lower.replace('/', "-"))).unwrap();
+        }
+        for (device, disk) in [("sda", "sda"), ("sda/sda1", "sda"), ("lvm", "sda"), ("raid", "raid")] {
+            assert_eq!(whole_disk(&sysfs.join(device)), Some(sysfs.join(disk)));
+        }
+    }
 }

@@ -51,7 +51,9 @@ pub(super) fn run_cluster(
         starter.set_nonblocking(true).map_err(failed)?;
         let mut starter = tokio::net::UnixStream::from_std(starter).map_err(failed)?;
         let starting = async {
-            let mut cluster = Cluster::up(programs, spec, &state.data, None).await?;
+            let congestion_control = Some(spec.congestion_control.unwrap_or_default());
+            let spec = ClusterSpec { congestion_control, ..spec.clone() };
+            let mut cluster = Cluster::up(programs, &spec, &state.data, None).await?;
             cluster.establish_conditions().await.map(|()| cluster)
         };
         let cluster = tokio::select! {
@@ -61,7 +63,7 @@ pub(super) fn run_cluster(
             _ = starter.read_u8() => return Err(interrupted("`recorder up` exiting")),
         };
         if let Some(problem) = &cluster.congestion_control_problem {
-            crate::commands::up::warn_of_congestion_control(problem);
+            crate::commands::up::report_congestion_control(problem, spec.congestion_control)?;
         }
         listeners::forward(listeners, &cluster).await?;
         let (stop, mut stopped) = watch::channel(false);

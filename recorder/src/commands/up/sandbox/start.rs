@@ -47,7 +47,7 @@ impl Planned {
         let cluster = ClusterSpec {
             etcd: plan::etcd::spec(&options)?,
             conditions: plan::conditions::spec(&typed.conditions, typed.nodes)?,
-            congestion_control: Some(typed.conditions.congestion_control.unwrap_or_default()),
+            congestion_control: typed.conditions.congestion_control,
             ..ClusterSpec::sandbox(typed.nodes)
         };
         plan::conditions::check_election_timeout(&cluster)?;
