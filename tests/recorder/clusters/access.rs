@@ -43,7 +43,9 @@ fn every_refusal_names_the_member_and_what_to_do() {
     let (home, made) = (Home::new(), Certificates::create());
     made.authority("other");
     made.sign("elsewhere", "DNS:node1.example", 1);
-    made.sign("old", HERE, -1);
+    // Valid for this second only, since OpenSSL 3.5 refuses a negative lifetime.
+    made.sign("old", HERE, 0);
+    std::thread::sleep(std::time::Duration::from_secs(1));
     let [ca, other] = ["ca.pem", "other.pem"].map(|name| format!("--cacert {}", made.file(name).display()));
     let pair = |certificate: &str, key: &str| {
         format!("{ca} --cert {} --key {}", made.file(certificate).display(), made.file(key).display())

@@ -77,6 +77,10 @@ fn sign(files: &Certificates, name: &str, issuer: &str, days: i32, extensions: &
         // From OpenSSL 3.2 on, version 1 must be requested.
         files.openssl(&format!("req -in {name}.csr -x509v1 {signer} -days {days} -config /dev/null -out {name}.pem"));
     }
+    if days == 0 {
+        // Lets it expire. OpenSSL 3.5 refuses a negative lifetime.
+        std::thread::sleep(std::time::Duration::from_secs(1));
+    }
 }
 
 #[test]
@@ -142,7 +146,7 @@ fn server_certificates_are_accepted_like_etcdctl() {
     let certificates: &[(&str, &str, i32, &[&str])] = &[
         ("self", "self", 1, &[HOST]),
         ("self-ca", "self-ca", 1, &[HOST, CA]),
-        ("self-expired", "self-expired", -1, &[HOST, CA]),
+        ("self-expired", "self-expired", 0, &[HOST, CA]),
         ("self-elsewhere", "self-elsewhere", 1, &[elsewhere, CA]),
         ("self-client", "self-client", 1, &[HOST, CA, "extendedKeyUsage=clientAuth"]),
         ("version1", "ca", 1, &[]),
@@ -153,7 +157,7 @@ fn server_certificates_are_accepted_like_etcdctl() {
         ("chained-ca", "intermediate", 1, &[HOST, CA]),
         ("ca-version1", "ca-version1", 1, &[]),
         ("by-version1", "ca-version1", 1, &[HOST]),
-        ("ca-expired", "ca-expired", -1, &[CA]),
+        ("ca-expired", "ca-expired", 0, &[CA]),
         ("by-expired", "ca-expired", 1, &[HOST]),
         ("by-self", "self", 1, &[HOST]),
         ("by-member", "member", 1, &[HOST, CA]),
