@@ -96,9 +96,10 @@ mod tests {
     fn counts_exited_descendants_but_not_the_parent() {
         let mut own = OwnProcesses::new(&[]);
         let before = own.usage().unwrap().cpu_ticks;
-        // The kernel kills the inner shell after one second of CPU time, which it only estimates on a busy machine.
-        Command::new("sh").args(["-c", "sh -c 'ulimit -t 1; while :; do :; done' 2>/dev/null; true"]).output().unwrap();
-        assert!(own.usage().unwrap().cpu_ticks - before >= 25);
+        // The inner shell spins for one second of CPU time. On a busy machine, `ulimit -t` can end it earlier.
+        let script = "sh -c 'while read s </proc/$$/stat; set -- $s; [ $((${14} + ${15})) -lt 100 ]; do :; done'; true";
+        Command::new("sh").args(["-c", script]).output().unwrap();
+        assert!(own.usage().unwrap().cpu_ticks - before >= 90);
         assert!(!own.is_own(nix::unistd::getppid().as_raw()));
     }
 }
