@@ -16,6 +16,7 @@ mod import;
 mod interference;
 mod known_bugs;
 mod older_scripts;
+mod overload;
 mod plots;
 mod recovery;
 mod report;

@@ -25,7 +25,7 @@ pub struct DocumentedTable {
     /// What a row stands for.
     pub row: &'static str,
     /// The names that each placeholder stands for.
-    pub placeholders: &'static [(&'static str, &'static [&'static str])],
+    pub placeholders: Vec<(&'static str, Vec<&'static str>)>,
     /// The columns in order.
     pub columns: Vec<Documented>,
 }
@@ -42,7 +42,7 @@ pub(crate) fn other_tables() -> Vec<DocumentedTable> {
             &[&compare::CompareRow::describe()]),
         DocumentedTable::new("latency", "analyze plot --kind latency --format csv",
             "latency over time; one row per run and time bin, with operations binned by scheduled start",
-            &[&latency::LatencyRow::describe()]).with(&[("{time}", &["response", "service"])]),
+            &[&latency::LatencyRow::describe()]).with(&[("{time}", &["response", "service", "response_due"])]),
         DocumentedTable::new("phases", "analyze plot --kind phases --format csv",
             "latency before, during and after the fault; one row per label, operation kind, phase, latency type and \
              quantile; runs with a leader change have separate rows",
@@ -85,10 +85,11 @@ impl DocumentedTable {
     pub(crate) fn new(name: &'static str, from: &'static str, row: &'static str, lists: &[&[Documented]]) -> Self {
         let mut names = PlHashSet::default();
         let columns = lists.concat().into_iter().filter(|column| names.insert(column.name)).collect();
-        Self { name, from, row, placeholders: &[], columns }
+        Self { name, from, row, placeholders: Vec::new(), columns }
     }
 
-    pub(crate) fn with(self, placeholders: &'static [(&'static str, &'static [&'static str])]) -> Self {
+    pub(crate) fn with(self, placeholders: &[(&'static str, &[&'static str])]) -> Self {
+        let placeholders = placeholders.iter().map(|&(placeholder, names)| (placeholder, names.to_vec())).collect();
         Self { placeholders, ..self }
     }
 
@@ -101,8 +102,8 @@ impl DocumentedTable {
     pub fn names(&self) -> Vec<(String, Documented)> {
         let names_of = |column: Documented| {
             let used = self.placeholders.iter().find(|(placeholder, _)| column.name.contains(placeholder));
-            let (placeholder, names) = used.copied().unwrap_or(("{}", &[""]));
-            names.iter().map(move |name| (column.name.replace(placeholder, name), column))
+            let (placeholder, names) = used.cloned().unwrap_or(("{}", vec![""]));
+            names.into_iter().map(move |name| (column.name.replace(placeholder, name), column))
         };
         self.patterns().flat_map(names_of).collect()
     }
@@ -155,7 +156,7 @@ pub fn text(tables: &[&DocumentedTable]) -> TextTable {
         .text("unit", |(_, names, _)| names[1].to_owned())
         .text("meaning", |(.., line)| line.clone())
         .table();
-    for (placeholder, names) in tables.iter().flat_map(|table| table.placeholders).collect::<PlIndexSet<_>>() {
+    for (placeholder, names) in tables.iter().flat_map(|table| &table.placeholders).collect::<PlIndexSet<_>>() {
         text.note(&format!("{placeholder}: {}", names.join(", ")));
     }
     if let [table] = tables {
@@ -175,7 +176,7 @@ pub fn markdown(tables: &[&DocumentedTable]) -> String {
         page += &format!("\n## {}\n\n`{}`: {}.\n\n", table.name, table.from, table.row);
         let cells = |column: Documented| [column.name, column.unit, column.meaning].map(str::to_owned).into();
         page += &markdown::table(&["column", "unit", "meaning"], &table.patterns().map(cells).collect::<Vec<_>>());
-        for (placeholder, names) in table.placeholders {
+        for (placeholder, names) in &table.placeholders {
             page += &format!("\n`{placeholder}` is one of `{}`.\n", names.join("`, `"));
         }
     }

@@ -36,9 +36,11 @@ use polars::prelude::DataFrame;
 use crate::bundle::Session;
 use crate::columns::{DocumentedTable, other_tables};
 use crate::conclusions::finding_rows::FindingRow;
+use crate::effects::delta::METRICS;
 use crate::load::{Listed, Selection};
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
+use crate::tables::metric::Metric;
 use crate::tables::runs;
 use crate::tables::table_row::TableRow;
 use crate::{Error, Messages, OptionName, Result, text};
@@ -277,17 +279,28 @@ impl Answer {
 }
 
 /// Looks up metrics by the names of their columns.
-fn find_metrics(names: &[String], known: &[&'static str]) -> Result<Vec<&'static str>> {
+fn find_metrics<T: Copy + ToString>(names: &[String], known: &[T]) -> Result<Vec<T>> {
     let found = names.iter().map(|name| {
-        known.iter().copied().find(|metric| metric == name).ok_or_else(|| {
+        known.iter().copied().find(|metric| metric.to_string() == *name).ok_or_else(|| {
             Error::invalid_value(
                 OptionName::Metric,
                 name,
-                format!("unknown metric\nhint: use one of {}", known.join(", ")),
+                format!(
+                    "unknown metric\nhint: use one of {}",
+                    Vec::from_iter(known.iter().map(T::to_string)).join(", ")
+                ),
             )
         })
     });
     found.collect()
+}
+
+/// Returns the metrics of a table's data. Next to the `usual` ones, it has the percentiles of acknowledged requests.
+fn metrics_of_data(shown: &[Metric], usual: &[Metric]) -> Vec<Metric> {
+    if shown != usual {
+        return shown.to_vec();
+    }
+    METRICS.into_iter().filter(|metric| usual.contains(metric) || Metric::ACKNOWLEDGED.contains(metric)).collect()
 }
 
 /// Runs a command. Its data are written; everything else is in the returned messages.

@@ -17,6 +17,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
+use findings::HeldBack;
 use findings::failures::Failures;
 use polars::prelude::*;
 use run_folder::manifest::{Role, SweepPlace};
@@ -247,6 +248,11 @@ impl Run {
     /// Returns why and when operations failed.
     pub(crate) fn failures(&self, phases: &Phases) -> Result<Failures> {
         undamaged(&self.folder.operations_parquet(), || Ok(Failures::read(&self.folder, phases, self.is_asked())?))
+    }
+
+    /// Reads whether the limit on requests in flight held any back.
+    pub(crate) fn held_back(&self) -> Result<Option<HeldBack>> {
+        undamaged(&self.folder.operations_parquet(), || Ok(HeldBack::read(&self.folder, &self.listed.manifest)?))
     }
 
     fn is_asked(&self) -> impl Fn(Kind) -> bool + use<> {

@@ -53,6 +53,11 @@ pub(crate) fn round_values((from, to): (f64, f64), most: usize) -> (impl Iterato
     ((first..=last).map(move |at| at as f64 * step), (-step.log10().floor()).max(0.0) as usize)
 }
 
+/// Formats a number, and marks a lower bound as in `>= 5000`.
+pub(crate) fn number_or_bound(value: f64, is_lower_bound: bool) -> String {
+    format!("{}{}", if is_lower_bound { ">= " } else { "" }, number(value))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

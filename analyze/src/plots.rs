@@ -30,10 +30,11 @@ pub(crate) mod trends;
 
 pub(crate) use panels::shared_window;
 
+use findings::flow::Backlog;
 use findings::text::fault::describe_faults;
 use run_folder::Manifest;
+use run_folder::phases::Phase;
 
-use crate::effects::delta::NOT_OK_SHARE;
 use crate::load::Factors;
 use crate::model::{Analysis, Results, RunAnalysis};
 use crate::numbers::{counted, grouped};
@@ -61,6 +62,10 @@ pub(crate) struct PlottedRun<T = ()> {
     pub(crate) leader_changes: Vec<LeaderChange>,
     /// Operations by phase, the phase `all` last.
     pub(crate) rates: Vec<PhaseRate>,
+    /// How far the cluster fell behind a fixed rate under the fault, or in a run without one.
+    pub(crate) backlog: Option<Backlog>,
+    /// The times of elections that the leader won again.
+    pub(crate) reelections_s: Vec<f64>,
     pub(crate) table: T,
 }
 
@@ -93,6 +98,9 @@ impl<T> PlottedRun<T> {
             deadline_ms: run.info.deadline_ms,
             leader_changes: leader_changes.collect(),
             rates: run.results.rates.to_vec(),
+            backlog: (run.results.rates.iter().find(|rate| matches!(rate.phase, Phase::During | Phase::All)))
+                .and_then(|rate| rate.backlog.filter(|_| run.is_open_loop())),
+            reelections_s: run.reelections_ns().map(seconds).collect(),
             table,
         }
     }
@@ -122,7 +130,7 @@ impl<T> PlottedRun<T> {
     fn described(&self) -> String {
         let mut words = format!("{}: {}; {}.", self.run, self.fault, self.workload);
         for rate in &self.rates {
-            let per_s = rate.ops_per_s.map_or(String::new(), |per_s| format!(", {per_s:.1} per second"));
+            let per_s = rate.ops_per_s.map_or(String::new(), |per_s| format!("; throughput {per_s:.1} per second"));
             let (phase, ok, due) = (rate.phase.as_str(), grouped(rate.ok), grouped(rate.due));
             words += &format!(" {phase}: {ok} of {due} operations acknowledged{per_s}.");
         }
@@ -225,15 +233,6 @@ fn compact_count(count: u64) -> String {
 fn counts(runs: String, operations: u64) -> Vec<String> {
     let (long, short) = (grouped(operations), compact_count(operations));
     vec![format!("{runs}, n = {long}"), format!("{runs}, n = {short}"), runs]
-}
-
-/// The name of a column of ratios, as in `response time, p99`.
-fn metric_in_words(metric: &str) -> String {
-    match metric {
-        "ops_per_s" => "throughput".to_owned(),
-        NOT_OK_SHARE => "not acknowledged (%)".to_owned(),
-        _ => metric.trim_end_matches("_ms").replacen('_', " time, ", 1).replace('_', "."),
-    }
 }
 
 /// The different values, in the order in which they first occur.

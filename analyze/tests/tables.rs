@@ -191,9 +191,9 @@ fn the_summary_of_a_known_run() {
     check("after", &counts, &[2.0, 1.0, 1.0, 0.0, 0.0, 0.995]);
     check("edge", &counts, &[3.0, 2.0, 0.0, 1.0, 0.0, 0.02]);
     check("all", &counts, &[16.0, 12.0, 1.0, 2.0, 1.0, 3.0]);
-    // The one that was under way when the fault began was acknowledged, and counts for the throughput before it.
+    // Of the edge's responses, one arrives in the guard band and counts only for `all`, and one under the fault.
     for (phase, in_flight, ops_per_s) in
-        [("warm_up", 0.0, 2.0), ("before", 2.0, 2.0 / 0.995), ("during", 2.0, 8.0 / 0.99), ("after", 0.0, 1.0 / 0.995)]
+        [("warm_up", 0.0, 2.0), ("before", 2.0, 1.0 / 0.995), ("during", 2.0, 9.0 / 0.99), ("after", 0.0, 1.0 / 0.995)]
     {
         check(phase, &["in_flight", "ops_per_s"], &[in_flight, ops_per_s]);
     }
@@ -296,7 +296,7 @@ fn latency_bins_keep_the_outliers() {
     let times: Vec<_> = rows
         .iter()
         .map(|row| row.times)
-        .map(|[response, service]| [response.min_ms, response.max_ms, service.p50_ms])
+        .map(|[response, service, _]| [response.min_ms, response.max_ms, service.p50_ms])
         .collect();
     assert_eq!(times, [[3.0, 1000.0, 2.0].map(Some), [None; 3], [7.0; 3].map(Some)]);
 }

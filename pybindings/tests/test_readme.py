@@ -30,7 +30,7 @@ def test_readme_lines_work_as_typed(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
 
     output = type_line("recorder sweep", "--duration 3").stderr
-    assert output.index("--preset slow-follower") < output.index("[ 1/32]")
+    assert output.index("--preset slow-follower") < output.index("[ 1/30]")
 
     plot = type_line("analyze plot").stdout.strip()
     assert plot == "etcd_bench_results/plots/throughput_loss_mid.svg"

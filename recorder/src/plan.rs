@@ -31,7 +31,7 @@ use crate::cli::fault::FaultArgs;
 use crate::cli::{FaultKind, Places, RunOptions, SharedOptions, SlowFollowerCommand, SlowLeaderCommand};
 use fault::WindowOptions;
 use parts::workload;
-pub(crate) use parts::{DB_BYTES_MAX, DB_BYTES_MIN};
+pub(crate) use parts::{DB_BYTES_MAX, DB_BYTES_MIN, OPEN_CONCURRENCY, OWN_OPEN_CONCURRENCY};
 
 /// Returns a run of `spec` with the paths that the options give.
 pub(crate) fn planned_run(command: &str, spec: RunSpec, places: &Places) -> PlannedRun {

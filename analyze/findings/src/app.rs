@@ -92,6 +92,8 @@ pub struct AppSummary {
     requests: BTreeMap<(String, Phase), Requests>,
     /// The intended start and the latency of each request, in order; [`NEVER_NS`] if it did not succeed.
     responses: Vec<(i64, i64)>,
+    /// When the operations that programs reported as successful ended, without the warm-up's.
+    completions_ns: Vec<i64>,
 }
 
 impl AppSummary {
@@ -105,12 +107,16 @@ impl AppSummary {
         let mut incidents = Vec::new();
         let mut changes = Vec::new();
         let mut responses = Vec::new();
+        let mut completions_ns = Vec::new();
         reader::each_app_row(folder, |row| {
             let kind = match row.kind {
                 AppKind::Probe | AppKind::Operation => {
                     let phase = row_phase(spec, &phases, row.kind, row.intended_ns..row.end_ns);
                     match row.outcome {
                         Some(AppOutcome::Ok) => {
+                            if row.kind == AppKind::Operation && phase != Phase::WarmUp {
+                                completions_ns.push(row.end_ns);
+                            }
                             responses.push((row.intended_ns, row.end_ns.saturating_sub(row.intended_ns)))
                         }
                         Some(AppOutcome::Interrupted) | None => {}
@@ -153,6 +159,7 @@ impl AppSummary {
                 .map(|rule| AlertRule { name: rule.name.replace(char::is_control, " "), ..rule.clone() })
                 .collect(),
             responses,
+            completions_ns,
             requests: counters.into_iter().map(|(key, counter)| (key, counter.finish())).collect(),
         }))
     }

@@ -74,7 +74,8 @@ pub fn assess(
             Scale::Sampled => sides.judge_observed(|run| run.is_raised, 0.0),
         }
     });
-    let findings = Vec::from_iter(findings);
+    let mut findings = Vec::from_iter(findings);
+    doubt_gains_at_lower_load(&mut findings);
     // A short stall is worth a mention only where no percentile shows harm.
     let slower = Vec::from_iter(
         findings.iter().filter(|finding| finding.is_harm() && finding.ratio.is_some()).map(|finding| finding.quantity),
@@ -87,6 +88,20 @@ pub fn assess(
         }
         _ => finding,
     }))
+}
+
+/// Withdraws better latencies of a closed loop whose throughput fell.
+fn doubt_gains_at_lower_load(findings: &mut [Finding]) {
+    for throughput in [Quantity::Throughput, Quantity::AppThroughput] {
+        let has_fallen = findings
+            .iter()
+            .any(|found| found.quantity == throughput && found.ratio.is_some() && found.severity() > MARGIN);
+        for finding in findings.iter_mut().filter(|finding| finding.quantity.is_app() == throughput.is_app()) {
+            if has_fallen && finding.quantity.quantile().is_some() && matches!(finding.answer, Answer::Better(_)) {
+                finding.answer = Answer::cannot_tell(Doubt::LowerLoad);
+            }
+        }
+    }
 }
 
 /// Returns how a variant differs from the runs in `other`, most harmful first. `pairs` is the number of pairs
@@ -261,7 +276,8 @@ impl Sides {
         } else {
             undecided(runs, contrast, |test| rule.is_settled_by(test))
         };
-        let interval = interval.map(|(low, high)| (low.exp(), high.exp()));
+        let is_exact = !level.is_lower_bound() && !reference.is_lower_bound();
+        let interval = interval.filter(|_| is_exact).map(|(low, high)| (low.exp(), high.exp()));
         // One stall in a baseline can raise the noise floor above an effect that every run shows.
         let has_sign_of_harm = is_shifted || (is_worse && is_shown_by_every_run);
         self.finding(answer, Some(Bounded { value: ratio, interval })).with_sign_of_harm(has_sign_of_harm)

@@ -25,7 +25,9 @@ pub struct TimeIntervals {
 pub struct PhaseIntervals {
     /// Acknowledged operations per second.
     pub ops_per_s: Interval,
-    /// Response time.
+    /// [`QUANTILES`] of the response time of all operations.
+    pub response_due: [Interval; QUANTILES.len()],
+    /// Response time of the acknowledged operations.
     pub response: TimeIntervals,
     /// Service time.
     pub service: TimeIntervals,
@@ -65,15 +67,17 @@ impl Bootstrap {
     pub fn add(&self, tally: &mut Tally, operation: Timing) {
         let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
         let is_ok = outcome == Outcome::Ok;
-        let due_in = self.phases.of(intended_ns);
         let phase = self.phases.of_operation(intended_ns, end_ns);
+        if phase == Phase::WarmUp {
+            return;
+        }
+        let arrived_in = self.phases.response_phase(intended_ns, end_ns).filter(|_| is_ok);
         for ((part, from_ns, draws), slices) in self.draws.iter().zip(&mut tally.0) {
-            if due_in == Phase::WarmUp || (*part != due_in && *part != Phase::All) {
-                continue;
+            if arrived_in.is_some_and(|phase| *part == phase || *part == Phase::All) {
+                slices.arrived[draws.cell(end_ns - from_ns) as usize] += 1.0;
             }
-            let cell = draws.cell(intended_ns - from_ns);
-            slices.ok_due[cell as usize] += f64::from(is_ok);
             if *part == phase || *part == Phase::All {
+                let cell = draws.cell(intended_ns - from_ns);
                 slices.not_ok[cell as usize] += f64::from(!is_ok);
                 slices.due[cell as usize] += 1.0;
                 if is_ok {
@@ -85,10 +89,12 @@ impl Bootstrap {
     }
 
     /// Returns the intervals of each phase that was drawn.
-    pub fn intervals(&self, tally: &Tally) -> Vec<(Phase, PhaseIntervals)> {
+    pub fn intervals(&self, tally: &Tally, deadline_ms: f64) -> Vec<(Phase, PhaseIntervals)> {
         let phases = self.draws.iter().zip(&tally.0);
         phases
-            .map(|((phase, _, draws), slices)| (*phase, slices.intervals(draws, self.phases.length_s(*phase))))
+            .map(|((phase, _, draws), slices)| {
+                (*phase, slices.intervals(draws, self.phases.length_s(*phase), deadline_ms))
+            })
             .collect()
     }
 }
@@ -99,7 +105,7 @@ pub struct Tally(Vec<Slices>);
 
 #[derive(Debug, Clone)]
 struct Slices {
-    ok_due: Vec<f64>,
+    arrived: Vec<f64>,
     due: Vec<f64>,
     not_ok: Vec<f64>,
     response_ns: Values,
@@ -109,7 +115,7 @@ struct Slices {
 impl Slices {
     fn new(cells: usize) -> Self {
         Self {
-            ok_due: vec![0.0; cells],
+            arrived: vec![0.0; cells],
             due: vec![0.0; cells],
             not_ok: vec![0.0; cells],
             response_ns: Values::new(cells),
@@ -117,12 +123,19 @@ impl Slices {
         }
     }
 
-    fn intervals(&self, draws: &Draws, length_s: Option<f64>) -> PhaseIntervals {
+    fn intervals(&self, draws: &Draws, length_s: Option<f64>, deadline_ms: f64) -> PhaseIntervals {
+        let response = time_intervals(&self.response_ns, draws);
+        let not_ok_share = draws.of_sums([&self.not_ok, &self.due], |[not_ok, due]| (due > 0.0).then(|| not_ok / due));
         PhaseIntervals {
-            ops_per_s: draws.of_sums([&self.ok_due], |[ok]| Some(ok / length_s?)),
-            response: time_intervals(&self.response_ns, draws),
+            ops_per_s: draws.of_sums([&self.arrived], |[ok]| Some(ok / length_s?)),
+            response_due: if self.not_ok.iter().all(|&count| count == 0.0) {
+                response.quantiles
+            } else {
+                draws.censored_quantiles(&self.response_ns, &self.not_ok, deadline_ms * 1e6).map(to_ms)
+            },
+            response,
             service: time_intervals(&self.service_ns, draws),
-            not_ok_share: draws.of_sums([&self.not_ok, &self.due], |[not_ok, due]| (due > 0.0).then(|| not_ok / due)),
+            not_ok_share: not_ok_share.map(|(low, high)| (low, high.min(1.0))),
         }
     }
 }

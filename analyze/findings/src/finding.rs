@@ -82,6 +82,8 @@ pub enum Doubt {
     TooFewFailures,
     /// The load generator may have caused the difference.
     ClientSaturated,
+    /// The clients of a closed loop sent fewer requests, which makes these faster.
+    LowerLoad,
     /// Only a lower bound is known.
     LowerBound,
     /// Runs without a fault differ as much.
@@ -118,6 +120,7 @@ impl Doubt {
             Self::TooFewOperations => "too few operations",
             Self::TooFewFailures => "too few failures",
             Self::ClientSaturated => "the load generator was saturated",
+            Self::LowerLoad => "the load was lower",
             Self::LowerBound => "only a lower bound is known",
             Self::WithinNoise => "runs without a fault differ as much",
             Self::SmallShift => "nearly all requests were slower, but only slightly",
@@ -172,7 +175,7 @@ impl Level {
         if let Scale::Ratio { .. } = quantity.scale() {
             // A closed loop that stalled has a throughput of 0, which leaves only the arithmetic mean.
             level.value = stats::geometric_mean(&values).unwrap_or(level.value);
-            level.interval = stats::ratio_interval(&values).or(only_interval);
+            level.interval = stats::ratio_interval(&values).or(only_interval).filter(|_| !level.is_lower_bound());
         } else if quantity.unit() == Unit::Share {
             level.value = level.events() as f64 / level.count() as f64;
         }
@@ -209,6 +212,11 @@ impl Level {
         self.observations.iter().any(|run| run.is_lower_bound)
     }
 
+    /// Whether it is a percentile that falls, in some run, among requests that failed without timing out.
+    pub fn has_failed_early(&self) -> bool {
+        self.observations.iter().any(|run| run.has_failed_early)
+    }
+
     /// Returns when it happened in the runs that had a considerable part of it.
     pub fn periods(&self) -> Periods {
         let affected = self.observations.iter().filter(|run| run.value >= self.range().1 / 10.0);
@@ -229,6 +237,11 @@ const SUSPECT_RATIO: f64 = 2.0;
 impl Finding {
     pub(crate) fn with_sign_of_harm(self, has_sign_of_harm: bool) -> Self {
         Self { has_sign_of_harm, ..self }
+    }
+
+    /// Returns the ratio, unless its reference is only a lower bound.
+    pub fn known_ratio(&self) -> Option<Bounded> {
+        self.ratio.filter(|_| !self.reference.as_ref().is_some_and(Level::is_lower_bound))
     }
 
     /// Whether it is harm that the runs show.

@@ -6,7 +6,7 @@ use run_folder::{FaultEvent, Manifest};
 use stats::sorted::{Sorted, Values};
 
 use crate::summary::Timing;
-use crate::{Observations, PhaseLevels, Quantity, Waits};
+use crate::{Observations, PhaseLevels, Quantity, ResponseTimes};
 
 /// The phases that are kept. All of a run without a fault counts as [`Phase::During`].
 const PHASES: [Phase; 3] = [Phase::Before, Phase::During, Phase::Edge];
@@ -48,7 +48,7 @@ impl Group {
     }
 
     pub(crate) fn median_ms(&self) -> Option<f64> {
-        self.levels[1].waits.quantile_ms(0.5)
+        Some(self.levels[1].times.percentile(0.5)?.value)
     }
 }
 
@@ -77,11 +77,11 @@ struct Times {
 }
 
 impl Times {
-    fn summarise(self) -> PhaseLevels {
+    fn summarise(self, deadline_ms: f64) -> PhaseLevels {
         let ok = self.ok_ns.len() as u64;
         let due = ok + self.failed_ns.len() as u64;
-        let waits = Waits::new(&Sorted::new(self.ok_ns), &Sorted::new(self.failed_ns));
-        PhaseLevels { due, ok, waits, ..PhaseLevels::default() }
+        let times = ResponseTimes::new(&Sorted::new(self.ok_ns), &Sorted::new(self.failed_ns), deadline_ms);
+        PhaseLevels { due, ok, times, ..PhaseLevels::default() }
     }
 }
 
@@ -89,6 +89,7 @@ impl Times {
 #[derive(Debug)]
 pub struct GroupCollector {
     phases: Phases,
+    deadline_ms: f64,
     /// Empty if requests cannot be attributed to members.
     members: Vec<Member>,
     /// By member, with one more for an unknown member, and then by kind.
@@ -109,7 +110,8 @@ impl GroupCollector {
             is_leader: manifest.leaders.injection.or(manifest.leaders.start) == Some(index),
         });
         let members = Vec::from_iter(members.filter(|_| has_members));
-        Self { phases, times: vec![Default::default(); (members.len() + 1) * Kind::ALL.len()], members }
+        let deadline_ms = manifest.spec.workload.deadline_ms as f64;
+        Self { phases, deadline_ms, times: vec![Default::default(); (members.len() + 1) * Kind::ALL.len()], members }
     }
 
     /// Adds a request that was sent to the member with the index `endpoint`.
@@ -128,7 +130,7 @@ impl GroupCollector {
 
     /// Summarises the groups that have requests.
     pub fn finish(self) -> RunGroups {
-        let Self { phases, members, times } = self;
+        let Self { phases, deadline_ms, members, times } = self;
         let mut used = Vec::from_iter(times.into_iter().enumerate());
         used.retain(|(_, phases)| phases.iter().any(|times| !times.ok_ns.is_empty() || !times.failed_ns.is_empty()));
         if used.len() < 2 {
@@ -137,7 +139,7 @@ impl GroupCollector {
         let groups = used.into_iter().map(|(index, times)| Group {
             member: Some(index / Kind::ALL.len()).filter(|member| *member < members.len()),
             kind: Kind::ALL[index % Kind::ALL.len()],
-            levels: times.map(Times::summarise),
+            levels: times.map(|times| times.summarise(deadline_ms)),
         });
         RunGroups { groups: groups.collect(), members, has_fault: phases.window().is_some() }
     }
@@ -168,6 +170,7 @@ mod tests {
         });
         let mut collector = GroupCollector {
             phases: Phases::derive(&[fault], 0, 12 * S),
+            deadline_ms: 5000.0,
             members: members.collect(),
             times: vec![Default::default(); 4 * Kind::ALL.len()],
         };

@@ -3,7 +3,7 @@
 //! In the order of the data flow:
 //!
 //! 1. [`summary`] and [`bootstrap`] reduce a run's operations to numbers and intervals for each phase, and [`app`]
-//!    does the same for the rows of its application.
+//!    does the same for the rows of its application. [`Estimate`] defines percentiles, and [`flow`] throughput.
 //! 2. [`Observations`] hold one value of each [`Quantity`] for a run.
 //! 3. [`assess`] (a fault against its reference) and [`compare`] (one variant against another) turn the observations of
 //!    repeats into [`Finding`]s, most harmful first. [`Contrast`] is the effect over repeats.
@@ -17,10 +17,14 @@ pub mod app;
 mod assessment;
 pub mod bootstrap;
 mod contrast;
+mod estimate;
 pub mod failures;
 mod finding;
+pub mod flow;
 pub mod groups;
+mod held_back;
 mod observations;
+pub mod outage;
 pub mod overview;
 mod period;
 mod quantity;
@@ -35,9 +39,11 @@ pub mod variants;
 
 pub use assessment::{MARGIN, NOISE_FLOOR_MIN, Reference, assess, compare, mark_incomplete};
 pub use contrast::{Against, Contrast, REPEATS_MAX, Scale};
+pub use estimate::{Estimate, ResponseTimes};
 pub use finding::{Answer, Certainty, Doubt, Finding, Level};
+pub use held_back::HeldBack;
 pub use observations::{Observation, Observations, StaleReads};
 pub use period::{Period, Periods};
 pub use quantity::{Quantity, Unit};
-pub use requests::{PhaseLevels, Waits};
+pub use requests::PhaseLevels;
 pub use split::Split;

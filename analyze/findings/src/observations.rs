@@ -7,7 +7,8 @@ use run_folder::other_clients::OtherClients;
 use stats::bootstrap::phase::Interval;
 
 use crate::failures::{Failures, Reasons};
-use crate::{Level, Periods, Quantity, Unit};
+use crate::flow::Backlog;
+use crate::{Estimate, Level, Periods, Quantity, Unit};
 
 /// A member is named if its watchers were this many times as late as all others: a large effect on a tail.
 const LATE_RATIO: i64 = 6;
@@ -23,6 +24,10 @@ pub struct Observation {
     pub count: u64,
     /// Whether the true value may be higher, because it was cut off by a timeout or by the end of the recording.
     pub is_lower_bound: bool,
+    /// For a percentile that is a lower bound: whether its requests failed without waiting that long.
+    pub has_failed_early: bool,
+    /// How far the cluster fell behind.
+    pub backlog: Option<Backlog>,
     /// The member that the value belongs to.
     pub member: Option<String>,
     /// How long the recording went on after the fault, for recoveries that it did not show.
@@ -58,6 +63,16 @@ pub struct StaleReads {
     pub by_member: BTreeMap<String, u64>,
     /// The longest time for which a newer revision had been known.
     pub oldest_ms: f64,
+}
+
+impl From<Estimate> for Observation {
+    fn from(estimate: Estimate) -> Self {
+        Self {
+            interval: estimate.closed_interval(),
+            is_lower_bound: estimate.is_lower_bound,
+            ..Self::new(estimate.value)
+        }
+    }
 }
 
 impl Observation {
@@ -151,6 +166,7 @@ impl Observations {
                 interval: level.interval,
                 count: if quantity.unit() == Unit::Share { level.count() } else { level.count() / level.runs() as u64 },
                 is_lower_bound: level.is_lower_bound(),
+                has_failed_early: level.has_failed_early(),
                 ..Observation::new(level.value)
             });
             pooled.set(quantity, observation);

@@ -77,6 +77,9 @@ impl Experiment {
 
     fn cell(&self, column: &Column) -> String {
         let Some(level) = self.level(column.phase, column.quantity) else { return MISSING.to_owned() };
+        if level.has_failed_early() {
+            return "failed".to_owned();
+        }
         let number = match column.quantity.unit() {
             Unit::Ms => numbers::milliseconds(level.value),
             Unit::Share => numbers::value(Unit::Share, level.value),
@@ -98,7 +101,7 @@ const fn column(above: &'static str, heading: &'static str, phase: Phase, quanti
     Column { heading: [above, heading], phase, quantity }
 }
 
-const WITH_FAULT: [Column; 8] = [
+const WITH_FAULT: [Column; 9] = [
     column("p99", "before", Phase::Before, Quantity::P99),
     column("p99", "during", Phase::During, Quantity::P99),
     column("p99", "after", Phase::After, Quantity::P99),
@@ -107,6 +110,7 @@ const WITH_FAULT: [Column; 8] = [
     column("median", "after", Phase::After, Quantity::Median),
     column("failed", "during", Phase::During, Quantity::Failed),
     column("failed", "after", Phase::After, Quantity::Failed),
+    column("ops/s", "during", Phase::During, Quantity::Throughput),
 ];
 
 const WITHOUT_FAULT: [Column; 7] = [
@@ -144,8 +148,8 @@ impl Table {
             .iter()
             .flat_map(|row| columns.iter().filter_map(|column| row.level(column.phase, column.quantity)));
         let bounds = levels
-            .any(|level| level.is_lower_bound())
-            .then_some("> marks a lower bound: a failed request counts with the time until it failed");
+            .any(|level| level.is_lower_bound() && !level.has_failed_early())
+            .then_some("> marks a lower bound: the percentile falls among requests that timed out");
         let headings = columns.iter().map(|column| column.heading);
         let headings = [["", "experiment"]].into_iter().chain(headings).chain([["", "runs"]]).collect();
         Self { caption, headings, sections, notes: Vec::from_iter(bounds) }
@@ -199,7 +203,7 @@ mod tests {
     use stats::sorted::{Sorted, Values};
 
     use super::*;
-    use crate::Waits;
+    use crate::ResponseTimes;
 
     fn times(count: u64, ms: i64) -> Sorted {
         let mut values = Values::default();
@@ -210,8 +214,8 @@ mod tests {
     /// Returns repeats of 100 requests, of which `failed` time out after 5 s.
     fn experiment(label: &str, role: Role, failed: u64, runs_ms: &[i64]) -> Experiment {
         let runs = runs_ms.iter().map(|&ms| {
-            let waits = Waits::new(&times(100 - failed, ms), &times(failed, 5000));
-            let levels = PhaseLevels { due: 100, ok: 100 - failed, waits, ..PhaseLevels::default() };
+            let times = ResponseTimes::new(&times(100 - failed, ms), &times(failed, 5000), 5000.0);
+            let levels = PhaseLevels { due: 100, ok: 100 - failed, times, ..PhaseLevels::default() };
             RunLevels::new(true, |phase| (phase == Phase::During).then(|| levels.clone()), Resources::default())
         });
         Experiment { label: label.to_owned(), role, has_fault: true, has_leader_change: false, runs: runs.collect() }
@@ -227,10 +231,10 @@ mod tests {
         ]);
         let rows = Vec::from_iter(tables[0].sections.iter().flatten().map(|row| row.join(" ")));
         let expected = [
-            "c - >5000 - - >5000 - 63 % - 1",
-            "b - >5000 - - 4.0 - 10 % - 1",
-            "a - 200 - - 200 - 0 % - 2",
-            "null (control) - 900 - - 900 - 0 % - 1",
+            "c - >5000 - - >5000 - 63 % - - 1",
+            "b - >5000 - - 4.0 - 10 % - - 1",
+            "a - 200 - - 200 - 0 % - - 2",
+            "null (control) - 900 - - 900 - 0 % - - 1",
         ];
         assert_eq!(rows, expected);
     }

@@ -61,10 +61,12 @@ pub enum Quantity {
     P90,
     /// Median response time.
     Median,
-    /// Acknowledged operations per second. Only closed loops have it: an open loop's follows from its failures.
+    /// Acknowledged operations per second. Only closed loops have it: open loops have [`Self::FellBehind`].
     Throughput,
     /// Longest wait of a request that met the fault. Percentiles miss the stalls of closed loops and of short tasks.
     Slowest,
+    /// 1 if the cluster did not keep up with the rate of an open loop.
+    FellBehind,
     /// Time from killing a member until it served again.
     MemberAway,
     /// Median response time after the fault.
@@ -222,6 +224,7 @@ impl Quantity {
             Self::Median => ("response_p50", "median", Unit::Ms),
             Self::Throughput => ("throughput", "throughput", Unit::PerS),
             Self::Slowest => ("response_max", "slowest request", Unit::Ms),
+            Self::FellBehind => ("fell_behind", "fell behind", Unit::Count),
             Self::MemberAway => ("member_away", "member away", Unit::Ms),
             Self::MedianAfter => ("response_p50_after", "median afterwards", Unit::Ms),
             Self::SlowestAfter => ("response_max_after", "slowest afterwards", Unit::Ms),
@@ -289,6 +292,7 @@ impl Quantity {
             | Self::WatchMissed
             | Self::ClientsNotRecovered
             | Self::Alarms
+            | Self::FellBehind
             | Self::Reelections
             | Self::LeaderChanges => Scale::Difference { margin: 0.0 },
             Self::Alerts

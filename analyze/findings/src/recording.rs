@@ -18,10 +18,11 @@ use crate::app::AppSummary;
 use crate::bootstrap::{Bootstrap, PhaseIntervals};
 use crate::failures::Failures;
 use crate::groups::{GroupCollector, RunGroups};
+use crate::outage::Writes;
 use crate::overview::RunLevels;
 use crate::resources::{ResourceCollector, Resources};
 use crate::summary::{PhaseSummary, Summarizer, Timing};
-use crate::{Finding, Observation, Observations, PhaseLevels, Quantity, Reference, Split, assess};
+use crate::{Estimate, Finding, Observation, Observations, PhaseLevels, Quantity, Reference, Split, assess};
 
 pub use sweep::Sweep;
 
@@ -32,6 +33,7 @@ pub struct RunSummary {
     pub phases: Phases,
     /// Its only kind of operation, or `all`.
     pub kind: &'static str,
+    deadline_ms: f64,
     summaries: BTreeMap<Phase, PhaseSummary>,
 }
 
@@ -41,10 +43,15 @@ impl RunSummary {
     /// # Errors
     /// When the folder cannot be read.
     pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Self> {
-        Self::read_with(folder, reader::phases(folder, manifest)?, |_, _| {})
+        Self::read_with(folder, manifest, reader::phases(folder, manifest)?, |_, _| {})
     }
 
-    fn read_with(folder: &RunFolder, phases: Phases, mut inspect: impl FnMut(&Operation, Timing)) -> Result<Self> {
+    fn read_with(
+        folder: &RunFolder,
+        manifest: &Manifest,
+        phases: Phases,
+        mut inspect: impl FnMut(&Operation, Timing),
+    ) -> Result<Self> {
         let mut summarizer = Summarizer::default();
         let mut kinds: Vec<Kind> = Vec::new();
         reader::each_operation(folder, |operation| {
@@ -68,7 +75,7 @@ impl RunSummary {
         let mut whole = PhaseSummary::default();
         summaries.iter().filter(|(phase, _)| **phase != Phase::WarmUp).for_each(|(_, part)| whole.merge(part));
         summaries.insert(Phase::All, whole);
-        Ok(Self { phases, kind, summaries })
+        Ok(Self { phases, kind, deadline_ms: manifest.spec.workload.deadline_ms as f64, summaries })
     }
 
     /// Returns a part of the run, if it has a length. [`Phase::All`] is a part only without a fault.
@@ -77,9 +84,25 @@ impl RunSummary {
         self.summaries.get(&phase)
     }
 
+    /// Returns the throughput of a part of the run.
+    pub fn ops_per_s(&self, phase: Phase) -> Option<f64> {
+        self.phase(phase)?.flow.ops_per_s(&self.phases, phase)
+    }
+
+    /// Returns a percentile of a part of the run.
+    pub fn percentile(&self, phase: Phase, quantile: f64) -> Option<Estimate> {
+        self.phase(phase)?.percentile(quantile, self.deadline_ms)
+    }
+
     fn levels(&self, phase: Phase, intervals: &[(Phase, PhaseIntervals)], failures: &Failures) -> Option<PhaseLevels> {
         let intervals = intervals.iter().find(|(drawn, _)| *drawn == phase).map(|(_, found)| *found);
-        let levels = PhaseLevels::new(&self.phases, phase, self.summaries.get(&phase)?, intervals.unwrap_or_default())?;
+        let levels = PhaseLevels::new(
+            &self.phases,
+            phase,
+            self.summaries.get(&phase)?,
+            intervals.unwrap_or_default(),
+            self.deadline_ms,
+        )?;
         Some(PhaseLevels { reasons: failures.reasons(phase), ..levels })
     }
 }
@@ -153,7 +176,7 @@ pub struct Recording {
     groups: RunGroups,
     levels: RunLevels,
     members: MemberFacts,
-    /// [`NOISY`] over the acknowledged requests of each phase. Without a fault, the phases are the thirds of the run.
+    /// [`NOISY`] in each phase, without lower bounds. Without a fault, the phases are the thirds of the run.
     values: BTreeMap<Phase, [Option<f64>; NOISY.len()]>,
 }
 
@@ -171,11 +194,13 @@ impl Recording {
         let bootstrap = Bootstrap::new(compared, !has_fault);
         let mut tally = bootstrap.tally();
         let mut groups = GroupCollector::new(&manifest, &reader::faults(folder)?, phases);
-        let summary = RunSummary::read_with(folder, compared, |operation, timing| {
+        let mut writes = Writes::default();
+        let summary = RunSummary::read_with(folder, &manifest, compared, |operation, timing| {
             bootstrap.add(&mut tally, timing);
+            writes.add(operation);
             groups.add(operation.endpoint.into(), operation.kind, timing);
         })?;
-        let intervals = bootstrap.intervals(&tally);
+        let intervals = bootstrap.intervals(&tally, summary.deadline_ms);
         let is_closed_loop = manifest.spec.workload.pacing == Pacing::Closed;
         let failures = Failures::read(folder, &phases, Kind::is_of_mix)?;
 
@@ -188,6 +213,7 @@ impl Recording {
         };
         observations.set_other_clients(&OtherClients::of(folder, &manifest)?, &member_names(&manifest));
         observations.set_periods(&failures);
+        writes.observe(&phases, &mut observations);
         let before = summary.levels(Phase::Before, &intervals, &failures).filter(|_| has_fault);
         let mut before = before.map(|levels| Observations::from_phase(&levels, is_closed_loop));
         if let Some(app) = AppSummary::read(folder, &manifest, phases)? {
@@ -201,8 +227,8 @@ impl Recording {
         }
         let values = summary.summaries.iter().map(|(&phase, part)| {
             let values = NOISY.map(|quantity| match quantity.quantile() {
-                Some(quantile) => part.response_ms(quantile),
-                None => part.ops_per_s(&compared, phase),
+                Some(quantile) => part.percentile(quantile, summary.deadline_ms)?.exact_value(),
+                None => part.flow.ops_per_s(&compared, phase),
             });
             (phase, values)
         });

@@ -43,7 +43,9 @@ impl GroupFindings {
     fn is_slowed(&self, measure: Quantity) -> bool {
         self.get(measure).is_some_and(|finding| {
             let mut runs = finding.level.iter().flat_map(|level| &level.observations);
-            finding.is_harm() && finding.severity() >= large(measure) && runs.all(|run| run.count >= REQUESTS_MIN)
+            finding.is_harm()
+                && finding.severity() >= large(measure)
+                && runs.all(|run| run.count >= REQUESTS_MIN && !run.has_failed_early)
         })
     }
 

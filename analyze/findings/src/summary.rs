@@ -4,7 +4,8 @@ use run_folder::operation::Outcome;
 use run_folder::phases::{Phase, Phases};
 use stats::sorted::{Sorted, Values};
 
-use crate::Waits;
+use crate::flow::{Flow, FlowCounter};
+use crate::{Estimate, ResponseTimes};
 
 /// Number of values whose sorting takes some tens of milliseconds.
 const WORTH_A_THREAD: usize = 1_000_000;
@@ -72,13 +73,8 @@ impl Counts {
 pub struct PhaseSummary {
     /// Their outcomes.
     pub counts: Counts,
-    /// Operations due in the phase's time that were still in flight at its end, including those due in
-    /// [`Phase::Before`] that therefore belong to [`Phase::Edge`].
-    under_way: u64,
-    /// Those of them that belong to [`Phase::Edge`] and were acknowledged.
-    ok_at_edge: u64,
-    /// Operations that were still in flight at the end of the workload.
-    at_end: u64,
+    /// The requests and responses in the phase's time.
+    pub flow: Flow,
     /// Service times of the acknowledged operations.
     pub service_ns: Sorted,
     /// Their response times.
@@ -88,44 +84,25 @@ pub struct PhaseSummary {
 }
 
 impl PhaseSummary {
-    /// Returns the number of operations due in the phase's time that were still in flight at its end; `None` for edges,
-    /// which have no single end.
-    pub fn in_flight(&self, phase: Phase) -> Option<u64> {
-        match phase {
-            Phase::Edge => None,
-            Phase::All => Some(self.at_end),
-            _ => Some(self.under_way),
-        }
+    /// Returns a percentile of all operations.
+    pub fn percentile(&self, quantile: f64, deadline_ms: f64) -> Option<Estimate> {
+        Estimate::percentile(&self.response_ns, self.counts.due() as usize, quantile, deadline_ms)
     }
 
-    /// Returns the acknowledged operations per second. It counts those that were due in the phase although their latency
-    /// belongs to [`Phase::Edge`]. Edges have no rate: they last milliseconds and include operations due long before.
-    pub fn ops_per_s(&self, phases: &Phases, phase: Phase) -> Option<f64> {
-        let ok = self.counts.ok + if phase == Phase::Before { self.ok_at_edge } else { 0 };
-        phases.length_s(phase).filter(|_| phase != Phase::Edge).map(|length_s| ok as f64 / length_s)
+    /// Returns the response times of all operations.
+    pub fn response_times(&self, deadline_ms: f64) -> ResponseTimes {
+        ResponseTimes::new(&self.response_ns, &self.failed_ns, deadline_ms)
     }
 
-    /// Returns a quantile of the response times of acknowledged operations; `None` without any.
-    pub fn response_ms(&self, quantile: f64) -> Option<f64> {
-        self.response_ns.quantile(quantile).map(|ns| ns as f64 / 1e6)
-    }
-
-    /// Returns how long all operations waited.
-    pub fn waits(&self) -> Waits {
-        Waits::new(&self.response_ns, &self.failed_ns)
-    }
-
-    /// Whether no operation was due in the phase's time.
+    /// Whether no operation was due or acknowledged in the phase.
     pub fn is_empty(&self) -> bool {
-        self.counts.due() == 0 && self.under_way == 0
+        self.counts.due() == 0 && self.flow.is_empty()
     }
 
     /// Adds the operations of another kind or phase.
     pub fn merge(&mut self, other: &Self) {
         self.counts.merge(other.counts);
-        self.under_way += other.under_way;
-        self.ok_at_edge += other.ok_at_edge;
-        self.at_end += other.at_end;
+        self.flow.merge(&other.flow);
         self.service_ns.add(&other.service_ns);
         self.response_ns.add(&other.response_ns);
         self.failed_ns.add(&other.failed_ns);
@@ -134,25 +111,21 @@ impl PhaseSummary {
 
 /// Collects operations in a single pass.
 #[derive(Debug, Default)]
-pub struct Summarizer([Unsorted; Phase::ALL.len()]);
+pub struct Summarizer {
+    phases: [Unsorted; Phase::ALL.len()],
+    flows: FlowCounter,
+}
 
 impl Summarizer {
     /// Adds an operation.
     #[inline]
     pub fn add(&mut self, phases: &Phases, operation: Timing) {
         let Timing { intended_ns, start_ns, end_ns, outcome } = operation;
-        let is_ok = outcome == Outcome::Ok;
-        let due_in = phases.of(intended_ns);
+        self.flows.add(phases, operation);
         let phase = phases.of_operation(intended_ns, end_ns);
-        if phases.is_outlasted(intended_ns, end_ns) {
-            let summary = &mut self.0[due_in as usize].summary;
-            summary.under_way += 1;
-            summary.ok_at_edge += u64::from(phase != due_in && is_ok);
-        }
-        let Unsorted { summary, failed_ns, service_ns, response_ns } = &mut self.0[phase as usize];
+        let Unsorted { summary, failed_ns, service_ns, response_ns } = &mut self.phases[phase as usize];
         summary.counts.add(outcome);
-        summary.at_end += u64::from(end_ns > phases.end_ns());
-        if is_ok {
+        if outcome == Outcome::Ok {
             response_ns.push(end_ns.saturating_sub(intended_ns));
             service_ns.push(end_ns.saturating_sub(start_ns));
         } else {
@@ -162,7 +135,8 @@ impl Summarizer {
 
     /// Returns the summary of every phase. [`Phase::All`] is empty in a run with a fault, where it is a union of others.
     pub fn finish(self) -> impl Iterator<Item = (Phase, PhaseSummary)> {
-        Phase::ALL.into_iter().zip(self.0.map(Unsorted::sort))
+        let phases = Phase::ALL.into_iter().zip(self.phases);
+        phases.map(move |(phase, times)| (phase, PhaseSummary { flow: self.flows.get(phase), ..times.sort() }))
     }
 }
 

@@ -11,12 +11,13 @@ pub mod numbers;
 mod split;
 mod variants;
 
-pub use headline::{fault_headline, levels_headline};
+pub use headline::{capitalized, fault_headline, levels_headline};
 pub use list::{describe, is_listed, lines, list, notes};
 pub use variants::{Variants, benchmark_headline, variants_headline};
 
 use run_folder::RunSpec;
 use run_folder::operation::Kind;
+use run_folder::spec::{Attachment, Target};
 
 /// What findings are about.
 #[derive(Debug, Clone, Copy)]
@@ -27,12 +28,20 @@ pub struct Subject<'a> {
     pub fault: &'a str,
     /// What to call it in short: `fault` or `task`.
     pub noun: &'static str,
+    /// Who received the requests, as in `the follower`.
+    pub responder: &'static str,
 }
 
 impl<'a> Subject<'a> {
     /// Creates the subject of a run's findings.
     pub fn new(kind: &'a str, fault: &'a str, spec: &RunSpec) -> Self {
-        Self { kind, fault, noun: if spec.fault.is_some() && !spec.has_fault() { "task" } else { "fault" } }
+        let responder = match (&spec.workload.attachment, spec.fault.as_ref().map(|fault| &fault.target)) {
+            (Attachment::RoundRobin | Attachment::Balanced, _) => "the cluster",
+            _ if spec.workload.on_timeout.is_some() => "the cluster",
+            (Attachment::Target, Some(Target::Follower)) => "the follower",
+            _ => "the clients' member",
+        };
+        Self { kind, fault, responder, noun: if spec.fault.is_some() && !spec.has_fault() { "task" } else { "fault" } }
     }
 
     fn operation(&self) -> &'static str {

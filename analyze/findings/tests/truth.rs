@@ -25,7 +25,7 @@ const MEDIAN_MS: f64 = 3.0;
 const SIGMA: f64 = 0.3;
 /// Share of the operations that a tail effect slows down.
 const TAIL_SHARE: f64 = 0.05;
-const SUBJECT: Subject = Subject { kind: "put", fault: "a slow member", noun: "fault" };
+const SUBJECT: Subject = Subject { kind: "put", fault: "a slow member", noun: "fault", responder: "the cluster" };
 
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Effect {
@@ -116,12 +116,12 @@ fn simulate(effect: Effect, is_noisy: bool, random: &mut Random) -> Run {
             bootstrap.add(&mut tally, timing);
         }
     }
-    let intervals: Vec<(Phase, PhaseIntervals)> = bootstrap.intervals(&tally);
+    let intervals: Vec<(Phase, PhaseIntervals)> = bootstrap.intervals(&tally, 5000.0);
     let summaries: Vec<_> = summarizer.finish().collect();
     let [before, mut during] = [Phase::Before, Phase::During].map(|phase| {
         let summary = &summaries.iter().find(|(known, _)| *known == phase).unwrap().1;
         let intervals = intervals.iter().find(|(known, _)| *known == phase).unwrap().1;
-        Observations::from_phase(&PhaseLevels::new(&phases, phase, summary, intervals).unwrap(), false)
+        Observations::from_phase(&PhaseLevels::new(&phases, phase, summary, intervals, 5000.0).unwrap(), false)
     });
     let lost = if effect == Effect::LostLeases { random.random_range(8..=12) } else { 0 };
     during
@@ -300,6 +300,8 @@ fn intervals_cover_at_their_stated_rate() {
     let within = share(runs().map(|run| covers(run.during.get(Quantity::Median).unwrap().interval, run.median_ms)));
     // The 99th percentile of a normal distribution lies 2.326 standard deviations above its median.
     let untouched = quiet_runs_except(Effect::Tail)
+        // Where it falls among failed requests, it has no interval.
+        .filter(|run| run.during.get(Quantity::Failed).unwrap().value == 0.0)
         .map(|run| covers(run.during.get(Quantity::P99).unwrap().interval, run.median_ms * (2.326 * SIGMA).exp()));
     let tail = share(untouched);
     for (name, coverage) in [("times", times), ("ratios", ratios), ("within a run", within), ("p99 within a run", tail)]
@@ -408,14 +410,30 @@ fn harm_is_ranked_from_wrong_answers_to_the_median() {
 #[test]
 fn a_closed_loop_that_stalls_is_harm_although_no_request_was_due() {
     let phase = |ok: u64| {
-        let levels =
-            PhaseLevels { length_s: 2.0, due: ok, ok, ops_per_s: Some(ok as f64 / 2.0), ..PhaseLevels::default() };
+        let levels = PhaseLevels { due: ok, ok, ops_per_s: Some(ok as f64 / 2.0), ..PhaseLevels::default() };
         Observations::from_phase(&levels, true)
     };
     let findings = assess(&[phase(0)], Reference::Paired(&[phase(3000)]), |_| None);
     assert_eq!(fault_headline(&findings, SUBJECT), "With a slow member, throughput was 0/s instead of 1500/s.");
     let findings = assess(&[phase(0), phase(20)], Reference::Paired(&[phase(3000), phase(3000)]), |_| None);
     assert_eq!((findings[0].quantity, findings[0].is_harm()), (Quantity::Throughput, true));
+}
+
+#[test]
+fn a_closed_loop_that_waits_for_one_member_is_explained_and_not_called_faster() {
+    let [before, during] = [[1500.0, 10.0, 10.0], [140.0, 2.0, 300.0]].map(|values| {
+        let mut observations = Observations::default();
+        for (quantity, value) in [Quantity::Throughput, Quantity::Median, Quantity::GroupMedian].into_iter().zip(values)
+        {
+            observations.set(quantity, Some(Observation { count: 1000, ..Observation::new(value) }));
+        }
+        observations
+    });
+    let findings = assess(&[during], Reference::Paired(&[before]), |_| None);
+    let median = findings.iter().find(|finding| finding.quantity == Quantity::Median).unwrap();
+    assert!(matches!(median.answer, Answer::CannotTell { doubt: Doubt::LowerLoad, .. }), "{median:?}");
+    let headline = fault_headline(&findings, SUBJECT);
+    assert!(headline.contains("every client waits for the slow requests; --rate"), "{headline}");
 }
 
 #[test]

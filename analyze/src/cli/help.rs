@@ -127,7 +127,7 @@ const EFFECTS: &[Page] = &[
         name: "severity",
         examples: &[
             "analyze severity --sweep latest",
-            "analyze severity --pattern 'delay*_mid' --metric response_p99_ms --crossings",
+            "analyze severity --pattern 'delay*_mid' --metric response_due_p99_ms --crossings",
         ],
         common: &["pattern", "sweep", "dir", "metric", "crossings", "wide", "format", "output"],
         hidden: &[],

@@ -8,7 +8,7 @@ use clap::Args;
 use polars::prelude::DataFrame;
 use run_folder::RunFolder;
 
-use super::{Answer, TableOutput, find_metrics};
+use super::{Answer, TableOutput, find_metrics, metrics_of_data};
 use crate::conclusions::compare::Conclusion;
 use crate::effects::compare::sets::{self, Set};
 use crate::effects::compare::{self, CompareRow, differences};
@@ -47,6 +47,7 @@ The verdict depends on the 95 % interval of B/A, and does not affect the exit co
   agree        the interval is entirely between 1/margin and margin (see --margin)
   differ       the interval is entirely outside that range
   cannot tell  neither
+A lower bound (>=) never agrees, and differs only from an exact effect below it.
 
 For two runs, the margin is widened if necessary to cover normal variation. The intervals come from a block bootstrap \
 within each run, and exclude run-to-run variation.
@@ -106,7 +107,12 @@ pub struct Compare {
 
 impl Default for Compare {
     fn default() -> Self {
-        Self { margin: 1.25, metrics: sets::USUAL.map(String::from).to_vec(), findings: false, plot: None }
+        Self {
+            margin: 1.25,
+            metrics: sets::USUAL.map(|metric| metric.to_string()).to_vec(),
+            findings: false,
+            plot: None,
+        }
     }
 }
 
@@ -138,7 +144,7 @@ impl Compare {
     }
 
     /// Validates the options and returns the metrics.
-    fn validate(&self) -> Result<Vec<&'static str>> {
+    fn validate(&self) -> Result<Vec<Metric>> {
         if !(self.margin >= 1.0 && self.margin.is_finite()) {
             return Err(Error::invalid_value(
                 OptionName::Margin,
@@ -149,7 +155,7 @@ impl Compare {
         find_metrics(&self.metrics, &METRICS)
     }
 
-    fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[&'static str], messages: &mut Messages) -> Result<Answer> {
+    fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[Metric], messages: &mut Messages) -> Result<Answer> {
         match (a.run, b.run) {
             (Some(run_a), Some(run_b)) => self.two_runs(
                 one(run_a, a.selection.include_failed)?,
@@ -161,16 +167,14 @@ impl Compare {
     }
 
     fn two_runs(&self, a: Run, b: Run, messages: &mut Messages) -> Result<Answer> {
-        let side = |run: &Run| {
-            let operations = run.operations(&compare::COLUMNS_NEEDED)?;
-            Ok::<_, Error>(compare::Side::new(&operations, &run.facts(&operations)?)?)
-        };
         let sides = [self.load_run(&a, messages)?, self.load_run(&b, messages)?];
         let noise = Noise::new(&sides[0]);
-        let rows = compare::compare_runs(&side(&a)?, &side(&b)?, self.margin, |kind, compared, metric| {
-            // Ratios have a slash in their names, and levels do not.
-            noise.floor_without(&[&a, &b], kind, !compared.contains('/'), Metric::from_column(metric)?)
+        let [run_a, run_b] = sides.each_ref().map(|side| side.selected().next().expect("loading fails without a run"));
+        let mut rows = compare::compare_runs(run_a, run_b, self.margin, |kind, is_between_runs, metric| {
+            noise.floor_without(&[&a, &b], kind, is_between_runs, metric)
         });
+        let frame = compare::frame_of_runs(&rows)?;
+        rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
         let text = text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed));
         if let Some(path) = &self.plot {
             write_plot(
@@ -181,8 +185,7 @@ impl Compare {
             )?;
         }
         // Rows have a verdict each; the overall verdict is printed beside the table.
-        let answer =
-            Answer { frame: compare::frame_of_runs(&rows)?, text, beside: vec![text::compare::overall(&rows)] };
+        let answer = Answer { frame, text, beside: vec![text::compare::overall(&rows)] };
         self.with_conclusion(answer, &Conclusion::new(sides.each_ref(), &rows, self.margin)?)
     }
 
@@ -221,7 +224,7 @@ impl Compare {
         &self,
         a: (String, Selection),
         b: (String, Selection),
-        metrics: &[&'static str],
+        metrics: &[Metric],
         messages: &mut Messages,
     ) -> Result<Answer> {
         let folders = [&a.1, &b.1].map(|selection| results_folder(selection).ok()?.canonicalize().ok());
@@ -230,7 +233,9 @@ impl Compare {
         let sides = [&a.analysis, &b.analysis];
         let mut runs: [Vec<&RunAnalysis>; 2] = sides.map(|side| side.selected().collect());
         runs.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.name()));
-        let compared = sets::compare_sets(&a, &b, metrics, self.margin)?;
+        let mut compared = sets::compare_sets(&a, &b, &metrics_of_data(metrics, &sets::USUAL), self.margin)?;
+        let frame = CompareRow::frame(&compared.rows)?;
+        compared.rows.retain(|row| metrics.contains(&row.metric));
         let conclusion = Conclusion::new(sides, &compared.rows, self.margin)?;
         // Effects are not compared where the leader changed on one side only, but that is itself a difference.
         let elections = sides.map(|side| side.selected().any(RunAnalysis::has_leader_change));
@@ -272,7 +277,7 @@ impl Compare {
         if let Some(path) = &self.plot {
             write_plot(&compared.rows, (&a.name, &b.name), &runs, path)?;
         }
-        self.with_conclusion(Answer { frame: CompareRow::frame(&compared.rows)?, text, beside }, &conclusion)
+        self.with_conclusion(Answer { frame, text, beside }, &conclusion)
     }
 }
 

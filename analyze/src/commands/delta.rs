@@ -7,6 +7,7 @@ use crate::columns::DocumentedTable;
 use crate::effects::delta;
 use crate::grouped::Grouping;
 use crate::load::Selection;
+use crate::tables::metric::Metric;
 use crate::tables::table_row::Cells;
 use crate::{Messages, Result, text};
 
@@ -55,7 +56,7 @@ impl Query for Delta {
                  (such as during/before)",
                 &[&delta::DeltaRow::describe()],
             )
-            .with(&[("{metric}", &delta::METRICS)]),
+            .with(&[("{metric}", &delta::METRICS.map(Metric::column))]),
         ]
     }
 

@@ -14,7 +14,7 @@ pub(super) const HELP: &str = "\
 All times are measured from the injection of the fault. Clients count as affected when most requests of one kind to \
 one member fail or are slow (above their p95 before the fault). This must last at least 0.3 s, and longer \
 than it ever did before the fault. A member has noticed the fault when a symptom in its log or /metrics counters \
-exceeds its highest per-second rate before the fault. Both searches stop 1 s after the fault ends. `recovered` is \
+exceeds its highest per-second rate before the fault. Both searches stop 1 s after the fault ends. `throughput` is \
 when throughput returned to its earlier level.
 
 Symptoms in logs use the timestamps of the log lines. Counters are read once per second by default, so their symptoms \

@@ -30,13 +30,14 @@ A rule is QUANTITY OP LIMIT:
     PHASE   before, during, after (the fault), all; default all
     KIND    put, get, get_serializable, txn, delete, list, all; default all of these;
             lease, lock, watch, put_attempt etc. are not included in all
-    TIME    response, service, response_due; default response; for watch also delay
+    TIME    response (the default; also response_due) or service; for watch also delay
     METRIC  p50 p90 p95 p99 p99_9 mean max (ms), ops_per_s or throughput,
             count ok failed (for lease and lock: lost) unknown unsent,
             not_ok_share or error_rate;
             without PHASE or TIME, see `analyze recovery`:
-            recovery, first_write, backlog_drained, member.caught_up, response_p50_recovery,
-            response_p99_recovery, longest_gap, unavailable (s), ops_lost
+            recovery (of all clients), first_write, backlog_drained, member.caught_up,
+            throughput_recovery, response_p50_recovery, response_p99_recovery,
+            longest_gap, unavailable (s), ops_lost
     HEALTH  leader_changes, elections, leaderless_s;
             alerts, alerts.NAME (how often the application's alerts started firing);
             fsync.p99, commit.p99 (ms) on the slowest member; without PHASE, the higher of

@@ -8,6 +8,7 @@ use crate::effects::delta;
 use crate::effects::placement::{self, PlacementRow};
 use crate::load::Selection;
 use crate::model::{Analysis, Need, Needs};
+use crate::tables::metric::Metric;
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
 
@@ -49,7 +50,7 @@ impl Query for Placements {
                  client position, operation kind and comparison (such as during/before)",
                 &[&PlacementRow::describe()],
             )
-            .with(&[("{metric}", &placement::METRICS)]),
+            .with(&[("{metric}", &placement::METRICS.map(Metric::column))]),
         ]
     }
 

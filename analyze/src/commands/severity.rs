@@ -33,10 +33,10 @@ A point is marked `!` if a milder fault did more harm, and the gap between their
 /// The options of `analyze severity`.
 #[derive(Debug, Args)]
 pub struct Severity {
-    /// Metrics to show
+    /// Metrics to show [default: throughput, p50 and p99]
     ///
-    /// Use the column names of `analyze delta`. May be repeated.
-    #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics)]
+    /// Use the column names of `analyze delta`, such as response_due_p99_ms. May be repeated.
+    #[arg(long = "metric", value_name = "NAME", default_values_t = Self::default().metrics, hide_default_value = true)]
     pub metrics: Vec<String>,
     /// Show the fault strengths at which performance degrades
     ///
@@ -59,7 +59,13 @@ pub struct Severity {
 impl Default for Severity {
     fn default() -> Self {
         let (begins, certain) = USUAL_PERCENT;
-        Self { metrics: USUAL.map(String::from).to_vec(), crossings: false, begins, certain, wide: false }
+        Self {
+            metrics: USUAL.map(|metric| metric.to_string()).to_vec(),
+            crossings: false,
+            begins,
+            certain,
+            wide: false,
+        }
     }
 }
 
@@ -104,12 +110,17 @@ impl Query for Severity {
             ));
         }
         let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
+        let all_metrics = &super::metrics_of_data(metrics, &USUAL);
         let (frame, mut text) = if *crossings {
-            let rows = crossings::rows(&analysis, metrics, (*begins, *certain))?;
-            (CrossingRow::frame(&rows)?, text::severity::crossings(&rows, *wide)?)
+            let mut rows = crossings::rows(&analysis, all_metrics, (*begins, *certain))?;
+            let frame = CrossingRow::frame(&rows)?;
+            rows.retain(|row| metrics.contains(&row.curve.metric));
+            (frame, text::severity::crossings(&rows, *wide)?)
         } else {
-            let rows = severity::rows(&analysis, metrics)?;
-            (severity::frame(&rows)?, text::severity::table(&rows, *wide)?)
+            let mut rows = severity::rows(&analysis, all_metrics)?;
+            let frame = severity::frame(&rows)?;
+            rows.retain(|row| metrics.contains(&row.curve.metric));
+            (frame, text::severity::table(&rows, *wide)?)
         };
         if frame.height() == 0 {
             return Err(Error::nothing(NOTHING));

@@ -92,7 +92,7 @@ fn row(subject: &str, sweep: Option<&str>, rank: u64, finding: &Finding) -> Find
         value_max,
         at_least: level.map(Level::is_lower_bound),
         reference: finding.reference.as_ref().map(|reference| reference.value),
-        ratio: finding.ratio.map(|ratio| ratio.value),
+        ratio: finding.known_ratio().map(|ratio| ratio.value),
         ratio_low,
         ratio_high,
         runs: level.map_or(0, Level::runs) as u64,

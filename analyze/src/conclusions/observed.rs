@@ -15,8 +15,6 @@ use crate::tables::writes::is_write;
 /// A recovery that is censored at this share of the recording after the fault, or later, did not happen. An earlier
 /// one began, but was not recorded for long enough to count.
 const NEVER_SHARE: f64 = 0.9;
-/// A time without a write means something only if this many writes were due in it.
-const GAP_WRITES_MIN: f64 = 10.0;
 /// Older stale reads are named in the headline. Healthy followers lag by milliseconds.
 const STALE_MS_MIN: f64 = 200.0;
 /// The samples of a majority show an event up to this late.
@@ -35,6 +33,9 @@ pub(super) fn observe(run: &RunAnalysis, phase: Phase) -> Observations {
         && let Some(whole) = levels(run, Phase::All)
     {
         observations.set_failures(&whole);
+        if run.is_open_loop() {
+            observations.set_backlog(&whole);
+        }
     }
     observations.set(Quantity::WrongAnswers, wrong_answers(&results.checks));
     observations.set_other_clients(&results.other_clients, &run.info.members);
@@ -187,23 +188,15 @@ fn sampled(row: &CausesRow, quantity: Quantity, causes: &[CausesRow]) -> Option<
 }
 
 fn add_recovery(observations: &mut Observations, row: &RecoveryRow, run: &RunAnalysis) {
-    if let Some(gap_s) = row.levels.longest_gap_s.filter(|gap_s| gap_s.max(1.0) * writes_per_s(run) >= GAP_WRITES_MIN) {
-        let is_lower_bound = row.longest_gap_censored == Some(true) && gap_s >= 1.0;
-        let from_s = row.longest_gap_from_s.unwrap_or(0.0);
-        let periods = Period::spanning(&run.info.phases, &((from_s * 1e9) as i64..((from_s + gap_s) * 1e9) as i64));
-        observations
-            .set(Quantity::LongestGap, Some(Observation { is_lower_bound, periods, ..Observation::new(gap_s * 1e3) }));
+    if let Some((from_s, gap_s)) = row.longest_gap_from_s.zip(row.levels.longest_gap_s) {
+        let gap_ns = (from_s * 1e9).round() as i64..((from_s + gap_s) * 1e9).round() as i64;
+        observations.set_outage(&run.info.phases, gap_ns, row.longest_gap_censored == Some(true), writes_per_s(run));
     }
     let Some(recorded_s) = row.levels.observed_s else { return };
-    let others = [("watchers", row.watch_recovery), ("lease holders", row.lease_recovery)];
-    let others = others.into_iter().filter_map(|(clients, time)| Some((Some(clients), time?)));
-    // Requests come last, so that other clients are named only if they took longer.
-    let clients = Vec::from_iter(others.chain(row.clients.0.iter().map(|time| (None, *time))));
+    let clients = row.client_recoveries();
     let slowest = clients.iter().max_by(|(_, a), (_, b)| a.at_least_s().total_cmp(&b.at_least_s()));
     let slowest = slowest.and_then(|(name, _)| name.map(str::to_owned));
-    // Without a recovery of the requests, a quick one of the others would pass for it.
-    let is_known = !row.clients.0.is_empty() || clients.iter().any(|(_, time)| time.at_least_s() > 1.0);
-    let client_times = Vec::from_iter(clients.into_iter().map(|(_, time)| time).filter(|_| is_known));
+    let client_times = Vec::from_iter(clients.into_iter().map(|(_, time)| time));
 
     for (times, member, duration, never) in [
         (&client_times[..], slowest, Quantity::Recovery, Quantity::ClientsNotRecovered),
@@ -241,14 +234,14 @@ fn writes_per_s(run: &RunAnalysis) -> f64 {
 }
 
 pub(super) fn levels(run: &RunAnalysis, phase: Phase) -> Option<PhaseLevels> {
-    let row = run.results.summary.total(phase)?;
+    let row = run.results.summary.total(phase).filter(|row| row.length_s.is_some())?;
     Some(PhaseLevels {
-        length_s: row.length_s?,
         due: row.count,
         ok: row.ok,
         ops_per_s: row.ops_per_s,
-        waits: row.waits,
-        intervals: row.intervals,
+        ops_per_s_interval: row.intervals.ops_per_s,
+        backlog: row.backlog,
+        times: row.response_times,
         // Runs that are loaded only as references have none.
         reasons: run.results.failures.if_requested().map(|failures| failures.reasons(phase)).unwrap_or_default(),
         ..PhaseLevels::default()

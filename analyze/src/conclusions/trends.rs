@@ -151,7 +151,7 @@ table_row! {
         runs: u64, "count", "number of repeats";
         ops_per_s: Option<f64>, "ops/s", "acknowledged operations per second; geometric mean over the runs";
         not_ok_share: Option<f64>, "share", "share of operations that were not acknowledged";
-        response_p50_ms: Option<f64>, "ms", "median response time; a failed operation counts with the time until it failed";
+        response_p50_ms: Option<f64>, "ms", "median response time; as response_due_p50_ms of the summary";
         response_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
         cpu_cores: Option<f64>, "cores", "CPU time per second of all members together; null unless all reported it";
         memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; null unless all reported it";

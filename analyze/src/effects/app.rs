@@ -4,6 +4,7 @@ pub(crate) mod severity;
 
 use std::collections::BTreeSet;
 
+use findings::ResponseTimes;
 use findings::app::{AppSummary, AppTotals, Requests};
 use polars::prelude::*;
 use run_folder::phases::Phase;
@@ -49,6 +50,12 @@ table_row! {
             "time during which several copies of the application claimed to be active, in the worst run";
         overlap_censored: Option<bool>, "yes/no",
             "whether several copies of the application were active when recording ended, making overlap_s a lower bound";
+        response_due_p50_ms: Option<f64>, "ms", "median latency of all requests; those without success rank as the slowest";
+        response_due_p99_ms: Option<f64>, "ms", "99th percentile latency of all requests";
+        response_due_bound_from: Option<&'static str>, "text",
+            "lowest percentile, such as p99, that falls among requests without success. From it on, the value is a lower \
+             bound: the longest latency, or the application's deadline if that is longer";
+        response_times: ResponseTimes;
     }
 }
 
@@ -116,6 +123,7 @@ fn row(
     };
     let inactive_ns = totals.iter().filter_map(|totals| totals.inactive_ns).max();
     let overlap_ns = totals.iter().filter_map(|totals| totals.overlap_ns).max();
+    let response_times = requests.response_times();
     AppSummaryRow {
         run: run.map(str::to_owned),
         label: first.factors.label.clone(),
@@ -141,5 +149,9 @@ fn row(
         inactive_censored: inactive_ns.map(|_| totals.iter().any(|totals| totals.ends_inactive)),
         overlap_s: overlap_ns.map(seconds),
         overlap_censored: overlap_ns.map(|_| totals.iter().any(|totals| totals.ends_overlapping)),
+        response_due_p50_ms: response_times.percentile(0.5).map(|percentile| percentile.value),
+        response_due_p99_ms: response_times.percentile(0.99).map(|percentile| percentile.value),
+        response_due_bound_from: response_times.first_bound(),
+        response_times,
     }
 }

@@ -3,25 +3,19 @@
 pub mod differences;
 pub mod sets;
 
+use findings::{Against, Contrast, Estimate, Scale};
 use polars::prelude::*;
+use run_folder::phases::Phase;
 
-use super::delta::{IntervalKind, NOT_OK_SHARE};
-use crate::load::RunInfo;
-use crate::tables::NS_PER_S;
-use crate::tables::groups::{ALL_KINDS, measured_parts, place_of_kind};
-use crate::tables::summary::main_kind_of;
+use super::comparison::{Compared, Comparison, IntervalKind, Repeats};
+use crate::model::RunAnalysis;
+use crate::tables::metric::Metric;
+use crate::tables::summary::{SummaryRow, main_kind_of};
 use crate::tables::table_row::{Documented, TableRow, documented, named_enum, table_row};
-use run_folder::phases::{Phase, Phases};
-use stats::bootstrap::{self, Numbers, Random, Series};
 
-/// Columns of `operations` that the table reads.
-pub const COLUMNS_NEEDED: [&str; 4] = ["kind", "intended_ns", "end_ns", "outcome"];
-
-/// The numbers that are compared, in the order of [`Numbers`].
-pub const METRICS: [&str; 3] = ["ops_per_s", "response_p50_ms", "response_p99_ms"];
-
-/// Seed of the bootstrap, constant so that the same two runs always give the same intervals.
-const SEED: u64 = 1;
+/// The metrics by which two runs are compared.
+const METRICS: [Metric; 5] =
+    [Metric::Throughput, Metric::ACKNOWLEDGED[0], Metric::ACKNOWLEDGED[1], Metric::P50, Metric::P99];
 
 named_enum! {
     /// The result of a comparison.
@@ -53,98 +47,21 @@ impl Verdict {
     }
 }
 
-/// The operations of one run, by kind and phase, prepared for the bootstrap.
-pub struct Side {
-    run: String,
-    phases: Phases,
-    /// Kinds in their order, `all` last where there are several; with a series for each phase.
-    kinds: Vec<(String, Vec<(Phase, Series)>)>,
-}
-
-impl Side {
-    /// Prepares the operations of one run. `operations` has the columns [`COLUMNS_NEEDED`].
-    pub fn new(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Self> {
-        let phases = facts.phases;
-        let mut rows: Vec<(&str, Phase, i64, i64)> = Vec::new();
-        let mut kinds: Vec<&str> = Vec::new();
-        for operation in crate::tables::operations(operations)? {
-            if !kinds.contains(&operation.kind) {
-                kinds.push(operation.kind);
-            }
-            if operation.is_ok() {
-                let phase = phases.of(operation.intended_ns);
-                let at_ns = operation.intended_ns - start_ns(&phases, phase);
-                rows.push((operation.kind, phase, at_ns, operation.response_ns()));
-            }
-        }
-        kinds.sort_by_key(|kind| place_of_kind(kind));
-        if kinds.len() != 1 {
-            kinds.push(ALL_KINDS);
-        }
-        let series = |kind: &str, phase: Phase| {
-            let own = rows.iter().filter(|row| row.1 == phase && (kind == ALL_KINDS || row.0 == kind));
-            let length_ns = phases.length_s(phase).map_or(0, |length_s| (length_s * NS_PER_S as f64).round() as i64);
-            (phase, Series::new(own.map(|row| (row.2, row.3)), length_ns))
-        };
-        let of_kind =
-            |kind: &str| (kind.to_owned(), measured_parts(&phases).map(|phase| series(kind, phase)).collect());
-        Ok(Self { run: facts.run.clone(), phases, kinds: kinds.into_iter().map(of_kind).collect() })
-    }
-
-    fn series(&self, kind: &str, phase: Phase) -> Option<&Series> {
-        let (_, phases) = self.kinds.iter().find(|(known, _)| known == kind)?;
-        phases.iter().find(|(known, _)| *known == phase).map(|(_, series)| series)
-    }
-
-    fn has(&self, phase: Phase) -> bool {
-        self.phases.parts().contains(&phase)
-    }
-
-    /// Returns the numbers of a part, or their ratios to those of another one: as measured, and for each draw.
-    fn effect(&self, kind: &str, (changed, reference): Part, random: &mut Random) -> Option<Effect> {
-        let changed = self.series(kind, changed)?;
-        let Some(reference) = reference else {
-            return Some(Effect { measured: changed.numbers(), draws: changed.draws(random) });
-        };
-        let reference = self.series(kind, reference)?;
-        let ratios = |(changed, reference): (Numbers, Numbers)| -> Numbers {
-            std::array::from_fn(|at| Some(changed[at]? / reference[at].filter(|&before| before > 0.0)?))
-        };
-        let draws = changed.draws(random).and_then(|changed| Some(changed.into_iter().zip(reference.draws(random)?)));
-        let measured = ratios((changed.numbers(), reference.numbers()));
-        Some(Effect { measured, draws: draws.map(|pairs| pairs.map(ratios).collect()) })
-    }
-}
-
-/// Returns the beginning of a phase in nanoseconds after time 0.
-fn start_ns(phases: &Phases, phase: Phase) -> i64 {
-    match (phase, phases.window()) {
-        (Phase::During, Some(window)) => window.from_ns,
-        (Phase::After, Some(window)) => window.to_ns,
-        _ => 0,
-    }
-}
-
-struct Effect {
-    measured: Numbers,
-    draws: Option<Vec<Numbers>>,
-}
-
-/// A phase, and the one that it is compared with.
-type Part = (Phase, Option<Phase>);
-
-/// Returns the parts that two runs have in common, with their names.
-fn parts(a: &Side, b: &Side) -> Vec<(&'static str, Part)> {
-    let both = |phase: Phase| a.has(phase) && b.has(phase);
-    if both(Phase::Before) {
-        let relative = [
-            ("during/before", (Phase::During, Some(Phase::Before))),
-            ("after/before", (Phase::After, Some(Phase::Before))),
-        ];
-        return relative.into_iter().filter(|(_, (phase, _))| both(*phase)).collect();
-    }
-    let level = |phase: Phase| (phase.as_str(), (phase, None));
-    [Phase::During, Phase::All].into_iter().filter(|&phase| both(phase)).map(level).collect()
+/// Returns a run's effect in a phase with its logarithm: the ratio to the time before the fault, or the value itself.
+fn effect(
+    run: &RunAnalysis,
+    changed: &SummaryRow,
+    compared: Option<Compared>,
+    metric: Metric,
+) -> Option<(Estimate, Option<Contrast>)> {
+    let summary = &run.results.summary;
+    let Some(compared) = compared else {
+        let value = changed.estimate(metric)?;
+        return Some((value, Contrast::new(&[value.into()], Against::Nothing, Scale::Logarithm)));
+    };
+    let references = vec![summary.get(&changed.kind, Phase::Before)?];
+    let repeats = Repeats(vec![Comparison { run, group: &summary.group, compared, changed, references }]);
+    Some((repeats.estimate(metric)?, repeats.contrast(metric, Scale::Logarithm)))
 }
 
 table_row! {
@@ -160,7 +77,7 @@ table_row! {
         kind: String, "text", "operation kind, such as put";
         compared: &'static str, "text",
             "phases compared, such as during/before; a single phase if the row has absolute values";
-        metric: &'static str, "text", "metric, such as response_p99_ms";
+        metric: Metric, "text", "metric, such as response_due_p99_ms";
         runs_a: u64, "count", "runs in set A; those with a leader change have separate rows";
         runs_b: u64, "count", "runs in set B";
         lost_a: u64, "count", "runs in set A with no successful operations";
@@ -168,8 +85,8 @@ table_row! {
         leader_changes_a: u64, "count", "total leader changes in set A";
         leader_changes_b: u64, "count", "total leader changes in set B";
         effect_a: Option<f64>, "number",
-            "geometric mean of the metric in set A, absolute or relative to its no-fault value. Latencies exclude \
-             runs where every operation failed; throughput is null if only some runs failed completely";
+            "geometric mean of the metric in set A, absolute or relative to its no-fault value. response_* and service_* \
+             exclude runs where every operation failed; throughput is null if only some runs failed completely";
         effect_a_low: Option<f64>, "number", "lower 95 % confidence limit of effect_a, if available";
         effect_a_high: Option<f64>, "number", "upper 95 % confidence limit of effect_a";
         effect_b: Option<f64>, "number", "the metric in B, absolute or relative to its no-fault value";
@@ -191,7 +108,10 @@ table_row! {
         verdict: Verdict, "text",
             "whether A and B match: agree, differ (beyond both --margin and normal variation) or cannot tell";
         because: Option<String>, "text",
-            "reason for the verdict, if the difference is within normal variation or a run's operations all failed";
+            "reason for the verdict, if the difference is within normal variation, an effect is a lower bound, or a \
+             run's operations all failed";
+        effect_a_is_at_least: bool, "yes/no", "whether effect_a is a lower bound; ratio and difference are then null";
+        effect_b_is_at_least: bool, "yes/no", "the same for effect_b";
     }
 }
 
@@ -200,61 +120,100 @@ pub(crate) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "b", "text", "name of the second run's folder";
     "kind", "text", "operation kind, such as put";
     "compared", "text", "phases compared, such as during/before; a single phase if the row has absolute values";
-    "metric", "text", "ops_per_s, response_p50_ms or response_p99_ms";
+    "metric", "text", "ops_per_s, or p50 or p99 of response (acknowledged operations) or response_due (all)";
     "effect_a", "number", "the metric in A, absolute or relative to its no-fault value";
     "effect_b", "number", "the metric in B, absolute or relative to its no-fault value";
     "ratio", "factor", "effect_b / effect_a";
     "ratio_low", "factor", "lower end of the ratio's 95 % within-run interval (block bootstrap)";
-    "ratio_high", "factor", "upper 95 % confidence limit of the ratio; null if a phase is shorter than three seconds";
+    "ratio_high", "factor", "upper 95 % confidence limit of the ratio; null with too few seconds or operations";
     "margin", "factor", "largest B/A ratio treated as no change: --margin, or normal variation if larger";
     "verdict", "text", "whether the two runs match: agree, differ or cannot tell";
+    "effect_a_is_at_least", "yes/no", "whether effect_a is a lower bound; ratio is then null";
+    "effect_b_is_at_least", "yes/no", "the same for effect_b";
 };
 
 impl CompareRow {
     /// Whether the metric is a share, which is compared by difference.
     pub fn is_share(&self) -> bool {
-        self.metric == NOT_OK_SHARE
+        self.metric == Metric::NotOkShare
+    }
+
+    /// Withdraws what is unknown if the effect in A or in B is a lower bound. Such an effect never agrees with another,
+    /// and differs only from an exact one below it.
+    fn with_bounds(mut self, [is_bound_a, is_bound_b]: [bool; 2]) -> Self {
+        let because = match (is_bound_a, is_bound_b) {
+            (false, false) => return self,
+            (true, false) => "A is a lower bound",
+            (false, true) => "B is a lower bound",
+            (true, true) => "both are lower bounds",
+        };
+        let is_lower_side_bound = if self.effect_a < self.effect_b { is_bound_a } else { is_bound_b };
+        if is_lower_side_bound || self.verdict == Verdict::Agree {
+            self.verdict = Verdict::CannotTell;
+        }
+        Self {
+            effect_a_is_at_least: is_bound_a,
+            effect_b_is_at_least: is_bound_b,
+            effect_a_high: self.effect_a_high.filter(|_| !is_bound_a),
+            effect_b_high: self.effect_b_high.filter(|_| !is_bound_b),
+            difference: None,
+            difference_low: self.difference_low.filter(|_| !is_bound_a),
+            difference_high: self.difference_high.filter(|_| !is_bound_b),
+            ratio: None,
+            ratio_low: self.ratio_low.filter(|_| !is_bound_a),
+            ratio_high: self.ratio_high.filter(|_| !is_bound_b),
+            because: Some(because.to_owned()),
+            ..self
+        }
     }
 }
 
-/// Compares two runs, one row for each kind, part and metric that both have. Intervals are those of the block bootstrap
-/// of [`bootstrap`], *within the two runs*: they do not cover the variation between repeated recordings. The margin is
-/// `margin` or `noise(kind, compared, metric)`, whichever is larger.
+/// Compares two runs, one row for each kind, phase and metric that both have. Intervals are *within the two runs*: they do
+/// not cover the variation between repeats. The margin is `margin` or `noise(kind, is_between_runs, metric)`, whichever is
+/// larger.
 pub fn compare_runs(
-    a: &Side,
-    b: &Side,
+    a: &RunAnalysis,
+    b: &RunAnalysis,
     margin: f64,
-    noise: impl Fn(&str, &str, &str) -> Option<f64>,
+    noise: impl Fn(&str, bool, Metric) -> Option<f64>,
 ) -> Vec<CompareRow> {
-    let mut random = Random::new(SEED);
+    let have_before = [a, b].iter().all(|run| run.info.phases.parts().contains(&Phase::Before));
     let mut rows = Vec::new();
-    for (kind, _) in &a.kinds {
-        for (compared, part) in parts(a, b) {
-            let effects = (a.effect(kind, part, &mut random), b.effect(kind, part, &mut random));
-            let (Some(of_a), Some(of_b)) = effects else { continue };
-            for (at, metric) in METRICS.into_iter().enumerate() {
-                let unit = if part.1.is_none() && metric.ends_with("_ms") { 1e6 } else { 1.0 };
-                let ratio = |a: &Numbers, b: &Numbers| Some(b[at]? / a[at].filter(|&of_a| of_a > 0.0)?);
-                let draws = of_a.draws.as_ref().zip(of_b.draws.as_ref());
-                let interval = draws.and_then(|(a, b)| bootstrap::interval(a.iter().zip(b).map(|(a, b)| ratio(a, b))));
-                let margin = noise(kind, compared, metric).map_or(margin, |noise| noise.max(margin));
-                rows.push(CompareRow {
-                    a: a.run.clone(),
-                    b: b.run.clone(),
-                    kind: kind.clone(),
-                    compared,
-                    metric,
-                    effect_a: of_a.measured[at].map(|of_a| of_a / unit),
-                    effect_b: of_b.measured[at].map(|of_b| of_b / unit),
-                    ratio: ratio(&of_a.measured, &of_b.measured),
-                    ratio_low: interval.map(|(low, _)| low),
-                    ratio_high: interval.map(|(_, high)| high),
-                    interval: interval.map(|_| IntervalKind::WithinRun),
-                    margin,
-                    verdict: Verdict::of_ratio(interval, margin),
-                    ..CompareRow::default()
-                });
-            }
+    for row_a in a.summary_rows().filter(|row| row.is_of_mix()) {
+        let SummaryRow { kind, phase, .. } = row_a;
+        let compared = match (phase, have_before) {
+            _ if [a, b].iter().any(|run| !run.info.phases.parts().contains(phase)) => continue,
+            (Phase::During, true) => Some(Compared::DuringBefore),
+            (Phase::After, true) => Some(Compared::AfterBefore),
+            (Phase::During | Phase::All, false) => None,
+            _ => continue,
+        };
+        let Some(row_b) = b.results.summary.get(kind, *phase) else { continue };
+        for metric in METRICS {
+            let (effect_a, log_a) = effect(a, row_a, compared, metric).unzip();
+            let (effect_b, log_b) = effect(b, row_b, compared, metric).unzip();
+            let logs = log_a.flatten().zip(log_b.flatten()).and_then(|(a, b)| b.minus(&a).interval());
+            let interval = logs.map(|(low, high)| (low.exp(), high.exp()));
+            let margin = noise(kind, compared.is_none(), metric).map_or(margin, |noise| noise.max(margin));
+            let row = CompareRow {
+                a: a.name().to_owned(),
+                b: b.name().to_owned(),
+                kind: kind.clone(),
+                compared: compared.map_or(phase.as_str(), Compared::as_str),
+                metric,
+                effect_a: effect_a.map(|effect| effect.value),
+                effect_b: effect_b.map(|effect| effect.value),
+                ratio: effect_a.filter(|a| a.value > 0.0).zip(effect_b).map(|(a, b)| b.value / a.value),
+                ratio_low: interval.map(|(low, _)| low),
+                ratio_high: interval.map(|(_, high)| high),
+                interval: interval.map(|_| IntervalKind::WithinRun),
+                margin,
+                verdict: Verdict::of_ratio(interval, margin),
+                ..CompareRow::default()
+            };
+            rows.push(
+                row.with_bounds([effect_a, effect_b].map(|effect| effect.is_some_and(|effect| effect.is_lower_bound))),
+            );
         }
     }
     rows

@@ -1,15 +1,15 @@
 //! Pairs each phase of a run with its reference, and pools these pairs over repeats.
 
-use findings::{Against, Contrast, Scale};
+use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::{Bounded, mean};
 
 use crate::load::reading_order;
 use crate::model::{Analysis, RunAnalysis};
 use crate::tables::groups::place_of_kind;
-use crate::tables::metric::Metric;
+use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::summary::{Group, SummaryRow};
-use crate::tables::table_row::named_enum;
+use crate::tables::table_row::{named_enum, table_row};
 
 named_enum! {
     /// The two sides of a comparison.
@@ -37,6 +37,24 @@ impl IntervalKind {
     /// Returns what [`Contrast::interval`] covers.
     pub fn from_contrast(contrast: &Contrast) -> Option<Self> {
         contrast.spreads.as_ref().map(|_| Self::BetweenRun).or(contrast.within.map(|_| Self::WithinRun))
+    }
+}
+
+table_row! {
+    /// Which percentiles of repeats are lower bounds.
+    pub struct Bounds {
+        response_due_bound_from: Option<&'static str>, "text",
+            "lowest percentile, such as p99, that falls among unacknowledged operations in some run; otherwise null. \
+             From it on, values and ratios are lower bounds, and have no interval";
+    }
+}
+
+impl Bounds {
+    pub(super) fn new(repeats: &Repeats<'_>) -> Self {
+        let mut statistics = Statistic::ALL.into_iter();
+        let first =
+            statistics.find(|(_, statistic)| repeats.is_lower_bound(Metric::Latency(Time::ResponseDue, *statistic)));
+        Self { response_due_bound_from: first.map(|(name, _)| name) }
     }
 }
 
@@ -96,9 +114,22 @@ impl<'a> Comparison<'a> {
         self.changed.phase == Phase::All
     }
 
-    /// Whether requests were due and none was acknowledged.
-    pub(super) fn is_lost(&self) -> bool {
-        self.changed.count > 0 && self.changed.ok == 0
+    /// Whether a metric is 0 or missing, because nothing was acknowledged.
+    pub(super) fn is_lost(&self, metric: Metric) -> bool {
+        if metric == Metric::Throughput {
+            self.changed.ops_per_s == Some(0.0) && (self.changed.count > 0 || self.ratio(metric).is_some())
+        } else {
+            self.changed.count > 0 && self.changed.value(metric).is_none()
+        }
+    }
+
+    pub(super) fn is_lower_bound(&self, metric: Metric) -> bool {
+        self.changed.estimate(metric).is_some_and(|estimate| estimate.is_lower_bound)
+    }
+
+    /// Whether the reference is only a lower bound, with which nothing can be compared.
+    fn has_open_reference(&self, metric: Metric) -> bool {
+        self.references.iter().filter_map(|row| row.estimate(metric)).any(|estimate| estimate.is_lower_bound)
     }
 
     fn references_for(&self, metric: Metric) -> &[&'a SummaryRow] {
@@ -111,15 +142,18 @@ impl<'a> Comparison<'a> {
     }
 
     pub(super) fn ratio(&self, metric: Metric) -> Option<f64> {
-        let value = self.changed.value(metric).filter(|&value| value >= 0.0)?;
+        let value = self.changed.value(metric).filter(|&value| value >= 0.0 && !self.has_open_reference(metric))?;
         Some(value / self.reference(metric).filter(|&reference| reference > 0.0)?)
     }
 
     fn measure_references(&self, metric: Metric) -> Vec<Bounded> {
+        if self.has_open_reference(metric) {
+            return Vec::new();
+        }
         if self.is_among_baselines() {
             return Vec::from_iter(self.reference(metric).map(Bounded::from));
         }
-        self.references_for(metric).iter().filter_map(|row| row.measure(metric)).collect()
+        self.references_for(metric).iter().filter_map(|row| row.estimate(metric)).map(Bounded::from).collect()
     }
 }
 
@@ -181,9 +215,27 @@ impl<'a> Repeats<'a> {
         if scale == Scale::Logarithm { stats::geometric_mean(&numbers) } else { Some(mean(&numbers)) }
     }
 
+    /// Estimates the ratio of a metric to its reference; `None` if a repeat has none, or if only some are 0.
+    pub(super) fn estimate(&self, metric: Metric) -> Option<Estimate> {
+        let logs = self.contrast(metric, Scale::Logarithm).and_then(|contrast| contrast.interval());
+        let rows = self.0.iter().flat_map(|run| run.references.iter().chain([&run.changed]));
+        Some(Estimate {
+            value: self.mean(Scale::Logarithm, |run| run.ratio(metric))?,
+            interval: logs.map(|(low, high)| (low.exp(), high.exp())),
+            is_lower_bound: self.is_lower_bound(metric),
+            is_supported: rows.filter_map(|row| row.estimate(metric)).all(|estimate| estimate.is_supported),
+        })
+    }
+
+    /// Whether the metric is a lower bound in any repeat.
+    pub(super) fn is_lower_bound(&self, metric: Metric) -> bool {
+        self.0.iter().any(|run| run.is_lower_bound(metric))
+    }
+
     /// Estimates the effect on a metric; `None` if a repeat lacks it.
     pub(super) fn contrast(&self, metric: Metric, scale: Scale) -> Option<Contrast> {
-        let runs: Vec<Bounded> = self.0.iter().map(|repeat| repeat.changed.measure(metric)).collect::<Option<_>>()?;
+        let runs: Vec<Bounded> =
+            self.0.iter().map(|repeat| repeat.changed.estimate(metric).map(Bounded::from)).collect::<Option<_>>()?;
         let references: Vec<_> = self.0.iter().map(|repeat| repeat.measure_references(metric)).collect();
         let against = if self.share_references() { Against::Shared(&references) } else { Against::Paired(&references) };
         Contrast::new(&runs, against, scale)

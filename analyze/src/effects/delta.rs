@@ -27,31 +27,34 @@
 
 mod notes;
 mod rows;
-mod tail;
 
-pub use super::comparison::{Compared, IntervalKind};
+pub use super::comparison::{Bounds, Compared, IntervalKind};
 pub use notes::notes;
 pub use rows::{DeltaRow, Effect, by_label, by_repeats, by_run, frame_by_label, frame_by_run, group_count};
-pub use tail::{is_at_least, is_supported};
 
-/// The compared metrics: columns of the summary, and `not_ok_share`, the share of due operations that were not
-/// acknowledged.
-pub const METRICS: [&str; 14] = [
-    "ops_per_s",
-    "response_mean_ms",
-    "response_p50_ms",
-    "response_p90_ms",
-    "response_p95_ms",
-    "response_p99_ms",
-    "response_p99_9_ms",
-    "service_mean_ms",
-    "service_p50_ms",
-    "service_p90_ms",
-    "service_p95_ms",
-    "service_p99_ms",
-    "service_p99_9_ms",
-    NOT_OK_SHARE,
+use crate::tables::metric::Metric::{self, Latency};
+use crate::tables::metric::Statistic::{Mean, P50, P90, P95, P99, P99_9};
+use crate::tables::metric::Time::{Response, ResponseDue, Service};
+
+/// The compared metrics, in the order of their columns.
+pub const METRICS: [Metric; 19] = [
+    Metric::Throughput,
+    Latency(Response, Mean),
+    Latency(Response, P50),
+    Latency(Response, P90),
+    Latency(Response, P95),
+    Latency(Response, P99),
+    Latency(Response, P99_9),
+    Latency(Service, Mean),
+    Latency(Service, P50),
+    Latency(Service, P90),
+    Latency(Service, P95),
+    Latency(Service, P99),
+    Latency(Service, P99_9),
+    Metric::NotOkShare,
+    Latency(ResponseDue, P50),
+    Latency(ResponseDue, P90),
+    Latency(ResponseDue, P95),
+    Latency(ResponseDue, P99),
+    Latency(ResponseDue, P99_9),
 ];
-
-/// The one of [`METRICS`] that is a share and is compared by difference.
-pub const NOT_OK_SHARE: &str = "not_ok_share";

@@ -23,7 +23,7 @@ table_row! {
         leader_changes: u64, "count", "leader changes after the warm-up";
         phase: &'static str, "text", "before, during or after the fault; baseline for an entire run without a fault";
         ok: u64, "count", "acknowledged operations in the phase";
-        time: &'static str, "text", "latency type: response (from the scheduled start) or service (from sending)";
+        time: &'static str, "text", "latency type: response, service or response_due, as in the summary";
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
         value_ms: Option<f64>, "ms", "latency at the quantile; null if the phase has too few operations";
     }
@@ -36,13 +36,14 @@ table_row! {
         kind: String, "text", "operation kind, such as put";
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
         phase: &'static str, "text", "before, during or after the fault; baseline for entire runs without a fault";
-        time: &'static str, "text", "latency type: response (from the scheduled start) or service (from sending)";
+        time: &'static str, "text", "latency type: response, service or response_due, as in the summary";
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
         runs: u64, "count", "runs whose phase has enough operations for the quantile";
         ok: u64, "count", "acknowledged operations in the phase in all runs";
         value_ms: Option<f64>, "ms", "latency at the quantile, geometric mean over runs; null with too few operations";
         low_ms: Option<f64>, "ms", "lower 95 % confidence limit of the latency; null with fewer than two runs";
         high_ms: Option<f64>, "ms", "upper 95 % confidence limit of the latency";
+        is_at_least: bool, "yes/no", "whether the quantile falls among unacknowledged operations in some run";
     }
 }
 
@@ -66,15 +67,16 @@ pub const PHASES: [&str; 4] = ["baseline", "before", "during", "after"];
 
 /// Returns the latencies of the table, each with the names of its time and its quantile.
 fn metrics() -> impl Iterator<Item = (&'static str, &'static str, Metric)> {
-    [("response", Time::Response), ("service", Time::Service)].into_iter().flat_map(|(time_name, time)| {
-        let statistics = Statistic::ALL.into_iter().filter(|(name, _)| QUANTILES.contains(name));
-        statistics.map(move |(name, statistic)| (time_name, name, Metric::Latency(time, statistic)))
-    })
+    [("response", Time::Response), ("service", Time::Service), ("response_due", Time::ResponseDue)]
+        .into_iter()
+        .flat_map(|(time_name, time)| {
+            let statistics = Statistic::ALL.into_iter().filter(|(name, _)| QUANTILES.contains(name));
+            statistics.map(move |(name, statistic)| (time_name, name, Metric::Latency(time, statistic)))
+        })
 }
 
 fn supported_value(row: &SummaryRow, metric: Metric) -> Option<f64> {
-    let quantile = metric.quantile()?;
-    row.value(metric).filter(|_| stats::is_supported(row.ok as usize, quantile))
+    row.estimate(metric).filter(|estimate| estimate.is_supported).map(|estimate| estimate.value)
 }
 
 /// Returns the rows of a run's requests, each with its index in [`PHASES`].
@@ -135,7 +137,8 @@ fn pool(analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<LevelRow> {
     for ((kind, phase), rows) in cells {
         for (time, quantile, metric) in metrics() {
             let values: Vec<f64> = rows.iter().filter_map(|row| supported_value(row, metric)).collect();
-            let (low_ms, high_ms) = stats::ratio_interval(&values).unzip();
+            let is_at_least = rows.iter().filter_map(|row| row.estimate(metric)).any(|run| run.is_lower_bound);
+            let (low_ms, high_ms) = stats::ratio_interval(&values).filter(|_| !is_at_least).unzip();
             pooled.push(LevelRow {
                 label: runs[0].factors.label.clone(),
                 kind: kind.to_owned(),
@@ -148,6 +151,7 @@ fn pool(analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<LevelRow> {
                 value_ms: stats::geometric_mean(&values),
                 low_ms,
                 high_ms,
+                is_at_least,
             });
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use findings::NOISE_FLOOR_MIN;
+use findings::{Estimate, NOISE_FLOOR_MIN};
 
 use super::comparison::{Compared, Comparison, comparisons};
 use super::delta::METRICS;
@@ -20,12 +20,12 @@ impl<'a> Noise<'a> {
     /// Compares every baseline and null fault.
     pub fn new(analysis: &'a Analysis) -> Self {
         let mut factors: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        let metrics = METRICS.map(Metric::from_column);
         let undisturbed = analysis.runs().iter().filter(|run| run.is_undisturbed());
         for comparison in undisturbed.flat_map(|run| comparisons(analysis, run)) {
-            factors.entry(setting(&comparison)).or_default().extend(metrics.into_iter().filter_map(|metric| {
-                let ratio = comparison.ratio(metric?).filter(|&ratio| ratio > 0.0)?;
-                Some((comparison.run, metric?, ratio.ln().abs().exp()))
+            factors.entry(setting(&comparison)).or_default().extend(METRICS.into_iter().filter_map(|metric| {
+                let ratio =
+                    comparison.ratio(metric).filter(|&ratio| ratio > 0.0 && !comparison.is_lower_bound(metric))?;
+                Some((comparison.run, metric, ratio.ln().abs().exp()))
             }));
         }
         Self(factors)
@@ -54,7 +54,8 @@ fn setting<'a>(comparison: &Comparison<'a>) -> Setting<'a> {
     (&run.factors.cohort, &group.baseline, comparison.kind(), compared == Compared::DuringBaseline)
 }
 
-/// Whether a ratio is no further from 1 than the floor.
-pub(super) fn is_within(ratio: Option<f64>, floor: Option<f64>) -> Option<bool> {
-    Some(ratio?.ln().abs() <= floor?.ln())
+/// Whether a ratio is no further from 1 than the floor; unknown for a lower bound that is not above it.
+pub(super) fn is_within(ratio: Option<Estimate>, floor: Option<f64>) -> Option<bool> {
+    let (ratio, floor) = ratio.zip(floor)?;
+    (!ratio.is_lower_bound || ratio.value > floor).then(|| ratio.value.ln().abs() <= floor.ln())
 }

@@ -19,13 +19,21 @@ use super::comparison::{Compared, Comparison, IntervalKind, Repeats, comparisons
 use crate::load::{Listed, reading_order};
 use crate::model::Analysis;
 use crate::tables::group_by::{group_items, join_items, keys};
-use crate::tables::metric::Metric;
+use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::table_row::named_enum;
 
 pub use rows::{Placed, PlacedEffect, PlacementRow, TimesHealthy, rows};
 
 /// The metrics of the table.
-pub const METRICS: [&str; 5] = ["ops_per_s", "response_p50_ms", "response_p99_ms", "service_p50_ms", "service_p99_ms"];
+pub const METRICS: [Metric; 7] = [
+    Metric::Throughput,
+    Metric::ACKNOWLEDGED[0],
+    Metric::ACKNOWLEDGED[1],
+    Metric::Latency(Time::Service, Statistic::P50),
+    Metric::Latency(Time::Service, Statistic::P99),
+    Metric::P50,
+    Metric::P99,
+];
 
 named_enum! {
     /// Which members the clients of a run use, relative to its fault.
@@ -182,7 +190,7 @@ fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
     for runs in group_items(&placed, &keys)? {
         let placement = runs[0].1.clone();
         let repeats = Repeats::new(runs.into_iter().map(|(row, _)| row).collect());
-        let logs = METRICS.map(|name| repeats.contrast(Metric::from_column(name)?, Scale::Logarithm));
+        let logs = METRICS.map(|metric| repeats.contrast(metric, Scale::Logarithm));
         groups.push(Group {
             placement,
             setting: repeats.first().run.factors.cohort_anywhere_attached(),

@@ -19,7 +19,7 @@ use run_folder::manifest::Role;
 use run_folder::spec::{Direction, FaultSpec, Scope, SeverityScale};
 
 use super::comparison::{Comparison, Repeats, comparisons};
-use super::delta::{self, Compared, METRICS};
+use super::delta::{Compared, METRICS};
 use super::noise::Noise;
 use crate::load::Listed;
 use crate::model::Analysis;
@@ -29,11 +29,11 @@ use crate::tables::metric::Metric;
 pub use rows::{CurveName, SeverityRow, frame, rows};
 
 /// Default metrics.
-pub const USUAL: [&str; 3] = ["ops_per_s", "response_p50_ms", "response_p99_ms"];
+pub const USUAL: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
 
 /// Returns the metrics with a severity: throughput, and all times.
-pub fn metrics() -> impl Iterator<Item = &'static str> {
-    METRICS.into_iter().filter(|metric| *metric == USUAL[0] || metric.ends_with("_ms"))
+pub fn metrics() -> impl Iterator<Item = Metric> {
+    METRICS.into_iter().filter(|metric| *metric == Metric::Throughput || metric.is_latency())
 }
 
 /// The fault of a run, and its target.
@@ -95,7 +95,7 @@ struct Point {
     /// Absent where one of the runs has no ratio, or a ratio of 0, which has no logarithm: a made-up number in its
     /// place would determine the crossings.
     loss: Option<Contrast>,
-    /// Whether the loss is only a lower bound, see [`super::delta::is_at_least`].
+    /// Whether the loss is only a lower bound.
     is_bound: bool,
     /// Runs that acknowledged nothing.
     lost: usize,
@@ -176,8 +176,8 @@ fn place(fault_kind: &str, value: f64) -> f64 {
     if is_falling(fault_kind) { -value } else { value }
 }
 
-fn ratio(metric: &str, loss: f64) -> f64 {
-    if metric == USUAL[0] { (-loss).exp() } else { loss.exp() }
+fn ratio(metric: Metric, loss: f64) -> f64 {
+    if metric == Metric::Throughput { (-loss).exp() } else { loss.exp() }
 }
 
 fn percent(loss: f64) -> f64 {
@@ -202,7 +202,7 @@ impl OnCurve<'_> {
 }
 
 /// Builds the curves of the experiments in reading order; the metrics of a curve are neighbours.
-fn curves(analysis: &Analysis, metrics: &[&str]) -> PolarsResult<Vec<Curve>> {
+fn curves(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Curve>> {
     let mut runs = Vec::new();
     for run in analysis.selected().filter(|run| run.factors.role == Role::Experiment) {
         let Some((aim, value)) = Aim::of(&run.listed).zip(run.factors.value) else { continue };
@@ -227,7 +227,7 @@ fn curves(analysis: &Analysis, metrics: &[&str]) -> PolarsResult<Vec<Curve>> {
                 fault_unit: SeverityScale::of_kind(aim.fault_kind).map_or("", |scale| scale.unit),
             };
             let repeats = runs.chunk_by(|a, b| a.by_severity(b).is_eq());
-            curves.push(Curve { name, points: repeats.filter_map(|runs| point(runs, metric, &noise)).collect() });
+            curves.push(Curve { name, points: repeats.map(|runs| point(runs, metric, &noise)).collect() });
         }
     }
     Ok(curves)
@@ -257,20 +257,17 @@ fn group_by_curve<'a, 'b>(runs: &'a [OnCurve<'b>]) -> PolarsResult<Vec<Vec<&'a O
     Ok(curves)
 }
 
-fn point<'a>(runs: &[&OnCurve<'a>], column: &str, noise: &Noise<'a>) -> Option<Point> {
-    let metric = Metric::from_column(column)?;
+fn point<'a>(runs: &[&OnCurve<'a>], metric: Metric, noise: &Noise<'a>) -> Point {
     let repeats = Repeats::new(runs.iter().map(|run| run.comparison.clone()).collect());
     let contrast = repeats.contrast(metric, Scale::Logarithm);
-    Some(Point {
+    Point {
         value: runs[0].value,
         runs: repeats.names(),
         leader_changes: repeats.leader_changes(),
         level: repeats.mean(Scale::Logarithm, |run| run.changed.value(metric)),
         loss: if metric == Metric::Throughput { contrast.map(Contrast::negate) } else { contrast },
-        is_bound: repeats.0.iter().any(|run| {
-            delta::is_at_least(column, run.changed.value(Metric::NotOkShare), run.reference(Metric::NotOkShare))
-        }),
-        lost: repeats.0.iter().filter(|run| run.is_lost()).count(),
+        is_bound: repeats.is_lower_bound(metric),
+        lost: repeats.0.iter().filter(|run| run.is_lost(metric)).count(),
         noise: noise.floor(repeats.first(), metric),
-    })
+    }
 }

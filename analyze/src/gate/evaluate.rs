@@ -13,6 +13,8 @@ mod health;
 mod recovery;
 mod requests;
 
+use findings::HeldBack;
+use findings::text::interference::describe_runs;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 
@@ -92,6 +94,8 @@ table_row! {
             "upper bound of the observed value if only a range is known, such as a histogram bucket";
         interference: Option<String>, "text",
             "load of other programs that may have distorted the runs or their baselines; it never changes the verdict";
+        held_back: Option<String>, "text",
+            "how the recorder's limit on requests in flight delayed requests, if it did; it never changes the verdict";
     }
 }
 
@@ -109,7 +113,7 @@ impl Rule {
 
 /// Returns what the rules need of the model.
 pub(crate) fn needs(rules: &[Rule]) -> Needs {
-    let mut needs = Needs::new(&[Need::MissingRuns, Need::Summary]);
+    let mut needs = Needs::new(&[Need::MissingRuns, Need::Summary, Need::HeldBack]);
     for rule in rules {
         let by_source = match rule.condition.quantity.source {
             Source::Summary(_) if matches!(rule.condition.limit, Limit::Relative { .. }) => Need::Intervals,
@@ -194,6 +198,7 @@ pub(crate) fn nothing(rule: &Rule, why: String) -> GateRow {
         verdict: Verdict::CannotTell,
         why: Some(why),
         interference: None,
+        held_back: None,
     }
 }
 
@@ -218,12 +223,17 @@ fn no_run(rule: &Rule, analysis: &Analysis) -> String {
 }
 
 fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> GateRow {
+    let mut used = group.to_vec();
+    if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
+        used.extend(analysis.all_baselines(group));
+    }
     let blank = GateRow {
         run: (rule.of == Of::Run).then(|| group[0].name().to_owned()),
         label: Some(group[0].factors.label.clone()),
         runs: group.len() as u64,
         leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
-        interference: describe_interference(rule, group, analysis),
+        interference: describe_runs(&Vec::from_iter(used.iter().map(|run| &run.listed.manifest)), "run"),
+        held_back: HeldBack::sum(used.iter().filter_map(|run| *run.results.held_back)).map(|held| held.to_string()),
         ..nothing(rule, String::new())
     };
     let judged = match rule.condition.quantity.source {
@@ -238,14 +248,6 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
         Some(gap) if row.verdict == Verdict::Pass => GateRow { verdict: Verdict::CannotTell, why: Some(gap), ..row },
         _ => row,
     }
-}
-
-fn describe_interference(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<String> {
-    let mut runs = group.to_vec();
-    if let Limit::Relative { to: Reference::Baseline, .. } = rule.condition.limit {
-        runs.extend(analysis.all_baselines(group));
-    }
-    findings::text::interference::describe_runs(&Vec::from_iter(runs.iter().map(|run| &run.listed.manifest)), "run")
 }
 
 /// Returns missing data that could change the result of a rule for these runs.
@@ -327,7 +329,9 @@ impl Pooled {
                 (Verdict::CannotTell, Some("no confidence interval could be computed from the repeats".to_owned()))
             }
             Verdict::Fail => {
-                (Verdict::Fail, (limit.0 > 0.0 && low > 0.0).then(|| how_far(op, low / limit.0, low < high)))
+                let excess = (limit.0 > 0.0 && low > 0.0).then(|| how_far(op, low / limit.0, low < high));
+                let cause = if high.is_finite() { String::new() } else { format!("; {}", self.why_inexact) };
+                (Verdict::Fail, excess.map(|excess| excess + &cause))
             }
             _ if doubt.is_some() => (Verdict::CannotTell, doubt),
             Verdict::Pass => (Verdict::Pass, None),
@@ -339,6 +343,7 @@ impl Pooled {
                 Some("the limit is inside the measured value's 95 % confidence interval".to_owned()),
             ),
         };
+        let (interval, kind) = self.interval.filter(|_| high.is_finite() && limit.1.is_finite()).unzip();
         let (observed_low, observed_high) = interval.unzip();
         GateRow {
             observed: Some(low),

@@ -84,6 +84,8 @@ pub(crate) enum Source {
 /// A number of [`crate::tables::recovery`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RecoveryMetric {
+    /// Throughput, latency, watchers and leases, as in the verdict.
+    Clients,
     Throughput,
     FirstWrite,
     P50,

@@ -35,5 +35,8 @@ pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping, bin_ns: i64) -> Result
             }),
         );
     }
+    selected.extend(
+        QUANTILES.map(|(name, fraction)| times.percentile_ms(runs, fraction).alias(format!("response_due_{name}_ms"))),
+    );
     Ok(times::merge(partials.lazy(), &keys, &[]).sort(keys, ascending()).select(selected).collect()?)
 }

@@ -4,9 +4,9 @@ use std::collections::HashMap;
 
 use polars::prelude::*;
 use run_folder::operation::{Kind, Outcome};
-use run_folder::phases::{Phase, Phases};
+use run_folder::phases::Phase;
 
-use super::expressions::{COUNTED_AS, ascending, columns, divide, is_counted_as, union};
+use super::expressions::{COUNTED_AS, RESPONSE_PHASE, ascending, columns, divide, is_counted_as, union};
 use super::times::{self, TIMES, Times};
 use super::{Grouping, PooledRun};
 use crate::Result;
@@ -15,12 +15,16 @@ use crate::tables::{ALL_KINDS, partition};
 
 /// Keys that the table has in any case.
 pub const KEYS: [&str; 2] = ["kind", "phase"];
+/// The [`RESPONSE_PHASE`] of a response that counts for no throughput.
+const NO_PHASE: u32 = Phase::ALL.len() as u32;
 
 /// Summarises the groups of a pool: a row for each group, kind and phase. Rows without operations are left out, except
 /// for whole runs and members.
 pub fn table(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<DataFrame> {
     let rows = with_empty_rows(runs, grouping)?;
     let has_operations = col("count").gt(lit(0)).or(col("in_flight").fill_null(lit(0)).gt(lit(0)));
+    // With a condition, as on the phase, responses in another phase would make a row that was not asked for.
+    let has_operations = has_operations.or(lit(grouping.condition.is_none()).and(col("ops_per_s").gt(lit(0.0))));
     let keeps_empty = grouping.condition.is_none() && matches!(grouping.key_columns(&KEYS)[..], [] | ["member"]);
     Ok(if keeps_empty { rows } else { rows.filter(has_operations) }.collect()?)
 }
@@ -32,7 +36,7 @@ fn with_empty_rows(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<LazyFr
     let mut selected = columns(&grouping.key_columns(&KEYS));
     selected.extend(columns(&["kind", "phase", "length_s", "count", "ok", "failed", "unknown", "unsent"]));
     selected.push(when(is_edge.clone()).then(lit(NULL)).otherwise(col("in_flight")).alias("in_flight"));
-    selected.push(when(is_edge).then(lit(NULL)).otherwise(divide(col("ok_due"), col("length_s"))).alias("ops_per_s"));
+    selected.push(when(is_edge).then(lit(NULL)).otherwise(divide(col("arrived"), col("length_s"))).alias("ops_per_s"));
     for time in TIMES {
         selected.push(times.mean_ms(time).alias(format!("{time}_mean_ms")));
         selected.extend(
@@ -41,11 +45,8 @@ fn with_empty_rows(runs: &[PooledRun<'_>], grouping: &Grouping) -> Result<LazyFr
             }),
         );
     }
-    selected.extend(
-        quantiles()
-            .map(|(name, fraction)| times.quantile_ms("response", "count", lit(fraction)).alias(due_column(name))),
-    );
-    Ok(groups.select(selected).with_columns(lower_bounds(runs)))
+    selected.extend(quantiles().map(|(name, fraction)| times.percentile_ms(runs, fraction).alias(due_column(name))));
+    Ok(groups.select(selected).with_column(first_bound().alias("response_due_bound_from")))
 }
 
 fn due_column(quantile: &str) -> String {
@@ -56,35 +57,33 @@ fn quantiles() -> impl DoubleEndedIterator<Item = (&'static str, f64)> {
     stats::QUANTILES.into_iter().chain([("max", 1.0)])
 }
 
-/// Fills in a lower bound for the quantiles over all operations due whose rank is without an answer, and names the first.
-fn lower_bounds(runs: &[PooledRun<'_>]) -> Vec<Expr> {
-    // Older files do not contain the deadline; the slowest answer stands in for it.
-    let deadline_ms =
-        runs.iter().map(|run| run.info.deadline_ms).reduce(f64::min).filter(|&deadline_ms| deadline_ms > 0.0);
-    let bound_ms = deadline_ms.map_or_else(|| col("response_max_ms"), lit);
-    let bound_ms = when(col("count").gt(lit(0))).then(bound_ms).otherwise(lit(NULL));
-    let first_bound = quantiles().rev().fold(lit(NULL).cast(DataType::String), |later, (name, _)| {
-        when(col(due_column(name)).is_null()).then(lit(name)).otherwise(later)
-    });
-    let bound_from = when(bound_ms.clone().is_not_null()).then(first_bound).otherwise(lit(NULL));
-    let filled = quantiles().map(|(name, _)| col(due_column(name)).fill_null(bound_ms.clone()));
-    filled.chain([bound_from.alias("response_due_bound_from")]).collect()
+/// Names the lowest percentile that is a lower bound.
+fn first_bound() -> Expr {
+    quantiles().rev().fold(lit(NULL).cast(DataType::String), |later, (name, fraction)| {
+        let has_failed = times::rank(col("count"), lit(fraction)).gt_eq(col("ok").cast(DataType::Int64));
+        when(has_failed.and(col(due_column(name)).is_not_null())).then(lit(name)).otherwise(later)
+    })
 }
 
 /// Returns a row for each kind, phase and group in that order, totals included, with the columns of [`times::merge`],
-/// `length_s`, `in_flight`, and `ok_due`: the acknowledged operations that were due in the time of the phase.
+/// `length_s`, `in_flight`, and `arrived`: the acknowledgements in the time of the phase.
 pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) -> Result<(LazyFrame, Times)> {
     let own_keys = grouping.key_columns(&KEYS);
     let keys = [&own_keys[..], &KEYS].concat();
     let needed = [&times::COLUMNS_NEEDED[..], &KEYS].concat();
     let mut times = Times::default();
     let partials = grouping.read(runs, kinds, &needed, |operations, info| {
-        let overdue = [
-            outlasts_phase(info.phases).alias("in_flight"),
-            col("end_ns").gt(lit(info.phases.end_ns())).alias("in_flight_at_end"),
+        let phases = info.phases;
+        let timing = [
+            map_times(move |due_ns, end_ns| u32::from(phases.is_outlasted(due_ns, end_ns))).alias("in_flight"),
+            col("end_ns").gt(lit(phases.end_ns())).alias("in_flight_at_end"),
+            map_times(move |due_ns, end_ns| {
+                phases.response_phase(due_ns, end_ns).map_or(NO_PHASE, |phase| phase as u32)
+            })
+            .alias(RESPONSE_PHASE),
         ];
         let sums = ["in_flight", "in_flight_at_end"].map(|name| col(name).sum().cast(DataType::UInt64));
-        times.reduce(operations.with_columns(overdue), &keys, &sums)
+        times.reduce(operations.with_columns(timing), &[&keys[..], &[RESPONSE_PHASE]].concat(), &sums)
     })?;
     let kinds_found = partials.column("kind")?.unique()?;
     let kinds_of_mix: Vec<&str> = kinds_found.str()?.iter().flatten().filter(|kind| is_of_mix(kind)).collect();
@@ -94,7 +93,7 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
         let of_mix = rows.clone().filter(is_any("kind", kinds_of_mix));
         rows = union(vec![rows, of_mix.with_column(lit(ALL_KINDS).alias("kind"))])?;
     }
-    let merged = times::merge(rows, &keys, &[col("in_flight").sum(), col("ok_due").sum()]);
+    let merged = times::merge(rows, &keys, &[col("in_flight").sum(), col("arrived").sum()]);
     let order = [
         vec![position("kind", kind_order()), col("kind"), position("phase", Phase::ALL.map(Phase::as_str))],
         columns(&own_keys),
@@ -102,49 +101,58 @@ pub(super) fn groups(runs: &[PooledRun<'_>], grouping: &Grouping, kinds: Kinds) 
     Ok((merged.with_column(length_s(runs)).sort_by_exprs(order.concat(), ascending()), times))
 }
 
-/// Whether an operation was still in flight at the end of the phase in which it was due.
-fn outlasts_phase(phases: Phases) -> Expr {
-    let outlasts = move |times: &mut [Column]| {
-        let due_ns = times[0].i64()?.rechunk();
-        let ends_ns = times[1].i64()?.rechunk();
-        let operations = due_ns.cont_slice()?.iter().zip(ends_ns.cont_slice()?);
-        let flags = operations.map(|(&due_ns, &end_ns)| phases.is_outlasted(due_ns, end_ns));
-        Ok(BooleanChunked::from_iter_values(PlSmallStr::EMPTY, flags).into_column())
-    };
-    map_multiple(outlasts, [col("intended_ns"), col("end_ns")], |_, times| {
-        Ok(Field::new(times[0].name().clone(), DataType::Boolean))
-    })
+/// A number that follows from when an operation was due and when it ended.
+fn map_times(number: impl Fn(i64, i64) -> u32 + Send + Sync + 'static) -> Expr {
+    map_multiple(
+        move |times| {
+            let due_ns = times[0].i64()?.rechunk();
+            let ends_ns = times[1].i64()?.rechunk();
+            let operations = due_ns.cont_slice()?.iter().zip(ends_ns.cont_slice()?);
+            let numbers = operations.map(|(&due_ns, &end_ns)| number(due_ns, end_ns)).collect();
+            Ok(UInt32Chunked::from_vec(PlSmallStr::EMPTY, numbers).into_column())
+        },
+        [col("intended_ns"), col("end_ns")],
+        |_, times| Ok(Field::new(times[0].name().clone(), DataType::UInt32)),
+    )
 }
 
-/// Adds to partial rows: their copies for the phase `all`, and an empty row for each group and phase of the runs.
+/// Adds to partial rows: their responses in the phases of arrival, copies for the phase `all`, and an empty row for each
+/// group and phase of the runs.
 fn with_phase_totals(partials: LazyFrame, keys: &[&str], runs: &[PooledRun<'_>]) -> PolarsResult<LazyFrame> {
     let zero = lit(0_u64).cast(DataType::UInt64);
-    let partials = partials.with_column(ok_due("count"));
     let without_operations = [zero.clone().alias("count"), lit(NULL).cast(DataType::String).alias(COUNTED_AS)];
+    let phase_of_arrival = col(RESPONSE_PHASE).map(
+        |indices| {
+            let names = indices.u32()?.iter().map(|index| Some(Phase::ALL.get(index? as usize)?.as_str()));
+            Ok(names.collect::<StringChunked>().into_column())
+        },
+        |_, indices| Ok(Field::new(indices.name().clone(), DataType::String)),
+    );
+    let responses = (partials.clone().filter(is_counted_as(Outcome::Ok).and(col(RESPONSE_PHASE).neq(lit(NO_PHASE)))))
+        .with_columns([phase_of_arrival.alias("phase"), col("count").alias("arrived")])
+        .with_columns(
+            [&without_operations[..], &["in_flight", "in_flight_at_end"].map(|name| zero.clone().alias(name))].concat(),
+        );
+    let partials = union(vec![partials.with_column(zero.clone().alias("arrived")), responses])?.collect()?.lazy();
     let measured = [Phase::Before, Phase::During, Phase::After, Phase::Edge].map(Phase::as_str);
     let mut rows = vec![
         partials.clone(),
         (partials.clone().filter(is_any("phase", measured)))
             .with_columns([phase_column(Phase::All), col("in_flight_at_end").alias("in_flight")]),
-        // Operations that the fault caught in flight belong to the edge, but count for the rate of `before`.
+        // Operations that the fault caught belong to the edge, but were in flight at the end of `before`.
         (partials.clone().filter(is_phase(Phase::Edge).and(col("in_flight").gt(lit(0)))))
-            .with_columns([phase_column(Phase::Before), ok_due("in_flight")])
+            .with_column(phase_column(Phase::Before))
             .with_columns(without_operations.clone()),
     ];
     let phases = Phase::ALL.into_iter().filter(|&phase| runs.iter().any(|run| has_phase(run, phase)));
     let phases = df!("each_phase" => phases.map(Phase::as_str).collect::<Vec<_>>())?;
-    let empty = [col("each_phase").alias("phase"), zero.clone().alias("in_flight"), zero.clone().alias("ok_due")];
+    let empty = [col("each_phase").alias("phase"), zero.clone().alias("in_flight"), zero.clone().alias("arrived")];
     rows.push(
         (partials.unique_generic(Some(columns(keys)), UniqueKeepStrategy::Any).cross_join(phases.lazy(), None))
             .with_columns([&empty[..], &without_operations].concat())
             .drop(cols(["each_phase"])),
     );
     union(rows)
-}
-
-/// The column `ok_due`: `count` in rows of acknowledged operations, and 0 in the others.
-fn ok_due(count: &str) -> Expr {
-    when(is_counted_as(Outcome::Ok)).then(col(count)).otherwise(lit(0_u64).cast(DataType::UInt64)).alias("ok_due")
 }
 
 fn has_phase(run: &PooledRun<'_>, phase: Phase) -> bool {

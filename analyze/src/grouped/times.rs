@@ -6,10 +6,12 @@
 
 use std::sync::Arc;
 
+use findings::Estimate;
 use polars::prelude::*;
 use run_folder::operation::Outcome;
 use stats::sorted::Sorted;
 
+use super::PooledRun;
 use super::expressions::{columns, count_by_outcome, counts, divide_exactly, is_counted_as};
 
 /// The columns of `operations` that [`Times::reduce`] needs.
@@ -54,6 +56,23 @@ impl Times {
         divide_exactly(
             map_multiple(look_up, [col(time), rank(col(count), fraction)], |_, inputs| Ok(as_float(&inputs[0]))),
             1e6,
+        )
+    }
+
+    /// A percentile of the response times of all operations of these runs in milliseconds, or its lower bound.
+    pub(super) fn percentile_ms(&self, runs: &[PooledRun<'_>], quantile: f64) -> Expr {
+        let times = self.clone();
+        let deadline_ms = runs.iter().map(|run| run.info.deadline_ms).reduce(f64::min).unwrap_or(0.0);
+        map_multiple(
+            move |inputs| {
+                let rows = times.merged(&inputs[0])?.into_iter().zip(inputs[1].u64()?.iter());
+                let values = rows.map(|(ok_ns, due)| {
+                    Some(Estimate::percentile(&ok_ns, due? as usize, quantile, deadline_ms)?.value)
+                });
+                Ok(values.collect::<Float64Chunked>().into_column())
+            },
+            [col("response"), col("count")],
+            |_, inputs| Ok(as_float(&inputs[0])),
         )
     }
 

@@ -324,6 +324,7 @@ fn workload(duration_ms: Option<u64>, metadata: &Pairs, unknown: &mut Unknown) -
         keepalive_ms: None,
         keepalive_timeout_ms: None,
         sample_interval_ms: None,
+        has_default_concurrency: false,
         leases: None,
         lock: None,
         watchers: 0,

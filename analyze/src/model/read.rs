@@ -43,6 +43,7 @@ pub enum Need {
     Disks,
     /// The reasons and times of failures. It must follow the summary and the other clients.
     Failures,
+    HeldBack,
     Latency,
     MemberEvents,
     Members,
@@ -106,7 +107,7 @@ impl Needs {
     /// Requests everything that findings are computed from.
     pub fn for_findings(recovery: Rule) -> Self {
         use Need::*;
-        let clients = [App, ClientGroups, ResponseChecks, OtherClients, Failures, Recovery];
+        let clients = [App, ClientGroups, ResponseChecks, OtherClients, Failures, HeldBack, Recovery];
         let parts = [Need::EFFECTS, &clients, &[MissingRuns, Causes, MemberEvents, Resources]].concat();
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
     }
@@ -129,7 +130,9 @@ pub(super) fn read_selected(run: &Run, selected: &[Run], needs: &Needs) -> Resul
 pub(super) fn read_reference(run: &Run, needs: &Needs) -> Result<RunAnalysis> {
     use Need::*;
     let mut needs = needs.clone();
-    needs.parts.retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | ClientGroups | Disks));
+    needs
+        .parts
+        .retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | ClientGroups | Disks | HeldBack));
     Ok(RunAnalysis { is_selected: false, ..read(run, &[], &needs)? })
 }
 
@@ -214,7 +217,7 @@ impl Recording<'_> {
             }
             Need::Cdf => results.cdf = cdf::table(operations, info)?.into(),
             Need::Detection => {
-                let context = detection::Context { factors, leader_changes };
+                let context = detection::Context { factors, leader_changes, leader_losses: &leadership.changes };
                 results.detection = detection::row(operations, samples, compared, &context)?.into();
             }
             Need::Disks => {
@@ -226,6 +229,7 @@ impl Recording<'_> {
                     || *results.other_clients != Default::default();
                 results.failures = if has_any { run.failures(&info.phases)? } else { Failures::default() }.into();
             }
+            Need::HeldBack => results.held_back = run.held_back()?.into(),
             Need::ClientGroups => results.client_groups = collected::groups(operations, &run.listed, info)?.into(),
             Need::MemberEvents => {
                 results.member_events = MemberEvents::new(samples, &run.listed.faults, leadership, info)?.into();

@@ -1,5 +1,6 @@
 //! What the model keeps of one run.
 
+use findings::HeldBack;
 use findings::app::AppSummary;
 use findings::failures::Failures;
 use findings::groups::RunGroups;
@@ -78,6 +79,7 @@ pub struct Results {
     pub(crate) detection: Requested<DetectionRow>,
     pub(crate) failures: Requested<Failures>,
     pub(crate) fsyncs: Requested<Vec<DiskHistogram>>,
+    pub(crate) held_back: Requested<Option<HeldBack>>,
     pub(crate) latency: Requested<Vec<LatencyRow>>,
     pub(crate) member_events: Requested<MemberEvents>,
     pub(crate) members: Requested<MemberSeries>,

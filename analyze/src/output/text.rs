@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use polars::prelude::*;
 
-use crate::numbers::number;
+use crate::numbers::{number, number_or_bound};
 
 /// A column of a frame to show, and its heading.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -70,6 +70,13 @@ impl<R> RowsAsText<'_, R> {
     /// Adds a column of numbers with about four digits.
     pub fn number(self, heading: &str, cell: impl Fn(&R) -> Option<f64>) -> Self {
         self.right(heading, |row| cell(row).map_or(MISSING.to_owned(), number))
+    }
+
+    /// Adds a column of numbers, each with whether it is a lower bound.
+    pub fn bounded(self, heading: &str, cell: impl Fn(&R) -> Option<(f64, bool)>) -> Self {
+        self.right(heading, |row| {
+            cell(row).map_or(MISSING.to_owned(), |(value, is_bound)| number_or_bound(value, is_bound))
+        })
     }
 
     /// Adds a column of whole numbers.

@@ -7,12 +7,13 @@ use polars::prelude::DataFrame;
 use super::axis::{Axis, Tick, extent, factor_ticks, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREY, INK, Stroke, VERMILLION, text_width};
 use super::cdf::{self, Points, Scale};
+use super::distinct;
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
-use super::{distinct, metric_in_words};
 use crate::Result;
 use crate::effects::compare::{CompareRow, Verdict, main_rows, sets};
-use crate::effects::delta::{IntervalKind, NOT_OK_SHARE};
+use crate::effects::delta::IntervalKind;
+use crate::tables::metric::Metric;
 
 /// So wide every panel is at least; many make the picture wider.
 const PANEL_MIN: f64 = 130.0;
@@ -65,9 +66,9 @@ pub(crate) fn draw_svg(
         }
         for (at, metric) in metrics.iter().enumerate() {
             let from = left + at as f64 * (width + FIGURES + PANEL_GAP);
-            let axis = Axis { values: range(&rows, metric), pixels: (from, from + width) };
-            let ticks = if *metric == NOT_OK_SHARE { ticks_of_shares(&axis) } else { ticks(&axis) };
-            canvas.text((from + width / 2.0, top - 14.0), Anchor::Middle, PANEL_NAME, &metric_in_words(metric))?;
+            let axis = Axis { values: range(&rows, *metric), pixels: (from, from + width) };
+            let ticks = if *metric == Metric::NotOkShare { ticks_of_shares(&axis) } else { ticks(&axis) };
+            canvas.text((from + width / 2.0, top - 14.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             canvas.text((from + width + FIGURES / 2.0 + 4.0, top - 2.0), Anchor::Middle, FIGURE, "A → B")?;
             let effects = || {
                 let effects = rows.iter().zip(&places).flat_map(|(row, &y)| row.effects.iter().map(move |it| (it, y)));
@@ -78,7 +79,7 @@ pub(crate) fn draw_svg(
                 canvas.rectangle((from, y - ROW / 2.0), (to, y + ROW / 2.0), MARGIN_BAND, 1.0)?;
             }
             ratio_axis(canvas, &axis, &ticks, (top, bottom), &[bottom + 10.0])?;
-            let x_title = if *metric == NOT_OK_SHARE { "B − A (percentage points)" } else { "B / A" };
+            let x_title = if *metric == Metric::NotOkShare { "B − A (percentage points)" } else { "B / A" };
             canvas.text((from + width / 2.0, bottom + 28.0), Anchor::Middle, AXIS_TITLE, x_title)?;
             effects().try_for_each(|(effect, y)| effect.draw(canvas, &axis, y))?;
         }
@@ -95,7 +96,7 @@ struct Row {
 
 /// The ratio of two effects, as log10; of shares their difference, in percentage points.
 struct Effect {
-    metric: &'static str,
+    metric: Metric,
     related: Option<f64>,
     interval: Option<(f64, f64)>,
     is_within_run: bool,
@@ -141,7 +142,7 @@ fn rows(compared: &[CompareRow]) -> Vec<Row> {
 impl Row {
     fn described(&self) -> String {
         let effects = self.effects.iter().map(|effect| {
-            let is_share = effect.metric == NOT_OK_SHARE;
+            let is_share = effect.metric == Metric::NotOkShare;
             let number =
                 |place: f64| if is_share { format!("{place:.3}") } else { format!("{:.3}", 10_f64.powf(place)) };
             let interval =
@@ -226,12 +227,12 @@ fn add_legend(mut heading: Heading, compared: &[CompareRow], has_lines: bool) ->
 
 /// The range of a metric, no difference in its middle: every mark and margin, and of intervals a factor of three (of
 /// shares twenty percentage points) more.
-fn range(rows: &[Row], metric: &str) -> (f64, f64) {
+fn range(rows: &[Row], metric: Metric) -> (f64, f64) {
     let effects = || rows.iter().flat_map(|row| &row.effects).filter(|effect| effect.metric == metric);
     let most = |numbers: &mut dyn Iterator<Item = f64>| {
         numbers.filter(|number| number.is_finite()).map(f64::abs).fold(0.0, f64::max)
     };
-    let (least, beyond) = if metric == NOT_OK_SHARE { (1.5, 20.0) } else { (1.3_f64.log10(), 3_f64.log10()) };
+    let (least, beyond) = if metric == Metric::NotOkShare { (1.5, 20.0) } else { (1.3_f64.log10(), 3_f64.log10()) };
     let of_marks = most(&mut effects().flat_map(|effect| [effect.related.unwrap_or(0.0), effect.margin])).max(least);
     let of_ends = most(&mut effects().filter_map(|effect| effect.interval).flat_map(|(low, high)| [low, high]));
     let most = of_ends.min(of_marks + beyond).max(of_marks) * 1.06;
@@ -267,7 +268,8 @@ struct Overlay {
 
 fn overlays((a, b): (&[DataFrame], &[DataFrame])) -> Result<Vec<Overlay>> {
     let tables = a.iter().map(|table| (false, table)).chain(b.iter().map(|table| (true, table)));
-    let tables = tables.map(|(is_b, table)| Ok((is_b, cdf::rows(table, "response")?))).collect::<Result<Vec<_>>>()?;
+    let tables =
+        tables.map(|(is_b, table)| Ok((is_b, cdf::rows(table, "response_due")?))).collect::<Result<Vec<_>>>()?;
     let mut overlays: Vec<Overlay> = Vec::new();
     for phase in ["before", "during", "after", "all"] {
         let mut lines = Vec::new();

@@ -7,11 +7,12 @@ use run_folder::manifest::Role;
 
 use super::axis::{Axis, Tick, factor_ticks, ratio_range};
 use super::canvas::{Anchor, BLUE, Canvas, Font, GREEN, GREY, GRID, INK, VERMILLION, text_width};
+use super::counted;
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
-use super::{counted, metric_in_words};
 use crate::Result;
 use crate::effects::delta::{Compared, DeltaRow, IntervalKind};
+use crate::tables::metric::Metric;
 use crate::tables::summary::main_kind_of;
 
 const ROW: f64 = 24.0;
@@ -20,7 +21,7 @@ const PANEL_GAP: f64 = 26.0;
 const NAME: Font = Font::new(11.5, INK);
 const PANEL_NAME: Font = Font::new(13.0, INK).bold();
 /// Metrics that have a panel.
-const METRICS: [&str; 3] = ["ops_per_s", "response_p50_ms", "response_p99_ms"];
+const METRICS: [Metric; 3] = [Metric::Throughput, Metric::P50, Metric::P99];
 /// What is compared; its words in the key; its colour; and whether its dots are hollow.
 const COMPARED: [(Compared, &str, RGBColor, bool); 3] = [
     (Compared::DuringBefore, "during / before fault", VERMILLION, false),
@@ -56,7 +57,7 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) ->
         for (at, metric) in METRICS.into_iter().enumerate() {
             let from = left + at as f64 * (width + PANEL_GAP);
             let axis = Axis { values: range(&rows, at), pixels: (from, from + width) };
-            canvas.text((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric_in_words(metric))?;
+            canvas.text((from + width / 2.0, top - 26.0), Anchor::Middle, PANEL_NAME, &metric.title())?;
             rows.iter().zip(&places).try_for_each(|(row, &y)| row.noise(canvas, &axis, at, y))?;
             places.iter().try_for_each(|&y| canvas.line(&[(from, y), (from + width, y)], GRID, 1.0, 0.4))?;
             ratio_axis(canvas, &axis, &ticks(&axis), (top, bottom), &[top - 9.0, bottom + 10.0])?;
@@ -104,7 +105,7 @@ fn log10(ratio: Option<f64>) -> Option<f64> {
 }
 
 impl Effect {
-    fn of(row: &DeltaRow, runs: &[DeltaRow], metric: &str) -> Self {
+    fn of(row: &DeltaRow, runs: &[DeltaRow], metric: Metric) -> Self {
         let effect = row.effect(metric);
         let is_own =
             |run: &&DeltaRow| is_of_one_label(run, row) && run.compared == row.compared && run.kind == row.kind;
@@ -113,7 +114,7 @@ impl Effect {
             interval: effect.ratio_interval().map(|(low, high)| (low.log10(), high.log10())),
             is_within_run: row.interval == Some(IntervalKind::WithinRun),
             is_significant: effect.significant == Some(true),
-            is_lower_bound: row.is_at_least(metric),
+            is_lower_bound: effect.estimate.is_some_and(|ratio| ratio.is_lower_bound),
             noise: effect.noise.map(f64::log10),
             // Baselines are what the floor is made of.
             is_within: effect.within_noise == Some(true) || row.role == Role::Baseline,
@@ -197,7 +198,7 @@ impl<'a> Row<'a> {
                 }
             }
             canvas.dot((axis.at(ratio), y), 3.6, colour)?;
-            let (compared, metric) = (COMPARED[compared].0.as_str(), metric_in_words(METRICS[metric]));
+            let (compared, metric) = (COMPARED[compared].0.as_str(), METRICS[metric].title());
             let words = format!("{metric}, {compared}: ×{:.3}{}", 10_f64.powf(ratio), effect.described());
             canvas.hint_at((axis.at(ratio), y), &words);
             if is_hollow {
@@ -220,7 +221,7 @@ impl<'a> Row<'a> {
 
     fn described(&self) -> String {
         let mut words = format!("{}:", self.name);
-        for (at, name) in METRICS.map(metric_in_words).iter().enumerate() {
+        for (at, name) in METRICS.map(Metric::title).iter().enumerate() {
             for (compared, effect, ..) in self.lanes(at) {
                 let compared = COMPARED[compared].0.as_str();
                 words += &match effect.ratio {

@@ -2,6 +2,8 @@
 //!
 //! At a fixed rate, throughput alone stays flat until the cluster falls behind, however slow its responses get.
 
+use findings::flow::Backlog;
+
 use super::axis::{Axis, extent, linear_ticks, log_ms, log_ticks};
 use super::canvas::{Anchor, BLUE, Canvas, GREEN, INK, LineStyle, Stroke, VERMILLION, elided};
 use super::heading::{Heading, Swatch};
@@ -62,7 +64,8 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     let heading = heading
         .key(Swatch::Line(THROUGHPUT, THIN), "throughput")
         .key_if(has_failures, Swatch::Area(INK, FAILED_ALPHA), "failed or timed out")
-        .event_keys(runs);
+        .event_keys(runs)
+        .key_if(runs.iter().any(|run| !run.reelections_s.is_empty()), Swatch::Symbol("▼", GREEN), "leader re-elected");
     let mut groups = by_label(runs);
     groups.sort_by(|(_, a), (_, b)| a[0].factors.order_across_sweeps(&b[0].factors));
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
@@ -78,7 +81,11 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
     let layout = Sections::new(&titles, (left, heading.bottom()), Shape::Square, (time_range, latency_range));
 
     let notes = join_notes([
-        Some("Response times exclude failed requests. Each request is plotted at its scheduled start time."),
+        Some("Throughput counts responses when they arrive. Everything else is plotted when the request was due."),
+        has_failures.then_some("Failed requests count as the deadline."),
+        runs.iter()
+            .any(|run| run.backlog.is_some())
+            .then_some("Fell behind: requests answered, of those due, under the fault."),
         (groups.len() < runs.len()).then_some("One line per run."),
     ]);
     layout.draw(&heading, ("time (s)", None), &notes, |canvas, index, area, labelled| {
@@ -98,6 +105,12 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
             canvas.text((upper.left() + 4.0, upper.top() + 9.0), Anchor::Left, NOTE, &name)?;
         }
         draw_rates(canvas, &lower, group)?;
+        if let Some(backlog) = Backlog::mean(group.iter().filter_map(|run| run.backlog)) {
+            let behind = group.iter().filter(|run| run.backlog.is_some()).count();
+            let runs = if behind < group.len() { format!(" in {}", counted(behind, "run")) } else { String::new() };
+            let text = elided(&format!("fell behind{runs}: {backlog} a second"), NOTE, lower.right() - lower.left());
+            canvas.text((lower.left() + 4.0, divide + PANEL_GAP / 2.0), Anchor::Left, NOTE, &text)?;
+        }
         if labelled.y {
             upper.y_title(canvas, "response time (ms)")?;
             lower.y_title(canvas, "requests/s")?;
@@ -109,7 +122,7 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
 /// Returns whole decades around all drawn times, as log10 of milliseconds.
 fn latency_range(runs: &[Run]) -> (f64, f64) {
     let sides = runs.iter().flat_map(|run| &run.table.split).flat_map(|split| split.bins.iter().flatten());
-    let bins = runs.iter().flat_map(|run| &run.table.latency).chain(sides).map(LatencyRow::response);
+    let bins = runs.iter().flat_map(|run| &run.table.latency).chain(sides).map(LatencyRow::response_due);
     let (low, high) = extent(bins.flat_map(|bin| [bin.p50_ms, bin.p99_ms]).flatten().map(log_ms)).unwrap_or((0.5, 0.5));
     ((low - 0.05).floor(), (high + 0.05).ceil())
 }
@@ -143,10 +156,15 @@ fn draw_latency(canvas: &Canvas<'_>, panel: &Panel, group: &[&Run]) -> Result<()
         if let Some(sides) = &run.table.split {
             split::draw(canvas, panel, sides, alpha(group))?;
         }
-        // A bin without a response breaks the lines.
-        for bins in run.table.latency.split(|bin| bin.ok == 0).filter(|_| run.table.split.is_none()) {
+        // A bin without a request breaks the lines.
+        for bins in
+            run.table.latency.split(|bin| bin.response_due().p50_ms.is_none()).filter(|_| run.table.split.is_none())
+        {
             panel.line(canvas, &latency_steps(bins, |times| times.p50_ms), MEDIAN, alpha(group), THICK)?;
             panel.line(canvas, &latency_steps(bins, |times| times.p99_ms), P99, alpha(group), THIN)?;
+        }
+        for &at_s in &run.reelections_s {
+            panel.marker(canvas, at_s, GREEN)?;
         }
         for change in &run.leader_changes {
             panel.marker(canvas, change.at_s, INK)?;
@@ -154,7 +172,7 @@ fn draw_latency(canvas: &Canvas<'_>, panel: &Panel, group: &[&Run]) -> Result<()
     }
     let totals = group.iter().filter(|run| run.table.split.is_none());
     let hints = totals.flat_map(|run| &run.table.latency).filter_map(|bin| {
-        let times = bin.response();
+        let times = bin.response_due();
         Some((span_s(bin), format!("median {} ms, p99 {} ms", number(times.p50_ms?), number(times.p99_ms?))))
     });
     panel.hints(canvas, hints.chain(group.iter().flat_map(|run| &run.table.split).flat_map(split::hints)));
@@ -162,7 +180,7 @@ fn draw_latency(canvas: &Canvas<'_>, panel: &Panel, group: &[&Run]) -> Result<()
 }
 
 pub(super) fn latency_steps(bins: &[LatencyRow], quantile: fn(&Quantiles) -> Option<f64>) -> Vec<(f64, f64)> {
-    let values = bins.iter().filter_map(|bin| Some((span_s(bin), log_ms(quantile(bin.response())?))));
+    let values = bins.iter().filter_map(|bin| Some((span_s(bin), log_ms(quantile(bin.response_due())?))));
     values.flat_map(|((from_s, to_s), value)| [(from_s, value), (to_s, value)]).collect()
 }
 

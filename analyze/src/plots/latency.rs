@@ -12,6 +12,7 @@ use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{MANY_REPEATS, PlottedRun, by_label, compact_count, counted, grouped};
 use crate::Result;
 use crate::tables::latency::{LatencyRow, Quantiles, RepeatsRow};
+use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::summary::SummaryRow;
 
 const PLOT_HEIGHT: f64 = 400.0;
@@ -66,10 +67,13 @@ pub(crate) fn draw_svg(
 /// The quantiles in words.
 fn described(summary: &[SummaryRow]) -> String {
     let of_row = |row: &SummaryRow| {
-        let response = row.response();
-        let (p50, p99, max) = (response.p50_ms?, response.p99_ms?, response.max_ms?);
+        let [p50, p99, max] =
+            [Metric::P50, Metric::P99, Metric::Latency(Time::ResponseDue, Statistic::Max)].map(|metric| {
+                row.estimate(metric)
+                    .map(|time| format!("{}{:.3}", if time.is_lower_bound { "at least " } else { "" }, time.value))
+            });
         let (kind, phase) = (&row.kind, row.phase.as_str());
-        Some(format!(" {kind} {phase}: response p50 {p50:.3} ms, p99 {p99:.3} ms, max {max:.3} ms."))
+        Some(format!(" {kind} {phase}: response p50 {} ms, p99 {} ms, max {} ms.", p50?, p99?, max?))
     };
     summary.iter().filter_map(of_row).collect()
 }
@@ -80,6 +84,8 @@ struct Bin {
     to_s: f64,
     response: [f64; 5],
     service: [f64; 5],
+    /// The slowest acknowledged operation.
+    slowest: Option<f64>,
 }
 
 impl Bin {
@@ -102,7 +108,7 @@ const P90: usize = 2;
 const P99: usize = 3;
 const MAX: usize = 4;
 
-/// What is drawn of a run. Bins without an acknowledged operation break the bands.
+/// What is drawn of a run. Bins without an operation break the bands.
 pub(super) struct Bands {
     pieces: Vec<Vec<Bin>>,
     /// Middle of each bin with operations that were not acknowledged.
@@ -127,8 +133,15 @@ impl Bands {
                 bands.not_ok += not_ok;
             }
             match times.map(logs) {
-                [Some(response), Some(service)] => {
-                    let bin = Bin { from_s, to_s: from_s + length_s, response, service };
+                [acknowledged, service, Some(response)] => {
+                    // Failures alone must not set the service time apart.
+                    let service = service.zip(acknowledged).map_or(response, |(service, acknowledged)| {
+                        std::array::from_fn(|index| {
+                            if acknowledged[index] - service[index] > APART { service[index] } else { response[index] }
+                        })
+                    });
+                    let slowest = acknowledged.map(|times| times[MAX]);
+                    let bin = Bin { from_s, to_s: from_s + length_s, response, service, slowest };
                     bands.pieces.last_mut().expect("there is always a piece").push(bin);
                 }
                 _ => bands.pieces.push(Vec::new()),
@@ -152,9 +165,9 @@ impl Bands {
         ends.chain((self.not_ok > 0).then_some(self.deadline))
     }
 
-    /// The bin that holds the slowest operation of all.
-    fn slowest(&self) -> Option<&Bin> {
-        self.bins().max_by(|a, b| a.response[MAX].total_cmp(&b.response[MAX]))
+    /// The position of the slowest response.
+    fn slowest(&self) -> Option<(f64, f64)> {
+        self.bins().filter_map(|bin| Some((bin.middle_s(), bin.slowest?))).max_by(|a, b| a.1.total_cmp(&b.1))
     }
 
     pub(super) fn draw(&self, canvas: &Canvas<'_>, panel: &Panel, weight: f64) -> Result<()> {
@@ -172,8 +185,8 @@ impl Bands {
                 }
             }
         }
-        if let Some(bin) = self.slowest() {
-            canvas.dot(panel.at((bin.middle_s(), bin.response[MAX])), 2.6 * weight, BLUE)?;
+        if let Some(slowest) = self.slowest() {
+            canvas.dot(panel.at(slowest), 2.6 * weight, BLUE)?;
         }
         panel.hints(canvas, self.bins().map(|bin| ((bin.from_s, bin.to_s), bin.in_words())));
         self.draw_failures(canvas, panel, weight)
@@ -207,7 +220,7 @@ fn not_acknowledged(bands: &[Bands]) -> String {
     match bands.iter().map(|bands| bands.not_ok).sum::<u64>() {
         0 => String::new(),
         count => format!(
-            " Percentiles exclude {} that failed or timed out (×, drawn at the timeout).",
+            " ×: {} failed or timed out; percentiles count failures as the deadline.",
             counted(count as usize, "operation")
         ),
     }
@@ -235,8 +248,8 @@ fn one_panel(run: &Run, bands: &Bands, heading: &Heading) -> Result<String> {
         bands.draw(canvas, &panel, 1.0)?;
         panel.leader_changes(canvas, &run.leader_changes)?;
         if let Some(slowest) = bands.slowest() {
-            let (x, y) = panel.at((slowest.middle_s(), slowest.response[MAX]));
-            let text = format!("slowest: {} ms", milliseconds(slowest.response[MAX]));
+            let (x, y) = panel.at(slowest);
+            let text = format!("slowest response: {} ms", milliseconds(slowest.1));
             let is_left = x + text_width(&text, NOTE) + 8.0 > panel.right();
             let (x, anchor) = if is_left { (x - 7.0, Anchor::Right) } else { (x + 7.0, Anchor::Left) };
             canvas.text((x, y - 11.0), anchor, NOTE, &text)?;
@@ -253,7 +266,7 @@ fn small_multiples(runs: &[Run], bands: &[Bands], heading: &Heading) -> Result<S
     let left_top = (left_of(&y_ticks), heading.bottom());
     let layout = Sections::new(&titles, left_top, Shape::Flat, (x, y));
     let y_ticks = layout.readable(y_ticks);
-    let note = format!("n: acknowledged operations. Dot: slowest operation.{}", not_acknowledged(bands));
+    let note = format!("n: acknowledged operations. Dot: slowest response.{}", not_acknowledged(bands));
     layout.draw(heading, (X_TITLE, Some(Y_TITLE)), &note, |canvas, at, panel, labelled| {
         let run = &runs[at];
         if let Some(window) = run.window_s {

@@ -42,7 +42,11 @@ pub(crate) fn draw_timeline(
             panel.shade(canvas, window_s, 1.0)?;
         }
         panel.axes(canvas, &x_ticks, &log_ticks(y), BOTH_AXES)?;
-        canvas.text((2.0, top + 12.0), Anchor::Left, NAME, "response time, ms (thick line: median; grey: fault)")?;
+        canvas.text((2.0, top + 9.0), Anchor::Left, NAME, "response time, ms (thick line: median; grey: fault)")?;
+        if let Some(backlog) = run.backlog {
+            let text = format!("answered {backlog} a second");
+            canvas.text((panel.left() + 4.0, panel.top() - 5.0), Anchor::Left, TICK, &text)?;
+        }
         let Some((sides, legend)) = sides.zip(legend) else { return bands.draw(canvas, &panel, 1.0) };
         legend.draw_legend(canvas)?;
         panel.hints(canvas, split::hints(sides));

@@ -16,7 +16,7 @@ use crate::tables::summary::main_kind_of;
 
 const TITLES: (&str, Option<&str>) = ("percentile", Some("response time (ms)"));
 /// The time that is drawn.
-const TIME: &str = "response";
+const TIME: &str = "response_due";
 /// From this width of a panel on there is room for the values in numbers.
 const NUMBERS_FROM: f64 = 420.0;
 
@@ -71,7 +71,10 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
     let layout = Sections::new(&titles, (left_of(&y_ticks), heading.bottom()), Shape::Square, (x, y));
     let y_ticks = layout.readable(y_ticks);
     let notes = join_notes([
-        Some("Only acknowledged operations (n) are included. Percentiles with too few samples are omitted."),
+        Some("n: acknowledged operations. Percentiles with too few samples are omitted."),
+        levels()
+            .any(|level| level.is_lower_bound)
+            .then_some("≥: among failed operations, which count as the deadline."),
         has_cut.then_some("Arrows: interval extends beyond the axis."),
     ]);
     // A phase has one place in every panel, so that panels can be compared.
@@ -123,6 +126,7 @@ struct Level {
     value: f64,
     low: Option<f64>,
     high: Option<f64>,
+    is_lower_bound: bool,
 }
 
 fn place_of(phase: &str, quantile: &str) -> Option<(usize, usize)> {
@@ -143,6 +147,7 @@ impl Level {
             value: log_ms(row.value_ms?),
             low: row.low_ms.map(log_ms),
             high: row.high_ms.map(log_ms),
+            is_lower_bound: row.is_at_least,
         })
     }
 
@@ -160,6 +165,9 @@ impl Level {
             }
         }
         draw_mark(canvas, self.phase, (x, y))?;
+        if self.is_lower_bound {
+            canvas.text((x - 5.0, y), Anchor::Right, Font { colour, ..NOTE }, "≥")?;
+        }
         canvas.hint_at((x, y), &format!("{phase}: {}", self.in_words()));
         if panel.right() - panel.left() >= NUMBERS_FROM {
             let font = Font { colour: INK, ..NOTE };
@@ -169,7 +177,7 @@ impl Level {
     }
 
     fn in_words(&self) -> String {
-        in_words(self.quantile, self.value, self.low.zip(self.high))
+        in_words(self.quantile, self.value, self.low.zip(self.high)) + if self.is_lower_bound { " or more" } else { "" }
     }
 }
 

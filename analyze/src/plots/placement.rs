@@ -15,6 +15,7 @@ use crate::Result;
 use crate::effects::delta::IntervalKind;
 use crate::effects::placement::{Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
+use crate::tables::metric::Metric;
 use crate::text::placement::sentences;
 
 const ROW: f64 = 44.0;
@@ -99,7 +100,7 @@ fn draw_grid(canvas: &Canvas<'_>, grid: &Grid<'_>, ramp: &Ramp, (left, top): (f6
 fn draw_spot(
     canvas: &Canvas<'_>,
     spot: &Spot<'_>,
-    metric: &str,
+    metric: Metric,
     ramp: &Ramp,
     (from, to): ((f64, f64), (f64, f64)),
 ) -> Result<()> {
@@ -189,8 +190,8 @@ fn notes(grids: &[Grid<'_>]) -> String {
     } else {
         "Ranges: 95 % confidence intervals."
     };
-    let any = |is: fn(&Placed, &str) -> bool| {
-        grids.iter().flat_map(Grid::cells).any(|cell| METRICS.iter().any(|(metric, _)| is(cell, metric)))
+    let any = |is: fn(&Placed, Metric) -> bool| {
+        grids.iter().flat_map(Grid::cells).any(|cell| METRICS.into_iter().any(|(metric, _)| is(cell, metric)))
     };
     join_notes([
         Some(intervals),
@@ -205,7 +206,7 @@ fn described(grids: &[Grid<'_>], sentences: &[String], subject: &str) -> String 
     let of_cell = |grid: &Grid<'_>, row: &Row<'_>, at: usize, cell: &Placed| {
         let numbers: Vec<String> = METRICS
             .iter()
-            .map(|(metric, name)| match cell.effect(metric).ratio {
+            .map(|&(metric, name)| match cell.effect(metric).ratio {
                 Some(ratio) => {
                     format!("{name} {} {}", ratio_in_words(ratio), interval(cell, metric)).trim_end().to_owned()
                 }

@@ -14,6 +14,7 @@ use crate::Result;
 use crate::effects::delta::DeltaRow;
 use crate::effects::severity::SeverityRow;
 use crate::effects::severity::crossings::CrossingRow;
+use crate::tables::metric::Metric;
 
 pub(super) use panel::unit_in_words;
 
@@ -92,7 +93,7 @@ pub fn draw_svg(
     })
 }
 
-fn range(panels: &[Plotted<'_>], metric: &str) -> (f64, f64) {
+fn range(panels: &[Plotted<'_>], metric: Metric) -> (f64, f64) {
     let curves = || panels.iter().filter(|panel| panel.of.metric == metric).flat_map(|panel| &panel.curves);
     let points = || curves().flat_map(|curve| &curve.points);
     let ratios = points().flat_map(|point| std::iter::once(point.ratio).chain(point.runs.iter().copied()));

@@ -22,8 +22,8 @@ pub(super) fn add_keys(heading: Heading, names: &[String; 2]) -> Heading {
 
 pub(super) fn draw(canvas: &Canvas<'_>, panel: &Panel, split: &SplitLatency, alpha: f64) -> Result<()> {
     for (side, style) in split.bins.iter().zip(SIDES) {
-        // A bin without a response breaks the lines.
-        for bins in side.split(|bin| bin.ok == 0) {
+        // A bin without a request breaks the lines.
+        for bins in side.split(|bin| bin.response_due().p50_ms.is_none()) {
             panel.line(
                 canvas,
                 &latency_steps(bins, |times| times.p99_ms),
@@ -41,7 +41,7 @@ pub(super) fn draw(canvas: &Canvas<'_>, panel: &Panel, split: &SplitLatency, alp
 pub(super) fn hints(split: &SplitLatency) -> impl Iterator<Item = ((f64, f64), String)> {
     let bins = split.names.iter().zip(&split.bins).flat_map(|(name, bins)| bins.iter().map(move |bin| (name, bin)));
     bins.filter_map(|(name, bin)| {
-        let times = bin.response();
+        let times = bin.response_due();
         let text = format!("{name}: median {} ms, p99 {} ms", number(times.p50_ms?), number(times.p99_ms?));
         Some(((bin.from_s, bin.from_s + bin.length_s), text))
     })

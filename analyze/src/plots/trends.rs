@@ -14,7 +14,7 @@ use crate::Result;
 use crate::conclusions::trends::{Point, Trend};
 
 /// What is drawn against the strength of a fault, and against a setting.
-pub(crate) const BY_STRENGTH: [Quantity; 3] = [Quantity::Median, Quantity::P99, Quantity::Failed];
+pub(crate) const BY_STRENGTH: [Quantity; 4] = [Quantity::Median, Quantity::P99, Quantity::Throughput, Quantity::Failed];
 pub(crate) const BY_SETTING: [Quantity; 6] =
     [Quantity::Throughput, Quantity::Median, Quantity::P99, Quantity::Cpu, Quantity::PeakMemory, Quantity::Failed];
 /// More curves than colours cannot be told apart.

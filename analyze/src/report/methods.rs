@@ -17,11 +17,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("Phases", PHASES, &[]),
     ("When a fault starts and ends", PHASES, &["pub fn derive("]),
     ("Percentiles", QUANTILES, &[]),
-    (
-        "Percentiles when some operations got no response",
-        include_str!("../../stats/src/sorted.rs"),
-        &["pub fn censored_quantile("],
-    ),
+    ("Percentiles when some operations got no response", include_str!("../../findings/src/estimate.rs"), &[]),
     ("Fault effects, confidence intervals and normal variation", include_str!("../effects/delta.rs"), &[]),
     ("Confidence intervals between runs: Student's t", INTERVALS, &["pub fn student("]),
     ("Confidence intervals for comparisons with baselines: Welch's t", INTERVALS, &["pub fn welch("]),

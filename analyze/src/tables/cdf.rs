@@ -7,7 +7,6 @@ use super::table_row::{TableRow, table_row};
 use super::{groups, ms, stack};
 use crate::load::RunInfo;
 use run_folder::phases::Phase;
-use stats::Censored;
 
 /// Columns of `operations` that the table reads.
 pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
@@ -53,7 +52,7 @@ pub fn table(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<DataFrame>
             let sorted = if time == "service" { &group.service_ns } else { &group.response_ns };
             let count = if time == "response_due" { group.counts.due() as usize } else { sorted.len() };
             let row = |&fraction: &f64| {
-                let value = sorted.censored_quantile(count, fraction)?;
+                let rank = stats::nearest_rank(count, fraction)?;
                 Some(CdfRow {
                     run: facts.run.clone(),
                     label: facts.label.clone(),
@@ -62,7 +61,7 @@ pub fn table(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<DataFrame>
                     time,
                     operations: count as u64,
                     fraction,
-                    value_ms: if let Censored::Exact(value_ns) = value { Some(ms(value_ns)) } else { None },
+                    value_ms: sorted.at(rank).map(ms),
                 })
             };
             rows.extend(fractions.iter().filter(|&&q| stats::is_supported(count, q)).filter_map(row));

@@ -35,6 +35,7 @@ pub(crate) mod tests;
 use polars::prelude::*;
 use run_folder::leaders::LeaderChange;
 
+use super::leader_periods::{Change, Outcome};
 use super::recovery::{self, Rule, SinceInjection};
 use super::table_row::table_row;
 use super::{ms, seconds};
@@ -64,6 +65,8 @@ const LEADER_CHANGE: &str = "leader_change";
 pub struct Context<'a> {
     /// The run's factors.
     pub factors: &'a Factors,
+    /// Each loss of a leader, with what followed.
+    pub leader_losses: &'a [Change],
     /// Changes of leader from time 0 to the end of the workload.
     pub leader_changes: &'a [LeaderChange],
 }
@@ -105,6 +108,14 @@ table_row! {
             "lower bound of the recovery time, if the recording ended before recovery";
         recovered_why: Option<&'static str>, "text", "why no recovery time was measured";
         ..firsts: [FirstSign; "{sign}" in SIGNS];
+        ..winner: Winner;
+    }
+}
+
+table_row! {
+    /// Who won the first election under the fault.
+    pub struct Winner {
+        election_winner: Option<String>, "text", "winner of the election, even if it led before or won after the fault";
     }
 }
 
@@ -143,6 +154,13 @@ pub fn row(
     };
     let sign = earliest(&|_| true);
     let election = earliest(&|name| OF_ELECTIONS.contains(&name));
+    let winner = election.zip(window).and_then(|(_, window)| {
+        let won = context
+            .leader_losses
+            .iter()
+            .filter(|loss| loss.outcome == Outcome::Elected && loss.first_sign_ns < until_ns);
+        Some(won.filter_map(|loss| loss.new).find(|period| period.from_ns >= window.from_ns)?.leader)
+    });
     let breach = breach::first(operations, facts, until_ns)?;
     let (recovered_ns, bound_ns, recovered_why) = match recovery::since_injection(operations, facts, &Rule::default())?
     {
@@ -177,6 +195,7 @@ pub fn row(
         recovered_s: recovered_ns.and_then(since_s),
         recovered_lower_bound_s: bound_ns.and_then(since_s),
         recovered_why,
+        winner: Winner { election_winner: winner.and_then(member) },
         firsts: firsts.map(|first| FirstSign { s: first.and_then(|first| since_s(first.time_ns)) }),
     })
 }

@@ -1,12 +1,13 @@
 //! Computes latency over time: quantiles of service and response time in time bins.
 
-use findings::Split;
+use findings::{Estimate, Split};
 use polars::prelude::*;
 use run_folder::operation::Kind;
+use stats::sorted::{Sorted, Values};
 
 use super::repeats::{self, Repeats};
 use super::table_row::table_row;
-use super::{Counts, Operation, ms, seconds};
+use super::{Counts, Operation, seconds};
 use crate::load::RunInfo;
 
 /// Columns of `operations` that the table reads.
@@ -21,7 +22,7 @@ table_row! {
         length_s: f64, "s", "length of the time bin";
         ok: u64, "count", "acknowledged operations scheduled in the time bin";
         not_ok: u64, "count", "unacknowledged operations scheduled in the time bin";
-        ..times: [Quantiles; "{time}" in ["response", "service"]];
+        ..times: [Quantiles; "{time}" in ["response", "service", "response_due"]];
     }
 }
 
@@ -30,7 +31,8 @@ table_row! {
     #[derive(Copy)]
     pub struct Quantiles {
         min_ms as "{time}_min_ms": Option<f64>, "ms",
-            "latency of the fastest successful operation; null if the bin has none";
+            "shortest latency; null if the bin has none. response and service cover acknowledged operations. response_due \
+             covers all, and is the request timeout where it falls among the others";
         p50_ms as "{time}_p50_ms": Option<f64>, "ms", "median latency";
         p90_ms as "{time}_p90_ms": Option<f64>, "ms", "p90 latency";
         p99_ms as "{time}_p99_ms": Option<f64>, "ms", "p99 latency";
@@ -39,23 +41,18 @@ table_row! {
 }
 
 impl LatencyRow {
-    /// Returns end - intended.
-    pub fn response(&self) -> &Quantiles {
-        &self.times[0]
+    /// Returns the response times of all operations.
+    pub fn response_due(&self) -> &Quantiles {
+        &self.times[2]
     }
 }
 
 impl Quantiles {
-    fn of(mut times_ns: Vec<i64>) -> Self {
-        times_ns.sort_unstable();
-        let quantile = |q| stats::quantile(&times_ns, q).map(ms);
-        Self {
-            min_ms: quantile(0.0),
-            p50_ms: quantile(0.5),
-            p90_ms: quantile(0.9),
-            p99_ms: quantile(0.99),
-            max_ms: quantile(1.0),
-        }
+    /// Returns the quantiles of `count` operations, given the times of the acknowledged ones.
+    fn new(ok_ns: &Sorted, count: usize, deadline_ms: f64) -> Self {
+        let [min_ms, p50_ms, p90_ms, p99_ms, max_ms] = [0.0, 0.5, 0.9, 0.99, 1.0]
+            .map(|quantile| Some(Estimate::percentile(ok_ns, count, quantile, deadline_ms)?.value));
+        Self { min_ms, p50_ms, p90_ms, p99_ms, max_ms }
     }
 }
 
@@ -72,8 +69,8 @@ pub fn bin_ns(length_ns: i64, bins: usize) -> i64 {
 #[derive(Clone, Default)]
 struct Bin {
     counts: Counts,
-    response_ns: Vec<i64>,
-    service_ns: Vec<i64>,
+    response_ns: Values,
+    service_ns: Values,
 }
 
 /// Returns quantiles of latency in bins of `bin_ns` nanoseconds, from time 0 to the end of the workload. An operation
@@ -130,11 +127,16 @@ fn rows_where(
         bin.counts.add(operation.outcome);
         if operation.is_ok() {
             bin.response_ns.push(operation.response_ns());
-            bin.service_ns.extend(operation.start_ns.map(|_| operation.service_ns()));
+            if operation.start_ns.is_some() {
+                bin.service_ns.push(operation.service_ns());
+            }
         }
     }
     let row = |(at, Bin { counts, response_ns, service_ns }): (usize, Bin)| {
         let from_ns = at as i64 * bin_ns;
+        let [response_ns, service_ns] = [response_ns, service_ns].map(Sorted::new);
+        let times =
+            [(&response_ns, response_ns.len()), (&service_ns, service_ns.len()), (&response_ns, counts.due() as usize)];
         LatencyRow {
             run: facts.run.clone(),
             label: facts.label.clone(),
@@ -142,7 +144,7 @@ fn rows_where(
             length_s: seconds((end_ns - from_ns).min(bin_ns)),
             ok: counts.ok,
             not_ok: counts.due() - counts.ok,
-            times: [Quantiles::of(response_ns), Quantiles::of(service_ns)],
+            times: times.map(|(ok_ns, count)| Quantiles::new(ok_ns, count, facts.deadline_ms)),
         }
     };
     Ok(bins.into_iter().enumerate().map(row).collect())
@@ -155,15 +157,18 @@ table_row! {
         leader_changed: bool, "yes/no", "whether the leader changed in the runs of this row";
         from_s: f64, "s", "start of the time bin, from the end of the warm-up";
         runs: u64, "count", "runs that cover this time bin";
-        ..columns: [Repeats; "{column}" in ["response_p50_ms", "response_p99_ms", "response_max_ms", "not_ok"]];
+        ..columns: [Repeats; "{column}" in [
+            "response_p50_ms", "response_p99_ms", "response_max_ms", "not_ok",
+            "response_due_p50_ms", "response_due_p99_ms", "response_due_max_ms",
+        ]];
     }
 }
 
 /// Combines repeats bin by bin; all must have bins of one length.
 pub fn across(label: &str, leader_changed: bool, runs: &[&Vec<LatencyRow>]) -> Vec<RepeatsRow> {
     let values = |row: &LatencyRow| {
-        let Quantiles { p50_ms, p99_ms, max_ms, .. } = *row.response();
-        (row.from_s, [p50_ms, p99_ms, max_ms, Some(row.not_ok as f64)])
+        let [ok, _, due] = row.times;
+        (row.from_s, [ok.p50_ms, ok.p99_ms, ok.max_ms, Some(row.not_ok as f64), due.p50_ms, due.p99_ms, due.max_ms])
     };
     let found = repeats::across(runs.iter().flat_map(|rows| rows.iter()).map(values));
     let row = |(from_s, runs, columns)| RepeatsRow { label: label.to_owned(), leader_changed, from_s, runs, columns };

@@ -185,7 +185,8 @@ fn history(replies: &[StatusReply], members: usize, coverage: Coverage, replacem
     let mut is_open = false;
     // Highest term before the current period.
     let mut earlier_term = None;
-    for reply in replies {
+    let mut refuted = None;
+    for (index, reply) in replies.iter().enumerate() {
         let time_ns = reply.time_ns;
         seen[reply.member] = Some(reply);
         let current = leader_periods.last().map(|period| period.leader);
@@ -194,6 +195,14 @@ fn history(replies: &[StatusReply], members: usize, coverage: Coverage, replacem
             let voters = (0..members).filter(|member| member != replaced).map(|member| seen[member]);
             majority(&Vec::from_iter(voters), coverage.unsampled, current)
         });
+        // Old heartbeats can make others follow a member that no longer leads. One denial may just predate its election.
+        refuted = leader.filter(|&leader| {
+            let mut later = replies[index + 1..].iter().filter(|reply| reply.member == leader);
+            !(is_open && current == Some(leader))
+                && denies_leading(seen.get(leader).copied().flatten())
+                && (refuted == Some(leader) || denies_leading(later.next()))
+        });
+        let leader = leader.filter(|_| refuted.is_none());
         let is_unknown = leader.is_none() && !shows_no_leader(&seen, coverage);
         let was_unknown = unknown_ns.last().is_some_and(|unknown| unknown.1 == i64::MAX);
         if is_unknown {
@@ -240,6 +249,10 @@ fn history(replies: &[StatusReply], members: usize, coverage: Coverage, replacem
     close_last(&mut gaps, end_ns);
     close_last(&mut unknown_ns, end_ns);
     History { leader_periods, gaps, unknown_ns }
+}
+
+fn denies_leading(reply: Option<&StatusReply>) -> bool {
+    reply.is_some_and(|reply| reply.answer.is_some() && reply.names() != Some(reply.member))
 }
 
 /// Ends the last interval if it is still open.

@@ -1,16 +1,19 @@
 //! The numbers that a summary has for each kind of operation and phase.
 
-use findings::Scale;
+use std::fmt;
+
+use findings::{Estimate, Scale};
 use run_folder::operation::Outcome;
 use stats::QUANTILES;
-use stats::intervals::Bounded;
 
 use super::summary::SummaryRow;
+use super::table_row::cells_by;
 
 /// A number of a [`SummaryRow`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
 pub enum Metric {
-    /// Acknowledged operations per second.
+    /// Acknowledgements that arrived per second.
+    #[default]
     Throughput,
     /// The share of due operations that were not acknowledged.
     NotOkShare,
@@ -21,7 +24,7 @@ pub enum Metric {
 }
 
 /// How a latency is measured.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Time {
     /// From sending, over acknowledged operations.
     Service,
@@ -32,7 +35,7 @@ pub enum Time {
 }
 
 /// A statistic of latencies. The percentiles are in the order of [`QUANTILES`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[allow(missing_docs, reason = "the names say it")]
 pub enum Statistic {
     P50,
@@ -62,7 +65,60 @@ impl Statistic {
     }
 }
 
+cells_by!(|metric| metric.column(), Metric);
+
+impl fmt::Display for Metric {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(self.column())
+    }
+}
+
+/// Lists the columns of a time, in the order of [`Statistic`].
+macro_rules! latency_columns {
+    ($time:literal) => { latency_columns!($time: "p50", "p90", "p95", "p99", "p99_9", "max", "mean") };
+    ($time:literal: $($statistic:literal),*) => { [$(concat!($time, "_", $statistic, "_ms")),*] };
+}
+
 impl Metric {
+    /// The median of all requests.
+    pub const P50: Self = Self::Latency(Time::ResponseDue, Statistic::P50);
+    /// Their 90th percentile.
+    pub const P90: Self = Self::Latency(Time::ResponseDue, Statistic::P90);
+    /// Their 99th percentile.
+    pub const P99: Self = Self::Latency(Time::ResponseDue, Statistic::P99);
+    /// The median and p99 of acknowledged requests, which files have next to [`Self::P50`] and [`Self::P99`].
+    pub const ACKNOWLEDGED: [Self; 2] =
+        [Self::Latency(Time::Response, Statistic::P50), Self::Latency(Time::Response, Statistic::P99)];
+
+    /// Returns the name of its column.
+    pub fn column(self) -> &'static str {
+        match self {
+            Self::Throughput => "ops_per_s",
+            Self::NotOkShare => "not_ok_share",
+            Self::Count(outcome) => outcome.map_or("count", Outcome::as_str),
+            Self::Latency(Time::Service, statistic) => latency_columns!("service")[statistic as usize],
+            Self::Latency(Time::Response, statistic) => latency_columns!("response")[statistic as usize],
+            Self::Latency(Time::ResponseDue, statistic) => latency_columns!("response_due")[statistic as usize],
+        }
+    }
+
+    /// Returns its name in text and plots.
+    pub fn title(self) -> String {
+        match self {
+            Self::Throughput => "throughput".to_owned(),
+            Self::NotOkShare => "not acknowledged (%)".to_owned(),
+            Self::Count(_) => self.column().to_owned(),
+            Self::Latency(time, statistic) => {
+                let name = Statistic::ALL[statistic as usize].0.replace('_', ".");
+                match time {
+                    Time::Service => format!("service {name} of acknowledged"),
+                    Time::Response => format!("response {name} of acknowledged"),
+                    Time::ResponseDue => format!("response {name}"),
+                }
+            }
+        }
+    }
+
     /// Returns the rate, share or latency in a column such as `response_p99_ms`.
     pub fn from_column(column: &str) -> Option<Self> {
         const TIMES: [(&str, Time); 3] =
@@ -77,7 +133,7 @@ impl Metric {
         }
     }
 
-    /// Whether it is a latency, which a phase without acknowledged operations lacks.
+    /// Whether it is a latency.
     pub fn is_latency(self) -> bool {
         matches!(self, Self::Latency(..))
     }
@@ -122,10 +178,7 @@ impl SummaryRow {
             Metric::Count(Some(Outcome::Failed)) => Some(self.failed as f64),
             Metric::Count(Some(Outcome::Unknown)) => Some(self.unknown as f64),
             Metric::Count(Some(Outcome::Unsent)) => Some(self.unsent as f64),
-            Metric::Latency(Time::ResponseDue, statistic) => {
-                let due = &self.due;
-                [due.p50_ms, due.p90_ms, due.p95_ms, due.p99_ms, due.p99_9_ms, due.max_ms, None][statistic as usize]
-            }
+            Metric::Latency(Time::ResponseDue, _) => Some(self.estimate(metric)?.value),
             Metric::Latency(time, statistic) => {
                 let ok = if time == Time::Service { self.service() } else { self.response() };
                 [ok.p50_ms, ok.p90_ms, ok.p95_ms, ok.p99_ms, ok.p99_9_ms, ok.max_ms, ok.mean_ms][statistic as usize]
@@ -133,18 +186,33 @@ impl SummaryRow {
         }
     }
 
-    /// Returns a metric with its 95 % interval within the run.
-    pub fn measure(&self, metric: Metric) -> Option<Bounded> {
+    /// Returns a metric with its certainty. A percentile of acknowledged requests counts as a lower bound where the
+    /// percentile of all requests is one.
+    pub fn estimate(&self, metric: Metric) -> Option<Estimate> {
         let intervals = &self.intervals;
-        let interval = match metric {
-            Metric::Throughput => intervals.ops_per_s,
-            Metric::NotOkShare => intervals.not_ok_share,
-            Metric::Count(_) | Metric::Latency(Time::ResponseDue, _) | Metric::Latency(_, Statistic::Max) => None,
-            Metric::Latency(time, statistic) => {
-                let time = if time == Time::Service { &intervals.service } else { &intervals.response };
-                if statistic == Statistic::Mean { time.mean } else { time.quantiles[statistic as usize] }
-            }
+        let Metric::Latency(time, statistic) = metric else {
+            let interval = match metric {
+                Metric::Throughput => intervals.ops_per_s,
+                Metric::NotOkShare => intervals.not_ok_share,
+                _ => None,
+            };
+            return Some(Estimate { interval, ..Estimate::exact(self.value(metric)?) });
         };
-        Some(Bounded { value: self.value(metric)?, interval })
+        let overall = self.response_times.percentiles.get(statistic as usize).copied().flatten();
+        let intervals = match time {
+            Time::ResponseDue => return overall,
+            Time::Response => &intervals.response,
+            Time::Service => &intervals.service,
+        };
+        Some(Estimate {
+            value: self.value(metric)?,
+            interval: match statistic {
+                Statistic::Mean => intervals.mean,
+                Statistic::Max => None,
+                _ => intervals.quantiles[statistic as usize],
+            },
+            is_lower_bound: overall.is_some_and(|overall| overall.is_lower_bound),
+            is_supported: statistic.quantile().is_none_or(|quantile| stats::is_supported(self.ok as usize, quantile)),
+        })
     }
 }

@@ -1,8 +1,9 @@
 //! Summarises runs: one row for each run, kind of operation and phase.
 
-use findings::Waits;
 use findings::bootstrap::{Bootstrap, PhaseIntervals};
+use findings::flow::Backlog;
 use findings::summary::PhaseSummary;
+use findings::{Estimate, ResponseTimes};
 use polars::prelude::*;
 use run_folder::operation::Kind;
 
@@ -11,7 +12,6 @@ use super::table_row::{Cells, enum_cells, table_row};
 use super::{ALL_KINDS, KindDetail, fold_by_kind, ms};
 use crate::load::RunInfo;
 use run_folder::phases::Phase;
-use stats::Censored;
 use stats::sorted::Sorted;
 
 pub use super::groups::Parts;
@@ -19,7 +19,9 @@ pub use super::groups::Parts;
 enum_cells!(Phase);
 
 impl Cells for PhaseIntervals {}
-impl Cells for Waits {}
+impl Cells for ResponseTimes {}
+impl Cells for Option<Backlog> {}
+impl Cells for Option<Estimate> {}
 
 /// Columns of `operations` that the summary reads.
 pub const COLUMNS_NEEDED: [&str; 5] = groups::COLUMNS_NEEDED;
@@ -47,9 +49,10 @@ table_row! {
             "operations in flight when their phase ended; those in flight at injection belong to phase 'edge', where \
              this is null";
         ops_per_s: Option<f64>, "ops/s",
-            "acknowledged operations per second, by scheduled start; null near the fault's start or end (phase 'edge')";
+            "acknowledgements that arrived in the phase, per second; null in phase 'edge'";
         intervals: PhaseIntervals;
-        waits: Waits;
+        response_times: ResponseTimes;
+        backlog: Option<Backlog>;
         ..times: [Times; "{time}" in ["service", "response"]];
         ..due: DueTimes;
     }
@@ -78,7 +81,7 @@ table_row! {
             "median response time over all scheduled operations; those without a response rank as the slowest";
         p90_ms as "response_due_p90_ms": Option<f64>, "ms",
             "p90 response time over all scheduled operations. If over 10 % got no response, a lower bound: the \
-             request timeout if set, otherwise the slowest response";
+             request timeout, or the slowest response if that took longer";
         p95_ms as "response_due_p95_ms": Option<f64>, "ms", "p95 response time over all scheduled operations";
         p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time over all scheduled operations";
         p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "p99.9 response time over all scheduled operations";
@@ -107,6 +110,7 @@ impl Parts<'_> {
 
 fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> SummaryRow {
     let length_s = facts.phases.length_s(phase);
+    let response_times = group.response_times(facts.deadline_ms);
     SummaryRow {
         run: facts.run.clone(),
         label: facts.label.clone(),
@@ -118,12 +122,13 @@ fn row(kind: &KindKey, phase: Phase, group: &PhaseSummary, facts: &RunInfo) -> S
         failed: group.counts.failed,
         unknown: group.counts.unknown,
         unsent: group.counts.unsent,
-        in_flight: group.in_flight(phase),
-        ops_per_s: group.ops_per_s(&facts.phases, phase),
+        in_flight: group.flow.in_flight(phase),
+        ops_per_s: group.flow.ops_per_s(&facts.phases, phase),
         intervals: PhaseIntervals::default(),
-        waits: group.waits(),
+        response_times,
+        backlog: group.flow.backlog(&facts.phases, phase),
         times: [Times::of(&group.service_ns), Times::of(&group.response_ns)],
-        due: DueTimes::of(group, facts.deadline_ms),
+        due: DueTimes::new(&response_times),
     }
 }
 
@@ -181,9 +186,10 @@ impl Summary {
             bootstrap.add(tally, operation.timing())
         })?;
         for (kind, tally) in tallies {
-            for (phase, intervals) in bootstrap.intervals(&tally) {
+            for (phase, intervals) in bootstrap.intervals(&tally, info.deadline_ms) {
                 if let Some(row) = self.rows.iter_mut().find(|row| row.kind == kind && row.phase == phase) {
                     row.intervals = intervals;
+                    row.response_times = row.response_times.with_intervals(intervals.response_due);
                 }
             }
         }
@@ -242,19 +248,8 @@ impl DueTimes {
     /// Names of the columns, as `bound_from` has them.
     pub(crate) const NAMES: [&'static str; 6] = ["p50", "p90", "p95", "p99", "p99_9", "max"];
 
-    fn of(group: &PhaseSummary, deadline_ms: f64) -> Self {
-        // Older files do not contain the timeout. Operations without an answer rank above the slowest one with an
-        // answer.
-        let known_ms = Some(deadline_ms).filter(|&deadline_ms| deadline_ms > 0.0);
-        let bound_ms = known_ms.or_else(|| group.response_ns.max().map(ms));
-        let quantiles = [0.5, 0.9, 0.95, 0.99, 0.999, 1.0]
-            .map(|q| group.response_ns.censored_quantile(group.counts.due() as usize, q));
-        let is_bound = |value: &Option<Censored>| *value == Some(Censored::AtLeastDeadline) && bound_ms.is_some();
-        let [p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms] = quantiles.map(|value| match value? {
-            Censored::Exact(value_ns) => Some(ms(value_ns)),
-            Censored::AtLeastDeadline => bound_ms,
-        });
-        let bound_from = quantiles.iter().position(is_bound).map(|at| Self::NAMES[at]);
-        Self { p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms, bound_from }
+    fn new(times: &ResponseTimes) -> Self {
+        let [p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms] = times.percentiles.map(|found| Some(found?.value));
+        Self { p50_ms, p90_ms, p95_ms, p99_ms, p99_9_ms, max_ms, bound_from: times.first_bound() }
     }
 }

@@ -156,7 +156,7 @@ macro_rules! table_row {
                     for (at, name) in $names.iter().enumerate() {
                         let of_name = <$part as $crate::tables::table_row::Cells>::columns("", rows.clone().map(|row| &row.$parts[at]));
                         columns.extend(of_name.into_iter().map(|column| {
-                            let name = column.name().replace($placeholder, name);
+                            let name = column.name().replace($placeholder, &name.to_string());
                             column.with_name(name.into())
                         }));
                     }

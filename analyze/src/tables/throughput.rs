@@ -1,5 +1,6 @@
 //! Counts the operations that ended in each second of a run.
 
+use findings::flow::{Backlog, FlowCounter};
 use polars::prelude::*;
 
 use super::groups::measured_parts;
@@ -118,29 +119,33 @@ pub struct PhaseRate {
     /// Acknowledged operations per second of the phase, see [`super::summary`]; `None` where its length is not
     /// known.
     pub ops_per_s: Option<f64>,
+    /// How far the cluster fell behind, if it did.
+    pub backlog: Option<Backlog>,
 }
 
 /// Counts the operations of one run by phase, without the warm-up and the edges, the phase `all` last. Counts and rates
 /// are those of [`super::summary`].
 pub fn by_phase(operations: &DataFrame, facts: &RunInfo) -> PolarsResult<Vec<PhaseRate>> {
     let mut counts = [Counts::default(); Phase::ALL.len()];
-    let mut ok_at_edge = 0;
+    let mut flows = FlowCounter::default();
+    let phases = &facts.phases;
     for operation in super::operations(operations)? {
-        let phase = facts.phases.of_operation(operation.intended_ns, operation.end_ns);
-        counts[phase as usize].add(operation.outcome);
-        let was_before = facts.phases.of(operation.intended_ns) == Phase::Before;
-        ok_at_edge += u64::from(phase == Phase::Edge && was_before && operation.is_ok());
+        counts[phases.of_operation(operation.intended_ns, operation.end_ns) as usize].add(operation.outcome);
+        flows.add(phases, operation.timing());
     }
+    let mut flows = Phase::ALL.map(|phase| flows.get(phase));
     for part in [Phase::Before, Phase::During, Phase::After, Phase::Edge] {
-        let part = counts[part as usize];
-        counts[Phase::All as usize].merge(part);
+        let flow = flows[part as usize];
+        flows[Phase::All as usize].merge(&flow);
+        counts[Phase::All as usize].merge(counts[part as usize]);
     }
-    let rate = |phase| {
-        let Counts { ok, .. } = counts[phase as usize];
-        let ok_due = ok + if phase == Phase::Before { ok_at_edge } else { 0 };
-        let ops_per_s = facts.phases.length_s(phase).map(|length_s| ok_due as f64 / length_s);
-        PhaseRate { phase, due: counts[phase as usize].due(), ok, ops_per_s }
-    };
-    let parts = measured_parts(&facts.phases).filter(|&phase| phase != Phase::All);
-    Ok(parts.chain([Phase::All]).map(rate).collect())
+    let parts = measured_parts(phases).filter(|&phase| phase != Phase::All).chain([Phase::All]);
+    let rates = parts.map(|phase| PhaseRate {
+        phase,
+        due: counts[phase as usize].due(),
+        ok: counts[phase as usize].ok,
+        ops_per_s: flows[phase as usize].ops_per_s(phases, phase),
+        backlog: flows[phase as usize].backlog(phases, phase),
+    });
+    Ok(rates.collect())
 }

@@ -15,9 +15,9 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .under("requests")
         .count("slow", |row| row.too_slow)
         .under("requests")
-        .number("p50", |row| row.p50_ms)
+        .bounded("p50", |row| percentile(row, 0.5))
         .under("latency, ms")
-        .number("p99", |row| row.p99_ms)
+        .bounded("p99", |row| percentile(row, 0.99))
         .under("latency, ms")
         .number("max", |row| row.max_ms)
         .under("latency, ms")
@@ -28,7 +28,7 @@ pub(crate) fn table(rows: &[AppSummaryRow]) -> TextTable {
         .right("inactive", |row| duration(row.inactive_s, row.inactive_censored))
         .right("overlap", |row| duration(row.overlap_s, row.overlap_censored))
         .table();
-    text.note("slow requests also count as failed; p50 and p99 cover successful requests, including slow ones");
+    text.note("slow requests also count as failed; a percentile with >= falls among the requests without success");
     text.note(
         "inactive: time with no active application copy; overlap: time with several; >=: ongoing when the run \
          ended",
@@ -52,6 +52,10 @@ fn title(row: &AppSummaryRow) -> String {
         Some(run) => format!("{run}: {}", row.app),
         None => format!("{} ({}{changed}): {}", row.label, counted(row.runs as usize, "run"), row.app),
     }
+}
+
+fn percentile(row: &AppSummaryRow, quantile: f64) -> Option<(f64, bool)> {
+    row.response_times.percentile(quantile).map(|percentile| (percentile.value, percentile.is_lower_bound))
 }
 
 fn duration(time_s: Option<f64>, is_censored: Option<bool>) -> String {

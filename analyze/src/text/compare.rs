@@ -100,10 +100,10 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
     let mut text = TextTable::of_rows(compared)
         .text("kind", |row| row.kind.clone())
         .text("compared", |row| row.compared.to_owned())
-        .text("metric", |row| row.metric.to_owned())
-        .number("A", |row| row.effect_a)
+        .text("metric", |row| row.metric.to_string())
+        .bounded("A", |row| row.effect_a.map(|effect| (effect, row.effect_a_is_at_least)))
         .under("effect")
-        .number("B", |row| row.effect_b)
+        .bounded("B", |row| row.effect_b.map(|effect| (effect, row.effect_b_is_at_least)))
         .under("effect")
         .number("B/A", |row| row.ratio)
         .right("95 % within", interval)
@@ -121,6 +121,9 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
         "agree: the 95 % interval of B/A is entirely within the tolerance (margin); differ: it is entirely outside",
     );
     text.note("the intervals come from single runs and exclude run-to-run variation");
+    if compared.iter().any(|row| row.effect_a_is_at_least || row.effect_b_is_at_least) {
+        text.note(super::delta::NOTE_BOUND);
+    }
     text.note("");
     if differing.is_empty() {
         text.note("the runs have the same settings and environment, as far as recorded");

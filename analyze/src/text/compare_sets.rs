@@ -1,7 +1,7 @@
 //! Prints the comparison of two sets.
 
 use super::compare::{self, Related, points};
-use super::delta::percent;
+use super::delta::{NOTE_BOUND, percent};
 use super::differences;
 use crate::effects::compare::differences::Difference;
 use crate::effects::compare::sets::{Compared, Matched, name};
@@ -72,10 +72,11 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
         format!("{}{}", name(row, &rows), if has_changed { ", runs with a leader change" } else { "" })
     };
     let or_missing = |text: Option<String>| text.unwrap_or(MISSING.to_owned());
-    let effect = |row: &CompareRow, effect: Option<f64>| {
+    let effect = |row: &CompareRow, effect: Option<f64>, is_at_least: bool| {
         or_missing(effect.map(|effect| match row.is_share() {
             true if row.compared.contains('/') => points(effect),
             true => percent(effect),
+            false if is_at_least => format!(">= {}", words(effect)),
             false => words(effect),
         }))
     };
@@ -97,11 +98,11 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
     };
     let mut text = TextTable::of_groups(&rows, group)
         .text("compared", |row| row.compared.to_owned())
-        .text("metric", |row| row.metric.to_owned())
+        .text("metric", |row| if row.metric.is_latency() { row.metric.title() } else { row.metric.to_string() })
         .right("runs", |row| format!("{}, {}", row.runs_a, row.runs_b))
-        .right("A", |row| effect(row, row.effect_a))
+        .right("A", |row| effect(row, row.effect_a, row.effect_a_is_at_least))
         .under("effect")
-        .right("B", |row| effect(row, row.effect_b))
+        .right("B", |row| effect(row, row.effect_b, row.effect_b_is_at_least))
         .under("effect")
         .right("B/A", related)
         .right("95 %", interval)
@@ -123,6 +124,9 @@ fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextT
         "agree: the interval of B/A is within the tolerance (margin); differ: it is outside that and normal \
          variation",
     );
+    if rows.iter().any(|row| row.effect_a_is_at_least || row.effect_b_is_at_least) {
+        text.note(NOTE_BOUND);
+    }
     if rows.iter().any(CompareRow::is_share) {
         text.note("not_ok_share is compared as a difference (B - A), in percentage points");
     }

@@ -1,17 +1,21 @@
 //! Prints the effects.
 
+use findings::{Estimate, MARGIN};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use crate::effects::delta::{DeltaRow, Effect, IntervalKind, NOT_OK_SHARE, frame_by_label, frame_by_run};
+use crate::effects::delta::{Compared, DeltaRow, Effect, IntervalKind, frame_by_label, frame_by_run};
 use crate::numbers::ratio_in_words as ratio;
 use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable};
+use crate::tables::metric::Metric;
 use crate::tables::summary::main_kind_of;
 
 /// The metrics that fit into 120 characters.
-const SHOWN: [(&str, &str); 3] =
-    [("ops_per_s", "throughput"), ("response_p50_ms", "response p50"), ("response_p99_ms", "response p99")];
+const SHOWN: [(Metric, &str); 3] =
+    [(Metric::Throughput, "throughput"), (Metric::P50, "response p50"), (Metric::P99, "response p99")];
 
+pub(super) const NOTE_BOUND: &str =
+    ">=: lower bound; the percentile falls among operations that failed or timed out, which count as the deadline";
 pub(super) const NOTE_WITHIN_RUN: &str =
     "intervals in parentheses come from a single run; another run may fall outside them";
 
@@ -46,21 +50,21 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     }
     text.note("ratios are relative to no fault; * marks a significant change; not ok: unacknowledged operations");
     let lacks_interval = |row: &DeltaRow| {
-        let mut shown = SHOWN.iter().map(|(metric, _)| row.effect(metric));
+        let mut shown = SHOWN.into_iter().map(|(metric, _)| row.effect(metric));
         shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
     };
     if has_intervals && has(&lacks_interval) {
-        text.note("a dash means no interval: there is too little data, or the row compares baselines with each other");
+        text.note(
+            "a dash means no interval: too little data, a lower bound, or baselines that are compared with each other",
+        );
     }
     for row in rows.iter().filter(|row| (1..row.runs).contains(&row.runs_ok)) {
         text.note(&format!(
-            "{} {}: {} of {} runs had no successful operations, so there is no throughput ratio; latencies are from \
-             the other {}",
+            "{} {}: {} of {} runs had no successful operations",
             row.label,
             row.compared.as_str(),
             row.runs - row.runs_ok,
             row.runs,
-            row.runs_ok
         ));
     }
     if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
@@ -86,7 +90,7 @@ pub fn by_run(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
         text = text.count("ldr", |row| Some(row.leader_changes));
     }
     for (metric, heading) in SHOWN {
-        let above = format!("{heading}, {}", if metric.ends_with("_ms") { "ms" } else { "ops/s" });
+        let above = format!("{heading}, {}", if metric.is_latency() { "ms" } else { "ops/s" });
         text = text
             .number("from", |row| row.effect(metric).reference)
             .under(&above)
@@ -110,7 +114,7 @@ fn with_group<'a>(text: RowsAsText<'a, DeltaRow>, rows: &[DeltaRow]) -> RowsAsTe
 
 fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
     let main = main_kind_of(rows.iter().map(|row| row.kind.as_str()));
-    let floor = |(metric, heading): (&str, &str)| {
+    let floor = |(metric, heading): (Metric, &str)| {
         let of_main = rows.iter().filter(|row| row.kind == main);
         let floor = of_main.filter_map(|row| row.effect(metric).noise).reduce(f64::max)?;
         Some(format!("{heading} x{}", ratio(floor)))
@@ -120,8 +124,15 @@ fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
         true => "normal variation is unknown; to measure it, record matching runs without a fault".to_owned(),
         false => format!("~: within normal variation ({})", floors.join(", ")),
     });
-    let cells = rows.iter().flat_map(|row| SHOWN.iter().filter_map(|(metric, _)| marked_ratio(row, metric)));
+    let cells = rows.iter().flat_map(|row| SHOWN.into_iter().filter_map(|(metric, _)| marked_ratio(row, metric)));
     note_marks(text, &cells.collect::<Vec<_>>());
+    let has_backlog = rows.windows(2).any(|pair| {
+        let [during, after] = [0, 1].map(|index| pair[index].effect(Metric::Throughput).ratio.unwrap_or(1.0));
+        pair[1].compared == Compared::AfterBefore && during < 1.0 / MARGIN && after > MARGIN
+    });
+    if has_backlog {
+        text.note("at a fixed rate, higher throughput after a fault is a backlog that drains, not an improvement");
+    }
     if has_changes(rows) {
         text.note("ldr: number of leader changes during the runs");
     }
@@ -140,12 +151,10 @@ fn group(row: &DeltaRow, has_sweeps: bool) -> String {
     }
 }
 
-fn marked_ratio(row: &DeltaRow, metric: &str) -> Option<MarkedRatio> {
-    let Effect { ratio, within_noise, significant, .. } = row.effect(metric);
+fn marked_ratio(row: &DeltaRow, metric: Metric) -> Option<MarkedRatio> {
+    let Effect { estimate, within_noise, significant, .. } = row.effect(metric);
     Some(MarkedRatio {
-        value: ratio?,
-        is_at_least: row.is_at_least(metric),
-        is_supported: row.is_supported(metric),
+        estimate: estimate?,
         is_within_noise: within_noise == Some(true),
         is_significant: significant == Some(true),
     })
@@ -154,9 +163,7 @@ fn marked_ratio(row: &DeltaRow, metric: &str) -> Option<MarkedRatio> {
 /// A ratio with what its marks say about it.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct MarkedRatio {
-    pub(super) value: f64,
-    pub(super) is_at_least: bool,
-    pub(super) is_supported: bool,
+    pub(super) estimate: Estimate,
     pub(super) is_within_noise: bool,
     pub(super) is_significant: bool,
 }
@@ -166,32 +173,32 @@ impl MarkedRatio {
     pub(super) fn cell(marked: Option<Self>) -> String {
         let Some(marked) = marked else { return MISSING.to_owned() };
         let mark = match marked {
-            Self { is_supported: false, .. } => '?',
+            _ if !marked.estimate.is_supported => '?',
             Self { is_within_noise: true, .. } => '~',
             Self { is_significant: true, .. } => '*',
             _ => ' ',
         };
-        format!("{}{}{mark}", if marked.is_at_least { ">=" } else { "" }, ratio(marked.value))
+        format!("{}{}{mark}", if marked.estimate.is_lower_bound { ">=" } else { "" }, ratio(marked.estimate.value))
     }
 }
 
 pub(super) fn note_marks(text: &mut TextTable, ratios: &[MarkedRatio]) {
-    if ratios.iter().any(|ratio| ratio.is_at_least) {
-        text.note(">=: lower bound, because this percentile falls among operations that were not acknowledged");
+    if ratios.iter().any(|ratio| ratio.estimate.is_lower_bound) {
+        text.note(NOTE_BOUND);
     }
-    if ratios.iter().any(|ratio| !ratio.is_supported) {
+    if ratios.iter().any(|ratio| !ratio.estimate.is_supported) {
         text.note("?: too few operations for this percentile, so the slowest one is used");
     }
 }
 
-fn interval(row: &DeltaRow, metric: &str) -> Option<String> {
+fn interval(row: &DeltaRow, metric: Metric) -> Option<String> {
     let (low, high) = row.effect(metric).ratio_interval()?;
     let words = format!("{}..{}", end(low), end(high));
     Some(if row.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { format!("{words} ") })
 }
 
 fn lost(row: &DeltaRow) -> String {
-    row.effect(NOT_OK_SHARE).value.map_or(MISSING.to_owned(), percent)
+    row.effect(Metric::NotOkShare).value.map_or(MISSING.to_owned(), percent)
 }
 
 fn has_several<T: PartialEq>(rows: &[DeltaRow], of: fn(&DeltaRow) -> &T) -> bool {

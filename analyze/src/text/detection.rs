@@ -21,7 +21,7 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
     };
     let recovered = |row: &DetectionRow| match (row.recovered_s, row.recovered_lower_bound_s) {
         (None, Some(bound)) => format!("> {bound:.3}"),
-        (None, None) if row.recovered_why == Some(NOT_LOW) => "no dip".to_owned(),
+        (None, None) if row.recovered_why == Some(NOT_LOW) => "no lasting drop".to_owned(),
         (s, _) => seconds(s),
     };
     let mut text = TextTable::of_rows(detection)
@@ -39,10 +39,10 @@ pub(crate) fn table(detection: &[DetectionRow], wide: bool) -> PolarsResult<Text
         .under("member noticed")
         .right("after, s", |row| seconds(row.election_s))
         .under("election")
-        .text("won by", |row| or_missing(row.new_leader.as_deref()))
+        .text("won by", |row| or_missing(row.winner.election_winner.as_deref().or(row.new_leader.as_deref())))
         .under("election")
-        .right("after, s", recovered)
-        .under("recovered")
+        .right("back after, s", recovered)
+        .under("throughput")
         .table();
     text.note("after: seconds since the fault was injected; clients affected: most requests to a member were slow");
     text.note("member noticed = first symptom in its log or metrics; > means not recovered when the run ended");

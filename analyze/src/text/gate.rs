@@ -100,9 +100,9 @@ impl GateRow {
         if self.rule == self.text { format!("{}{of}", self.text) } else { format!("{}: {}{of}", self.rule, self.text) }
     }
 
-    /// Returns the explanation of the verdict, and the load that disturbed the runs.
+    /// Returns the explanation of the verdict, and what distorted the runs.
     fn remarks(&self) -> Vec<&str> {
-        [&self.why, &self.interference].into_iter().flatten().map(String::as_str).collect()
+        [&self.why, &self.interference, &self.held_back].into_iter().flatten().map(String::as_str).collect()
     }
 }
 
@@ -132,7 +132,8 @@ pub(crate) fn table(rows: &[GateRow]) -> TextTable {
             text.note(&format!("{}: {}{subject}: {why}", row.verdict.as_str(), row.rule));
         }
     }
-    let disturbed = rows.iter().filter_map(|row| Some((row.subject(), row.interference.as_ref()?)));
+    let disturbed =
+        rows.iter().flat_map(|row| row.interference.iter().chain(&row.held_back).map(|cause| (row.subject(), cause)));
     for (subject, load) in BTreeSet::from_iter(disturbed) {
         text.note(&format!("results may be distorted in {subject}: {load}"));
     }

@@ -9,11 +9,12 @@ use crate::effects::delta::{Compared, IntervalKind};
 use crate::effects::placement::{METRICS, Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
 use crate::output::text::{MISSING, TextTable};
+use crate::tables::metric::Metric;
 use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
 /// The times in the sentences and the printed table, with their names.
-const TIMES: [(&str, &str); 2] = [("response_p50_ms", "p50"), ("response_p99_ms", "p99")];
+const TIMES: [(Metric, &str); 2] = [(Metric::P50, "p50"), (Metric::P99, "p99")];
 
 /// Returns the printed table of [`crate::effects::placement::rows`]: ratios with their intervals, grouped by fault; all columns with
 /// `wide`.
@@ -36,7 +37,7 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
         .text("traffic", |row| row.traffic())
         .text("clients at", |row| row.attachment.to_string())
         .right("runs", |row| format!("{}{}", row.runs, if row.leader_changes > 0 { "†" } else { "" }))
-        .right("ratio", |row| MarkedRatio::cell(row.ratio("ops_per_s")))
+        .right("ratio", |row| MarkedRatio::cell(row.ratio(Metric::Throughput)))
         .under("throughput");
     for (metric, name) in TIMES {
         let above = format!("response {name}");
@@ -68,10 +69,10 @@ fn notes(text: &mut TextTable, rows: &[&Placed]) {
     if has(&|row| row.interval == Some(IntervalKind::WithinRun)) {
         text.note(delta::NOTE_WITHIN_RUN);
     }
-    let shown = ["ops_per_s"].into_iter().chain(TIMES.map(|(metric, _)| metric));
+    let shown = [Metric::Throughput].into_iter().chain(TIMES.map(|(metric, _)| metric));
     let ratios: Vec<MarkedRatio> =
         shown.flat_map(|metric| rows.iter().filter_map(move |row| row.ratio(metric))).collect();
-    if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.is_supported) {
+    if ratios.iter().any(|ratio| ratio.is_within_noise && ratio.estimate.is_supported) {
         text.note("~: within normal variation (the largest ratio in runs without a real fault)");
     }
     delta::note_marks(text, &ratios);
@@ -120,18 +121,16 @@ impl Placed {
         }
     }
 
-    fn ratio(&self, metric: &str) -> Option<MarkedRatio> {
+    fn ratio(&self, metric: Metric) -> Option<MarkedRatio> {
         let effect = self.effect(metric);
         Some(MarkedRatio {
-            value: effect.ratio?,
-            is_at_least: self.is_at_least(metric),
-            is_supported: self.is_supported(metric),
+            estimate: effect.estimate?,
             is_within_noise: effect.within_noise == Some(true),
             is_significant: false,
         })
     }
 
-    fn interval_in_words(&self, metric: &str) -> Option<String> {
+    fn interval_in_words(&self, metric: Metric) -> Option<String> {
         let (low, high) = self.effect(metric).ratio_interval()?;
         let words = format!("{}..{}", ratio_in_words(low), ratio_in_words(high));
         Some(if self.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { format!("{words} ") })

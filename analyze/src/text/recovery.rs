@@ -84,7 +84,9 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
         TextTable::of_rows(&main.rows).text("label", |row| row.label.clone()).count("runs", |row| Some(row.runs));
     let text = with_changes(text, &main, |row| row.leader_changes)
         .count("dip", |row| Some(row.dipped))
-        .right("came back", came_back);
+        .under("throughput")
+        .right("came back", came_back)
+        .under("throughput");
     let text = with_common(text, times, |row| &row.levels, |row| row.longest_gap_most_s.map(seconds));
     let mut text =
         with_other_clients(text, &main, |row| [row.watch_recovery.median, row.lease_recovery.median]).table();

@@ -7,6 +7,7 @@ use crate::effects::severity::crossings::{CrossingRow, Side};
 use crate::effects::severity::{CurveName, SeverityRow, frame, is_falling};
 use crate::numbers::ratio_in_words;
 use crate::output::text::{MISSING, TextTable};
+use crate::tables::metric::Metric;
 use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
@@ -20,7 +21,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     if wide {
         return TextTable::of_all(&frame(severity)?, "metric", severity.iter().map(group).collect());
     }
-    let mut metrics: PlIndexSet<&str> = severity.iter().map(|row| row.curve.metric).collect();
+    let mut metrics: PlIndexSet<Metric> = severity.iter().map(|row| row.curve.metric).collect();
     metrics.truncate(SHOWN_MAX);
     // Each point is found by its row of the first metric; the other metrics are looked up.
     let main = main_kind_of(severity.iter().map(|row| row.curve.kind.as_str()));
@@ -36,7 +37,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
             };
             severity.iter().find(is_same).and_then(of).unwrap_or(MISSING.to_owned())
         };
-        let above = heading_of(metric);
+        let above = metric.title();
         text = text.right("ratio", |row| cell(row, ratio)).under(&above);
         text = text.right("95 %", |row| cell(row, interval)).under(&above);
         text = text.right("lost", |row| cell(row, lost)).under(&above);
@@ -47,7 +48,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     );
     text.note("~ means within normal variation; ! means that a milder fault did clearly more harm");
     if severity.iter().any(|row| row.is_at_least) {
-        text.note(">=: lower bound, because latencies exclude operations that were not acknowledged");
+        text.note(super::delta::NOTE_BOUND);
     }
     if points.iter().any(|row| row.leader_changes > 0) {
         text.note("*: the leader changed in these runs, so they are excluded from the curve:");
@@ -111,7 +112,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         _ => MISSING.to_owned(),
     };
     let mut text = TextTable::of_groups(&rows, |(row, _)| group(row))
-        .text("metric", |(row, _)| heading_of(row.curve.metric))
+        .text("metric", |(row, _)| row.curve.metric.title())
         .right("at", |(begins, _)| begins.in_words())
         .under(&begins)
         .right("95 %", |(begins, _)| begins.interval_in_words())
@@ -129,7 +130,7 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
     text.note("at: interpolated fault strength that causes this loss; < or > means outside the tested range");
     for (row, certain) in &rows {
         let (curve, is_first) = (group(row), row.curve.metric == rows[0].0.curve.metric);
-        let of = format!("{curve}, {}", heading_of(row.curve.metric));
+        let of = format!("{curve}, {}", row.curve.metric.title());
         let mut note = |values: &[String], words: &dyn Fn(&str) -> String| {
             if !values.is_empty() {
                 text.note(&words(&row.curve.with_unit(&values.join(", "))));
@@ -225,13 +226,6 @@ fn target_in_words(target: &str) -> String {
         Some("leader" | "follower") => format!("the {target}"),
         Some("all") => target.replacen("all", "all members", 1),
         _ => target.to_owned(),
-    }
-}
-
-fn heading_of(metric: &str) -> String {
-    match metric {
-        "ops_per_s" => "throughput".to_owned(),
-        _ => metric.trim_end_matches("_ms").replacen('_', " ", 1).replace('_', "."),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use polars::prelude::*;
 
-use crate::numbers::number;
+use crate::numbers::number_or_bound;
 use crate::output::text::{Column as Shown, TextTable};
 use crate::tables::summary::DueTimes;
 
@@ -21,15 +21,15 @@ pub fn table(summary: &DataFrame, wide: bool) -> PolarsResult<TextTable> {
         Shown::new("ops_per_s", "ops/s"),
         Shown::new("service_p50_ms", "p50").under("service time"),
         Shown::new("service_p99_ms", "p99").under("service time"),
-        Shown::new("response_p50_ms", "p50").under("response time"),
-        Shown::new("response_p99_ms", "p99").under("response time"),
-        Shown::new("response_max_ms", "max").under("response time"),
-        Shown::new("response_due_p99_ms", "p99").under("of due"),
+        Shown::new("response_due_p50_ms", "p50").under("response time"),
+        Shown::new("response_due_p99_ms", "p99").under("response time"),
+        Shown::new("response_due_max_ms", "max").under("response time"),
     ]);
     let mut text = TextTable::columns_by_run(&frame, &columns)?;
-    text.note(
-        "times in ms, for successful operations; the \"of due\" column covers all scheduled ones (>=: lower bound)",
-    );
+    text.note("times in ms: service time of acknowledged operations, response time of all that were due");
+    if summary.column("response_due_bound_from")?.is_not_null().any() {
+        text.note(super::delta::NOTE_BOUND);
+    }
     text.hint("use --wide for all columns, --format csv for full precision, or --help for definitions");
     Ok(text)
 }
@@ -42,7 +42,7 @@ fn with_bounds_marked(summary: &DataFrame) -> PolarsResult<DataFrame> {
         let column = format!("response_due_{name}_ms");
         let cells = summary.column(&column)?.f64()?.iter().zip(bounds_from.iter()).map(|(value_ms, bound_from)| {
             let is_bound = bound_from.is_some_and(|from| DueTimes::NAMES[..=index].contains(&from));
-            Some(format!("{}{}", if is_bound { ">= " } else { "" }, number(value_ms?)))
+            Some(number_or_bound(value_ms?, is_bound))
         });
         frame.with_column(Column::new(column.as_str().into(), cells.collect::<Vec<_>>()))?;
     }

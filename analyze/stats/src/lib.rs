@@ -28,25 +28,9 @@ pub fn is_supported(count: usize, q: f64) -> bool {
     q >= 1.0 || nearest_rank(count, q).is_some_and(|rank| rank + 1 < count)
 }
 
-/// Whether a ratio of quantiles of acknowledged operations is only a lower bound: the share of the others is larger
-/// than the share above the quantile, and in the reference it is not.
-pub fn is_lower_bound(q: f64, not_ok_share: Option<f64>, not_ok_share_reference: Option<f64>) -> bool {
-    let reaches = |share: Option<f64>| share.is_some_and(|share| share > 1.0 - q + f64::EPSILON);
-    reaches(not_ok_share) && !reaches(not_ok_share_reference)
-}
-
 /// Quantile `q` of values sorted in ascending order; `None` when there are none.
 pub fn quantile(sorted: &[i64], q: f64) -> Option<i64> {
     nearest_rank(sorted.len(), q).map(|rank| sorted[rank])
-}
-
-/// A quantile over operations some of which were never answered.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Censored {
-    /// The value is known.
-    Exact(i64),
-    /// The rank falls among operations without an answer, which took longer than their deadline.
-    AtLeastDeadline,
 }
 
 /// Geometric mean; `None` without values, with a negative one, and where some but not all are 0: a single zero would
@@ -119,15 +103,7 @@ mod tests {
     #[test]
     fn nothing_has_no_quantile_and_no_mean() {
         let nothing = Sorted::default();
-        assert_eq!((quantile(&[], 0.5), nothing.mean(), nothing.censored_quantile(0, 0.5)), (None, None, None));
-    }
-
-    #[test]
-    fn operations_without_an_answer_rank_above_all_others() {
-        let answered = Sorted::new((1..=8).map(|value| 10 * value).collect());
-        let expected = [(0.5, Censored::Exact(50)), (0.8, Censored::Exact(80)), (0.9, Censored::AtLeastDeadline)];
-        assert!(expected.iter().all(|&(q, value)| answered.censored_quantile(10, q) == Some(value)));
-        assert_eq!(Sorted::default().censored_quantile(3, 0.0), Some(Censored::AtLeastDeadline));
+        assert_eq!((quantile(&[], 0.5), nothing.mean(), nothing.quantile(0.5)), (None, None, None));
     }
 
     #[test]

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use super::{Censored, nearest_rank};
+use super::nearest_rank;
 
 /// A stable sort for keys that are spread about evenly, such as the times or revisions of a run. It distributes the items
 /// over small buckets and sorts those, which is several times faster than comparing throughout.
@@ -176,16 +176,6 @@ impl Sorted {
         nearest_rank(self.count, q).and_then(|rank| self.at(rank))
     }
 
-    /// The `response_due` percentiles cover all scheduled operations. Unanswered operations are right-censored: they
-    /// rank above every answered one, however early they were given up.
-    ///
-    /// # Details
-    ///
-    /// `self` holds the response times of the answered operations; `due` counts the unanswered ones too.
-    pub fn censored_quantile(&self, due: usize, q: f64) -> Option<Censored> {
-        nearest_rank(due, q).map(|rank| self.at(rank).map_or(Censored::AtLeastDeadline, Censored::Exact))
-    }
-
     /// The value at `rank`, counted from 0; `None` beyond the last.
     pub fn at(&self, rank: usize) -> Option<i64> {
         match &self.parts[..] {
@@ -243,10 +233,6 @@ mod tests {
             assert_eq!((sorted.mean(), sorted.max()), (mean(&whole), whole.last().copied()));
             for q in [0.0, 0.001, 0.5, 0.9, 0.999, 1.0] {
                 assert_eq!(sorted.quantile(q), stats::quantile(&whole, q), "{q} of {counts:?}");
-                let due = whole.len() + 7;
-                let at = nearest_rank(due, q).expect("a rank");
-                let expected = whole.get(at).map_or(Censored::AtLeastDeadline, |&value| Censored::Exact(value));
-                assert_eq!(sorted.censored_quantile(due, q), Some(expected), "{q} of {due}");
             }
         }
     }

@@ -142,7 +142,8 @@ fn application_leads_the_verdict_of_both_programs() {
     let recording = findings::recording::Recording::read(&folder).unwrap();
     let findings = recording.findings();
     let kind = recording.kind;
-    let at_end_of_run = fault_headline(&findings, Subject { kind, fault: "a slow member", noun: "fault" });
+    let at_end_of_run =
+        fault_headline(&findings, Subject { kind, fault: "a slow member", noun: "fault", responder: "the cluster" });
     assert!(at_end_of_run.starts_with(&format!("With a slow member, {expected}")), "{at_end_of_run}");
 }
 

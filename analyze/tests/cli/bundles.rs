@@ -367,6 +367,10 @@ fn no_byte_can_be_changed_unseen_and_none_can_be_missing() {
     for part in 1..8 {
         let mut bytes = good.clone();
         bytes[good.len() * part / 8] ^= 0x10;
+        // A changed back-reference can point to equal bytes, which damages nothing. Then the next byte changes too.
+        if zstd::decode_all(&bytes[..]).ok() == zstd::decode_all(&good[..]).ok() {
+            bytes[good.len() * part / 8 + 1] ^= 0xFF;
+        }
         fs::write(place.path("bad.tar.zst"), bytes).expect("a file");
         let message = place.refusal("bad.tar.zst");
         assert!(

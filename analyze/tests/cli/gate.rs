@@ -82,7 +82,7 @@ fn a_bound_may_fail_a_rule_and_never_passes_it() {
 
     check(dir, "response.p99 <= 6s", 5, "cannot tell", "60 of 3000 operations");
     check(dir, "service.max <= 6s", 5, "cannot tell", "60 of 3000 operations");
-    check(dir, "response.p99 <= 1ms", 4, "fail", "at least 2.000 times the limit");
+    check(dir, "response.p99 <= 1ms", 4, "fail", "at least 5000 times the limit");
     check(dir, "response.p99 >= 1ms", 0, "pass", "");
     check(dir, "response.p95 <= 6s", 0, "pass", "");
     check(dir, "mean <= 6s", 5, "cannot tell", "60 of 3000 operations");
@@ -100,7 +100,7 @@ fn a_bound_may_fail_a_rule_and_never_passes_it() {
     let all_lost: Vec<_> = (0..100).map(|at| lost(at * 100 * MS, Outcome::Failed)).collect();
     let dir = tempfile::tempdir().expect("a folder");
     plant(dir.path(), "all_failed", &all_lost, false, same);
-    check(dir.path(), "p99 <= 1h".replace("1h", "100s").as_str(), 5, "cannot tell", "none of the 100 operations");
+    check(dir.path(), "p99 <= 1h".replace("1h", "100s").as_str(), 5, "cannot tell", "100 of 100 operations");
     check(dir.path(), "throughput >= 1", 4, "fail", "");
     check(dir.path(), "error_rate <= 5%", 4, "fail", "20.00 times the limit");
 }
@@ -193,8 +193,9 @@ fn repeats_pass_only_where_each_was_judged_and_seen_to_end() {
     judged(open.path(), "ops_lost <= 900", "fail", 1000.0, "at least");
     judged(dead.path(), "recovery <= 5s", "cannot tell", 3.0, "1 of 3 runs cannot be evaluated: 2027");
     judged(dead.path(), "recovery <= 1s", "fail", 3.0, "the limit");
-    judged(dead.path(), "p99 <= 1s", "cannot tell", 2.0, "none of the 301 operations");
-    judged(dead.path(), "p99 <= 1ms", "fail", 2.0, "2.000 times the limit");
+    let bound_ms = (2.0 * 2.0 * 5000.0_f64).cbrt();
+    judged(dead.path(), "p99 <= 1s", "cannot tell", bound_ms, "only a lower bound");
+    judged(dead.path(), "p99 <= 1ms", "fail", bound_ms, "at least 27.14 times the limit");
     // By itself such a run has a lower bound.
     check(open.path(), "ops_lost <= 5000", 5, "cannot tell", "only a lower bound");
     check(open.path(), "unavailable <= 60s", 5, "cannot tell", "only a lower bound");

@@ -113,7 +113,8 @@ fn a_factor_pools_runs_unless_the_run_is_a_key() {
     let columns = ["fault_value", "runs", "ok", "response_p50_ms", "response_p90_ms", "response_mean_ms"];
     assert_eq!(cells(&pooled, filter.clone(), &columns), json!([[20.0, 2, 200, 20.0, 80.0, 50.0]]));
     let rate = cells(&pooled, filter.clone(), &["ops_per_s"])[0][0].as_f64().unwrap();
-    assert!((rate - 10.0).abs() < 0.02, "the mean of the runs, not their sum: {rate}");
+    // The last response of the slower run arrives after the fault.
+    assert!((rate - 99.5 / 9.99).abs() < 1e-9, "the mean of the runs, not their sum: {rate}");
     let apart = table(results.path(), &["summary", "--by", "value,run", "--where", condition]);
     assert_eq!(cells(&apart, filter, &["fault_value", "response_p90_ms"]), json!([[20.0, 20.0], [20.0, 80.0]]));
 }

@@ -178,7 +178,7 @@ fn a_plot_with_nothing_but_a_pattern_draws_throughput_and_prints_its_path() {
             .description
             .contains("20270115_080500_delay20_mid: 20 ms of delay on the leader (etcd1), 10.0 s to 20.0 s")
     );
-    assert!(picture.description.contains("during: 999 of 1,002 operations acknowledged, 100.0 per second"));
+    assert!(picture.description.contains("during: 999 of 1,002 operations acknowledged; throughput 99.9 per second"));
     assert!(picture.description.contains("etcd1 to etcd2 at 12.5 s."), "{}", picture.description);
     for text in ["delay20_mid", "2 runs, n = 6,000 of 6,006", "fault", "leader change", "0", "100"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
@@ -250,8 +250,10 @@ fn latency_is_drawn_with_its_outliers_and_the_unanswered() {
     assert_eq!((code, out.trim_end()), (0, to.to_str().expect("a path")));
     let picture = Picture::read(&to);
     assert_eq!(picture.title, "Latency: delay20_mid");
-    assert!(picture.description.contains("put during: response p50 22.000 ms, p99 22.000 ms, max 22.000 ms."));
-    assert!(picture.texts.join(" ").contains("6 operations that failed"), "{:?}", picture.texts);
+    assert!(
+        picture.description.contains("put during: response p50 22.000 ms, p99 22.000 ms, max at least 5000.000 ms.")
+    );
+    assert!(picture.texts.join(" ").contains("6 operations failed"), "{:?}", picture.texts);
     for text in ["delay20_mid #1", "delay20_mid #2", "min–max", "p50–p90", "p90–p99", "10"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }

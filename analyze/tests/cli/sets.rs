@@ -88,8 +88,8 @@ fn a_picture_of_severity() {
     let picture = Picture::read(Path::new(paths[0]));
     for text in [
         "throughput",
-        "response time, p50",
-        "response time, p99",
+        "response p50",
+        "response p99",
         "delay (ms)",
         "leader, full (3 runs)",
         "leader, mid (3 runs)",
@@ -127,7 +127,7 @@ fn sweeps_patterns_and_folders_against_each_other() {
     assert!(out.contains(&format!("\nA: sweep {FIRST}, ")) && out.contains(&format!("\nB: sweep {SECOND}, ")), "{out}");
     assert!(is_narrow(&out), "{out}");
     assert!(!out.contains("\ndiffer: "), "the same made twice: {out}");
-    assert!(out.contains("\ndelay20_full\nduring/baseline  ops_per_s        3, 3"), "{out}");
+    assert!(out.contains("\ndelay20_full\nduring/baseline  ops_per_s     3, 3"), "{out}");
     assert!(out.contains("the same settings and environment"), "{out}");
 
     // Patterns: another fault differs; families are matched by their values.
@@ -214,9 +214,7 @@ fn pictures_of_comparisons() {
     let (code, _, err) = analyze_in(results.path(), &["compare", FIRST, SECOND, "--plot", path]);
     assert_eq!((code, err.as_str()), (0, ""));
     let picture = Picture::read(&to);
-    for text in
-        ["throughput", "response time, p99", "delay20_mid, during/before", "agree", "cannot tell", "baseline, all"]
-    {
+    for text in ["throughput", "response p99", "delay20_mid, during/before", "agree", "cannot tell", "baseline, all"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     assert!(

@@ -277,15 +277,7 @@ fn pictures_of_a_whole_sweep() {
     // Twelve labels, the fault's window in each but the baseline's.
     assert_eq!(draw("throughput", "*").shaded.len(), 12);
     let picture = draw("delta", "*");
-    for text in [
-        "throughput",
-        "response time, p50",
-        "response time, p99",
-        "delay5_full (3 runs)",
-        "null_mid (3 runs)",
-        "1",
-        "/2",
-    ] {
+    for text in ["throughput", "response p50", "response p99", "delay5_full (3 runs)", "null_mid (3 runs)", "1", "/2"] {
         assert!(picture.has(text), "no {text:?} in {:?}", picture.texts);
     }
     assert!(

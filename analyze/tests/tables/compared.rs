@@ -1,20 +1,35 @@
 //! Comparison of two runs with known rows.
 
-use analyze::effects::compare::{CompareRow, METRICS, Side, compare_runs};
+use analyze::effects::compare::{CompareRow, compare_runs};
 use analyze::load::RunInfo;
+use analyze::model::RunAnalysis;
+use analyze::tables::metric::Metric;
 use analyze::text::compare::overall;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;
 
-use super::{MS, Row, S, facts, operations};
+use super::coverage::measured;
+use super::{MS, Row, S, facts, operations, summarise};
 
-/// A run of 30 seconds with the middle third slow: one operation every 10 ms, with a spread of a fifth.
-fn side(name: &str, before_ms: i64, during_ms: i64, has_fault: bool) -> Side {
-    let rows: Vec<Row> = (0..3000)
+fn analyze_rows(rows: &[Row], info: RunInfo) -> RunAnalysis {
+    let run = measured(0, 0, &info.run, summarise(&operations(rows), &info, false));
+    RunAnalysis { info, ..run }
+}
+
+/// Returns the rows that the text shows.
+fn compare(a: &RunAnalysis, b: &RunAnalysis, noise: fn(&str, bool, Metric) -> Option<f64>) -> Vec<CompareRow> {
+    let mut rows = compare_runs(a, b, 1.25, noise);
+    rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
+    rows
+}
+
+/// A run of 30 seconds with the middle third slow: one operation every 5 ms, with a spread of a fifth.
+fn side(name: &str, before_ms: i64, during_ms: i64, has_fault: bool) -> RunAnalysis {
+    let rows: Vec<Row> = (0..6000)
         .map(|at| {
-            let slow = (1000..2000).contains(&at) && has_fault;
+            let slow = (2000..4000).contains(&at) && has_fault;
             let ms = if slow { during_ms } else { before_ms } * (10 + at * 7919 % 3) / 10;
-            ("put", at * 10, Some(at * 10), at * 10 + ms, "ok", 0)
+            ("put", at * 5, Some(at * 5), at * 5 + ms, "ok", 0)
         })
         .collect();
     let fault = FaultEvent {
@@ -25,7 +40,7 @@ fn side(name: &str, before_ms: i64, during_ms: i64, has_fault: bool) -> Side {
         ..FaultEvent::default()
     };
     let phases = Phases::derive(if has_fault { std::slice::from_ref(&fault) } else { &[] }, 0, 30_000 * MS);
-    Side::new(&operations(&rows), &RunInfo { run: name.to_owned(), phases, ..facts(false) }).expect("a side")
+    analyze_rows(&rows, RunInfo { run: name.to_owned(), phases, ..facts(false) })
 }
 
 fn verdicts(rows: &[CompareRow]) -> Vec<String> {
@@ -34,10 +49,10 @@ fn verdicts(rows: &[CompareRow]) -> Vec<String> {
 
 #[test]
 fn equal_effects_agree_although_the_levels_differ() {
-    let rows = compare_runs(&side("a", 20, 220, true), &side("b", 10, 110, true), 1.25, |_, _, _| None);
+    let rows = compare(&side("a", 20, 220, true), &side("b", 10, 110, true), |_, _, _| None);
     let expected: Vec<String> = ["during/before", "after/before"]
         .iter()
-        .flat_map(|part| METRICS.map(|metric| format!("{part} {metric} agree")))
+        .flat_map(|part| [Metric::Throughput, Metric::P50, Metric::P99].map(|metric| format!("{part} {metric} agree")))
         .collect();
     assert_eq!(verdicts(&rows), expected);
     assert!(rows.iter().filter_map(|row| row.ratio).all(|ratio| (ratio - 1.0).abs() < 0.1), "{rows:?}");
@@ -47,27 +62,29 @@ fn equal_effects_agree_although_the_levels_differ() {
 #[test]
 fn another_effect_differs_unless_the_noise_is_as_large() {
     let (a, b) = (side("a", 20, 220, true), side("b", 20, 440, true));
-    let rows = compare_runs(&a, &b, 1.25, |_, _, _| None);
-    assert_eq!(verdicts(&rows)[1], "during/before response_p50_ms differ");
+    let rows = compare(&a, &b, |_, _, _| None);
+    assert_eq!(verdicts(&rows)[1], "during/before response_due_p50_ms differ");
     assert_eq!(verdicts(&rows)[0], "during/before ops_per_s agree");
     let words = overall(&rows);
     assert!(
-        words.starts_with("differ: 2 of 6 effects differ between A and B: response_p50_ms during/before 2.00 times"),
+        words
+            .starts_with("differ: 2 of 6 effects differ between A and B: response_due_p50_ms during/before 2.00 times"),
         "{words}"
     );
-    let noisy = |_: &str, compared: &str, metric: &str| {
-        (compared == "during/before" && metric == "response_p50_ms").then_some(2.5)
-    };
-    let rows = compare_runs(&a, &b, 1.25, noisy);
-    assert_eq!(verdicts(&rows)[1], "during/before response_p50_ms agree");
+    let rows = compare(&a, &b, |_, is_between_runs, metric| (!is_between_runs && metric == Metric::P50).then_some(2.5));
+    assert_eq!(verdicts(&rows)[1], "during/before response_due_p50_ms agree");
     assert_eq!(rows[1].margin, 2.5);
 }
 
 #[test]
 fn runs_without_a_before_are_compared_by_their_levels() {
-    let rows = compare_runs(&side("a", 20, 0, false), &side("b", 40, 0, false), 1.25, |_, _, _| None);
-    assert_eq!(verdicts(&rows), ["all ops_per_s agree", "all response_p50_ms differ", "all response_p99_ms differ"]);
-    assert_eq!((rows[0].effect_a, rows[2].effect_a), (Some(100.0), Some(24.0)));
+    let rows = compare(&side("a", 20, 0, false), &side("b", 40, 0, false), |_, _, _| None);
+    assert_eq!(
+        verdicts(&rows),
+        ["all ops_per_s agree", "all response_due_p50_ms differ", "all response_due_p99_ms differ"]
+    );
+    // Four responses arrive after the end.
+    assert_eq!((rows[0].effect_a, rows[2].effect_a), (Some(5996.0 / 30.0), Some(24.0)));
 }
 
 #[test]
@@ -75,13 +92,13 @@ fn too_short_or_too_different_to_tell() {
     // Before, during and after of one second each: no blocks to draw.
     let short = || {
         let rows: Vec<Row> = (0..300).map(|at| ("put", at * 10, Some(at * 10), at * 10 + 2, "ok", 0)).collect();
-        Side::new(&operations(&rows), &facts(true)).expect("a side")
+        analyze_rows(&rows, facts(true))
     };
-    let rows = compare_runs(&short(), &short(), 1.25, |_, _, _| None);
+    let rows = compare(&short(), &short(), |_, _, _| None);
     assert!(verdicts(&rows).iter().all(|verdict| verdict.ends_with("cannot tell")), "{rows:?}");
     assert_eq!(rows[0].ratio, Some(1.0), "the ratio itself is known");
 
-    let rows = compare_runs(&side("a", 20, 220, true), &side("b", 20, 0, false), 1.25, |_, _, _| None);
+    let rows = compare(&side("a", 20, 220, true), &side("b", 20, 0, false), |_, _, _| None);
     assert!(rows.is_empty());
     insta::assert_snapshot!(overall(&rows), @"cannot tell: the runs have no comparable phase");
 }

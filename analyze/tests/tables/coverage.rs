@@ -6,10 +6,11 @@ use std::sync::LazyLock;
 use analyze::load::{Factors, RunInfo};
 use analyze::model::RunAnalysis;
 use analyze::tables::summary::Summary;
+use findings::Estimate;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;
-use run_folder::phases::Phases;
+use run_folder::phases::{GUARD_NS, Phases};
 
 use super::{MS, S, analysed, by_label, by_run, facts, summarise};
 
@@ -69,6 +70,8 @@ pub(super) fn planted(phases: &[(&str, [f64; TRUTH.len()])]) -> Summary {
         row.ops_per_s = Some(ops_per_s);
         row.times[1].p50_ms = Some(p50_ms);
         row.times[1].p99_ms = Some(p99_ms);
+        row.response_times.percentiles[0] = Some(Estimate::exact(p50_ms));
+        row.response_times.percentiles[3] = Some(Estimate::exact(p99_ms));
         row
     });
     Summary { rows: rows.collect(), ..Summary::default() }
@@ -209,6 +212,11 @@ fn closed_loop(random: &mut Random) -> DataFrame {
             at += took as i64;
         }
     }
+    acknowledged_puts(&rows)
+}
+
+/// Returns puts with these starts and ends.
+fn acknowledged_puts(rows: &[(i64, i64)]) -> DataFrame {
     df!(
         "kind" => vec!["put"; rows.len()],
         "intended_ns" => rows.iter().map(|row| row.0).collect::<Vec<_>>(),
@@ -241,64 +249,39 @@ fn the_truth_is_found_from_the_operations_too() {
     }
 }
 
+/// Simulates 100 puts a second before and under a fault. The puts of a second share part of their latency.
+fn correlated_run(phase_s: i64, random: &mut Random) -> Summary {
+    let at_ns = phase_s * S + GUARD_NS;
+    let fault = FaultEvent { asked_ns: at_ns, applied_ns: Some(at_ns), ..FaultEvent::default() };
+    let run = RunInfo { phases: Phases::derive(&[fault], 0, 2 * at_ns), ..facts(true) };
+    let levels = Vec::from_iter((0..=2 * phase_s).map(|_| random.normal(0.2)));
+    let rows = (0..2 * at_ns).step_by(10 * MS as usize).map(|due_ns| {
+        let factor = if due_ns >= at_ns { SLOWER } else { 1.0 };
+        let ms = 2.0 * factor * (levels[(due_ns / S) as usize] + random.normal(0.3)).exp();
+        (due_ns, due_ns + (ms * MS as f64) as i64)
+    });
+    summarise(&acknowledged_puts(&Vec::from_iter(rows)), &run, false)
+}
+
 #[test]
-fn one_run_tells_of_itself_only() {
+fn intervals_within_a_run_cover_the_truth_and_claim_no_significance() {
     let mut random = Random(4);
-    let fault = FaultEvent {
-        asked_ns: 15 * S,
-        asked_clear_ns: Some(30 * S),
-        applied_ns: Some(15 * S),
-        cleared_ns: Some(30 * S),
-        ..FaultEvent::default()
-    };
-    let facts = RunInfo { phases: Phases::derive(&[fault], 0, 45 * S), ..facts(true) };
-    const RUNS: usize = 40;
-    // Seconds share their fate; a put is due every 20 ms.
-    let runs: Vec<RunAnalysis> = (0..RUNS)
-        .map(|run| {
-            let fates: Vec<f64> = (0..46).map(|_| random.normal(0.2)).collect();
-            let ends: Vec<i64> = (0..2250_i64)
-                .map(|at| {
-                    let slower = if (750..1500).contains(&at) { SLOWER } else { 1.0 };
-                    let ms = 2.0 * slower * (fates[at as usize / 50] + random.normal(0.3)).exp();
-                    at * 20 * MS + (ms * MS as f64) as i64
-                })
-                .collect();
-            let rows = df!(
-                "kind" => vec!["put"; ends.len()],
-                "intended_ns" => (0..2250_i64).map(|at| at * 20 * MS).collect::<Vec<_>>(),
-                "start_ns" => (0..2250_i64).map(|at| Some(at * 20 * MS)).collect::<Vec<_>>(),
-                "end_ns" => ends,
-                "outcome" => vec!["ok"; 2250],
-            )
-            .expect("a frame");
-            let summary = summarise(&rows, &facts, false);
-            measured(run, 0, "delay_mid", summary)
-        })
-        .collect();
-    for table in [by_run(&runs), by_label(&runs)] {
-        let is_during: BooleanChunked = table
-            .column("compared")
-            .expect("it")
-            .str()
-            .expect("text")
-            .iter()
-            .map(|of| Some(of == Some("during/before")))
-            .collect();
-        let table = table.filter(&is_during).expect("rows");
-        let kinds = table.column("interval").expect("it").str().expect("text");
-        assert!(kinds.iter().all(|kind| kind == Some("within-run")));
-        // Fifteen blocks of a second: such intervals are a little short.
-        let found = share(&table, "response_p50_ms", SLOWER);
-        assert!((0.85..1.0).contains(&found), "{found}");
-        for metric in ["response_mean_ms", "response_p50_ms", "service_p99_9_ms"] {
-            let column = |suffix: &str| table.column(&format!("{metric}_{suffix}")).expect("it").clone();
-            assert_eq!(column("p").null_count(), RUNS, "there is no test");
-            assert_eq!(column("significant").bool().expect("yes or no").sum(), Some(0), "and nothing significant");
-            let ratio = numbers(&table, &format!("{metric}_ratio"));
-            let (low, high) = (format!("{metric}_ratio_low"), format!("{metric}_ratio_high"));
-            let (low, high) = (numbers(&table, &low), numbers(&table, &high));
-            assert!((0..RUNS).all(|row| low[row] <= ratio[row] * 1.001 && ratio[row] <= high[row] * 1.001), "{metric}");
+    for phase_s in [3, 10, 30] {
+        let runs = (0..EXPERIMENTS).map(|run| measured(run, 0, "delay_mid", correlated_run(phase_s, &mut random)));
+        let runs = Vec::from_iter(runs);
+        for table in [by_run(&runs), by_label(&runs)] {
+            assert!(table["interval"].str().unwrap().iter().all(|kind| kind == Some("within-run")));
+            for metric in ["response_mean_ms", "response_due_p50_ms", "response_due_p90_ms"] {
+                let covered = share(&table, metric, SLOWER);
+                println!("{phase_s} s, {metric}: {covered}");
+                assert!((0.92..1.0).contains(&covered), "{phase_s} s, {metric}: {covered}");
+                assert_eq!(table[&*format!("{metric}_p")].null_count(), EXPERIMENTS);
+                assert_eq!(table[&*format!("{metric}_significant")].bool().unwrap().sum(), Some(0));
+                let [low, ratio, high] =
+                    ["_low", "", "_high"].map(|end| numbers(&table, &format!("{metric}_ratio{end}")));
+                assert!((0..EXPERIMENTS).all(|row| (low[row]..=high[row]).contains(&ratio[row])), "{metric}");
+            }
+            assert_eq!(table["service_p99_9_ms_ratio_low"].null_count(), EXPERIMENTS, "too few puts lie above it");
         }
     }
 }

@@ -5,12 +5,13 @@ use analyze::effects::delta::{self, IntervalKind};
 use analyze::effects::placement;
 use analyze::effects::severity;
 use analyze::model::RunAnalysis;
+use analyze::tables::metric::Metric;
 use run_folder::leaders::LeaderChange;
 
 use super::coverage::{measured, planted};
 use super::model;
 
-const P50: &str = "response_p50_ms";
+const P50: Metric = Metric::P50;
 const LABEL: &str = "delay20_full";
 
 /// Five repeats in which latency is exactly three times that of the machine's baseline; that of the last one is useless.

@@ -149,8 +149,8 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
     assert_eq!(numbers(&table, "response_p99_ms_times_healthy_low"), [rounded(expected.low.exp()), None]);
     let high = numbers(&table, "response_p99_ms_times_healthy_high")[0].expect("an end");
     assert!((high.ln() - expected.high).abs() < 1e-6, "{high}");
-    // Nothing was acknowledged later than before: an open loop loses no throughput.
-    assert_eq!(numbers(&table, "ops_per_s_times_healthy"), [Some(1.0), None]);
+    // Of the responses, 48 and 46 arrive under the fault from the slow member, and 49 and 50 from the healthy one.
+    assert_eq!(numbers(&table, "ops_per_s_times_healthy"), [rounded((48.0 * 46.0 / 49.0 / 50.0_f64).sqrt()), None]);
 
     let sentences = text::placement::sentences(&table);
     assert_eq!(sentences.len(), 1);
@@ -164,6 +164,7 @@ fn clients_at_the_slow_member_beside_those_at_a_healthy_one() {
 fn set_intervals(run: &mut RunAnalysis, before: (f64, f64), during: (f64, f64)) {
     for row in &mut run.results.summary.rows {
         row.intervals.response.quantiles.fill(Some(if row.phase == Phase::Before { before } else { during }));
+        row.response_times = row.response_times.with_intervals(row.intervals.response.quantiles);
     }
 }
 
@@ -280,7 +281,8 @@ fn where_nothing_is_acknowledged_no_factor_is_made_up() {
     for name in ["response_p50_ms_ratio", "ops_per_s_ratio", "response_p50_ms_times_healthy"] {
         assert_eq!(numbers(&table, name)[0], None, "{name}");
     }
-    assert_eq!(text::placement::sentences(&table), Vec::<String>::new());
+    // The geometric mean of 4 and at least 500, divided by 2.
+    assert!(text::placement::sentences(&table)[0].contains("p50 grew at least 22.4 times"));
 }
 
 #[test]

@@ -1,10 +1,11 @@
 //! Comparison of two sets of runs with known rows.
 
 use analyze::effects::compare::sets::{self, Compared, Matched, Set};
-use analyze::effects::compare::{CompareRow, METRICS, Verdict};
+use analyze::effects::compare::{CompareRow, Verdict};
 use analyze::effects::delta::IntervalKind;
 use analyze::load::{Factors, RunInfo};
 use analyze::model::RunAnalysis;
+use analyze::tables::metric::Metric;
 use analyze::text;
 use analyze::text::compare::overall;
 use run_folder::manifest::Role;
@@ -17,6 +18,10 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Run
     let ms = [100, during_ms + during_ms * spread / 100, 100];
     let row = |at: i64| match ms[at as usize / 50] {
         0 => ("put", at * 20, Some(at * 20), at * 20 + 5000, "unknown", 0),
+        // An outage also takes the requests in flight.
+        ms if during_ms == 0 && (995 - ms..1000).contains(&(at * 20)) => {
+            ("put", at * 20, Some(at * 20), at * 20 + 5000, "unknown", 0)
+        }
         ms => ("put", at * 20, Some(at * 20), at * 20 + ms, "ok", 0),
     };
     let rows: Vec<Row> = (0..150).map(row).collect();
@@ -53,12 +58,12 @@ fn extend(set: &mut Set, runs: &[RunAnalysis]) {
 }
 
 fn compare(a: &Set, b: &Set) -> Compared {
-    sets::compare_sets(a, b, &METRICS, 1.25).expect("a table")
+    sets::compare_sets(a, b, &[Metric::Throughput, Metric::P50, Metric::P99], 1.25).expect("a table")
 }
 
 /// The verdicts on the median under the fault, by label.
 fn verdicts(compared: &Compared) -> Vec<String> {
-    let is_it = |row: &&CompareRow| row.metric == "response_p50_ms" && row.compared == "during/before";
+    let is_it = |row: &&CompareRow| row.metric == Metric::P50 && row.compared == "during/before";
     let shown = |row: &CompareRow| {
         let interval = row.interval.map_or("-", IntervalKind::as_str);
         format!("{} {interval} {}", row.label_a.as_deref().unwrap_or("-"), row.verdict.as_str())
@@ -82,9 +87,8 @@ fn equal_sets_agree_and_a_label_that_differs_is_found() {
     );
     let words = overall(&compared.rows);
     assert!(
-        words.starts_with(
-            "differ: 2 of 12 effects differ between A and B: delay20_mid response_p50_ms during/before 1.75 times"
-        ),
+        words.starts_with("differ: 3 of 12 effects differ between A and B: delay20_mid ops_per_s")
+            && words.contains("delay20_mid response_due_p50_ms during/before 1.75 times"),
         "{words}"
     );
     let first = compared.rows.iter().position(|row| row.label_a.as_deref() == Some("delay20_mid")).expect("a row");
@@ -123,7 +127,7 @@ fn shares_are_compared_by_differences() {
     let set_of = |name: &str, measured: Vec<RunAnalysis>| Set { name: name.to_owned(), analysis: model(&measured) };
     let (whole, lossy) = (set("a", &[("delay10_mid", 100)], 4), set_of("b", (0..4).map(lossy).collect()));
     let shares = |a: &Set, b: &Set| {
-        let compared = sets::compare_sets(a, b, &["not_ok_share"], 1.25).expect("a table");
+        let compared = sets::compare_sets(a, b, &[Metric::NotOkShare], 1.25).expect("a table");
         (compared.rows[0].verdict, compared)
     };
     let (verdict, compared) = shares(&whole, &lossy);
@@ -179,23 +183,24 @@ fn runs_that_acknowledged_nothing_are_told() {
     // Verdicts on throughput and the median under the fault; of all B's runs that acknowledged nothing.
     let told = |a: &Set, b: &Set| {
         let compared = compare(a, b);
-        let part = |row: &&CompareRow| row.compared == "during/before" && row.metric != "response_p99_ms";
+        let part = |row: &&CompareRow| row.compared == "during/before" && row.metric != Metric::P99;
         let rows: Vec<&CompareRow> = compared.rows.iter().filter(part).collect();
         let told: Vec<_> = rows.iter().map(|row| format!("{} {}", row.metric, row.verdict.as_str())).collect();
         (told, rows[0].lost_b, overall(&compared.rows), rows[0].ratio)
     };
     let (rows, lost_b, words, ratio) = told(&whole, &lost);
-    assert_eq!(rows, ["ops_per_s differ", "response_p50_ms cannot tell"]);
+    assert_eq!(rows, ["ops_per_s differ", "response_due_p50_ms differ"]);
     assert_eq!((lost_b, ratio), (3, Some(0.0)));
-    insta::assert_snapshot!(words, @"differ: 1 of 6 effects differ between A and B: delay10_mid ops_per_s during/before (3 of 3 runs of B had no successful operations); runs with no successful operations affect 3 of the comparisons");
+    insta::assert_snapshot!(words, @"differ: 3 of 6 effects differ between A and B: delay10_mid ops_per_s during/before (3 of 3 runs of B had no successful operations), delay10_mid response_due_p50_ms during/before (B is a lower bound), delay10_mid response_due_p99_ms during/before (B is a lower bound); runs with no successful operations affect 1 of the comparisons");
 
     let (rows, lost_b, words, ratio) = told(&whole, &partly);
-    assert_eq!(rows, ["ops_per_s cannot tell", "response_p50_ms cannot tell"]);
+    assert_eq!(rows, ["ops_per_s cannot tell", "response_due_p50_ms cannot tell"]);
     assert_eq!((lost_b, ratio), (1, None));
-    assert!(words.starts_with("cannot tell: 3 of 6"), "{words}");
+    // The fourth is the throughput afterwards, to which the lost run adds no late responses.
+    assert!(words.starts_with("cannot tell: 4 of 6"), "{words}");
 
     let (rows, ..) = told(&lost, &lost);
-    assert_eq!(rows, ["ops_per_s agree"], "nothing is nothing, and has no times");
+    assert_eq!(rows, ["ops_per_s agree", "response_due_p50_ms cannot tell"], "two bounds never agree");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use analyze::effects::severity::crossings::{self, CrossingRow, Side};
 use analyze::effects::severity::{self, SeverityRow};
 use analyze::load::{Factors, RunInfo};
 use analyze::model::RunAnalysis;
+use analyze::tables::metric::Metric;
 use analyze::{plots, text};
 use run_folder::manifest::Role;
 use run_folder::spec::Target;
@@ -42,18 +43,18 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     analysed(&name, factors, leader_changes, summary)
 }
 
-const P50: [&str; 1] = ["response_p50_ms"];
+const P50: [Metric; 1] = [Metric::P50];
 
 /// The cells of a column.
 fn all<R, T>(rows: &[R], cell: impl Fn(&R) -> T) -> Vec<T> {
     rows.iter().map(cell).collect()
 }
 
-fn points(runs: &[RunAnalysis], metrics: &[&str]) -> Vec<SeverityRow> {
+fn points(runs: &[RunAnalysis], metrics: &[Metric]) -> Vec<SeverityRow> {
     severity::rows(&model(runs), metrics).expect("rows")
 }
 
-fn zone(runs: &[RunAnalysis], metrics: &[&str], percent: (f64, f64)) -> Vec<CrossingRow> {
+fn zone(runs: &[RunAnalysis], metrics: &[Metric], percent: (f64, f64)) -> Vec<CrossingRow> {
     crossings::rows(&model(runs), metrics, percent).expect("rows")
 }
 
@@ -168,12 +169,12 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
     // Of the most severe value one run acknowledged nothing, or both.
     for (last, lost) in [([2, 0], 1), ([0, 0], 2)] {
         let runs: Vec<_> = sweep(&[(10.0, [1, 1]), (20.0, [1, 1]), (40.0, last)]);
-        let table = points(&runs, &["ops_per_s"]);
+        let table = points(&runs, &[Metric::Throughput]);
         assert_eq!(all(&table, |row| row.runs_lost), [0, 0, lost]);
         assert_eq!((table[2].ratio, table[2].degradation_percent), (None, None));
         let text = text::severity::table(&table, false).expect("text").to_string();
         assert!(text.contains(&format!("40 ms: no ratio, because {lost} of 2 runs")), "{text}");
-        let found = zone(&runs, &["ops_per_s"], crossings::USUAL_PERCENT);
+        let found = zone(&runs, &[Metric::Throughput], crossings::USUAL_PERCENT);
         assert_eq!((found[0].crossing, found[0].value_severest), (None, Some(20.0)));
         assert_eq!(found[0].crossing_side, Some(Side::Beyond));
         assert_eq!(found[0].nothing_acknowledged, ["40"]);

@@ -182,7 +182,7 @@ class Tables:
         """Performance loss at each fault strength.
 
         Args:
-            metric: ``ops_per_s``, or a latency such as ``response_p99_ms``. Default: throughput, p50 and p99 of response time.
+            metric: ``ops_per_s``, or a latency such as ``response_due_p99_ms``. Default: throughput, p50 and p99 of response time.
             crossings: Instead, return the fault strengths at which the loss reaches ``begins`` and ``certain``.
             begins, certain: The lower and upper thresholds, in percent of performance lost.
 
@@ -312,7 +312,7 @@ class Tables:
 
         Args:
             other: The runs to compare with; they may be in another folder.
-            metric: ``ops_per_s``, a latency such as ``response_p99_ms``, or ``not_ok_share``. Default: throughput, p50 and p99
+            metric: ``ops_per_s``, a latency such as ``response_due_p99_ms``, or ``not_ok_share``. Default: throughput, p50 and p99
                 of response time, and the share of unacknowledged operations. Ignored when comparing two single runs.
             margin: Two effects count as equal if they differ by at most this factor.
             findings: Instead, return one row per measured quantity, such as p99, that says whether B is worse than A.

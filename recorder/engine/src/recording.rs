@@ -73,7 +73,8 @@ impl Recording {
         let lock = writers.operations.lock()?;
         debug!(folder = %folder.dir().display(), "opened the tables");
         let (notes, notes_in) = sync_channel(NOTES_WAITING_MAX);
-        let shared = Arc::new(Shared::default());
+        let live = Live::new(spec.workload.duration_ms.map(recorder_system::clock::ms_to_ns));
+        let shared = Arc::new(Shared { live, ..Shared::default() });
         let (failed, failure) = watch::channel(None);
         let shared_inside = shared.clone();
         let thread = std::thread::Builder::new()

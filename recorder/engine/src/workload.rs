@@ -93,6 +93,7 @@ pub struct Workloads {
     spec: RunSpec,
     sink: RowSink,
     notes: Vec<String>,
+    requests_end_ns: watch::Sender<Option<i64>>,
 }
 
 impl Workloads {
@@ -122,7 +123,7 @@ impl Workloads {
         for note in &notes {
             reporter::warning(note);
         }
-        Ok(Self { workloads, spec: spec.clone(), sink, notes })
+        Ok(Self { workloads, spec: spec.clone(), sink, notes, requests_end_ns: watch::Sender::new(None) })
     }
 
     /// Returns notes on their preparation, in sentences.
@@ -130,11 +131,18 @@ impl Workloads {
         &self.notes
     }
 
+    /// Returns a future that ends when every request of the mix has its row. Watchers may still wait for events then.
+    pub(crate) fn requests_ended(&self) -> impl Future<Output = ()> + use<> {
+        let mut end_ns = self.requests_end_ns.subscribe();
+        // An error means that all workloads have ended.
+        async move { drop(end_ns.wait_for(Option::is_some).await) }
+    }
+
     /// Runs the workloads from the clients' location, warm-up first, until every operation that became due has its row;
     /// `stop` turning true ends them early. Returns the time after which no request could become due, in nanoseconds after
     /// time 0.
     pub async fn execute(mut self, cluster: &Cluster, clock: RunClock, stop: watch::Receiver<bool>) -> Result<i64> {
-        let context = Arc::new(Context::new(self.spec, clock, self.sink, stop));
+        let context = Arc::new(Context::new(self.spec, clock, self.sink, stop, self.requests_end_ns));
         let mut work = std::pin::pin!(async {
             let results = join_all(self.workloads.iter_mut().map(|workload| workload.run(cluster, &context))).await;
             debug!(?results, stopped = context.stopped(), "the workloads have ended");

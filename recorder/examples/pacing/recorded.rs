@@ -68,6 +68,7 @@ pub(crate) fn puts(concurrency: u32, duration_ms: u64) -> WorkloadSpec {
         keepalive_ms: None,
         keepalive_timeout_ms: None,
         sample_interval_ms: None,
+        has_default_concurrency: false,
         leases: None,
         lock: None,
         watchers: 0,

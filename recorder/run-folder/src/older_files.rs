@@ -1,6 +1,6 @@
 //! Writes the five files that the older shell scripts wrote, derived from `operations.parquet` and the manifest.
 //!
-//! They contain service times of acknowledged operations, without the warm-up. Existing programs for the scripts' files
+//! They contain response times of acknowledged operations, without the warm-up. Existing programs for the scripts' files
 //! reject numbers with decimals in some places. So in `latency.log`, and wherever the scripts wrote the same key or
 //! line, milliseconds are whole numbers. Memory holds only a count per second and a histogram, so it does not grow with
 //! the number of rows.
@@ -24,31 +24,30 @@ pub fn write(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
     let seconds = logs::write(folder, manifest, &mut quantiles)?;
     quantiles.locate();
     // The histogram has the bucket of each quantile; a second pass over the rows finds its exact value.
-    each_measured_operation(folder, |_, _, service_ns| {
-        service_ns.into_iter().for_each(|service_ns| quantiles.refine(service_ns));
+    each_measured_operation(folder, |_, _, response_ns| {
+        response_ns.into_iter().for_each(|response_ns| quantiles.refine(response_ns));
         Ok(())
     })?;
     texts::write(folder, manifest, &quantiles, &seconds)
 }
 
-/// Calls `take` with the kind, the end and, if it was acknowledged, the service time of each operation after the warm-up.
+/// Calls `take` with the kind, the end and, if it was acknowledged, the response time of each operation after the warm-up.
 /// Older scripts know only those of the mix.
 fn each_measured_operation(
     folder: &RunFolder,
     mut take: impl FnMut(&str, i64, Option<u64>) -> Result<()>,
 ) -> Result<()> {
-    for batch in reader::operations(folder, &["kind", "intended_ns", "start_ns", "end_ns", "outcome"])? {
+    for batch in reader::operations(folder, &["kind", "intended_ns", "end_ns", "outcome"])? {
         let batch = batch?;
         // The reader has checked names and types.
         let (kind, outcome) = (batch["kind"].as_string::<i32>(), batch["outcome"].as_string::<i32>());
-        let [intended_ns, start_ns, end_ns] =
-            ["intended_ns", "start_ns", "end_ns"].map(|name| batch[name].as_primitive::<Int64Type>());
+        let [intended_ns, end_ns] = ["intended_ns", "end_ns"].map(|name| batch[name].as_primitive::<Int64Type>());
         let is_of_mix = |row: usize| Kind::named(kind.value(row)).is_none_or(Kind::is_of_mix);
         let is_measured = |row: &usize| intended_ns.value(*row) >= 0 && is_of_mix(*row);
         for row in (0..batch.num_rows()).filter(is_measured) {
             let end_ns = end_ns.value(row);
-            let service_ns = u64::try_from(end_ns.saturating_sub(start_ns.value(row))).unwrap_or(0);
-            take(kind.value(row), end_ns, (outcome.value(row) == Outcome::Ok.as_str()).then_some(service_ns))?;
+            let response_ns = u64::try_from(end_ns.saturating_sub(intended_ns.value(row))).unwrap_or(0);
+            take(kind.value(row), end_ns, (outcome.value(row) == Outcome::Ok.as_str()).then_some(response_ns))?;
         }
     }
     Ok(())

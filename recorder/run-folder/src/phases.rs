@@ -2,7 +2,7 @@
 //!
 //! Phases are computed from the fault's measured start and end, its *edges*. An operation belongs to the phase of its
 //! *intended* start: the time at which it was due decides what it was exposed to, not the time at which it could be
-//! sent.
+//! sent. Throughput, however, counts responses in the phase in which they arrived.
 //!
 //! Two kinds of operations near an edge belong to neither side:
 //!
@@ -110,6 +110,8 @@ struct Fault {
     window: Window,
     began: Band,
     ended: Band,
+    /// When its removal began, which may be after the end of the workload.
+    removed_ns: i64,
 }
 
 /// The phases of one run.
@@ -146,7 +148,7 @@ impl Phases {
         let end_ns = workload_end_ns.max(0);
         let window = Window { from_ns: end_ns / 3, to_ns: end_ns / 3 * 2 };
         let around = |at_ns| Band::around(at_ns, at_ns, GUARD_NS, end_ns);
-        let fault = Fault { window, began: around(window.from_ns), ended: around(window.to_ns) };
+        let fault = Fault { window, began: around(window.from_ns), ended: around(window.to_ns), removed_ns: i64::MAX };
         Self { fault: (end_ns >= 3).then_some(fault), ..Self::derive(&[], warm_up_ms, end_ns) }
     }
 
@@ -200,6 +202,19 @@ impl Phases {
         }
     }
 
+    /// Returns the phase to whose throughput a response counts: the one in which it arrived. `None` after the end of the
+    /// workload, and for a late response to a request of the warm-up.
+    #[inline]
+    pub fn response_phase(&self, intended_ns: i64, end_ns: i64) -> Option<Phase> {
+        (end_ns < if intended_ns < 0 { 0 } else { self.end_ns }).then(|| self.of(end_ns))
+    }
+
+    /// Whether the removal of the last fault had begun at this time.
+    #[inline]
+    pub fn is_after_fault(&self, time_ns: i64) -> bool {
+        self.fault.is_some_and(|fault| time_ns >= fault.removed_ns)
+    }
+
     /// Whether an operation was still in flight at the end of the phase in which it was due; never for edges.
     #[inline]
     pub fn is_outlasted(&self, intended_ns: i64, end_ns: i64) -> bool {
@@ -244,7 +259,7 @@ impl Phases {
     /// Widens the guard bands to at least `guard_ns` on both sides of the edges, for edges that are less exactly known.
     pub fn with_guard(mut self, guard_ns: i64) -> Self {
         let end_ns = self.end_ns;
-        if let Some(Fault { window, began, ended }) = &mut self.fault {
+        if let Some(Fault { window, began, ended, .. }) = &mut self.fault {
             for (band, at_ns) in [(&mut *began, window.from_ns), (&mut *ended, window.to_ns)] {
                 if band.length_ns() > 0 {
                     band.from_ns = band.from_ns.min(at_ns.saturating_sub(guard_ns)).max(0);
@@ -302,7 +317,9 @@ impl Fault {
         // Where the window is shorter than its guard bands, these must not overlap.
         ended.from_ns = ended.from_ns.max(began.to_ns);
         ended.to_ns = ended.to_ns.max(ended.from_ns);
-        Some(Self { window: Window { from_ns, to_ns }, began, ended })
+        let removed_ns =
+            in_force.iter().map(|fault| fault.asked_clear_ns.or(fault.cleared_ns).unwrap_or(i64::MAX)).max()?;
+        Some(Self { window: Window { from_ns, to_ns }, began, ended, removed_ns })
     }
 }
 

@@ -241,6 +241,9 @@ pub struct WorkloadSpec {
     pub operations: Option<u64>,
     /// Closed loop: number of workers, each with one operation at a time. Open loop: limit on concurrent operations.
     pub concurrency: u32,
+    /// Whether `concurrency` is a default that has yet to be fitted to the cluster; never in a recording.
+    #[serde(skip)]
+    pub has_default_concurrency: bool,
     /// Relative weights of the kinds of operation.
     pub mix: Mix,
     /// Operations that become due per second, on average; for constant and Poisson pacing.

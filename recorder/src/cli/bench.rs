@@ -74,9 +74,10 @@ pub struct BenchCommand {
     /// Requests per second, sent even when etcd is slow (open loop)
     #[arg(long, allow_negative_numbers = true, value_name = "N", help_heading = "Workload")]
     pub rate: Option<f64>,
-    /// Maximum requests in flight [default: 16; with --rate: 512]
+    /// Maximum requests in flight [default: 16; with --rate: 30000]
     ///
     /// In a closed loop, this is the number of clients; each waits for a response before it sends its next request.
+    /// With --rate, the default is 512 on clusters that Laggard did not start.
     #[arg(long, allow_negative_numbers = true, value_name = "N", help_heading = "Workload")]
     pub concurrency: Option<u32>,
     /// Number of connections to each member, shared by all clients

@@ -246,9 +246,10 @@ options! {
         /// [default: own; for containers: host, or own with rootless Docker, the queue shaper or a kernel without netem]
         #[arg(long, value_name = "PLACE", value_parser = ClientPlace::from_text, help_heading = "Workload")]
         pub client_at: Option<ClientPlace>,
-        /// Maximum requests in flight [default: 16; with --rate: 512]
+        /// Maximum requests in flight [default: 16; with --rate: 30000]
         ///
         /// In a closed loop, this is the number of clients; each waits for a response before it sends its next request.
+/// With --rate, the default is 512 on clusters that Laggard did not start.
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub concurrency: Option<u32>,
         /// Number of connections to each member, shared by all clients

@@ -109,7 +109,7 @@ pub enum Scheduler {
 pub enum Preset {
     /// Packet loss or delay on the follower that clients use: 24 runs, plus baselines and controls
     SlowFollower,
-    /// Like slow-follower, with runs of 15 s instead of 2 minutes: about ten minutes in total
+    /// Like slow-follower, with runs of 25 s instead of 2 minutes: under 15 minutes in total
     SlowFollowerShort,
     /// Packet delay on the leader, with clients using all members: 12 runs, plus baselines and controls
     SlowLeader,

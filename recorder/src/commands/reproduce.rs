@@ -82,6 +82,11 @@ fn spec_to_repeat(original: &RunFolder, manifest: &Manifest, places: &Places) ->
         spec.fault.iter_mut().chain(&mut spec.also).for_each(|fault| fault.mechanism = None);
         spec.cluster = ClusterSpec { backend: Backend::Endpoints, etcd: EtcdSpec::default(), ..spec.cluster };
         spec.workload.client_at = ClientPlace::Auto;
+        if spec.workload.concurrency == plan::OWN_OPEN_CONCURRENCY
+            && manifest.spec.cluster.backend != Backend::Endpoints
+        {
+            spec.workload.concurrency = plan::OPEN_CONCURRENCY;
+        }
     } else {
         use_same_mechanism(&mut spec, original)?;
     }

@@ -80,7 +80,8 @@ fn print_findings(folder: &RunFolder, manifest: &Manifest) -> Result<()> {
         let fault = describe_faults(manifest, &run_folder::reader::faults(folder)?);
         terminal::line(text::fault_headline(&findings, Subject::new(recording.kind, &fault, &manifest.spec)));
     }
-    interference::caveat(&[manifest], &[], &findings).into_iter().for_each(terminal::line);
+    let load = interference::describe(manifest).map(|load| format!("note: {load}"));
+    interference::caveat(&[manifest], &[], &findings).or(load).into_iter().for_each(terminal::line);
     findings.retain(|finding| {
         has_fault || finding.is_harm() || !finding.quantity.is_about_requests() || finding.quantity.is_app()
     });

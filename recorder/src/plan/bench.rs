@@ -93,6 +93,7 @@ pub(crate) fn bench(typed: &BenchCommand) -> Result<Vec<RunSpec>> {
                 duration_ms: length.duration_ms,
                 operations: length.operations,
                 concurrency,
+                has_default_concurrency: typed.concurrency.is_none(),
                 filled: mix != Mix::PUTS,
                 mix,
                 rate_per_s: if length.pacing == Pacing::Constant { typed.rate } else { None },

@@ -13,8 +13,12 @@ use super::{app, conditions, first_given, other_clients, value_size};
 use crate::cli::SharedOptions;
 
 const CLOSED_CONCURRENCY: u32 = 16;
-const OPEN_CONCURRENCY: u32 = 512;
-const CONCURRENCY_MAX: u32 = 10_000;
+/// The default of an open loop on other people's clusters, which it protects.
+pub(crate) const OPEN_CONCURRENCY: u32 = 512;
+/// On our own clusters, only memory limits it: so many requests in flight take up to 1 GB, besides their values.
+pub(crate) const OWN_OPEN_CONCURRENCY: u32 = 30_000;
+const CLOSED_CONCURRENCY_MAX: u32 = 10_000;
+const OPEN_CONCURRENCY_MAX: u32 = 200_000;
 pub(super) const CONNECTIONS_MAX: u32 = 1_000;
 const KEYS_MAX: u32 = 10_000_000;
 const DEADLINE_MS_MAX: u64 = 600_000;
@@ -80,6 +84,7 @@ pub(super) fn workload(
         duration_ms: None,
         operations: None,
         concurrency,
+        has_default_concurrency: shared.concurrency.is_none(),
         mix,
         rate_per_s: None,
         load: None,
@@ -154,7 +159,8 @@ pub(super) fn database(shared: &SharedOptions) -> Result<Option<DatabaseSpec>, O
 pub(super) fn concurrency(typed: Option<u32>, pacing: Pacing, value_bytes: u32) -> Result<u32, OptionError> {
     let default = if pacing == Pacing::Closed { CLOSED_CONCURRENCY } else { OPEN_CONCURRENCY };
     let concurrency = typed.unwrap_or(value_size::cap_default_concurrency(value_bytes, default));
-    in_range("--concurrency", concurrency, 1, CONCURRENCY_MAX)?;
+    let max = if pacing == Pacing::Closed { CLOSED_CONCURRENCY_MAX } else { OPEN_CONCURRENCY_MAX };
+    in_range("--concurrency", concurrency, 1, max)?;
     value_size::check_concurrency(value_bytes, concurrency)?;
     Ok(concurrency)
 }

@@ -22,4 +22,19 @@ impl Preset {
             Self::Quick => include_str!("presets/quick.toml"),
         }
     }
+
+    /// Whether this or an earlier release has had `plan` as this preset, apart from comments.
+    pub(crate) fn has_had(self, plan: &str) -> bool {
+        let earlier = matches!(self, Self::SlowFollowerShort)
+            .then(|| Self::SlowFollower.text().replace("duration = \"120s\"", "duration = \"15s\"\nwarm-up = \"1s\""));
+        earlier
+            .as_deref()
+            .into_iter()
+            .chain([self.text()])
+            .any(|text| without_comments(text).eq(without_comments(plan)))
+    }
+}
+
+fn without_comments(plan: &str) -> impl Iterator<Item = &str> {
+    plan.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty())
 }

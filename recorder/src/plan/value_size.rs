@@ -28,7 +28,7 @@ pub(super) fn check_range(value_bytes: u32, min: u32) -> Result<(), OptionError>
 }
 
 /// Lowers a default concurrency so that large values do not exhaust memory.
-pub(super) fn cap_default_concurrency(value_bytes: u32, concurrency: u32) -> u32 {
+pub(crate) fn cap_default_concurrency(value_bytes: u32, concurrency: u32) -> u32 {
     concurrency.min(IN_FLIGHT_BYTES_DEFAULT / value_bytes.max(1))
 }
 

@@ -8,8 +8,8 @@ use recorder_faults::faults::Mechanism;
 use recorder_system::error::{Error, Result};
 use run_folder::RunSpec;
 use run_folder::spec::{
-    Attachment, Backend, ClientPlace, ClusterSpec, CongestionControl, Effect, FaultSpec, Maintenance, Peer, Target,
-    WorkloadSpec,
+    Attachment, Backend, ClientPlace, ClusterSpec, CongestionControl, Effect, FaultSpec, Maintenance, Pacing, Peer,
+    Target, WorkloadSpec,
 };
 
 use super::{Location, ResolvedCluster, capabilities, resolve_versions};
@@ -43,6 +43,7 @@ impl ResolvedCluster {
             }
             spec.cluster.nodes = size.unwrap_or(spec.cluster.nodes);
             self.fit_cluster(&mut spec.cluster)?;
+            self.fit_concurrency(&mut spec.workload);
             if matches!(self.location, Location::Sandbox) {
                 spec.fault.iter_mut().chain(&mut spec.also).try_for_each(resolve_upgrade)?;
             }
@@ -52,14 +53,27 @@ impl ResolvedCluster {
         Ok(())
     }
 
-    fn fit_cluster(&self, cluster: &mut ClusterSpec) -> Result<()> {
-        cluster.backend = self.backend();
-        let is_own = match &self.location {
+    /// Whether the recorder starts the members, or has started them.
+    fn is_own(&self) -> bool {
+        match &self.location {
             Location::Sandbox | Location::Hosts(_) => true,
             Location::Containers(containers) => containers.is_own,
             Location::Endpoints(_) => false,
-        };
-        cluster.congestion_control.get_or_insert(if is_own {
+        }
+    }
+
+    /// Raises an open loop's default limit, so that requests to a slow member do not hold back the others.
+    fn fit_concurrency(&self, workload: &mut WorkloadSpec) {
+        let is_default = std::mem::take(&mut workload.has_default_concurrency);
+        if is_default && workload.pacing != Pacing::Closed && self.is_own() && !self.has_endpoints {
+            workload.concurrency =
+                plan::value_size::cap_default_concurrency(workload.value_bytes, plan::OWN_OPEN_CONCURRENCY);
+        }
+    }
+
+    fn fit_cluster(&self, cluster: &mut ClusterSpec) -> Result<()> {
+        cluster.backend = self.backend();
+        cluster.congestion_control.get_or_insert(if self.is_own() {
             CongestionControl::default()
         } else {
             CongestionControl::Host

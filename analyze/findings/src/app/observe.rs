@@ -65,7 +65,7 @@ impl AppSummary {
 
     /// Probes keep their rate, but a program may send fewer operations when they are slow.
     fn reports_operations(&self) -> bool {
-        self.requests.values().any(|requests| requests.ok_operations > 0)
+        !self.completions_ns.is_empty()
     }
 
     fn levels(&self, phase: Phase) -> Option<PhaseLevels> {
@@ -73,18 +73,17 @@ impl AppSummary {
         let length_s = (span_ns.end - span_ns.start) as f64 / 1e9;
         let requests = self.totals(phase).requests;
         // A short task may fall between two operations.
-        let usual =
-            self.totals(Phase::All).requests.ok_operations as f64 * length_s * 1e9 / self.phases.end_ns() as f64;
+        let usual = self.completions_ns.len() as f64 * length_s * 1e9 / self.phases.end_ns() as f64;
+        let completed = self.completions_ns.iter().filter(|end_ns| span_ns.contains(end_ns)).count();
         Some(PhaseLevels {
-            length_s,
             due: requests.count,
             ok: requests.ok(),
             too_slow: requests.too_slow,
             interrupted: requests.interrupted,
-            ops_per_s: (usual >= REQUESTS_MIN as f64).then(|| requests.ok_operations as f64 / length_s),
-            waits: requests.waits(),
-            intervals: Default::default(),
+            ops_per_s: (usual >= REQUESTS_MIN as f64).then(|| completed as f64 / length_s),
+            times: requests.response_times(),
             reasons: requests.reasons,
+            ..PhaseLevels::default()
         })
     }
 

@@ -1,11 +1,11 @@
 //! Counts an application's requests, and keeps their latencies.
 
 use run_folder::AppRow;
-use run_folder::app::{AppKind, AppOutcome};
+use run_folder::app::AppOutcome;
 use run_folder::spec::AppSpec;
 use stats::sorted::{Sorted, Values};
 
-use crate::Waits;
+use crate::ResponseTimes;
 use crate::failures::Reasons;
 
 const REASON_CHARS_MAX: usize = 80;
@@ -27,8 +27,8 @@ pub struct Requests {
     ok_ns: Sorted,
     /// How long the others waited.
     failed_ns: Sorted,
-    /// Operations that programs reported as successful.
-    pub(super) ok_operations: u64,
+    /// The application's deadline; 0 unless a request failed.
+    deadline_ns: i64,
     pub(super) reasons: Reasons,
 }
 
@@ -42,15 +42,16 @@ impl Requests {
         self.max_ns = self.max_ns.max(other.max_ns);
         self.ok_ns.add(&other.ok_ns);
         self.failed_ns.add(&other.failed_ns);
-        self.ok_operations += other.ok_operations;
+        self.deadline_ns = self.deadline_ns.max(other.deadline_ns);
         for (reason, count) in &other.reasons {
             *self.reasons.entry(reason.clone()).or_default() += count;
         }
     }
 
-    /// Returns how long all requests waited.
-    pub fn waits(&self) -> Waits {
-        Waits::new(&self.ok_ns, &self.failed_ns)
+    /// Returns the response times of all requests. A program may wait for longer than the deadline of probes.
+    pub fn response_times(&self) -> ResponseTimes {
+        let deadline_ns = self.failed_ns.max().unwrap_or(0).max(self.deadline_ns);
+        ResponseTimes::new(&self.ok_ns, &self.failed_ns, deadline_ns as f64 / 1e6)
     }
 
     /// Returns the share that failed or was too slow; `None` without requests. It is a lower bound if some were
@@ -67,11 +68,6 @@ impl Requests {
     /// Returns a quantile of the latencies of those that succeeded.
     pub fn quantile_ms(&self, quantile: f64) -> Option<f64> {
         self.ok_ns.quantile(quantile).map(|ns| ns as f64 / 1e6)
-    }
-
-    /// Whether so many did not succeed that this quantile of all requests falls among them.
-    pub fn is_lower_bound(&self, quantile: f64) -> bool {
-        stats::nearest_rank(self.count as usize, quantile).is_some_and(|rank| rank >= self.ok_ns.len())
     }
 }
 
@@ -119,12 +115,12 @@ impl RequestCounter {
         if row.outcome == Some(AppOutcome::Ok) {
             requests.too_slow += u64::from(has_failed);
             self.ok_ns.push(latency_ns(row));
-            requests.ok_operations += u64::from(row.kind == AppKind::Operation);
         } else {
             requests.interrupted += u64::from(!has_failed);
             self.failed_ns.push(latency_ns(row));
         }
         if has_failed {
+            requests.deadline_ns = spec.deadline.ns();
             *requests.reasons.entry(reason(spec, row)).or_default() += 1;
         }
     }

@@ -6,10 +6,13 @@ use super::list::{in_runs, recorded};
 use super::numbers::{self, counted, times};
 use super::{Subject, app, enumerate};
 use crate::failures::Reasons;
+use crate::flow::Backlog;
 use crate::{Certainty, Finding, Level, Period, Quantity, Unit};
 
 /// Fewer requests are given as a number, not as a share.
 const FEW: u64 = 10;
+/// A smaller share of requests that outlasted the fault is not mentioned.
+const AFTER_FAULT_SHARE_MIN: f64 = 0.05;
 
 /// Returns what happened; `None` for what was not measured, or is no harm.
 pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> {
@@ -27,6 +30,7 @@ pub(super) fn clause(finding: &Finding, subject: Subject<'_>) -> Option<String> 
     let when = when(level, subject.noun);
     Some(match quantity {
         _ if quantity.is_about_requests() => about_requests(finding, level, subject),
+        Quantity::FellBehind => fell_behind(level, subject, &runs)?,
         Quantity::WrongAnswers => format!("etcd gave {}{runs}", counted(events, "wrong answer")),
         Quantity::AppOverlap => format!(
             "more than one copy of the application claimed to be the {} for {longest}{when} (the earlier one had not \
@@ -94,6 +98,7 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         Quantity::Failed => format!("{share} of {request}s were not acknowledged{when}{why}"),
         Quantity::LongestGap if is_app => format!("no {request} succeeded for {longest}{when}"),
         Quantity::LongestGap => format!("no write was acknowledged for {longest}{when}"),
+        measure if level.has_failed_early() => format!("the {} of {request}s{when} is {share}", measure.title()),
         Quantity::P90 | Quantity::Median if level.count() == 1 => format!("the only {request}{when} took {change}"),
         Quantity::P90 if level.count() < FEW => format!("the slowest of {} {request}s took {change}", level.count()),
         Quantity::Median if level.count() < FEW => {
@@ -112,6 +117,18 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
         }
         _ => format!("the median {request}{when} took {change}"),
     }
+}
+
+/// Says how far the cluster fell behind in the runs in which it did, and how many requests only the fault's end saved.
+fn fell_behind(level: &Level, subject: Subject<'_>, in_runs: &str) -> Option<String> {
+    let backlog = Backlog::mean(level.observations.iter().filter_map(|run| run.backlog))?;
+    let Subject { responder, noun, .. } = subject;
+    let mut text = format!("{responder} answered {backlog} {}s a second{in_runs}", subject.operation());
+    if backlog.after_fault_share >= AFTER_FAULT_SHARE_MIN {
+        let share = numbers::value(Unit::Share, backlog.after_fault_share);
+        text += &format!("; {share} were answered only after the {noun} ended, so a longer {noun} may be worse");
+    }
+    Some(text)
 }
 
 /// Says how much of the longest absence came after the restart.

@@ -37,6 +37,9 @@ pub fn levels_headline(findings: &[Finding], subject: Subject<'_>) -> String {
     let mut sentences = harm_sentences(findings, subject, "without an injected fault");
     let ranges = [Quantity::Throughput, Quantity::Median, Quantity::P99, Quantity::P90].map(|quantity| {
         let level = findings.iter().find(|finding| finding.quantity == quantity)?.level.as_ref()?;
+        if level.has_failed_early() {
+            return None;
+        }
         let at_least = if level.is_lower_bound() { "at least " } else { "" };
         Some(format!("{} {at_least}{}", quantity.title(), numbers::range(quantity.unit(), level.range())))
     });
@@ -108,13 +111,17 @@ fn distinct_harms(findings: &[Finding]) -> Vec<&Finding> {
 }
 
 /// Whether a finding says nothing new, such as the timeout of failed requests, or the slowest of many slow ones.
-fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
+pub(super) fn is_implied(finding: &Finding, harms: &[&Finding]) -> bool {
     let Some(level) = &finding.level else { return false };
     let repetitions = [
         (Quantity::MemberNotRecovered, Quantity::CatchUp),
         (Quantity::ClientsNotRecovered, Quantity::Recovery),
         (Quantity::WatchLate, Quantity::WatchDelay),
     ];
+    // It gets a sentence of its own.
+    if finding.quantity == Quantity::FellBehind {
+        return !harms.is_empty();
+    }
     if harms.iter().any(|harm| {
         repetitions.contains(&(harm.quantity, finding.quantity))
             || harm.split.as_ref().is_some_and(|split| split.covers(finding.quantity))
@@ -160,6 +167,7 @@ fn harm_sentences(findings: &[Finding], subject: Subject<'_>, setting: &str) -> 
     if !harms.first().is_some_and(|worst| is_late(worst)) {
         parts.reverse();
     }
+    let explanation = explain_throughput(findings, &harms, subject);
     let mut sentences = Vec::new();
     for (opening, harms) in parts.into_iter().filter(|(_, harms)| !harms.is_empty()) {
         let (opening, count) = if sentences.is_empty() { (capitalized(setting), NAMED_MAX) } else { (opening, 1) };
@@ -171,6 +179,7 @@ fn harm_sentences(findings: &[Finding], subject: Subject<'_>, setting: &str) -> 
         let named = worst.iter().chain(explaining).chain(election).copied();
         sentences.push(format!("{opening}, {}.", clauses(named, subject)));
         sentences.extend(harms.iter().find_map(|harm| Some(harm.split.as_ref()?.others_sentence())));
+        sentences.extend(explanation.clone().filter(|_| during.is_empty() || !is_late(harms[0])));
     }
     let suspect = findings.iter().find(|finding| {
         finding.is_suspect()
@@ -189,6 +198,21 @@ fn harm_sentences(findings: &[Finding], subject: Subject<'_>, setting: &str) -> 
         );
     }
     sentences
+}
+
+/// Says that an open loop fell behind, or that a closed loop waited for its slow requests.
+fn explain_throughput(findings: &[Finding], harms: &[&Finding], subject: Subject<'_>) -> Option<String> {
+    let has_slow_group = harms.iter().any(|harm| harm.quantity == Quantity::GroupMedian);
+    let is_total_outage = harms.iter().any(|harm| harm.quantity == Quantity::Failed && harm.severity() == 1.0);
+    findings.iter().filter(|finding| finding.is_harm()).find_map(|finding| match finding.quantity {
+        Quantity::FellBehind if !is_total_outage && !harms.contains(&finding) => {
+            Some(capitalized(&clause(finding, subject)?) + ".")
+        }
+        Quantity::Throughput if has_slow_group => {
+            Some("In a closed loop, every client waits for the slow requests; --rate keeps the load fixed.".to_owned())
+        }
+        _ => None,
+    })
 }
 
 fn clauses<'a>(findings: impl Iterator<Item = &'a Finding>, subject: Subject<'_>) -> String {
@@ -239,7 +263,8 @@ pub(super) fn open_questions<'a>(findings: impl Iterator<Item = &'a Finding>) ->
     join(&titles, 3, "or")
 }
 
-pub(super) fn capitalized(text: &str) -> String {
+/// Makes the first letter a capital.
+pub fn capitalized(text: &str) -> String {
     let mut letters = text.chars();
     letters.next().map_or(String::new(), |first| first.to_uppercase().chain(letters).collect())
 }

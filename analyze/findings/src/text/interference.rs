@@ -56,8 +56,9 @@ pub fn describe_runs(runs: &[&Manifest], noun: &str) -> Option<String> {
 }
 
 /// Returns the sentences that follow a headline if its runs, or the baselines that they are compared with, were disturbed.
+/// There are none if the load cannot change the conclusion.
 pub fn caveat(runs: &[&Manifest], baselines: &[&Manifest], findings: &[Finding]) -> Option<String> {
-    if let Some(load) = describe_runs(runs, "run") {
+    if let Some(load) = describe_runs(runs, "run").filter(|_| !outlasts_load(runs, findings)) {
         let worst = findings.iter().find(|finding| finding.is_harm() || finding.is_suspect());
         let consequence = match worst.map(|finding| finding.quantity) {
             // No load excuses a wrong answer.
@@ -67,7 +68,36 @@ pub fn caveat(runs: &[&Manifest], baselines: &[&Manifest], findings: &[Finding])
         };
         return Some(format!("{}. {consequence}", capitalized(&load)));
     }
-    let load = describe_runs(baselines, "baseline run")?;
+    // Slow baselines can only hide a slowdown, and one of most requests was found all the same.
+    let is_slower = findings.iter().any(|finding| finding.is_harm() && finding.quantity == Quantity::Median);
+    let load = describe_runs(baselines, "baseline run").filter(|_| !is_slower)?;
     let place = if baselines.len() == 1 { "in the baseline run, " } else { "" };
     Some(format!("{}. They may hide an effect of the fault.", capitalized(&format!("{place}{load}"))))
+}
+
+/// Whether the worst harm is to the requests under the fault, and hit over twice as many as the load can have met.
+fn outlasts_load(runs: &[&Manifest], findings: &[Finding]) -> bool {
+    let disturbed = runs.iter().map(|run| disturbed_share(run)).fold(0.0, f64::max);
+    let harms = findings.iter().take_while(|finding| finding.is_harm() && finding.quantity.is_about_requests());
+    let mut shares =
+        harms.filter(|harm| harm.quantity == harm.quantity.during()).filter_map(|harm| match harm.quantity.measure() {
+            Quantity::Failed => Some(harm.level.as_ref()?.range().0),
+            Quantity::Median => Some(0.5),
+            _ => None,
+        });
+    shares.any(|share| share > 2.0 * disturbed)
+}
+
+/// Returns the share of the fault's time in which a run was disturbed.
+fn disturbed_share(run: &Manifest) -> f64 {
+    let Some(interference) = run.disturbed_by() else { return 0.0 };
+    // Only a single fault that is no task has a window that is known from the manifest.
+    let Some(fault) = run.spec.fault.as_ref().filter(|_| run.spec.also.is_empty() && run.spec.has_fault()) else {
+        return 1.0;
+    };
+    let from_s = fault.at_ms as f64 / 1e3;
+    let to_s = fault.for_ms.map_or(seconds(run.clock.workload_end_ns), |for_ms| from_s + for_ms as f64 / 1e3);
+    let overlaps_s =
+        interference.episodes.iter().map(|load| seconds(load.to_ns).min(to_s) - seconds(load.from_ns).max(from_s));
+    overlaps_s.map(|overlap_s| overlap_s.max(0.0)).sum::<f64>() / (to_s - from_s)
 }

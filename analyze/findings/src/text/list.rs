@@ -1,8 +1,10 @@
 //! Renders each finding as one line of a list.
 
 use super::clause::{main_reason, since_restart, stale_reads, when};
+use super::headline::is_implied;
 use super::numbers::{self, counted, factor};
 use super::{app, enumerate, join};
+use crate::flow::Backlog;
 use crate::quantity::Scale;
 use crate::{Answer, Certainty, Doubt, Finding, Level, Quantity, Unit};
 
@@ -53,7 +55,7 @@ pub fn is_listed(finding: &Finding) -> bool {
 /// Returns the title and the description of each listed finding. If several are uncertain for lack of repeats or because
 /// of noise, a single line says why.
 pub fn lines(findings: &[Finding]) -> Vec<(&'static str, String)> {
-    let listed = findings.iter().filter(|finding| is_listed(finding));
+    let listed = findings.iter().filter(|finding| is_listed(finding) && !is_redundant(finding, findings));
     let open = Vec::from_iter(listed.clone().filter(|finding| shared_doubt(finding).is_some()));
     let mut lines = Vec::from_iter(listed.map(|finding| {
         let is_brief = open.len() > 1 && open.contains(&finding);
@@ -66,6 +68,19 @@ pub fn lines(findings: &[Finding]) -> Vec<(&'static str, String)> {
             .push(("cannot tell", format!("whether {} {verb} ({})", join(&titles, titles.len(), "or"), doubts(&open))));
     }
     lines
+}
+
+/// Whether a line would only repeat the headline or another line.
+fn is_redundant(finding: &Finding, findings: &[Finding]) -> bool {
+    let worse =
+        Vec::from_iter(findings.iter().take_while(|other| other.is_harm() && other.quantity != finding.quantity));
+    let alike = Vec::from_iter(worse.into_iter().filter(|other| other.quantity.is_app() == finding.quantity.is_app()));
+    match finding.quantity.measure() {
+        _ if finding.compares_variants => false,
+        Quantity::FellBehind => !alike.is_empty(),
+        Quantity::Slowest => is_implied(finding, &alike),
+        _ => finding.level.as_ref().is_some_and(Level::has_failed_early),
+    }
 }
 
 fn shared_doubt(finding: &Finding) -> Option<(Doubt, Option<u32>)> {
@@ -126,7 +141,7 @@ fn sizes(finding: &Finding) -> String {
         text = format!("median of {}: {text}", split.name(std::slice::from_ref(group)));
     }
     if let (Some(ratio), Some(Certainty::BetweenRuns | Certainty::WithinRun)) =
-        (finding.ratio, finding.answer.certainty())
+        (finding.known_ratio().filter(|_| !level.is_lower_bound()), finding.answer.certainty())
     {
         text += &format!(", {}", factor(ratio.value));
         if let Some((low, high)) = ratio.interval {
@@ -190,6 +205,10 @@ fn observed(finding: &Finding, level: &Level) -> String {
                 in_runs(level.events() as usize, finding)
             )
         }
+        Quantity::FellBehind => match Backlog::mean(level.observations.iter().filter_map(|run| run.backlog)) {
+            Some(backlog) => format!("{backlog} requests a second{}", in_runs(level.events() as usize, finding)),
+            None => "no backlog was found".to_owned(),
+        },
         Quantity::Alarms => app::names(level).join(", "),
         Quantity::AppRecovery | Quantity::Recovery if level.range().1 < IMMEDIATE_MS && !level.is_lower_bound() => {
             "immediately after the fault".to_owned()
@@ -283,10 +302,10 @@ pub fn notes<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Vec<&'stati
 }
 
 fn notes_of(finding: &Finding) -> [Option<&'static str>; 2] {
-    let is_cut_off = finding.quantity.quantile().is_some() && finding.level.as_ref().is_some_and(Level::is_lower_bound);
+    let is_cut_off = finding.quantity.quantile().is_some()
+        && finding.level.as_ref().is_some_and(|level| level.is_lower_bound() && !level.has_failed_early());
     [
-        is_cut_off
-            .then_some("\"at least\" marks a lower bound: a failed request's latency is the time until it failed"),
+        is_cut_off.then_some("\"at least\" marks a lower bound: the percentile falls among requests that timed out"),
         (finding.answer.certainty() == Some(Certainty::WithinRun))
             .then_some("a confidence interval from a single run describes only that run; a repeat may fall outside it"),
     ]

@@ -87,9 +87,10 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
     let unit = quantity.unit();
     let at_least = if level.is_lower_bound() { "at least " } else { "" };
     match quantity {
+        _ if level.has_failed_early() => "undefined (requests failed)".to_owned(),
         Quantity::LeasesLost => format!("{} of {}", level.events(), level.count()),
         _ if quantity.is_failed_share() && level.events() == 0 => format!("{at_least}0 of {}", level.count()),
-        Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered => {
+        Quantity::MemberNotRecovered | Quantity::ClientsNotRecovered | Quantity::FellBehind => {
             format!("{} of {}", level.events(), counted(level.runs() as u64, "run"))
         }
         _ if unit == Unit::Count && level.runs() > 1 => format!("{} in {} runs", level.events(), level.runs()),

@@ -117,7 +117,8 @@ impl Split {
 
     /// Describes a percentile of groups and of their references, as ranges if the groups differ.
     fn latency(&self, groups: &[GroupFindings], measure: Quantity, link: &str) -> Option<String> {
-        let findings = Vec::from_iter(groups.iter().filter_map(|group| group.get(measure)));
+        let mut findings = Vec::from_iter(groups.iter().filter_map(|group| group.get(measure)));
+        findings.retain(|finding| !finding.level.as_ref().is_some_and(Level::has_failed_early));
         let mut titles = Vec::from_iter(findings.iter().map(|finding| finding.quantity.title()));
         titles.sort_unstable();
         titles.dedup();

@@ -3,51 +3,24 @@
 use findings::NOISE_FLOOR_MIN;
 use polars::prelude::Column;
 
-use crate::effects::delta::{self, DeltaRow, IntervalKind};
+use crate::effects::delta::{DeltaRow, Effect};
+use crate::tables::metric::Metric;
 use crate::tables::recovery::Pooled;
 use crate::tables::table_row::{self, Documented, documented};
 
-/// A ratio and its certainty.
+/// An effect, with the columns that a verdict has of it.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub struct Effect {
-    pub(super) ratio: Option<f64>,
-    pub(super) low: Option<f64>,
-    pub(super) high: Option<f64>,
-    /// Whether the interval is one between repeats, not within a run.
-    pub(super) is_between: bool,
-    pub(super) is_within_noise: Option<bool>,
-    /// Result of Holm's test over the sweep; absent where nothing was tested.
-    pub(super) is_significant: Option<bool>,
-    /// Whether too few operations support it, see [`delta::is_supported`].
-    pub(super) is_of_few: bool,
+pub struct EffectColumns(pub(super) Effect);
+
+/// Whether a ratio exceeds the variation between runs without a fault. Without a noise floor, an interval decides that
+/// excludes the smallest possible one; `None` where that is not known.
+pub(super) fn is_beyond_noise(effect: Effect) -> Option<bool> {
+    let is_clear =
+        effect.ratio_interval().is_some_and(|(low, high)| low > NOISE_FLOOR_MIN || high < 1.0 / NOISE_FLOOR_MIN);
+    effect.within_noise.map(|is_within| !is_within).or(is_clear.then_some(true))
 }
 
-impl Effect {
-    pub(super) fn new(row: Option<&DeltaRow>, metric: &str) -> Self {
-        let Some(row) = row else { return Self::default() };
-        let effect = row.effect(metric);
-        Self {
-            ratio: effect.ratio,
-            low: effect.ratio_low,
-            high: effect.ratio_high,
-            is_between: effect.ratio_low.is_some() && row.interval == Some(IntervalKind::BetweenRun),
-            is_within_noise: effect.within_noise,
-            is_significant: effect.significant,
-            is_of_few: !row.is_supported(metric),
-        }
-    }
-
-    /// Whether the ratio exceeds the variation between runs without a fault. Without a noise floor, an interval decides
-    /// that excludes the smallest possible noise floor; `None` where that is not known.
-    pub(super) fn is_beyond_noise(&self) -> Option<bool> {
-        self.ratio?;
-        let is_clear = self.low.is_some_and(|low| low > NOISE_FLOOR_MIN)
-            || self.high.is_some_and(|high| high < 1.0 / NOISE_FLOOR_MIN);
-        self.is_within_noise.map(|is_within| !is_within).or(is_clear.then_some(true))
-    }
-}
-
-impl table_row::Cells for Effect {
+impl table_row::Cells for EffectColumns {
     fn describe() -> Vec<Documented> {
         EFFECT_COLUMNS.to_vec()
     }
@@ -60,11 +33,12 @@ impl table_row::Cells for Effect {
             Column::new(format!("{name}_{end}").into(), effects.clone().map(of).collect::<Vec<_>>())
         };
         vec![
-            number("ratio", |effect| effect.ratio),
-            number("ratio_low", |effect| effect.low),
-            number("ratio_high", |effect| effect.high),
-            flag("within_noise", |effect| effect.is_within_noise),
-            flag("significant", |effect| effect.is_significant),
+            number("ratio", |effect| effect.0.ratio),
+            number("ratio_low", |effect| effect.0.ratio_low),
+            number("ratio_high", |effect| effect.0.ratio_high),
+            flag("within_noise", |effect| effect.0.within_noise),
+            flag("significant", |effect| effect.0.significant),
+            flag("is_at_least", |effect| Some(effect.0.estimate?.is_lower_bound)),
         ]
     }
 }
@@ -104,6 +78,8 @@ const EFFECT_COLUMNS: &[Documented] = documented! {
     "{effect}_significant", "yes/no",
         "whether the change in throughput or latency is statistically significant, as in `analyze delta`; null if not \
          tested";
+    "{effect}_is_at_least", "yes/no",
+        "whether the ratio is a lower bound. Latencies cover all operations, as response_due_* of `analyze delta`";
 };
 
 /// The columns of a recovery; those of latencies have their name before it.
@@ -128,6 +104,6 @@ pub(super) fn lost_p(row: &DeltaRow) -> Option<f64> {
         let due = (share < 1.0).then(|| (ok as f64 / (1.0 - share)).round() as u64)?;
         Some((due - ok, due))
     };
-    let not_ok = row.effect(delta::NOT_OK_SHARE);
+    let not_ok = row.effect(Metric::NotOkShare);
     Some(stats::fisher_more(counts(row.ok, not_ok.value?)?, counts(row.ok_reference?, not_ok.reference?)?))
 }

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use findings::text::fault::{describe_faults, idle_caveat};
 use findings::text::{self, Subject, interference};
 use findings::variants::{Variant, count_pairs};
-use findings::{Answer, Finding, MARGIN, Observations, Quantity, Reference};
+use findings::{Answer, Finding, HeldBack, MARGIN, Observations, Quantity, Reference};
 use polars::prelude::*;
 use run_folder::Manifest;
 use run_folder::in_words::imitation_caveat;
@@ -15,14 +15,15 @@ use run_folder::other_clients::OtherClients;
 use run_folder::phases::Phase;
 
 use super::clients_in_words;
-use super::columns::{Effect, lost_p};
+use super::columns::{EffectColumns, is_beyond_noise, lost_p};
 use crate::conclusions::observed::{find_split, observe, observe_before, observe_requests};
 use crate::conclusions::variants::{benchmark, observe_variant};
-use crate::effects::delta::{self, Compared, DeltaRow, IntervalKind, NOT_OK_SHARE};
+use crate::effects::delta::{self, Compared, DeltaRow, IntervalKind};
 use crate::load::Factors;
 use crate::model::{Analysis, Pooling, RunAnalysis};
 use crate::numbers::counted;
 use crate::tables::causes::{CausesRow, Judgement};
+use crate::tables::metric::Metric;
 use crate::tables::recovery::{Pooled, RecoveryRow, pooled};
 use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::{TableRow, table_row};
@@ -41,9 +42,9 @@ table_row! {
         compared: Option<Compared>, "text",
             "phases compared, such as during/before or during/baseline; null if there is nothing to compare with";
         runs: u64, "count", "number of runs summarized; for a sweep, excludes baseline and control runs";
-        throughput: Effect;
-        response_p50: Effect;
-        response_p99: Effect;
+        throughput: EffectColumns;
+        response_p50: EffectColumns;
+        response_p99: EffectColumns;
         interval: Option<IntervalKind>, "text",
             "type of the 95 % intervals: between-run (over repeats) or within-run (from one run); null without \
              intervals";
@@ -163,11 +164,14 @@ fn assess(analysis: &Analysis, group: &[&RunAnalysis], effects: Option<&DeltaRow
 }
 
 fn noise(effects: Option<&DeltaRow>, quantity: Quantity) -> Option<f64> {
-    match quantity {
-        Quantity::Throughput => effects?.effect("ops_per_s").noise,
-        Quantity::Median | Quantity::P90 | Quantity::P99 => effects?.effect(&format!("{}_ms", quantity.as_str())).noise,
-        _ => None,
-    }
+    let metric = match quantity {
+        Quantity::Throughput => Metric::Throughput,
+        Quantity::Median => Metric::P50,
+        Quantity::P90 => Metric::P90,
+        Quantity::P99 => Metric::P99,
+        _ => return None,
+    };
+    effects?.effect(metric).noise
 }
 
 /// Whether runs are judged as a whole. Outside of sweeps, the thirds of a run without a fault are all that can be compared.
@@ -337,6 +341,9 @@ fn verdict(
     if let Some(caveat) = group.iter().find_map(|run| idle_caveat(&run.listed.faults)) {
         headline = format!("{headline} {caveat}");
     }
+    if let Some(held) = HeldBack::sum(group.iter().filter_map(|run| *run.results.held_back)) {
+        headline = format!("{headline} {}.", text::capitalized(&held.to_string()));
+    }
     if let Some(gaps) = gaps {
         headline += " The recording is incomplete.";
         lines.push(("incomplete", gaps));
@@ -347,17 +354,16 @@ fn verdict(
         headline = format!("{headline} {caveat}");
     }
 
-    let [throughput, p50, p90, p99] = ["ops_per_s", "response_p50_ms", "response_p90_ms", "response_p99_ms"]
-        .map(|metric| Effect::new(effects, metric));
-    let tail = [p99, p90].into_iter().find(|effect| effect.ratio.is_some() && !effect.is_of_few).unwrap_or(p50);
-    let beyond_noise = [p50, tail, throughput].into_iter().filter_map(|effect| effect.is_beyond_noise());
+    let [throughput, p50, p90, p99, not_ok] =
+        [Metric::Throughput, Metric::P50, Metric::P90, Metric::P99, Metric::NotOkShare]
+            .map(|metric| effects.map(|row| row.effect(metric)).unwrap_or_default());
+    let [p90, p99] = [p90, p99].map(|effect| effect.estimate.is_some_and(|ratio| ratio.is_supported).then_some(effect));
+    let beyond_noise = [p50, throughput].into_iter().chain(p99.or(p90)).filter_map(is_beyond_noise);
     let has_harm = findings.iter().any(Finding::is_harm);
     let is_better =
         findings.iter().any(|finding| finding.compares_variants && matches!(finding.answer, Answer::Better(_)));
     let differs = (first.is_benchmark() && benchmark.len() > 1).then_some(is_better);
-    let response_p99 = if p99.is_of_few { Effect::default() } else { p99 };
-    let with_interval = [throughput, p50, response_p99].into_iter().find(|effect| effect.low.is_some());
-    let not_ok = effects.map(|row| row.effect(NOT_OK_SHARE)).unwrap_or_default();
+    let has_interval = [throughput, p50].into_iter().chain(p99).any(|effect| effect.ratio_low.is_some());
     let others = group.iter().fold(OtherClients::default(), |sum, run| sum + *run.results.other_clients);
     let row = VerdictRow {
         run: (pooling == Pooling::Run).then(|| first.name().to_owned()),
@@ -377,11 +383,10 @@ fn verdict(
         watch_missed: others.watches.map(|watches| watches.missed),
         compared: effects.map(|row| row.compared),
         runs: group.len() as u64,
-        throughput,
-        response_p50: p50,
-        response_p99,
-        interval: with_interval
-            .map(|effect| if effect.is_between { IntervalKind::BetweenRun } else { IntervalKind::WithinRun }),
+        throughput: EffectColumns(throughput),
+        response_p50: EffectColumns(p50),
+        response_p99: EffectColumns(p99.unwrap_or_default()),
+        interval: effects.and_then(|row| row.interval).filter(|_| has_interval),
         not_ok_share: not_ok.value,
         not_ok_share_reference: not_ok.reference,
         not_ok_p: effects.and_then(lost_p),

@@ -90,14 +90,12 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> PolarsResult<SweepVerdictRow> {
         runs: experiments.iter().map(|verdict| verdict.row.runs).sum(),
         beyond_noise: count(&experiments, |row| row.has_effect == Some(true)),
         significant: count(&experiments, |row| {
-            [row.response_p99, row.response_p50, row.throughput]
-                .iter()
-                .any(|effect| effect.is_significant == Some(true))
+            [row.response_p99, row.response_p50, row.throughput].iter().any(|effect| effect.0.significant == Some(true))
         }),
         not_comparable: total - count(&experiments, |row| row.has_effect.is_some()),
         worst: worst.map(|row| row.label.clone()),
-        worst_response_p99_ratio: worst.and_then(|row| row.response_p99.ratio),
-        worst_throughput_ratio: worst.and_then(|row| row.throughput.ratio),
+        worst_response_p99_ratio: worst.and_then(|row| row.response_p99.0.ratio),
+        worst_throughput_ratio: worst.and_then(|row| row.throughput.0.ratio),
         controls: count(&controls, |_| true),
         controls_with_effect: count(&controls, |row| row.has_effect == Some(true)),
         controls_cannot_tell: count(&controls, |row| row.has_effect.is_none()),

@@ -15,15 +15,15 @@ use std::collections::BTreeSet;
 
 use polars::prelude::*;
 
-use super::{CompareRow, METRICS};
-use crate::effects::delta::NOT_OK_SHARE;
+use super::CompareRow;
 use crate::model::Analysis;
 use crate::tables::group_by::{join_items, keys};
+use crate::tables::metric::Metric;
 
 use effects::{Effects, Key, effects, levels_where_needed};
 
 /// Default metrics for comparing sets.
-pub const USUAL: [&str; 4] = [METRICS[0], METRICS[1], METRICS[2], NOT_OK_SHARE];
+pub const USUAL: [Metric; 4] = [Metric::Throughput, Metric::P50, Metric::P99, Metric::NotOkShare];
 
 /// One set of runs, with the runs that they are compared with.
 pub struct Set {
@@ -59,7 +59,7 @@ pub struct Compared {
 /// Compares two sets, one row for each label, kind, part and metric that both have. Runs of a label with different
 /// workloads, clusters or faults have their own rows and are compared with corresponding runs of the other set where
 /// there are any. Full runs that lack baselines in one of the sets are compared by their values.
-pub fn compare_sets(a: &Set, b: &Set, metrics: &[&'static str], margin: f64) -> PolarsResult<Compared> {
+pub fn compare_sets(a: &Set, b: &Set, metrics: &[Metric], margin: f64) -> PolarsResult<Compared> {
     let mut of_a = effects(&a.analysis, &b.analysis, metrics)?;
     let mut of_b = effects(&b.analysis, &a.analysis, metrics)?;
     // A ratio in one set cannot be compared with a value in the other.
@@ -70,7 +70,7 @@ pub fn compare_sets(a: &Set, b: &Set, metrics: &[&'static str], margin: f64) -> 
     let repeats = join(&of_a, &of_a, Matched::ByLabel)?;
     let pairs = of_a.iter().enumerate().filter_map(|(i, a)| Some((a, counterpart(a, &repeats[i], &candidates[i])?)));
     let mut pairs: Vec<(&Effects, &Effects)> =
-        pairs.filter(|(a, b)| !(a.is_nothing() && b.is_nothing() && a.metric.is_latency())).collect();
+        pairs.filter(|(a, b)| !(a.is_nothing() && b.is_nothing() && a.key.metric.is_latency())).collect();
     // All rows of a label are neighbours, ordered by part.
     let subject = |key: &Key| (key.label.clone(), key.condition.clone(), key.has_changed);
     let subjects: PlIndexSet<_> = pairs.iter().map(|(a, _)| subject(&a.key)).collect();
@@ -93,7 +93,7 @@ fn join<'a>(left: &[Effects], right: &'a [Effects], matched: Matched) -> PolarsR
             "leader_changed" => key.has_changed,
             "kind" => key.kind.as_str(),
             "compared" => key.compared,
-            "metric" => key.metric,
+            "metric" => key.metric.column(),
         })
     });
     join_items(&left_keys?, &Vec::from_iter(right), &right_keys?)

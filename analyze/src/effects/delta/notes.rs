@@ -7,7 +7,7 @@ use run_folder::phases::Phase;
 use crate::effects::comparison::comparisons;
 use crate::model::Analysis;
 use crate::numbers::ratio_in_words;
-use crate::tables::metric::{Metric, Statistic, Time};
+use crate::tables::metric::Metric;
 use crate::tables::summary::SummaryRow;
 
 /// Says how much machines differ, which runs lack a baseline, and which baselines are not used.
@@ -65,7 +65,7 @@ fn machines_note(analysis: &Analysis) -> Option<String> {
             machines.entry(machine).or_default().extend(summary.total(Phase::All));
         }
     }
-    let [throughput, latency] = [Metric::Throughput, Metric::Latency(Time::Response, Statistic::P50)].map(|metric| {
+    let [throughput, latency] = [Metric::Throughput, Metric::P50].map(|metric| {
         let factors = baselines.values().filter_map(|machines| {
             let values = machines.values().filter_map(|rows| metric.pool(rows));
             Some(values.clone().reduce(f64::max)? / values.reduce(f64::min).filter(|&min| min > 0.0)?)

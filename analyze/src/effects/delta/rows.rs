@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use findings::{Contrast, Scale};
+use findings::{Contrast, Estimate, Scale};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use stats::intervals::holm;
 
-use super::{Compared, IntervalKind, METRICS, NOT_OK_SHARE, is_at_least, is_supported};
-use crate::effects::comparison::Repeats;
+use super::{Compared, IntervalKind, METRICS};
+use crate::effects::comparison::{Bounds, Repeats};
 use crate::effects::noise::{Noise, is_within};
 use crate::model::{Analysis, Pooling};
 use crate::tables::metric::Metric;
@@ -38,7 +38,7 @@ table_row! {
              a third of the run";
         runs: u64, "count", "number of repeats pooled; with --by label only";
         runs_ok: u64, "count",
-            "repeats with successful operations, from which the latencies are computed; with --by label only";
+            "repeats with successful operations, which response_* and service_* cover; with --by label only";
         leader_changes: u64, "count", "leader changes after the warm-up, over all runs";
         baselines: Option<u64>, "count",
             "number of baseline (fault-free) runs used; null when comparing phases within a run";
@@ -46,6 +46,7 @@ table_row! {
         ok: u64, "count", "acknowledged operations during (or after) the fault";
         ok_reference: Option<u64>, "count", "acknowledged operations before the fault, or in the baselines";
         ..effects: [Effect; "{metric}" in METRICS];
+        ..bounds: Bounds;
     }
 }
 
@@ -64,7 +65,8 @@ table_row! {
         difference_high as "{metric}_difference_high": Option<f64>, "as its name says",
             "upper 95 % confidence limit of the difference";
         ratio as "{metric}_ratio": Option<f64>, "factor",
-            "the metric divided by its no-fault value (geometric mean over repeats); null if zeros make it undefined";
+            "the metric divided by its no-fault value (geometric mean over repeats); null if zeros make it undefined, \
+             or if the no-fault value is a lower bound";
         ratio_low as "{metric}_ratio_low": Option<f64>, "factor",
             "lower 95 % confidence limit of the ratio: between repeats, or within the run if there is only one";
         ratio_high as "{metric}_ratio_high": Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
@@ -76,6 +78,7 @@ table_row! {
             "p value after Holm's correction over the sweep's experiments";
         significant as "{metric}_significant": Option<bool>, "yes/no",
             "whether the corrected p value is below 0.05 and the ratio exceeds normal variation";
+        estimate: Option<Estimate>;
     }
 }
 
@@ -92,22 +95,9 @@ impl Effect {
 }
 
 impl DeltaRow {
-    /// Returns the effect on one of [`METRICS`]; empty for other names.
-    pub fn effect(&self, metric: &str) -> Effect {
-        METRICS.iter().position(|known| *known == metric).map(|at| self.effects[at]).unwrap_or_default()
-    }
-
-    /// Whether the ratio of a metric is only a lower bound, see [`is_at_least`].
-    pub fn is_at_least(&self, metric: &str) -> bool {
-        let not_ok = self.effect(NOT_OK_SHARE);
-        is_at_least(metric, not_ok.value, not_ok.reference)
-    }
-
-    /// Whether enough operations support the ratio of a metric, see [`is_supported`].
-    pub fn is_supported(&self, metric: &str) -> bool {
-        let references = self.baselines.unwrap_or(self.runs);
-        is_supported(metric, self.ok, self.runs)
-            && self.ok_reference.is_none_or(|ok| is_supported(metric, ok, references))
+    /// Returns the effect on one of [`METRICS`].
+    pub fn effect(&self, metric: Metric) -> Effect {
+        self.effects[METRICS.iter().position(|known| *known == metric).expect("the table has this metric")]
     }
 }
 
@@ -178,9 +168,7 @@ fn row<'a>(repeats: &Repeats<'a>, pooling: Pooling, noise: &Noise<'a>) -> DeltaR
     let is_repeated = repeats.0.len() > 1 && references.len() > 1;
     let interval = if is_repeated { IntervalKind::BetweenRun } else { IntervalKind::WithinRun };
     let interval = (!first.is_among_baselines()).then_some(interval);
-    let effects = METRICS.map(|name| {
-        Metric::from_column(name).map(|metric| effect(repeats, metric, interval, noise)).unwrap_or_default()
-    });
+    let effects = METRICS.map(|metric| effect(repeats, metric, interval, noise));
     DeltaRow {
         run: (pooling == Pooling::Run).then(|| first.run.name().to_owned()),
         label: factors.label.clone(),
@@ -203,6 +191,7 @@ fn row<'a>(repeats: &Repeats<'a>, pooling: Pooling, noise: &Noise<'a>) -> DeltaR
         ok: repeats.0.iter().map(|repeat| repeat.changed.ok).sum(),
         ok_reference: references.iter().map(|row| row.ok).reduce(|a, b| a + b),
         effects,
+        bounds: Bounds::new(repeats),
     }
 }
 
@@ -213,9 +202,12 @@ fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, interval: Option<IntervalKi
     let difference = contrasts[0].as_ref().map(|contrast| contrast.difference);
     let [linear, logarithm] =
         contrasts.map(|contrast| contrast.filter(|contrast| IntervalKind::from_contrast(contrast) == interval));
-    let (difference_low, difference_high) = linear.as_ref().and_then(Contrast::interval).unzip();
-    let (log_low, log_high) = logarithm.as_ref().and_then(Contrast::interval).unzip();
-    let ratio = measured.mean(Scale::Logarithm, |repeat| repeat.ratio(metric));
+    let is_at_least = repeats.is_lower_bound(metric);
+    let estimate = measured.estimate(metric);
+    let (difference_low, difference_high) =
+        linear.as_ref().and_then(Contrast::interval).filter(|_| !is_at_least).unzip();
+    let (ratio_low, ratio_high) = estimate.filter(|_| logarithm.is_some()).and_then(Estimate::closed_interval).unzip();
+    let ratio = estimate.map(|estimate| estimate.value);
     let noise = noise.floor(repeats.first(), metric);
     let changed: Vec<&SummaryRow> = repeats.0.iter().map(|repeat| repeat.changed).collect();
     Effect {
@@ -229,10 +221,11 @@ fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, interval: Option<IntervalKi
         difference_low,
         difference_high,
         ratio,
-        ratio_low: log_low.map(f64::exp),
-        ratio_high: log_high.map(f64::exp),
+        ratio_low,
+        ratio_high,
+        estimate,
         noise,
-        within_noise: is_within(ratio, noise),
+        within_noise: is_within(estimate, noise),
         // A value of 0 has no logarithm, so the differences are tested.
         p: logarithm.or(linear).and_then(|contrast| contrast.test()).map(|test| test.p),
         p_holm: None,
@@ -246,17 +239,18 @@ fn mark_significant(groups: &mut [Vec<DeltaRow>]) {
     let mut tested: Vec<&mut DeltaRow> =
         groups.iter_mut().flatten().filter(|row| row.role == Role::Experiment && row.kind == main).collect();
     for sweep in tested.chunk_by_mut(|a, b| a.sweep == b.sweep) {
-        for (index, metric) in METRICS.map(Metric::from_column).into_iter().enumerate() {
+        for (index, metric) in METRICS.into_iter().enumerate() {
             let p: Vec<Option<f64>> = sweep.iter().map(|row| row.effects[index].p).collect();
             for (row, p) in sweep.iter_mut().zip(holm(&p)) {
                 let two_operations = 2.0 * row.runs as f64 / row.ok.max(row.ok_reference.unwrap_or(0)) as f64;
-                let floor = if metric == Some(Metric::Throughput) {
+                let floor = if metric == Metric::Throughput {
                     findings::NOISE_FLOOR_MIN.max(1.0 + two_operations)
                 } else {
                     findings::NOISE_FLOOR_MIN
                 };
                 let effect = &mut row.effects[index];
-                let is_noise = is_within(effect.ratio, Some(floor.max(effect.noise.unwrap_or(1.0)))) == Some(true);
+                let is_noise = effect.estimate.is_some()
+                    && is_within(effect.estimate, Some(floor.max(effect.noise.unwrap_or(1.0)))) != Some(false);
                 effect.p_holm = p;
                 effect.significant = Some(p.is_some_and(|p| p < SIGNIFICANT) && !is_noise);
             }

@@ -1,13 +1,13 @@
 //! The rows of the table: one for each placement, kind of operation and comparison.
 
 use clap::ValueEnum;
-use findings::{Contrast, Scale};
+use findings::{Estimate, Scale};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Peer, Scope, Target};
 
 use super::{Clients, Group, METRICS, groups, healthy_groups};
-use crate::effects::delta::{self, Compared, IntervalKind};
+use crate::effects::comparison::{Bounds, Compared, IntervalKind, Repeats};
 use crate::effects::noise::{Noise, is_within};
 use crate::model::Analysis;
 use crate::tables::metric::Metric;
@@ -57,6 +57,7 @@ table_row! {
         not_ok_share_reference: Option<f64>, "share",
             "share of unacknowledged operations before the fault, or in the baselines";
         ..effects: [PlacedEffect; "{metric}" in METRICS];
+        ..bounds: Bounds;
     }
 }
 
@@ -75,6 +76,7 @@ table_row! {
         noise as "{metric}_noise": Option<f64>, "factor",
             "normal variation: the largest ratio seen without a real fault";
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no", "whether the ratio is within normal variation";
+        estimate: Option<Estimate>;
     }
 }
 
@@ -107,19 +109,19 @@ table_row! {
 }
 
 impl Placed {
-    /// Returns the effect on one of [`METRICS`]; empty for other names.
-    pub fn effect(&self, metric: &str) -> PlacedEffect {
-        METRICS.iter().position(|known| *known == metric).map(|at| self.effects[at]).unwrap_or_default()
+    /// Returns the effect on one of [`METRICS`].
+    pub fn effect(&self, metric: Metric) -> PlacedEffect {
+        self.effects[METRICS.iter().position(|known| *known == metric).expect("the table has this metric")]
     }
 
-    /// Whether the ratio of a metric is only a lower bound, see [`delta::is_at_least`].
-    pub fn is_at_least(&self, metric: &str) -> bool {
-        delta::is_at_least(metric, self.not_ok_share, self.not_ok_share_reference)
+    /// Whether the ratio of a metric is only a lower bound.
+    pub fn is_at_least(&self, metric: Metric) -> bool {
+        self.effect(metric).estimate.is_some_and(|ratio| ratio.is_lower_bound)
     }
 
-    /// Whether enough operations support the ratio of a metric, see [`delta::is_supported`].
-    pub fn is_supported(&self, metric: &str) -> bool {
-        delta::is_supported(metric, self.ok, self.runs)
+    /// Whether enough operations support the ratio of a metric.
+    pub fn is_supported(&self, metric: Metric) -> bool {
+        self.effect(metric).estimate.is_none_or(|ratio| ratio.is_supported)
     }
 }
 
@@ -143,14 +145,13 @@ fn row<'a>(group: &Group<'a>, healthy: &[&Group<'_>], noise: &Noise<'a>) -> Plac
         let times_healthy = [TimesHealthy::default(); METRICS.len()];
         return PlacementRow { placed, healthy_attachment: None, times_healthy_interval: None, times_healthy };
     };
-    let not_ok = healthy.not_ok_shares();
     let times_healthy = std::array::from_fn(|metric| {
         // A lower bound has no known ratio to another effect.
-        let is_known = !delta::is_at_least(METRICS[metric], not_ok.0, not_ok.1);
+        let is_known = !healthy.repeats.is_lower_bound(METRICS[metric]);
         let logs = group.logs[metric].as_ref().zip(healthy.logs[metric].as_ref()).filter(|_| is_known);
         logs.map_or_else(TimesHealthy::default, |(own, other)| {
             let times = own.minus(other);
-            let (low, high) = times.interval().unzip();
+            let (low, high) = times.interval().filter(|_| !group.repeats.is_lower_bound(METRICS[metric])).unzip();
             TimesHealthy { times: Some(times.difference.exp()), low: low.map(f64::exp), high: high.map(f64::exp) }
         })
     });
@@ -195,22 +196,23 @@ fn placed<'a>(group: &Group<'a>, noise: &Noise<'a>) -> Placed {
         ok: repeats.0.iter().map(|run| run.changed.ok).sum(),
         not_ok_share,
         not_ok_share_reference,
-        effects: std::array::from_fn(|index| effect(group, index, noise).unwrap_or_default()),
+        effects: METRICS.map(|metric| effect(repeats, metric, noise)),
+        bounds: Bounds::new(repeats),
     }
 }
 
-fn effect<'a>(Group { repeats, logs, .. }: &Group<'a>, index: usize, noise: &Noise<'a>) -> Option<PlacedEffect> {
-    let metric = Metric::from_column(METRICS[index])?;
-    let ratio = logs[index].as_ref().map(|log| log.difference.exp());
-    let (low, high) = logs[index].as_ref().and_then(Contrast::interval).unzip();
+fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, noise: &Noise<'a>) -> PlacedEffect {
+    let estimate = repeats.estimate(metric).filter(|ratio| ratio.value > 0.0);
+    let (ratio_low, ratio_high) = estimate.and_then(Estimate::closed_interval).unzip();
     let noise = noise.floor(repeats.first(), metric);
-    Some(PlacedEffect {
+    PlacedEffect {
         value: repeats.mean(Scale::Logarithm, |run| run.changed.value(metric)),
         reference: repeats.mean(Scale::Logarithm, |run| run.reference(metric)),
-        ratio,
-        ratio_low: low.map(f64::exp),
-        ratio_high: high.map(f64::exp),
+        ratio: estimate.map(|ratio| ratio.value),
+        ratio_low,
+        ratio_high,
         noise,
-        within_noise: is_within(ratio, noise),
-    })
+        within_noise: is_within(estimate, noise),
+        estimate,
+    }
 }

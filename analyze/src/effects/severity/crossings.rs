@@ -22,6 +22,7 @@ use polars::prelude::*;
 use super::{Curve, CurveName, Point, curves, ratio};
 use crate::effects::delta::IntervalKind;
 use crate::model::Analysis;
+use crate::tables::metric::Metric;
 use crate::tables::table_row::{named_enum, table_row};
 use stats::intervals::{Spread, half_width};
 
@@ -102,7 +103,7 @@ struct Crossing {
 }
 
 /// Returns the crossings, one row for each curve, metric and threshold; the two thresholds of a curve are neighbours.
-pub fn rows(analysis: &Analysis, metrics: &[&str], thresholds: (f64, f64)) -> PolarsResult<Vec<CrossingRow>> {
+pub fn rows(analysis: &Analysis, metrics: &[Metric], thresholds: (f64, f64)) -> PolarsResult<Vec<CrossingRow>> {
     let curves = curves(analysis, metrics)?;
     Ok(curves.iter().flat_map(|curve| [thresholds.0, thresholds.1].map(|percent| row(curve, percent))).collect())
 }
@@ -253,7 +254,7 @@ mod tests {
             fault_kind,
             kind: "put".to_owned(),
             compared: Compared::DuringBefore,
-            metric: "ops_per_s",
+            metric: Metric::Throughput,
             fault_unit: "",
         };
         Curve { name, points }

@@ -6,6 +6,7 @@ use polars::prelude::*;
 use super::{Curve, curves, percent, ratio};
 use crate::effects::delta::{Compared, IntervalKind};
 use crate::model::Analysis;
+use crate::tables::metric::Metric;
 use crate::tables::table_row::{TableRow, table_row};
 
 table_row! {
@@ -17,7 +18,7 @@ table_row! {
         fault_kind: &'static str, "text", "kind of the first fault, such as delay, loss, cpu or fsync";
         kind: String, "text", "operation kind, such as put";
         compared: Compared, "text", "phases compared: during/before, or during/baseline for a whole-run fault";
-        metric: &'static str, "text", "metric, such as response_p99_ms";
+        metric: Metric, "text", "metric, such as response_due_p99_ms";
         fault_unit: &'static str, "text", "unit of the fault strength: ms, percent or mbit_per_s";
     }
 }
@@ -35,7 +36,7 @@ table_row! {
         ratio: Option<f64>, "factor",
             "the metric divided by its no-fault value, geometric mean over runs; null if any is missing or 0";
         is_at_least: bool, "yes/no",
-            "whether the ratio is a lower bound, because latencies exclude unacknowledged operations";
+            "whether the ratio is a lower bound, because the percentile falls among unacknowledged operations";
         ratio_low: Option<f64>, "factor", "lower 95 % confidence limit of the ratio";
         ratio_high: Option<f64>, "factor", "upper 95 % confidence limit of the ratio";
         interval: Option<IntervalKind>, "text",
@@ -64,7 +65,7 @@ impl SeverityRow {
 
 /// Returns the loss at each value of a fault, one row for each curve, metric and value. `metrics` are some
 /// of [`super::metrics`].
-pub fn rows(analysis: &Analysis, metrics: &[&str]) -> PolarsResult<Vec<SeverityRow>> {
+pub fn rows(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<SeverityRow>> {
     let curves = curves(analysis, metrics)?;
     Ok(curves.iter().flat_map(|curve| (0..curve.points.len()).map(|at| row(curve, at))).collect())
 }
@@ -72,7 +73,7 @@ pub fn rows(analysis: &Analysis, metrics: &[&str]) -> PolarsResult<Vec<SeverityR
 fn row(curve: &Curve, at: usize) -> SeverityRow {
     let (point, metric) = (&curve.points[at], curve.name.metric);
     let (loss, reversal) = (point.loss_value(), curve.reversal(at));
-    let interval = point.loss.as_ref().and_then(Contrast::interval);
+    let interval = point.loss.as_ref().and_then(Contrast::interval).filter(|_| !point.is_bound);
     let ends = interval.map(|(low, high)| (ratio(metric, low), ratio(metric, high)));
     SeverityRow {
         curve: curve.name.clone(),
@@ -86,12 +87,15 @@ fn row(curve: &Curve, at: usize) -> SeverityRow {
         is_at_least: point.is_bound,
         ratio_low: ends.map(|(a, b)| a.min(b)),
         ratio_high: ends.map(|(a, b)| a.max(b)),
-        interval: point.loss.as_ref().and_then(IntervalKind::from_contrast),
+        interval: point.loss.as_ref().and_then(IntervalKind::from_contrast).filter(|_| interval.is_some()),
         degradation_percent: loss.map(percent),
         degradation_low_percent: interval.map(|(low, _)| percent(low)),
         degradation_high_percent: interval.map(|(_, high)| percent(high)),
         noise: point.noise,
-        within_noise: loss.zip(point.noise).map(|(loss, noise)| loss.abs() <= noise.ln()),
+        within_noise: loss
+            .zip(point.noise)
+            .map(|(loss, noise)| loss.abs() <= noise.ln())
+            .filter(|&is_within| !(is_within && point.is_bound)),
         is_reversal: interval.map(|_| reversal.is_some()),
         reversal_from: reversal.map(|reversal| reversal.from),
         reversal_because: reversal.filter(|reversal| reversal.is_by_leader).map(|_| "leader changed"),

@@ -51,8 +51,8 @@ pub(super) fn measure(metric: AppMetric, phase: Phase, run: &RunAnalysis) -> Rea
             }
             let quantile = if metric == AppMetric::P50 { 0.5 } else { 0.99 };
             let why = format!("{} of {} requests did not succeed", requests.count - requests.ok(), requests.count);
-            let ms = requests.waits().quantile_ms(quantile).ok_or_else(|| why.clone())?;
-            (ms, requests.is_lower_bound(quantile).then_some(why))
+            let percentile = requests.response_times().percentile(quantile).ok_or_else(|| why.clone())?;
+            (percentile.value, percentile.is_lower_bound.then_some(why))
         }
     };
     Ok(why_open.map_or(Bounds::exact(value), |why| Bounds::at_least(value, why)))

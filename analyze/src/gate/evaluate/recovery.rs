@@ -30,7 +30,7 @@ pub(super) fn pool(rule: &Rule, metric: RecoveryMetric, group: &[&RunAnalysis]) 
     };
     // A time that was not observed to its end keeps any lower limit that it has already reached.
     let unseen = open.first().filter(|_| group.len() > 1 && op.is_upper()).map(|first| {
-        let what = if matches!(metric, Throughput | P50 | P99) {
+        let what = if matches!(metric, Clients | Throughput | P50 | P99) {
             "had not recovered when the recording ended"
         } else {
             "were still affected when the recording ended"
@@ -55,6 +55,13 @@ fn read(quantity: &Quantity, metric: RecoveryMetric, run: &RunAnalysis) -> Readi
         run.results.recovery.iter().find(|row| row.kind == kind).ok_or_else(|| format!("no {kind} operations"))?;
     let is_gap_open = row.longest_gap_censored == Some(true) || row.unavailable_censored == Some(true);
     let value = match metric {
+        Clients => {
+            let times = row.client_recoveries().into_iter().map(|(_, time)| time);
+            censor(
+                times.clone().map(RecoveryTime::at_least_s).reduce(f64::max),
+                times.clone().any(|time| time.s().is_none()),
+            )
+        }
         Throughput => row.recovery,
         FirstWrite => row.first_write,
         P50 => row.response_p50_recovery,

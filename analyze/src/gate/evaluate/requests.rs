@@ -1,6 +1,6 @@
 //! Rules about the counts, rates and latencies of requests.
 
-use findings::{Against, Contrast, Scale};
+use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
@@ -15,6 +15,12 @@ use crate::tables::summary::SummaryRow;
 /// Pools a metric over repeats.
 pub(super) fn pool(rule: &Rule, metric: Metric, group: &[&RunAnalysis], analysis: &Analysis) -> Reading<Pooled> {
     let quantity = &rule.condition.quantity;
+    let metric = match metric {
+        Metric::Latency(Time::Response, statistic) if statistic != Statistic::Mean => {
+            Metric::Latency(Time::ResponseDue, statistic)
+        }
+        other => other,
+    };
     let (pairs, doubt) = read_each(group, |run| {
         let row = find_row(quantity, metric, quantity.phase, run)?;
         let references = match rule.condition.limit {
@@ -94,33 +100,30 @@ fn find_row<'a>(quantity: &Quantity, metric: Metric, phase: Phase, run: &'a RunA
     }
 }
 
-/// Returns the range of a metric over all requests of a row. Unacknowledged ones rank above all others, or a cluster
-/// that drops its slow requests would look fast.
+/// Returns the range of a metric over all requests of a row.
 fn range(metric: Metric, row: &SummaryRow) -> Option<(f64, f64)> {
-    let value = row.value(metric)?;
-    let (Metric::Latency(time, statistic), true) = (metric, row.ok < row.count) else { return Some((value, value)) };
-    let rank = statistic.quantile().and_then(|quantile| stats::nearest_rank(row.count as usize, quantile));
-    if rank.is_none_or(|rank| rank >= row.ok as usize) {
-        return Some((value, f64::INFINITY));
-    }
+    let Estimate { value, is_lower_bound, .. } = row.estimate(metric)?;
+    let highest = match metric {
+        _ if is_lower_bound => f64::INFINITY,
+        Metric::Latency(_, Statistic::Mean) if row.ok < row.count => f64::INFINITY,
+        Metric::Latency(Time::Service, statistic) if row.ok < row.count => highest_service_time(statistic, row)?,
+        _ => value,
+    };
+    Some((value, highest))
+}
+
+/// The summary has no service time at a rank among all requests, but the next percentile and the response time bound it.
+fn highest_service_time(statistic: Statistic, row: &SummaryRow) -> Option<f64> {
+    let rank = stats::nearest_rank(row.count as usize, statistic.quantile()?);
     let response = row.value(Metric::Latency(Time::ResponseDue, statistic))?;
-    if time != Time::Service {
-        return Some((response, response));
-    }
-    // The summary has no service time at that rank, but the next percentile and the response time bound it.
     let (_, next) = Statistic::ALL.into_iter().find(|(_, higher)| {
         higher.quantile().and_then(|quantile| stats::nearest_rank(row.ok as usize, quantile)) >= rank
     })?;
-    Some((value, response.min(row.value(Metric::Latency(time, next))?)))
+    Some(response.min(row.value(Metric::Latency(Time::Service, next))?))
 }
 
-/// Returns the value of each row. An interval within a run is kept only if it belongs to that value.
 fn measure(metric: Metric, rows: &[&SummaryRow]) -> Vec<Bounded> {
-    let values = rows.iter().filter_map(|row| {
-        let (value, _) = range(metric, row)?;
-        Some(row.measure(metric).filter(|measured| measured.value == value).unwrap_or(value.into()))
-    });
-    values.collect()
+    rows.iter().filter_map(|row| row.estimate(metric)).map(Bounded::from).collect()
 }
 
 /// Pools lists of rows as [`Metric::pool`] does. In a geometric mean, each list has the same weight.

@@ -50,7 +50,7 @@ const DELAY: &str = "delay";
 const LATENCIES: [&str; 7] = ["p50", "p90", "p95", "p99", "p99_9", "mean", "max"];
 
 /// The other metrics, with their source, column and unit.
-const METRICS: [(&str, Source, &str, Unit); 19] = [
+const METRICS: [(&str, Source, &str, Unit); 20] = [
     ("ops_per_s", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
     ("throughput", Source::Summary(Metric::Throughput), "ops_per_s", Unit::PerS),
     ("count", Source::Summary(Metric::Count(None)), "count", Unit::Count),
@@ -61,7 +61,8 @@ const METRICS: [(&str, Source, &str, Unit); 19] = [
     ("unsent", Source::Summary(Metric::Count(Some(Outcome::Unsent))), "unsent", Unit::Count),
     ("not_ok_share", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
     ("error_rate", Source::Summary(Metric::NotOkShare), "not_ok_share", Unit::Share),
-    ("recovery", Source::Recovery(RecoveryMetric::Throughput), "recovery_s", Unit::S),
+    ("recovery", Source::Recovery(RecoveryMetric::Clients), "recovery_s", Unit::S),
+    ("throughput_recovery", Source::Recovery(RecoveryMetric::Throughput), "throughput_recovery_s", Unit::S),
     ("first_write", Source::Recovery(RecoveryMetric::FirstWrite), "first_write_s", Unit::S),
     ("response_p50_recovery", Source::Recovery(RecoveryMetric::P50), "response_p50_recovery_s", Unit::S),
     ("response_p99_recovery", Source::Recovery(RecoveryMetric::P99), "response_p99_recovery_s", Unit::S),

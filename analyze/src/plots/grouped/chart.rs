@@ -62,7 +62,7 @@ impl Chart {
     pub(super) fn note(self) -> &'static str {
         match self {
             Self::Latency => {
-                "Acknowledged operations only. In bins with fewer than 100 operations, p99 is the maximum."
+                "Failed operations count as the deadline. In bins with fewer than 100 operations, p99 is the maximum."
             }
             Self::Throughput => "An incomplete last second is omitted.",
             Self::Cdf(_) => "Lines stop early if operations failed or there are too few samples.",
@@ -72,8 +72,8 @@ impl Chart {
     pub(super) fn facets(self, rows: &DataFrame, line_keys: &[&str], names: &[String]) -> PolarsResult<Vec<Facet>> {
         let panels: Vec<(String, DataFrame, &str)> = match self {
             Self::Latency => vec![
-                ("median".to_owned(), rows.clone(), "response_p50_ms"),
-                ("p99".to_owned(), rows.clone(), "response_p99_ms"),
+                ("median".to_owned(), rows.clone(), "response_due_p50_ms"),
+                ("p99".to_owned(), rows.clone(), "response_due_p99_ms"),
             ],
             Self::Throughput => vec![
                 ("acknowledged".to_owned(), rows.clone(), "ops_per_s"),

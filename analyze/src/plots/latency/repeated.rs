@@ -71,7 +71,8 @@ fn caption(runs: &[Run], groups: &[Group<'_, Vec<LatencyRow>>], curves: &[Vec<Cu
     join_notes([
         groups.iter().any(|(_, group)| is_pooled(group)).then_some("Lines with bands: median and range across runs."),
         Some("n: acknowledged operations."),
-        curves.iter().flatten().any(|curves| curves.has_gaps).then_some("Gaps: a run had no responses."),
+        runs.iter().any(|run| run.acknowledged() < run.due()).then_some("Others count as the deadline."),
+        curves.iter().flatten().any(|curves| curves.has_gaps).then_some("Gaps: a run had no requests."),
         runs.iter().any(Run::has_changes).then_some(DAGGER_NOTE),
     ])
 }
@@ -140,7 +141,7 @@ impl Curves {
                 most: outermost(|values| values.max),
             }
         };
-        let [p50, p99, max, not_ok] = [0, 1, 2, 3];
+        let [not_ok, p50, p99, max] = [3, 4, 5, 6];
         Self {
             quantiles: [curve(p99), curve(p50)],
             slowest: pieces(&|row| row.columns[max].max),

@@ -52,6 +52,8 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         deadline_ms: 5000.0,
         leader_changes: Vec::new(),
         is_baseline: false,
+        backlog: None,
+        reelections_s: Vec::new(),
         rates: throughput::by_phase(&operations, &facts).expect("rates"),
         table,
     };
@@ -84,16 +86,17 @@ fn one_slow_operation_of_600_000_and_one_without_an_answer_are_seen() {
         .filter_map(|node| node.attribute("points"))
         .any(|points| points.split_whitespace().any(|point| point == format!("{dot_x},{dot_y}")));
     assert!(envelope, "the outline of the slowest runs through it");
-    text("slowest: 900 ms");
+    text("slowest response: 900 ms");
     let caption = document.descendants().rfind(|node| node.has_tag_name("text")).and_then(|node| node.text());
-    insta::assert_snapshot!(caption.expect("a caption").trim(), @"599,999 of 600,000 operations acknowledged; 0.5 s bins. Percentiles exclude 1 operation that failed or timed out (×, drawn at the timeout).");
-    assert!(svg.contains("put all: response p50 1.000 ms, p99 1.000 ms, max 900.000 ms."));
+    insta::assert_snapshot!(caption.expect("a caption").trim(), @"599,999 of 600,000 operations acknowledged; 0.5 s bins. ×: 1 operation failed or timed out; percentiles count failures as the deadline.");
+    assert!(svg.contains("put all: response p50 1.000 ms, p99 1.000 ms, max at least 5000.000 ms."));
 }
 
 #[test]
 fn service_time_is_drawn_only_where_it_differs_visibly() {
     let factors = [1.0, 1.2, 1.2, 3.0, 1.0, 2.0, 9.0, 1.0];
     let bins = Vec::from_iter(factors.into_iter().zip(0..).map(|(factor, second)| Bin {
+        slowest: None,
         from_s: f64::from(second),
         to_s: f64::from(second) + 1.0,
         response: [log_ms(factor); 5],

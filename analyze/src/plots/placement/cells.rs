@@ -8,10 +8,11 @@ use crate::effects::delta::{Compared, IntervalKind};
 use crate::effects::placement::{Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
 use crate::plots::{DAGGER, distinct, group_by_key};
+use crate::tables::metric::Metric;
 use crate::tables::summary::main_kind_of;
 
 /// Metrics that have a panel each, and their names.
-pub(super) const METRICS: [(&str, &str); 2] = [("response_p50_ms", "p50"), ("response_p99_ms", "p99")];
+pub(super) const METRICS: [(Metric, &str); 2] = [(Metric::P50, "p50"), (Metric::P99, "p99")];
 
 /// A fault, compared in one way.
 pub(super) struct Grid<'a> {
@@ -55,12 +56,12 @@ pub(super) enum Spot<'a> {
 }
 
 /// log10 of a ratio; `None` where nothing was acknowledged.
-pub(super) fn log10(cell: &Placed, metric: &str) -> Option<f64> {
+pub(super) fn log10(cell: &Placed, metric: Metric) -> Option<f64> {
     cell.effect(metric).ratio.filter(|&ratio| ratio > 0.0).map(f64::log10)
 }
 
 /// The factor with its marks, as in `~×1.03`.
-pub(super) fn factor(cell: &Placed, metric: &str) -> String {
+pub(super) fn factor(cell: &Placed, metric: Metric) -> String {
     let effect = cell.effect(metric);
     let Some(ratio) = effect.ratio else { return String::new() };
     let before = match (cell.is_at_least(metric), effect.within_noise) {
@@ -74,7 +75,7 @@ pub(super) fn factor(cell: &Placed, metric: &str) -> String {
 }
 
 /// The interval, in parentheses where it is one within a run; empty without one.
-pub(super) fn interval(cell: &Placed, metric: &str) -> String {
+pub(super) fn interval(cell: &Placed, metric: Metric) -> String {
     let Some((low, high)) = cell.effect(metric).ratio_interval() else { return String::new() };
     let words = format!("{}..{}", ratio_in_words(low), ratio_in_words(high));
     if cell.interval == Some(IntervalKind::WithinRun) { format!("({words})") } else { words }

@@ -7,7 +7,7 @@ use crate::effects::delta::{Compared, DeltaRow};
 use crate::effects::severity::crossings::CrossingRow;
 use crate::effects::severity::{CurveName, SeverityRow};
 use crate::plots::canvas::SERIES;
-use crate::plots::{counted, metric_in_words};
+use crate::plots::counted;
 use crate::tables::summary::main_kind_of;
 
 /// All curves of one sort of fault and one metric.
@@ -185,6 +185,6 @@ impl Line<'_> {
         };
         let points = self.rows.iter().filter(is_shown).map(|row| row.in_words()).collect::<Vec<_>>().join("; ");
         let edges = self.zone.iter().map(edge).collect::<Vec<_>>().join(", ");
-        format!("{}, {}, {}: {points}; {edges}.", of.fault_kind, self.name, metric_in_words(of.metric))
+        format!("{}, {}, {}: {points}; {edges}.", of.fault_kind, self.name, of.metric.title())
     }
 }

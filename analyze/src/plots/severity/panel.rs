@@ -8,7 +8,6 @@ use crate::effects::severity::crossings::{CrossingRow, Side};
 use crate::effects::severity::{USUAL, is_falling};
 use crate::plots::axis::{Axis, Tick, extent, factor_ticks, linear_ticks};
 use crate::plots::canvas::{Anchor, Canvas, Font, GREY, GRID, INK, Stroke, text_width};
-use crate::plots::metric_in_words;
 use crate::plots::panels::{AXIS_TITLE, Panel, TICK};
 
 pub(super) const PLOT_HEIGHT: f64 = 210.0;
@@ -64,7 +63,7 @@ impl Plotted<'_> {
         let room = 0.05 * (most - least);
         let x = (least - room, most + room);
         let panel = Panel::new((left + Y_LABELS, top + 26.0), (width, PLOT_HEIGHT), x, y);
-        canvas.text((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &metric_in_words(self.of.metric))?;
+        canvas.text((panel.left(), top + 10.0), Anchor::Left, PANEL_NAME, &self.of.metric.title())?;
         for noise in &self.noise {
             let (from, to) = (panel.y.at(-noise.log10()), panel.y.at(noise.log10()));
             canvas.rectangle((panel.left(), to), (panel.right(), from), FLOOR, 0.6)?;

@@ -23,8 +23,8 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let details = part.runs().map(|run| details(run, &part.tables.verdicts_by_run)).collect::<Result<Vec<_>>>()?;
     Ok(Some(html! {
         p {
-            "Times are seconds since the end of the warm-up. Latencies are in milliseconds. They cover only \
-             acknowledged operations unless stated otherwise. A value marked >= is a lower bound, because some \
+            "Times are seconds since the end of the warm-up. Latencies are in milliseconds. They cover all \
+             operations that were due, unless stated otherwise. A value marked >= is a lower bound, because some \
              operations got no response."
         }
         (numbers.table(&table, "Fault, target and the fault's measured start and end, for each run."))

@@ -59,8 +59,7 @@ fn plot_trends(
     first: &Verdict,
 ) -> Result<Option<(Vec<String>, String)>> {
     let (trends, quantities, caption) = if first.row.factors.fault.is_some() {
-        let caption =
-            "Response time and failed requests during the fault, by its strength. Small dots are single runs.";
+        let caption = "Response time, throughput and failed requests during the fault, by its strength. Small dots are single runs.";
         (trends::by_strength(experiments), &BY_STRENGTH[..], caption)
     } else {
         let caption = "Runs without a fault, by the setting that differs. Small dots are single runs.";

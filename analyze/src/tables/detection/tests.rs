@@ -80,7 +80,7 @@ fn samples(rows: &[Row]) -> DataFrame {
 }
 
 pub(crate) fn detected(operations: &DataFrame, rows: &[Row], changes: &[LeaderChange], from_ns: i64) -> DetectionRow {
-    let context = Context { factors: &factors(), leader_changes: changes };
+    let context = Context { factors: &factors(), leader_changes: changes, leader_losses: &[] };
     row(operations, &samples(rows), &facts(from_ns), &context).expect("a row")
 }
 

@@ -11,7 +11,7 @@ use super::{Context, Levels, RecoveryRow, RecoveryTime, Rule, SHARE_PERCENT, mem
 use crate::load::RunInfo;
 use crate::tables::writes::is_write;
 use crate::tables::{KindDetail, Operation, fold_by_kind, seconds};
-use run_folder::phases::{Phase, Window};
+use run_folder::phases::{Phase, Phases, Window};
 
 /// Returns the recovery of one run: a row for each kind of operation, and one for `all` of them where there are several
 /// kinds. `operations` has the columns [`super::COLUMNS_NEEDED`].
@@ -125,6 +125,13 @@ impl Taken {
         }
     }
 
+    fn ops_per_s_before(&self, phases: &Phases) -> Option<f64> {
+        let early = self.responses.iter().take_while(|(due_ns, _)| phases.of(*due_ns) <= Phase::Before);
+        let arrivals =
+            early.filter_map(|&(due_ns, took_ns)| phases.response_phase(due_ns, due_ns.saturating_add(took_ns)));
+        Some(arrivals.filter(|&phase| phase == Phase::Before).count() as f64 / phases.length_s(Phase::Before)?)
+    }
+
     fn sort(&mut self) {
         bucket_sort(&mut self.ended_ns, |&end_ns| end_ns);
         bucket_sort(&mut self.acknowledged_ns, |&end_ns| end_ns);
@@ -142,6 +149,17 @@ pub(super) fn kinds(operations: &DataFrame, detail: KindDetail) -> PolarsResult<
 }
 
 impl RecoveryRow {
+    /// Returns the times of which the longest is the run's recovery, with the clients' name unless they send the mix.
+    pub(crate) fn client_recoveries(&self) -> Vec<(Option<&'static str>, RecoveryTime)> {
+        let others = [("watchers", self.watch_recovery), ("lease holders", self.lease_recovery)];
+        let others = others.into_iter().filter_map(|(clients, time)| Some((Some(clients), time?)));
+        // Requests come last, so that other clients are named only if they took longer.
+        let times = Vec::from_iter(others.chain(self.clients.0.iter().map(|time| (None, *time))));
+        // Without a recovery of the requests, a quick one of the others would pass for it.
+        let is_known = !self.clients.0.is_empty() || times.iter().any(|(_, time)| time.at_least_s() > 1.0);
+        if is_known { times } else { Vec::new() }
+    }
+
     fn measure(&mut self, taken: &Taken, facts: &RunInfo, context: &Context<'_>, rule: &Rule) {
         let end_ns = facts.phases.end_ns();
         let Some(window) = facts.phases.window() else {
@@ -166,8 +184,7 @@ impl RecoveryRow {
         }
         let Some(level) = level else { return };
         let under_s = |share| Some(series::under_s(&level, acknowledged_ns, window.from_ns, end_ns, share));
-        self.levels.before_ops_per_s =
-            Some(series::count(acknowledged_ns, 0, window.from_ns) as f64 / seconds(window.from_ns));
+        self.levels.before_ops_per_s = taken.ops_per_s_before(&facts.phases);
         self.levels.under_90_s = under_s(0.9);
         self.levels.under_50_s = under_s(0.5);
         self.levels.under_10_s = under_s(0.1);
@@ -240,7 +257,7 @@ impl RecoveryRow {
         }
         let written_ns: Vec<i64> = taken.written_ns.iter().map(|&(_, end_ns)| end_ns).collect();
         let awaited_ns = taken.ended_ns.last().map_or(end_ns, |&last_ns| last_ns.max(end_ns));
-        let gaps = series::gaps(&written_ns, window.from_ns, end_ns, awaited_ns);
+        let gaps = findings::outage::gaps(&written_ns, window.from_ns, end_ns, awaited_ns);
         let Some(&(since_ns, until_ns)) = gaps.iter().max_by_key(|(since_ns, until_ns)| until_ns - since_ns) else {
             return;
         };

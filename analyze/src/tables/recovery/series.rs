@@ -230,15 +230,3 @@ pub(super) fn under_s(level: &Level, acknowledged_ns: &[i64], from_ns: i64, to_n
     let is_under = |ops: &usize| level.is_low(*ops) && (*ops as f64) < share * level.per_bin;
     level.bins(acknowledged_ns, from_ns, to_ns).filter(is_under).count() as f64 * level.bin_ns as f64 / NS_PER_S
 }
-
-/// Returns the times between consecutive acknowledgements that overlap `[from_ns, to_ns]`. The first begins at the last
-/// acknowledgement before `from_ns`, the last ends at `end_ns`, after which no answer was awaited.
-pub(super) fn gaps(acknowledged_ns: &[i64], from_ns: i64, to_ns: i64, end_ns: i64) -> Vec<(i64, i64)> {
-    let first = acknowledged_ns.partition_point(|&at_ns| at_ns < from_ns);
-    let last = acknowledged_ns.partition_point(|&at_ns| at_ns <= to_ns);
-    let since_ns = first.checked_sub(1).map_or(from_ns, |before| acknowledged_ns[before]);
-    let until_ns = acknowledged_ns.get(last).copied().unwrap_or(end_ns.max(to_ns));
-    let inside = acknowledged_ns[first..last.max(first)].iter().copied();
-    let ends = inside.chain([until_ns]);
-    ends.scan(since_ns, |since_ns, at_ns| Some((std::mem::replace(since_ns, at_ns), at_ns))).collect()
-}

@@ -1,5 +1,8 @@
 //! All intervals of a phase come from the same bootstrap draws.
 //!
+//! Draws of few blocks vary too little, so every interval is widened from the normal to Student's distribution, and for
+//! the correlation between neighbouring blocks. A percentile has an interval only if ten operations lie above it.
+//!
 //! Percentiles of the draws are rounded by less than 0.1 %, much less than the width of any interval. Measured
 //! percentiles stay exact.
 //!
@@ -11,11 +14,16 @@
 
 use super::{BLOCK_CELLS, BLOCKS_MIN, CELL_NS, DRAWS, Random, interval, nearest_rank};
 use crate::QUANTILES;
+use crate::intervals::t_quantile;
 
 /// Maximum number of slices in a phase; a longer phase has longer slices, and accordingly longer blocks.
 const CELLS_MAX: i64 = 600;
 /// Bins per doubling: 2^10.
 const BIN_BITS: u32 = 10;
+/// The slowest operations bound a quantile from above only if this many are expected to exceed it.
+const TAIL_MIN: f64 = 10.0;
+/// Blocks cut through disturbances that last as long as they do, and so show two thirds of their variance.
+const VARIANCE_SHOWN: f64 = 2.0 / 3.0;
 
 /// An interval; `None` where a draw has nothing to compute from.
 pub type Interval = Option<(f64, f64)>;
@@ -27,6 +35,8 @@ pub struct Draws {
     length_ns: i64,
     /// The blocks of each draw, from one slice to another (exclusive).
     blocks: Vec<Vec<(u32, u32)>>,
+    /// The factor by which intervals are widened.
+    stretch: f64,
 }
 
 impl Draws {
@@ -36,7 +46,9 @@ impl Draws {
         let cells = usize::try_from(length_ns / cell_ns).ok().filter(|&cells| cells >= BLOCKS_MIN * BLOCK_CELLS)?;
         let narrow = |(from, to): (usize, usize)| (from as u32, to as u32);
         let blocks = (0..DRAWS).map(|_| super::blocks(cells, random).map(narrow).collect()).collect();
-        Some(Self { cells, length_ns, blocks })
+        let count = cells as f64 / BLOCK_CELLS as f64;
+        let stretch = t_quantile(count - 1.0) / 1.96 * (count / (count - 1.0) / VARIANCE_SHOWN).sqrt();
+        Some(Self { cells, length_ns, blocks, stretch })
     }
 
     /// Number of slices.
@@ -54,18 +66,9 @@ impl Draws {
     /// Returns the interval of a number that is computed from sums over the phase, each given as the contributions of
     /// all slices.
     pub fn of_sums<const N: usize>(&self, added: [&[f64]; N], number: impl Fn([f64; N]) -> Option<f64>) -> Interval {
-        let sums = added.map(|added| {
-            let sums = added.iter().scan(0.0, |sum, added| {
-                *sum += added;
-                Some(*sum)
-            });
-            std::iter::once(0.0).chain(sums).collect::<Vec<f64>>()
-        });
-        let drawn = |blocks: &Vec<(u32, u32)>| {
-            let of = |sums: &Vec<f64>| blocks.iter().map(|&(from, to)| sums[to as usize] - sums[from as usize]).sum();
-            number(std::array::from_fn(|at| of(&sums[at])))
-        };
-        interval(self.blocks.iter().map(drawn))
+        let sums = added.map(CumulativeSums::new);
+        let drawn = self.blocks.iter().map(|blocks| number(sums.each_ref().map(|sums| sums.within(blocks))));
+        Some(self.widen(number(added.map(|added| added.iter().sum()))?, interval(drawn)?))
     }
 
     /// Returns the interval of the mean.
@@ -75,10 +78,54 @@ impl Draws {
 
     /// Returns the intervals of [`QUANTILES`].
     pub fn of_quantiles(&self, values: &Values) -> [Interval; QUANTILES.len()] {
+        self.censored_quantiles(values, &vec![0.0; self.cells], 0.0)
+    }
+
+    /// Returns the intervals of [`QUANTILES`] if the `failed` operations of each slice rank behind all values. The
+    /// interval of a quantile that falls among them ends at `bound`. Any other has none if it would reach them.
+    pub fn censored_quantiles(&self, values: &Values, failed: &[f64], bound: f64) -> [Interval; QUANTILES.len()] {
         let counts = Counts::of(&values.packed, self.cells);
-        let drawn: Vec<[Option<f64>; QUANTILES.len()]> =
-            self.blocks.iter().map(|blocks| counts.quantiles(blocks)).collect();
-        std::array::from_fn(|at| interval(drawn.iter().map(|drawn| drawn[at])))
+        let failed = CumulativeSums::new(failed);
+        let whole = [(0, self.cells as u32)];
+        let total = values.packed.len() as f64 + failed.within(&whole);
+        let measured = counts.quantiles(&whole, failed.within(&whole) as usize);
+        let drawn = Vec::from_iter(self.blocks.iter().map(|draw| counts.quantiles(draw, failed.within(draw) as usize)));
+        std::array::from_fn(|index| {
+            let value = measured[index].filter(|_| total - total * QUANTILES[index].1 >= TAIL_MIN)?;
+            let (low, high) = interval(drawn.iter().map(|drawn| drawn[index]))?;
+            if value.is_finite() {
+                high.is_finite().then(|| self.widen(value, (low, high)))
+            } else {
+                Some(self.widen(bound, (low.min(bound), bound)))
+            }
+        })
+    }
+
+    /// Widens an interval around a value: on a logarithmic scale, unless it reaches 0.
+    fn widen(&self, value: f64, (low, high): (f64, f64)) -> (f64, f64) {
+        let ends = [low.min(value), high.max(value)];
+        if ends[0] > 0.0 {
+            ends.map(|end| value * (end / value).powf(self.stretch)).into()
+        } else {
+            ends.map(|end| (value + (end - value) * self.stretch).max(0.0)).into()
+        }
+    }
+}
+
+/// For each slice and for the phase's end, the sum over the slices before it.
+struct CumulativeSums(Vec<f64>);
+
+impl CumulativeSums {
+    fn new(added: &[f64]) -> Self {
+        let sums = added.iter().scan(0.0, |sum, added| {
+            *sum += added;
+            Some(*sum)
+        });
+        Self(std::iter::once(0.0).chain(sums).collect())
+    }
+
+    fn within(&self, blocks: &[(u32, u32)]) -> f64 {
+        blocks.iter().map(|&(from, to)| self.0[to as usize] - self.0[from as usize]).sum()
     }
 }
 
@@ -156,11 +203,15 @@ impl Counts {
         blocks.iter().map(|&(from, to)| (row[to as usize] - row[from as usize]) as usize).sum()
     }
 
-    fn quantiles(&self, blocks: &[(u32, u32)]) -> [Option<f64>; QUANTILES.len()] {
+    /// Returns the quantiles of a draw; infinite where they fall among its `failed` operations.
+    fn quantiles(&self, blocks: &[(u32, u32)], failed: usize) -> [Option<f64>; QUANTILES.len()] {
         let total = if self.bins.is_empty() { 0 } else { self.up_to(self.bins.len() - 1, blocks) };
         let mut from = 0;
         QUANTILES.map(|(_, q)| {
-            let rank = nearest_rank(total, q)?;
+            let rank = nearest_rank(total + failed, q)?;
+            if rank >= total {
+                return Some(f64::INFINITY);
+            }
             let mut to = self.bins.len() - 1;
             while from < to {
                 let middle = (from + to) / 2;
@@ -222,9 +273,9 @@ mod tests {
                 .collect();
             drawn.sort_unstable();
             let expected = QUANTILES.map(|(_, q)| nearest_rank(drawn.len(), q).map(|rank| drawn[rank] as f64));
-            assert_eq!(counts.quantiles(&blocks), expected);
+            assert_eq!(counts.quantiles(&blocks, 0), expected);
         }
-        assert_eq!(Counts::of(&[], 40).quantiles(&[(0, 40)]), [None; QUANTILES.len()]);
+        assert_eq!(Counts::of(&[], 40).quantiles(&[(0, 40)], 0), [None; QUANTILES.len()]);
     }
 
     #[test]

@@ -22,6 +22,8 @@ pub struct Live {
     rows: Mutex<State>,
     /// Has its own lock, so that no operation waits while a batch of rows is counted.
     generator: Mutex<GeneratorState>,
+    /// The end of the run's duration, after which responses add nothing to its throughput.
+    end_ns: Option<i64>,
 }
 
 /// Measurements of the generator that are not in any row.
@@ -76,7 +78,7 @@ impl Default for State {
 /// Totals since time 0.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Counts {
-    /// Acknowledged operations.
+    /// Operations that were acknowledged within the run's duration.
     pub ok: u64,
     /// Operations without an acknowledgement.
     pub not_ok: u64,
@@ -96,6 +98,10 @@ pub struct Recent {
 }
 
 impl Live {
+    pub(crate) fn new(end_ns: Option<i64>) -> Self {
+        Self { end_ns, ..Self::default() }
+    }
+
     /// Adds rows to the counts, those of the mix alone: an answer to a renewed lease says little about the others.
     pub(crate) fn take_in(&self, operations: &[Operation]) {
         let mut state = self.state();
@@ -108,7 +114,7 @@ impl Live {
                 state.first_ok_ns = state.first_ok_ns.min(operation.end_ns);
                 let response_us = (operation.end_ns - operation.intended_ns).max(0).unsigned_abs() / 1000;
                 state.recent_us.saturating_record(response_us);
-                state.counts.ok += u64::from(measured);
+                state.counts.ok += u64::from(measured && self.end_ns.is_none_or(|end_ns| operation.end_ns < end_ns));
             } else {
                 state.counts.not_ok += u64::from(measured);
             }

@@ -131,7 +131,10 @@ pub(super) fn faults(manifest: &mut Manifest, injected: Vec<Injected>) {
 
 fn fault(manifest: &mut Manifest, number: usize, injected: Injected) {
     let end_ns = manifest.clock.workload_end_ns;
-    if injected.cleared_ns.is_some_and(|cleared_ns| cleared_ns - end_ns > IDLE_WINDOW_NS) {
+    // A fault without an end is meant to stay for the requests in flight.
+    let has_end =
+        manifest.spec.faults().nth(number).is_some_and(|fault| fault.for_ms.is_some() || fault.effect.is_maintenance());
+    if has_end && injected.cleared_ns.is_some_and(|cleared_ns| cleared_ns - end_ns > IDLE_WINDOW_NS) {
         let end_s = end_ns as f64 / 1e9;
         manifest.warnings.push(format!("the workload finished at {end_s:.1} s, before the fault was removed"));
     }

@@ -80,6 +80,12 @@ pub(super) async fn record_final_state(
     }
 }
 
+/// Writes the older scripts' files, and warns if the limit on requests in flight held any back.
+fn derive_from_rows(folder: &RunFolder, manifest: &mut Manifest) -> run_folder::Result<()> {
+    manifest.warnings.extend(findings::HeldBack::read(folder, manifest)?.map(|held| held.to_string()));
+    older_files::write(folder, manifest)
+}
+
 /// Completes the folder after its tables were closed: writes the older file formats and the manifest, or leaves the
 /// journals to recover from.
 pub(super) fn close(
@@ -102,7 +108,7 @@ pub(super) fn close(
     // What ended the run comes first, because incomplete tables may follow from it.
     let mut result = ended.and(recorded);
     manifest.status = status_of(&result);
-    if tables_whole && let Err(error) = older_files::write(folder, &manifest) {
+    if tables_whole && let Err(error) = derive_from_rows(folder, &mut manifest) {
         result = result.and(Err(error.into()));
         manifest.status = status_of(&result);
     }

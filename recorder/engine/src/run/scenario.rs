@@ -121,6 +121,8 @@ impl Scenario<'_> {
         let Clients { workload, route } = clients;
         let (stop, stopped) = watch::channel(false);
         let (end_workload, workload_ended) = watch::channel(false);
+        let (end_requests, requests_ended) = watch::channel(false);
+        let own_requests = workload.requests_ended();
         let load = async {
             let end_ns = workload.execute(cluster, clock, stopped.clone()).await;
             end_workload.send_replace(true);
@@ -131,8 +133,16 @@ impl Scenario<'_> {
             let Some(app) = app else { return Ok(()) };
             app.record(clock, ms_to_ns(spec.workload.duration_ms.unwrap_or(0)), stopped.clone()).await
         };
+        let requests = async {
+            let ((), recorded) = tokio::join!(own_requests, app_recording);
+            // Leases and locks go on if the mix has used up its --operations.
+            let is_over = spec.workload.duration_ms.is_none_or(|duration_ms| clock.now_ns() >= ms_to_ns(duration_ms));
+            end_requests.send_replace(is_over);
+            recorded
+        };
         let load = async {
-            let (end_ns, recorded) = tokio::join!(load, app_recording);
+            let (end_ns, recorded) = tokio::join!(load, requests);
+            end_requests.send_replace(true);
             recorded.and(end_ns)
         };
         let faults = async {
@@ -140,7 +150,7 @@ impl Scenario<'_> {
             let Observers { probes, phase, .. } = observers;
             let context =
                 timeline::Context { spec, cluster, clock, sink: recording.sink(), route: &route, probes, phase, app };
-            let over = EndSignals { workload_ended, stopped: stopped.clone() };
+            let over = EndSignals { workload_ended, requests_ended, stopped: stopped.clone() };
             timeline::execute(ready, &context, &over, &stop).await
         };
         let mut running = std::pin::pin!(async { tokio::join!(load, faults) });

@@ -236,16 +236,18 @@ impl Run<'_> {
 #[derive(Debug, Clone)]
 pub(super) struct EndSignals {
     pub(super) workload_ended: watch::Receiver<bool>,
+    /// Whether the last request of the mix and of the application has ended.
+    pub(super) requests_ended: watch::Receiver<bool>,
     pub(super) stopped: watch::Receiver<bool>,
 }
 
 impl EndSignals {
-    /// Waits for the end of the workload or the run; with `only_if_stopped`, only for the run to be stopped.
+    /// Waits for the end of the last request or of the run; with `only_if_stopped`, only for the run to be stopped.
     async fn wait(&mut self, only_if_stopped: bool) {
         // An error means that the sender is gone, and with it the run.
         tokio::select! {
             _ = self.stopped.wait_for(|stopped| *stopped) => {}
-            _ = self.workload_ended.wait_for(|ended| *ended), if !only_if_stopped => {}
+            _ = self.requests_ended.wait_for(|ended| *ended), if !only_if_stopped => {}
         }
     }
 

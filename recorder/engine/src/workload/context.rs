@@ -22,9 +22,15 @@ pub(super) struct Context {
 }
 
 impl Context {
-    pub(super) fn new(spec: RunSpec, clock: RunClock, sink: RowSink, stop: watch::Receiver<bool>) -> Self {
+    pub(super) fn new(
+        spec: RunSpec,
+        clock: RunClock,
+        sink: RowSink,
+        stop: watch::Receiver<bool>,
+        requests_end_ns: watch::Sender<Option<i64>>,
+    ) -> Self {
         let RunSpec { workload: spec, seed, .. } = spec;
-        Self { spec, seed, clock, sink, stop, requests_end_ns: watch::Sender::new(None), next_op_id: AtomicI64::new(0) }
+        Self { spec, seed, clock, sink, stop, requests_end_ns, next_op_id: AtomicI64::new(0) }
     }
 
     /// Returns how long an operation may take.

@@ -178,6 +178,7 @@ mod tests {
             keepalive_ms: None,
             keepalive_timeout_ms: None,
             sample_interval_ms: None,
+            has_default_concurrency: false,
             leases: None,
             lock: None,
             watchers: 0,

@@ -33,13 +33,13 @@ impl Seconds {
     }
 }
 
-/// Writes the three files, and adds each service time to `quantiles`.
+/// Writes the three files, and adds each response time to `quantiles`.
 pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Quantiles) -> Result<Seconds> {
     let mut seconds = Seconds::default();
     let mut latency = TextFile::create(folder.latency_log())?;
     latency.line(format_args!("end_ms,latency_ms"))?;
     let mut anomaly = TextFile::create(folder.anomaly_log())?;
-    each_measured_operation(folder, |kind, end_ns, service_ns| {
+    each_measured_operation(folder, |kind, end_ns, response_ns| {
         let too_late = || {
             Error::corrupt(
                 folder.operations_parquet(),
@@ -48,14 +48,14 @@ pub(super) fn write(folder: &RunFolder, manifest: &Manifest, quantiles: &mut Qua
         };
         let slot = seconds.slot(end_ns.div_euclid(NS_PER_S)).ok_or_else(too_late)?;
         let end_unix_ns = u64::try_from(manifest.clock.origin_unix_ns.saturating_add(end_ns)).unwrap_or(0);
-        let Some(service_ns) = service_ns else {
+        let Some(response_ns) = response_ns else {
             seconds.failed += 1;
             return anomaly.line(format_args!("{},{}_FAILED", millis(end_unix_ns), kind.to_ascii_uppercase()));
         };
         *slot += 1;
         seconds.last_end_ns = seconds.last_end_ns.max(end_ns);
-        quantiles.add(service_ns);
-        latency.line(format_args!("{},{}", end_unix_ns / NS_PER_MS, whole_millis(service_ns)))
+        quantiles.add(response_ns);
+        latency.line(format_args!("{},{}", end_unix_ns / NS_PER_MS, whole_millis(response_ns)))
     })?;
     latency.finish()?;
     anomaly.finish()?;

@@ -63,6 +63,11 @@ fn summary(totals: &Totals) -> String {
     for (name, value) in latencies.chain(others) {
         writeln!(text, "{name:<27}: {value}").expect("writing to a string cannot fail");
     }
+    if totals.failed > 0 {
+        let Totals { failed, acknowledged, .. } = totals;
+        let due = failed + acknowledged;
+        line(&mut text, "warning", format!("{failed} of {due} requests failed, and are missing from the percentiles"));
+    }
     text
 }
 

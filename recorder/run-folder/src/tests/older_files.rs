@@ -44,11 +44,11 @@ fn they_agree_with_the_parquet() {
     let due: Vec<_> = read_operations(&folder).into_iter().filter(|operation| operation.intended_ns >= 0).collect();
     let (ok, failed): (Vec<_>, Vec<_>) = due.iter().partition(|operation| operation.outcome == Outcome::Ok);
     assert!(!failed.is_empty(), "the test wants failures");
-    let service_ns = |operation: &&Operation| i128::from(operation.end_ns - operation.start_ns.unwrap());
+    let response_ns = |operation: &&Operation| i128::from(operation.end_ns - operation.intended_ns);
 
     let latency = ok.iter().map(|operation: &&Operation| {
         let end_ns = origin_ns + i128::from(operation.end_ns);
-        format!("{},{}", end_ns / 1_000_000, (service_ns(operation) + 500_000) / 1_000_000)
+        format!("{},{}", end_ns / 1_000_000, (response_ns(operation) + 500_000) / 1_000_000)
     });
     let expected: Vec<_> = std::iter::once("end_ms,latency_ms".to_owned()).chain(latency).collect();
     assert_eq!(lines(folder.latency_log()), expected);
@@ -69,7 +69,7 @@ fn they_agree_with_the_parquet() {
     assert!(expected.iter().any(|line| line.ends_with(",0")), "the test wants an empty second");
 
     let summary = lines(folder.summary_txt());
-    let mut sorted: Vec<_> = ok.iter().map(service_ns).collect();
+    let mut sorted: Vec<_> = ok.iter().map(response_ns).collect();
     sorted.sort_unstable();
     for percent in [50_usize, 95, 99] {
         let rank = (percent * sorted.len()).div_ceil(100);
@@ -77,6 +77,7 @@ fn they_agree_with_the_parquet() {
     }
     assert_eq!(value_of(&summary, "max_ms"), millis(*sorted.last().unwrap()));
     assert_eq!(value_of(&summary, "total_ops"), ok.len().to_string());
+    assert!(value_of(&summary, "warning").starts_with(&format!("{} of {} requests failed", failed.len(), due.len())));
     let elapsed_ns = folder.manifest().unwrap().clock.workload_end_ns;
     assert_eq!(value_of(&summary, "elapsed_ms"), millis(elapsed_ns.into()));
     let throughput: f64 = value_of(&summary, "throughput_ops_per_s").parse().unwrap();

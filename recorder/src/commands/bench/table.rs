@@ -82,8 +82,10 @@ fn results(report: &Report) -> Vec<String> {
     if kinds.iter().any(|(_, kind)| kind.results.not_found.is_some_and(|not_found| not_found > 0)) {
         rows.push(row("keys not found", &|kind| count(kind.results.not_found)));
     }
+    let of_acknowledged =
+        if kinds.iter().any(|(_, kind)| kind.results.failures > 0) { ", of acknowledged" } else { "" };
     let mut latency = |heading: &str, of: fn(&KindReport) -> Latency| {
-        rows.push(vec![heading.to_owned()]);
+        rows.push(vec![format!("{heading}{of_acknowledged}")]);
         let lines: [(&str, Value); 9] = [
             ("min", |latency| latency.min_ms),
             ("mean", |latency| latency.mean_ms),

@@ -1,11 +1,11 @@
 //! Computes the result of one run of a search.
 
+use findings::Estimate;
 use findings::app::AppSummary;
 use findings::recording::RunSummary;
 use recorder_system::error::{Error, Result};
 use run_folder::RunFolder;
 use run_folder::phases::Phase;
-use stats::Censored;
 
 use crate::cli::aim::AppHarm;
 use crate::cli::aim::SearchTarget;
@@ -32,14 +32,13 @@ impl Measured {
     pub(crate) fn of(folder: &RunFolder, aim: SearchTarget) -> Result<Self> {
         let manifest = folder.manifest()?;
         let run = RunSummary::read(folder, &manifest)?;
-        let (Some(before), Some(during)) = (run.phase(Phase::Before), run.phase(Phase::During)) else {
+        let [Some(before_per_s), Some(during_per_s)] = [Phase::Before, Phase::During].map(|phase| run.ops_per_s(phase))
+        else {
             return Err(Error::run(format!(
                 "{}: cannot compare performance before and during the fault, because one of these phases has no data",
                 folder.name()
             )));
         };
-        let before_per_s = before.ops_per_s(&run.phases, Phase::Before).unwrap_or_default();
-        let during_per_s = during.ops_per_s(&run.phases, Phase::During).unwrap_or_default();
         if before_per_s == 0.0 {
             return Err(Error::run(format!(
                 "{}: no request succeeded before the fault, so there is nothing to compare with",
@@ -67,10 +66,7 @@ impl Measured {
                 f64::from(happened.ok_or_else(unknown)?)
             }
             SearchTarget::ResponseTime { quantile, .. } => {
-                match during.response_ns.censored_quantile(during.counts.due() as usize, quantile) {
-                    Some(Censored::Exact(ns)) => ns as f64 / 1e6,
-                    Some(Censored::AtLeastDeadline) | None => f64::INFINITY,
-                }
+                run.percentile(Phase::During, quantile).and_then(Estimate::exact_value).unwrap_or(f64::INFINITY)
             }
         };
         let leaders = manifest.leaders;

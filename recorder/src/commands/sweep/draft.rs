@@ -38,10 +38,7 @@ impl Draft {
         let until = args.until.clone().or_else(|| earlier.as_ref()?.until.clone());
         let until = until.map(|text| Precision::parse(&text).map(|precision| (text, precision))).transpose()?;
         let overrides = resume::overrides(args, earlier.as_ref());
-        let mut text = source.text.clone();
-        if args.plan.is_none() && args.part.is_some() {
-            text = parts::preset_as_recorded(results, text)?;
-        }
+        let text = source.text.clone();
         let common = args.part.map(|part| parts::Common::of(&text, &overrides, part));
         let shared_id = common.as_ref().map(|common| common.id(&source.name));
         let seed = overrides.seed.or(source.file.seed).or_else(|| Some(earlier.as_ref()?.seed));
@@ -52,7 +49,8 @@ impl Draft {
         let effective = Asked { seed: seed.or(common.map(|common| common.seed)), repeat, ..overrides.clone() };
         let from_other_parts = shared_id.as_ref().and_then(|id| SweepManifest::read(results, id).ok());
         let begun = earlier.as_ref().or(from_other_parts.as_ref());
-        let plan = resume::plan(&source.file, &effective, begun)?;
+        let mut plan = resume::plan(&source.file, &effective, begun)?;
+        resume::keep_default_concurrency(&mut plan, begun);
         let keeps_host_congestion_control = resume::predates_congestion_control(&plan, begun);
         let name = source.name.clone();
         Ok(Self { plan, name, text, overrides, until, earlier, shared_id, keeps_host_congestion_control })

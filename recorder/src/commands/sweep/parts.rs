@@ -36,17 +36,10 @@ impl Common {
     }
 }
 
-/// Returns a preset with the comments that it had in an earlier sweep in parts, whose id is a hash of that text.
-pub(super) fn preset_as_recorded(results: &Path, text: String) -> Result<String> {
-    let earlier = SweepManifest::ids(results)?
-        .iter()
-        .filter_map(|id| SweepManifest::read(results, id).ok())
-        .find(|sweep| sweep.parts.is_some() && without_comments(&sweep.plan).eq(without_comments(&text)));
-    Ok(earlier.map_or(text, |sweep| sweep.plan))
-}
-
-fn without_comments(preset: &str) -> impl Iterator<Item = &str> {
-    preset.lines().filter_map(|line| line.split('#').next()).map(str::trim).filter(|line| !line.is_empty())
+/// Returns a sweep in parts with this name. Its id is a hash of its plan, so further parts need the same text.
+pub(super) fn begun_sweep(results: &Path, name: &Label) -> Result<Option<SweepManifest>> {
+    let mut sweeps = SweepManifest::ids(results)?.into_iter().filter_map(|id| SweepManifest::read(results, &id).ok());
+    Ok(sweeps.find(|sweep| sweep.parts.is_some() && sweep.name == *name))
 }
 
 /// Refuses more parts than repeats.
@@ -87,22 +80,21 @@ impl Whole {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::cli::Preset;
 
     #[test]
     fn recorded_preset_is_reused_if_only_comments_differ() {
         let dir = tempfile::tempdir().unwrap();
         let results = dir.path();
-        let recorded = "# Old comment.\nrepeat = 2\n";
-        let reworded = "# New comment.\n\nrepeat = 2  # Twice.\n";
-        let changed = "# Old comment.\nrepeat = 3\n";
-        assert_eq!(preset_as_recorded(results, reworded.to_owned()).unwrap(), reworded);
-
         let name = Label::new("quick").unwrap();
-        let sweep =
-            SweepManifest { plan: recorded.to_owned(), ..SweepManifest::new(results, name, chrono::Utc::now()) };
+        assert!(begun_sweep(results, &name).unwrap().is_none());
+
+        let plan = format!("# Old comment.\n\n{}", Preset::Quick.text());
+        let sweep = SweepManifest { plan, ..SweepManifest::new(results, name.clone(), chrono::Utc::now()) };
         std::fs::create_dir_all(SweepManifest::folder(results)).unwrap();
         sweep.write_once(results, Part { number: 1, of: 2 }).unwrap();
-        assert_eq!(preset_as_recorded(results, reworded.to_owned()).unwrap(), recorded);
-        assert_eq!(preset_as_recorded(results, changed.to_owned()).unwrap(), changed);
+        assert_eq!(begun_sweep(results, &name).unwrap().unwrap().plan, sweep.plan);
+        assert!(Preset::Quick.has_had(&sweep.plan));
+        assert!(!Preset::Quick.has_had(&format!("seed = 3\n{}", sweep.plan)));
     }
 }

@@ -10,7 +10,9 @@ use run_folder::sweep::{Asked, SweepRun};
 use run_folder::{Label, SweepManifest};
 use serde_json::Value;
 
-use crate::cli::SweepCommand;
+use super::parts;
+use crate::cli::{Preset, SweepCommand};
+use crate::plan::OPEN_CONCURRENCY;
 use crate::plan::file::PlanFile;
 use crate::plan::sweep::{Planned, SweepPlan};
 
@@ -74,6 +76,30 @@ pub(super) fn predates_congestion_control(plan: &SweepPlan, earlier: Option<&Swe
         let specs = earlier.runs.iter().map(|run| &run.spec);
         specs.chain(plan.runs.iter().map(|run| &run.spec)).all(|spec| spec.cluster.congestion_control.is_none())
     })
+}
+
+/// Keeps the lower default limit on requests in flight if an older release began the sweep with it.
+pub(super) fn keep_default_concurrency(plan: &mut SweepPlan, earlier: Option<&SweepManifest>) {
+    let specs = earlier.iter().flat_map(|earlier| &earlier.runs).map(|run| &run.spec);
+    let labels: BTreeSet<_> =
+        specs.filter(|spec| spec.workload.concurrency == OPEN_CONCURRENCY).map(|spec| &spec.label).collect();
+    if plan.runs.iter().any(|run| run.spec.workload.has_default_concurrency && labels.contains(&run.spec.label)) {
+        plan.runs.iter_mut().for_each(|run| run.spec.workload.has_default_concurrency = false);
+    }
+}
+
+/// Returns the text that a preset had when the sweep that is continued began.
+pub(super) fn preset_as_recorded(args: &SweepCommand, preset: Preset, name: &Label) -> Result<Option<String>> {
+    let results = &args.places.dir;
+    let earlier = if args.part.is_some() {
+        parts::begun_sweep(results, name)?
+    } else if args.resume {
+        SweepManifest::newest(results, name)?
+    } else {
+        None
+    };
+    // A plan file can have a preset's name.
+    Ok(earlier.map(|sweep| sweep.plan).filter(|plan| preset.has_had(plan)))
 }
 
 /// Returns the earlier sweep with the runs of the plan. Runs that both have keep their numbers, seeds and folders.

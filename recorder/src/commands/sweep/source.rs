@@ -7,7 +7,7 @@ use recorder_system::error::{Error, OptionError, Result};
 use recorder_system::units::Millis;
 use run_folder::Label;
 
-use super::default_plan;
+use super::{default_plan, resume};
 use crate::cli::values::parse_option;
 use crate::cli::{SweepCommand, name_of};
 use crate::plan::file::{CLIENT_AT, PlanFile};
@@ -36,9 +36,9 @@ pub(super) fn read(args: &SweepCommand) -> Result<(PlanSource, SweepCommand)> {
         }
         None => {
             let preset = args.preset.unwrap_or(default_plan::PRESET);
-            let name = name_of(&preset);
-            let file = PlanFile::parse(&format!("preset {name}"), preset.text())?;
-            PlanSource { name: Label::new(name)?, file, text: preset.text().to_owned() }
+            let name = Label::new(name_of(&preset))?;
+            let text = resume::preset_as_recorded(args, preset, &name)?.unwrap_or_else(|| preset.text().to_owned());
+            PlanSource { file: PlanFile::parse(&format!("preset {name}"), &text)?, name, text }
         }
     };
     let args = SweepCommand { places: source.file.places(&args.places), ..args.clone() };

@@ -55,14 +55,14 @@ impl<'a> Combination<'a> {
     pub(super) fn experiment(&self, etcd_keys: &BTreeSet<&str>) -> Result<RunSpec> {
         let mut options = self.options()?;
         let mut settings = self.settings.clone();
-        let third_text;
-        if let Some(third) = self.middle_third(&options)? {
-            options.at = Some(third);
-            options.lasting = Some(third);
+        let texts;
+        if let Some((at, lasting)) = self.window(&options)? {
+            options.at = Some(at);
+            options.lasting = Some(lasting);
             // For `{at}` and `{for}` in the label.
-            third_text = format!("{}ms", third.0);
+            texts = [("at", at), ("for", lasting)].map(|(key, time)| (key, format!("{}ms", time.0)));
             let line = self.block.line;
-            settings.extend(["at", "for"].map(|key| Setting { key, text: &third_text, line, is_etcd_flag: false }));
+            settings.extend(texts.iter().map(|(key, text)| Setting { key, text, line, is_etcd_flag: false }));
         }
         self.plan(&labels::fill(self.file, &self.block.label, &settings, etcd_keys)?, &options)
     }
@@ -77,8 +77,8 @@ impl<'a> Combination<'a> {
         RunOptions::from_keys(&values.collect::<Vec<_>>()).map_err(|error| self.locate(&error))
     }
 
-    /// Checks `window`. Returns a third of the run for `mid`, which is both the start and the length of the fault.
-    fn middle_third(&self, options: &RunOptions) -> Result<Option<Millis>> {
+    /// Checks `window`. Returns the start and the length of a fault in the middle of the run.
+    fn window(&self, options: &RunOptions) -> Result<Option<(Millis, Millis)>> {
         let Some(window) = self.get(WINDOW) else { return Ok(None) };
         if self.get("fault").is_none() {
             return Err(self.file.error(
@@ -99,14 +99,16 @@ impl<'a> Combination<'a> {
         }
         match (window.text, options.duration) {
             ("full", _) => Ok(None),
-            ("mid", Some(duration)) => Ok(Some(Millis(duration.0 / 3))),
-            ("mid", None) => Err(self.file.error(
+            ("mid", Some(duration)) => Ok(Some((Millis(duration.0 / 3), Millis(duration.0 / 3)))),
+            ("wide", Some(duration)) => Ok(Some((Millis(duration.0 / 5), Millis(duration.0 / 5 * 3)))),
+            (name @ ("mid" | "wide"), None) => Err(self.file.error(
                 window.line,
-                Error::new("window = \"mid\" requires a run duration").hint("set one, for example duration = \"30s\""),
+                Error::new(format!("{WINDOW} = {name:?} requires a run duration"))
+                    .hint("set one, for example duration = \"30s\""),
             )),
-            (other, _) => {
-                Err(self.file.error(window.line, format!("{WINDOW} must be \"full\" or \"mid\", not {other:?}")))
-            }
+            (other, _) => Err(self
+                .file
+                .error(window.line, format!("{WINDOW} must be \"full\", \"mid\" or \"wide\", not {other:?}"))),
         }
     }
 

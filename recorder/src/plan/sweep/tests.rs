@@ -286,7 +286,11 @@ fn presets_have_the_labels_of_the_older_scripts() {
     assert!(planned_ms(&quick) + 6 * 2_500 <= 120_000, "under two minutes");
     let short = plan_of(Preset::SlowFollowerShort);
     assert_eq!(sorted(&short, Role::Experiment), sorted(&follower, Role::Experiment));
-    assert!(planned_ms(&short) + 32 * 2_500 <= 600_000, "ten minutes");
+    assert!(planned_ms(&short) + short.runs.len() as u64 * 2_500 <= 15 * 60_000, "15 minutes");
+    for spec in short.runs.iter().map(|run| &run.spec) {
+        let fault_ms = spec.fault.as_ref().and_then(|fault| fault.for_ms).or(spec.workload.duration_ms);
+        assert!(fault_ms >= Some(3 * spec.workload.deadline_ms), "{}", spec.label);
+    }
     for plan in [follower, short, leader, quick].into_iter().chain(studies) {
         assert_eq!(sorted(&plan, Role::Control), ["null_mid", "unusedlink_mid"]);
         assert!(!sorted(&plan, Role::Baseline).is_empty());

@@ -23,14 +23,14 @@ pub(super) struct Key {
     pub(super) has_changed: bool,
     pub(super) kind: String,
     pub(super) compared: &'static str,
-    pub(super) metric: &'static str,
+    pub(super) metric: Metric,
 }
 
 /// The effect on one metric in the repeats of a label.
 #[derive(Clone)]
 pub(super) struct Effects {
     pub(super) key: Key,
-    pub(super) metric: Metric,
+    pub(super) is_lower_bound: bool,
     pub(super) family: String,
     pub(super) value: Option<f64>,
     pub(super) sweeps: BTreeSet<String>,
@@ -45,7 +45,7 @@ pub(super) struct Effects {
 
 impl Effects {
     /// Describes runs, without their effect yet; `None` without runs.
-    fn new(runs: &[&RunAnalysis], kind: &str, compared: &'static str, column: &'static str) -> Option<Self> {
+    fn new(runs: &[&RunAnalysis], kind: &str, compared: &'static str, metric: Metric) -> Option<Self> {
         let factors = &runs.first()?.factors;
         let key = Key {
             label: factors.label.clone(),
@@ -53,11 +53,11 @@ impl Effects {
             has_changed: runs[0].has_leader_change(),
             kind: kind.to_owned(),
             compared,
-            metric: column,
+            metric,
         };
         Some(Self {
             key,
-            metric: Metric::from_column(column)?,
+            is_lower_bound: false,
             family: factors.family.clone(),
             value: factors.value,
             sweeps: runs.iter().filter_map(|run| run.factors.sweep.clone()).collect(),
@@ -70,32 +70,37 @@ impl Effects {
     }
 
     /// Pools the ratios of runs to their references, or the differences of shares.
-    fn from_repeats<'a>(repeats: &Repeats<'a>, column: &'static str, noise: &Noise<'a>) -> Option<Self> {
-        let metric = Metric::from_column(column)?;
+    fn from_repeats<'a>(repeats: &Repeats<'a>, metric: Metric, noise: &Noise<'a>) -> Option<Self> {
         let is_ratio = metric.scale() == Scale::Logarithm;
         let measured = repeats
             .filter(|run| is_usable(metric, run.changed.value(metric)) && is_usable(metric, run.reference(metric)));
-        let lost = repeats.filter(|run| is_ratio && run.is_lost() && !run.references.is_empty());
+        let lost = repeats.filter(|run| is_ratio && run.is_lost(metric) && !run.references.is_empty());
         let runs: Vec<&RunAnalysis> = measured.0.iter().chain(&lost.0).map(|repeat| repeat.run).collect();
         Some(Self {
             lost: lost.0.len(),
+            is_lower_bound: measured.is_lower_bound(metric),
             contrast: measured.contrast(metric, metric.scale()),
             noise: repeats.0.iter().filter_map(|run| noise.floor(run, metric)).reduce(f64::max).filter(|_| is_ratio),
-            ..Self::new(&runs, repeats.first().kind(), repeats.first().compared.as_str(), column)?
+            ..Self::new(&runs, repeats.first().kind(), repeats.first().compared.as_str(), metric)?
         })
     }
 
     /// Pools the values themselves. Intervals within runs are dropped, because runs differ by more than these.
-    fn from_levels(runs: &[&RunAnalysis], kind: &str, phase: Phase, column: &'static str) -> Option<Self> {
-        let metric = Metric::from_column(column)?;
+    fn from_levels(runs: &[&RunAnalysis], kind: &str, phase: Phase, metric: Metric) -> Option<Self> {
         let rows = runs
             .iter()
             .filter_map(|&run| Some((run, run.results.summary.get(kind, phase).filter(|row| row.count > 0)?)));
+        let is_lower_bound = rows.clone().filter_map(|(_, row)| row.estimate(metric)).any(|run| run.is_lower_bound);
         let (runs, values): (Vec<_>, Vec<_>) = rows.map(|(run, row)| (run, row.value(metric))).unzip();
         let values: Vec<Bounded> =
             values.into_iter().filter(|&value| is_usable(metric, value)).flatten().map(Bounded::from).collect();
         let contrast = Contrast::new(&values, Against::Nothing, metric.scale());
-        Some(Self { lost: runs.len() - values.len(), contrast, ..Self::new(&runs, kind, phase.as_str(), column)? })
+        Some(Self {
+            lost: runs.len() - values.len(),
+            contrast,
+            is_lower_bound,
+            ..Self::new(&runs, kind, phase.as_str(), metric)?
+        })
     }
 
     /// Whether no run acknowledged anything.
@@ -105,18 +110,18 @@ impl Effects {
 
     /// Returns the mean on the metric's scale; `None` where a run that acknowledged nothing prevents it.
     pub(super) fn estimate(&self) -> Option<&Contrast> {
-        self.contrast.as_ref().filter(|_| self.lost == 0 || self.metric.is_latency())
+        self.contrast.as_ref().filter(|_| self.lost == 0 || self.key.metric.is_latency())
     }
 
     /// Returns the effect over the runs: 0 for a throughput where no run acknowledged anything, `None` where only some
     /// did.
     pub(super) fn effect(&self) -> Option<f64> {
-        let is_zero = self.is_nothing() && !self.metric.is_latency();
-        self.estimate().map(|mean| self.metric.scale().invert(mean.difference)).or(is_zero.then_some(0.0))
+        let is_zero = self.is_nothing() && !self.key.metric.is_latency();
+        self.estimate().map(|mean| self.key.metric.scale().invert(mean.difference)).or(is_zero.then_some(0.0))
     }
 
     pub(super) fn interval(&self) -> Option<(f64, f64)> {
-        let scale = self.metric.scale();
+        let scale = self.key.metric.scale();
         self.estimate()?.interval().map(|(low, high)| (scale.invert(low), scale.invert(high)))
     }
 }
@@ -127,7 +132,7 @@ fn is_usable(metric: Metric, value: Option<f64>) -> bool {
 
 /// Returns the effects of a set: ratios for runs with a fault (differences for shares), values for runs without one. If
 /// every run of the `other` set has a fault, only the ratio between the thirds of an experiment can be compared with it.
-pub(super) fn effects(analysis: &Analysis, other: &Analysis, metrics: &[&'static str]) -> PolarsResult<Vec<Effects>> {
+pub(super) fn effects(analysis: &Analysis, other: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Effects>> {
     let noise = Noise::new(analysis);
     let has_counterpart = other.selected().any(|run| run.factors.fault.is_none());
     let (baselines, others): (Vec<_>, Vec<_>) =
@@ -136,7 +141,7 @@ pub(super) fn effects(analysis: &Analysis, other: &Analysis, metrics: &[&'static
         });
     let mut effects = Vec::new();
     for repeats in others.iter().flat_map(|runs| Repeats::from_runs(analysis, runs)) {
-        effects.extend(metrics.iter().filter_map(|metric| Effects::from_repeats(&repeats, metric, &noise)));
+        effects.extend(metrics.iter().filter_map(|&metric| Effects::from_repeats(&repeats, metric, &noise)));
     }
     effects.extend(baselines.iter().flat_map(|runs| levels(runs, Phase::All, metrics)));
     Ok(effects)
@@ -147,7 +152,7 @@ pub(super) fn levels_where_needed(
     analysis: &Analysis,
     effects: &mut Vec<Effects>,
     other: &[Effects],
-    metrics: &[&'static str],
+    metrics: &[Metric],
 ) -> PolarsResult<()> {
     for runs in analysis.repeats(Pooling::AcrossSweeps)? {
         let RunAnalysis { factors, results, .. } = runs[0];
@@ -163,11 +168,11 @@ pub(super) fn levels_where_needed(
     Ok(())
 }
 
-fn levels(runs: &[&RunAnalysis], phase: Phase, metrics: &[&'static str]) -> Vec<Effects> {
+fn levels(runs: &[&RunAnalysis], phase: Phase, metrics: &[Metric]) -> Vec<Effects> {
     let kinds: BTreeSet<&str> =
         runs.iter().flat_map(|run| &run.results.summary.rows).map(|row| row.kind.as_str()).collect();
     kinds
         .iter()
-        .flat_map(|kind| metrics.iter().filter_map(|metric| Effects::from_levels(runs, kind, phase, metric)))
+        .flat_map(|kind| metrics.iter().filter_map(|&metric| Effects::from_levels(runs, kind, phase, metric)))
         .collect()
 }

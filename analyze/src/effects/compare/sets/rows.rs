@@ -11,7 +11,7 @@ const SHARE_MARGIN: f64 = 0.01;
 
 /// Returns the comparison of an effect in two sets with these names; `margin` is the one for factors.
 pub(super) fn row((a, b): (&Effects, &Effects), names: (&str, &str), margin: f64) -> CompareRow {
-    let is_share = a.metric.scale() == Scale::Linear;
+    let is_share = a.key.metric.scale() == Scale::Linear;
     let sweeps = |of: &Effects| {
         let listed = of.sweeps.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
         Some(listed).filter(|listed| !listed.is_empty())
@@ -62,7 +62,7 @@ pub(super) fn row((a, b): (&Effects, &Effects), names: (&str, &str), margin: f64
         (row.difference_low, row.difference_high) = difference_interval.unzip();
     }
     (row.verdict, row.because) = verdict((a, b), &row);
-    row
+    row.with_bounds([a.is_lower_bound, b.is_lower_bound])
 }
 
 /// Returns the verdict, and the reason where the interval does not explain it.
@@ -76,7 +76,7 @@ fn verdict((a, b): (&Effects, &Effects), row: &CompareRow) -> (Verdict, Option<S
         };
         let why = Some([lost("A", a), lost("B", b)].into_iter().flatten().collect::<Vec<_>>().join(", "));
         let is_whole = |of: &Effects| of.lost == 0 || of.is_nothing();
-        return match is_whole(a) && is_whole(b) && !a.metric.is_latency() {
+        return match is_whole(a) && is_whole(b) && !a.key.metric.is_latency() {
             true if a.is_nothing() && b.is_nothing() => (Verdict::Agree, why),
             true => (Verdict::Differ, why),
             false => (Verdict::CannotTell, why),

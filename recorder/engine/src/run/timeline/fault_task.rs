@@ -24,6 +24,8 @@ const NAMED_WAIT: Duration = Duration::from_millis(200);
 const LEADER_POLL: Duration = Duration::from_millis(100);
 /// Time between detecting a new leader and injecting the fault there, for the preparation.
 const MOVE_NS: i64 = 100_000_000;
+/// How long a fault without an end waits beyond the last deadline, for an application's requests.
+const OVERTIME_NS: i64 = 30_000_000_000;
 /// Edges that are later than this cause a warning.
 const EDGE_LATE_NS: i64 = 20_000_000;
 /// Shorter times between two moves are not judged, because they have too few probes.
@@ -44,10 +46,14 @@ pub(super) async fn execute(
     let at_ns = ms_to_ns(fault.at_ms);
     // Without a length of its own, a fault lasts as long as the workload, whose end may not be known.
     let workload_end_ns = context.spec.workload.duration_ms.map(ms_to_ns);
-    let until_ns = fault.for_ms.map(|for_ms| at_ns + ms_to_ns(for_ms)).or(workload_end_ns);
+    let end_ns = fault.for_ms.map(|for_ms| at_ns + ms_to_ns(for_ms)).or(workload_end_ns);
+    // It then stays for the requests in flight. This limit holds if one of them never ends.
+    let overtime_ns =
+        if fault.for_ms.is_none() { ms_to_ns(context.spec.workload.deadline_ms) + OVERTIME_NS } else { 0 };
+    let until_ns = end_ns.map(|end_ns| end_ns + overtime_ns);
     wait_for_time(fault, at_ns, run, &over).await?;
 
-    let is_past = || until_ns.is_some_and(|until_ns| context.clock.now_ns() >= until_ns);
+    let is_past = || end_ns.is_some_and(|end_ns| context.clock.now_ns() >= end_ns);
     let mut done: Vec<(Stretch<'_>, Vec<FaultEvent>, WindowResult)> = Vec::new();
     let mut from_ns = at_ns;
     let reason = loop {
@@ -82,7 +88,7 @@ pub(super) async fn execute(
             break reason;
         }
         from_ns = context.clock.now_ns() + MOVE_NS;
-        if until_ns.is_some_and(|until_ns| from_ns >= until_ns) {
+        if end_ns.is_some_and(|end_ns| from_ns >= end_ns) {
             break reason;
         }
     };

@@ -9,7 +9,7 @@ use recorder_faults::faults::evidence::{self, Other, Own, StatusAnswer, Window};
 use recorder_faults::faults::placement::Site;
 use recorder_faults::faults::protocol::{Counters, HealReason, Report, Request, Subjects};
 use recorder_faults::faults::{Mechanism, kinds};
-use recorder_system::clock::monotonic_ns;
+use recorder_system::clock::{monotonic_ns, ms_to_ns};
 use recorder_system::error::{Error, Result};
 use recorder_system::etcd_flags::NO_FSYNC;
 use run_folder::FaultEvent;
@@ -213,6 +213,12 @@ impl Watch<'_> {
                     }
                 }
                 () = over.wait(only_if_stopped), if !asked => {
+                    // For a fault without an end, `until_ns` was only a limit.
+                    if !only_if_stopped && let Some(duration_ms) = context.spec.workload.duration_ms {
+                        let planned_ns = if over.is_stopped() { ms_to_ns(duration_ms) } else { 0 };
+                        let end_ns = context.clock.now_ns().max(planned_ns);
+                        events.iter_mut().for_each(|event| event.asked_clear_ns = Some(end_ns));
+                    }
                     self.heal_all()?;
                     asked = true;
                     due = (due.0.min(context.clock.now_ns() + ANSWER_MAX_NS), "that the fault was removed");

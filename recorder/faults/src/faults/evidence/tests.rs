@@ -467,6 +467,17 @@ fn a_member_is_cut_off_when_nothing_is_acknowledged() {
 }
 
 #[test]
+fn a_one_way_cut_through_which_nothing_arrives_is_not_an_idle_link() {
+    let mut event = FaultEvent::default();
+    let readings = sending(0.0);
+    let own = Own { readings: Ok(&readings), meant: &ConnectionFilter::default() };
+    let cut = FaultSpec { direction: Direction::Ingress, ..asked(Effect::Partition) };
+    judge(&mut event, &cut, &WINDOW, &probes_cut_off(), Some(own), &dropped(1000, 1000));
+    assert_eq!(event.etcd_bytes, Some(0));
+    assert!(event.evidence.contains("etcd's own traffic was blocked"), "{}", event.evidence);
+}
+
+#[test]
 fn standing_round_trips_are_subtracted_link_by_link() {
     for (faulted_us, other_us) in [(60_000.0, 0.0), (0.0, 60_000.0)] {
         let [delayed, unchanged] = [10_400.0, 300.0].map(|during_us| {

@@ -36,6 +36,14 @@ pub struct Own<'a> {
     pub meant: &'a ConnectionFilter,
 }
 
+fn bytes_in(direction: Direction, traffic: &Traffic) -> u64 {
+    match direction {
+        Direction::Egress => traffic.sent,
+        Direction::Ingress => traffic.received,
+        Direction::Both => traffic.sent + traffic.received,
+    }
+}
+
 /// Fills `event` with the traffic of etcd's own connections. Returns `Ok` with a remark for the evidence, `Err` when
 /// the fault hit something else.
 pub(super) fn judge(
@@ -56,11 +64,8 @@ pub(super) fn judge(
     let between = |from_ns, until_ns| Traffic::between(readings, from_ns, until_ns, own.meant);
     let before = between(i64::MIN, window.applied_ns);
     let Some(during) = between(window.applied_ns, window.whole_until_ns) else { return Ok(String::new()) };
-    let carried = match asked.direction {
-        Direction::Egress => during.sent,
-        Direction::Ingress => during.received,
-        Direction::Both => during.sent + during.received,
-    };
+    let carried = bytes_in(asked.direction, &during);
+    let carried_before = before.as_ref().map_or(0, |before| bytes_in(asked.direction, before));
     event.etcd_bytes = Some(carried as i64);
     event.bytes_matched = counters.bytes.map(|bytes| bytes as i64);
     event.etcd_rtt_before_us = before.and_then(|before| before.rtt_us).map(f64::from);
@@ -75,9 +80,13 @@ pub(super) fn judge(
                 kilobytes(cut_off.acked),
                 by(&cut_off)
             )),
-            _ if carried == 0 => Ok(idle()),
+            // Nothing arrives through a cut, however much is sent into it.
+            _ if during.sent + during.received + carried_before == 0 => Ok(idle()),
             _ => Ok("; etcd's own traffic was blocked too (TCP acknowledged none of it)".to_owned()),
         };
+    }
+    if carried < BYTES_MIN && carried_before >= BYTES_MIN {
+        return Ok(format!("; etcd's own traffic on this link fell to {}", kilobytes(carried)));
     }
     if carried < BYTES_MIN {
         return Ok(idle());

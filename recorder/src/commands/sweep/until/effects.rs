@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use findings::recording::{RunSummary, has_leader_change};
-use findings::summary::Counts;
-use findings::{Against, Contrast, Scale};
+use findings::{Against, Contrast, Estimate, Scale};
 use recorder_system::error::Error;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
@@ -52,37 +51,25 @@ impl EffectsReader {
                 Role::Control | Role::Capacity => {}
             }
         }
-        let effect = |runs: Vec<&RunResult>| effect(self.measure, &runs, &baselines);
+        let effect = |runs: Vec<&RunResult>| effect(&runs, &baselines);
         experiments.into_iter().map(|(label, runs)| (label.clone(), effect(runs))).collect()
     }
 }
 
-/// The numbers of one phase of a run.
-#[derive(Debug, Clone, Copy, PartialEq)]
-struct Level {
-    counts: Counts,
-    /// Absent for times if nothing was acknowledged.
-    value: Option<f64>,
-}
-
-impl Level {
-    fn new(run: &RunSummary, phase: Phase, measure: Measure) -> Option<Self> {
-        let summary = run.phase(phase)?;
-        let value = match measure {
-            Measure::Throughput => summary.ops_per_s(&run.phases, phase),
-            Measure::ResponseTime { quantile, .. } => summary.response_ms(quantile),
-        };
-        Some(Self { counts: summary.counts, value })
+fn estimate(run: &RunSummary, phase: Phase, measure: Measure) -> Option<Estimate> {
+    match measure {
+        Measure::Throughput => run.ops_per_s(phase).map(Estimate::exact),
+        Measure::ResponseTime { quantile, .. } => run.percentile(phase, quantile),
     }
 }
 
 #[derive(Debug, Clone, PartialEq)]
 struct RunResult {
     /// Before the fault; absent if it lasted from the start.
-    before: Option<Level>,
-    during: Option<Level>,
+    before: Option<Estimate>,
+    during: Option<Estimate>,
     /// Of the whole run; only without a fault.
-    all: Option<Level>,
+    all: Option<Estimate>,
     leader_changed: bool,
     /// As [`run_folder::Manifest::comparable`].
     comparable: (WorkloadSpec, ClusterSpec, String, Option<String>),
@@ -93,7 +80,7 @@ impl RunResult {
         let folder = RunFolder::open(path)?;
         let manifest = folder.manifest()?;
         let run = RunSummary::read(&folder, &manifest)?;
-        let level = |phase| Level::new(&run, phase, measure);
+        let level = |phase| estimate(&run, phase, measure);
         let (workload, cluster, etcd_version, congestion_control) = manifest.comparable();
         Ok(Self {
             before: level(Phase::Before),
@@ -107,13 +94,13 @@ impl RunResult {
 
 /// Returns the effect over the repeats of an experiment. Repeats in which the leader changed have an effect of their own;
 /// that of the larger group is returned.
-fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Result<Contrast, &'static str> {
+fn effect(runs: &[&RunResult], baselines: &[&RunResult]) -> Result<Contrast, &'static str> {
     let (with_change, without): (Vec<&RunResult>, Vec<_>) = runs.iter().partition(|run| run.leader_changed);
     let runs = if with_change.len() > without.len() { with_change } else { without };
     let [first, _, ..] = runs[..] else { return Err("fewer than two of its runs have finished") };
-    let during: Option<Vec<Level>> = runs.iter().map(|run| run.during).collect();
+    let during: Option<Vec<Estimate>> = runs.iter().map(|run| run.during).collect();
     let during = during.ok_or("it has no fault, or the fault is too short to measure")?;
-    let before: Option<Vec<Level>> = runs.iter().map(|run| run.before).collect();
+    let before: Option<Vec<Estimate>> = runs.iter().map(|run| run.before).collect();
     let is_paired = before.is_some();
     let reference = before.unwrap_or_else(|| {
         let matching = baselines.iter().filter(|baseline| baseline.comparable == first.comparable);
@@ -122,33 +109,19 @@ fn effect(measure: Measure, runs: &[&RunResult], baselines: &[&RunResult]) -> Re
     if reference.len() < 2 {
         return Err("fewer than two comparable baselines (runs without a fault) have finished");
     }
-    if let Measure::ResponseTime { quantile, .. } = measure
-        && stats::is_lower_bound(quantile, not_ok_share(&during), not_ok_share(&reference))
-    {
-        return Err("too many requests were not acknowledged during the fault");
+    if during.iter().chain(&reference).any(|run| run.is_lower_bound) {
+        return Err("too many requests were not acknowledged, so only a lower bound is known");
     }
-    // Times come from the runs that have them.
+    let [during, reference] = [during, reference].map(|runs| Vec::from_iter(runs.into_iter().map(Bounded::from)));
     let effect = if is_paired {
-        let pairs = during.iter().zip(&reference).filter_map(|(during, before)| during.value.zip(before.value));
-        let (during, before): (Vec<_>, Vec<_>) =
-            pairs.map(|(during, before)| (Bounded::from(during), vec![before.into()])).unzip();
+        let before = Vec::from_iter(reference.into_iter().map(|before| vec![before]));
         Contrast::new(&during, Against::Paired(&before), Scale::Logarithm)
     } else {
-        Contrast::new(&values(&during), Against::Shared(&[values(&reference)]), Scale::Logarithm)
+        Contrast::new(&during, Against::Shared(&[reference]), Scale::Logarithm)
     };
     effect
         .filter(|effect| effect.spreads.is_some())
         .ok_or("nothing was acknowledged in some of the runs being compared")
-}
-
-fn values(levels: &[Level]) -> Vec<Bounded> {
-    levels.iter().filter_map(|level| level.value).map(Bounded::from).collect()
-}
-
-fn not_ok_share(levels: &[Level]) -> Option<f64> {
-    let mut counts = Counts::default();
-    levels.iter().for_each(|level| counts.merge(level.counts));
-    counts.not_ok_share()
 }
 
 #[cfg(test)]
@@ -160,20 +133,17 @@ mod tests {
 
     const P99: Measure = Measure::ResponseTime { name: "p99", quantile: 0.99 };
 
-    fn level(ok: u64, value: f64) -> Option<Level> {
-        Some(Level {
-            counts: Counts { ok, failed: 100 - ok, ..Counts::default() },
-            value: Some(value).filter(|_| ok > 0),
-        })
+    fn level(value: f64) -> Option<Estimate> {
+        Some(Estimate::exact(value))
     }
 
     /// Returns runs with these numbers during the fault.
-    fn runs(of: &RunResult, during: &[Option<Level>]) -> Vec<RunResult> {
+    fn runs(of: &RunResult, during: &[Option<Estimate>]) -> Vec<RunResult> {
         during.iter().map(|during| RunResult { during: *during, ..of.clone() }).collect()
     }
 
-    fn effect_of(measure: Measure, runs: &[RunResult], baselines: &[RunResult]) -> Result<Contrast, &'static str> {
-        effect(measure, &runs.iter().collect::<Vec<_>>(), &baselines.iter().collect::<Vec<_>>())
+    fn effect_of(runs: &[RunResult], baselines: &[RunResult]) -> Result<Contrast, &'static str> {
+        effect(&runs.iter().collect::<Vec<_>>(), &baselines.iter().collect::<Vec<_>>())
     }
 
     #[test]
@@ -181,35 +151,31 @@ mod tests {
         let results = tempfile::tempdir().unwrap();
         let folder = synthetic::write_run(results.path(), &Shape::busy(1_000, 1), Default::default()).unwrap();
         let whole = RunResult::read(folder.dir(), P99).unwrap();
-        assert!(whole.all.is_some_and(|all| all.counts.ok > 0 && all.value.is_some()) && whole.before.is_none());
-        let alone = RunResult { before: level(100, 1.0), all: None, leader_changed: false, ..whole.clone() };
+        assert!(whole.all.is_some_and(|all| all.value > 0.0) && whole.before.is_none());
+        let alone = RunResult { before: level(1.0), all: None, leader_changed: false, ..whole.clone() };
         let lasting = RunResult { before: None, ..alone.clone() };
-        let baselines: Vec<_> = [1.0, 1.5].map(|value| RunResult { all: level(100, value), ..lasting.clone() }).into();
+        let baselines: Vec<_> = [1.0, 1.5].map(|value| RunResult { all: level(value), ..lasting.clone() }).into();
 
-        let during = [2.0, 3.0, 5.0].map(|value| level(100, value));
+        let during = [2.0, 3.0, 5.0].map(level);
         let logs = [2.0, 3.0, 5.0].map(f64::ln);
-        assert_eq!(effect_of(P99, &runs(&alone, &during), &[]), Ok(contrast(&[&logs]).unwrap()));
-        let against = effect_of(P99, &runs(&lasting, &during), &baselines);
+        assert_eq!(effect_of(&runs(&alone, &during), &[]), Ok(contrast(&[&logs]).unwrap()));
+        let against = effect_of(&runs(&lasting, &during), &baselines);
         assert_eq!(against, Ok(contrast(&[&logs, &[0.0, 1.5_f64.ln()]]).unwrap()));
 
         // Runs in which the leader changed stand for themselves, and count if they are the most.
         let changed = RunResult { leader_changed: true, ..alone.clone() };
         let few = [runs(&alone, &during), runs(&changed, &during[..2])].concat();
-        assert_eq!(effect_of(P99, &few, &[]), Ok(contrast(&[&logs]).unwrap()));
+        assert_eq!(effect_of(&few, &[]), Ok(contrast(&[&logs]).unwrap()));
         let most = [runs(&alone, &during[..2]), runs(&changed, &during)].concat();
-        assert_eq!(effect_of(P99, &most, &[]), Ok(contrast(&[&logs]).unwrap()));
+        assert_eq!(effect_of(&most, &[]), Ok(contrast(&[&logs]).unwrap()));
 
-        // One run without an answer has no time; its throughput has no logarithm.
-        let one_silent = runs(&alone, &[level(100, 2.0), level(100, 3.0), level(0, 0.0)]);
+        let bound = Some(Estimate { is_lower_bound: true, ..Estimate::exact(5000.0) });
         let reason = |found: Result<Contrast, &'static str>| found.unwrap_err();
-        assert!(reason(effect_of(P99, &one_silent, &[])).contains("too many requests"));
-        let p50 = Measure::ResponseTime { name: "p50", quantile: 0.5 };
-        assert_eq!(effect_of(p50, &one_silent, &[]), Ok(contrast(&[&logs[..2]]).unwrap()));
-        let silent = level(0, 0.0).map(|level| Level { value: Some(0.0), ..level });
-        let throughput = effect_of(Measure::Throughput, &runs(&alone, &[during[0], silent]), &[]);
+        assert!(reason(effect_of(&runs(&alone, &[during[0], during[1], bound]), &[])).contains("too many requests"));
+        let throughput = effect_of(&runs(&alone, &[during[0], level(0.0)]), &[]);
         assert!(reason(throughput).contains("nothing was acknowledged"));
-        assert!(reason(effect_of(P99, &runs(&alone, &during[..1]), &[])).contains("fewer than two of its runs"));
-        assert!(reason(effect_of(P99, &runs(&lasting, &during), &baselines[..1])).contains("baselines"));
-        assert!(reason(effect_of(P99, &runs(&alone, &[None, None]), &[])).contains("no fault"));
+        assert!(reason(effect_of(&runs(&alone, &during[..1]), &[])).contains("fewer than two of its runs"));
+        assert!(reason(effect_of(&runs(&lasting, &during), &baselines[..1])).contains("baselines"));
+        assert!(reason(effect_of(&runs(&alone, &[None, None]), &[])).contains("no fault"));
     }
 }
