@@ -1,0 +1,68 @@
+"""docs/definitions.md as a pandas program over the Parquet rows. It shares no code with Laggard."""
+
+import json
+import math
+from fractions import Fraction
+
+import pandas as pd
+
+S = 1_000_000_000
+GUARD_NS = 5_000_000
+MIX = ["put", "get", "get_serializable", "txn", "delete", "list"]
+
+
+def percentile(rows, percent, deadline_ms):
+    """Returns a percentile of all rows in ms, and whether it is a lower bound."""
+    ok = rows[rows.outcome == "ok"]
+    times_ms = sorted((ok.end_ns - ok.intended_ns) / 1e6)
+    rank = max(1, math.ceil(len(rows) * Fraction(str(percent)) / 100))
+    if rank <= len(times_ms):
+        return times_ms[rank - 1], False
+    return max([deadline_ms, *times_ms]), True
+
+
+def phase_spans(faults, end_ns):
+    """Returns the start and end of each phase, for faults that begin and end together."""
+    spans = {"all": (0, end_ns)}
+    if not faults.empty:
+        start_ns, stop_ns = 0, end_ns
+        if faults.asked_ns.min() > 0:
+            spans["before"] = (0, faults.asked_ns.min() - GUARD_NS)
+            start_ns = faults.applied_ns.max() + GUARD_NS
+        if faults.asked_clear_ns.max() < end_ns:
+            stop_ns = faults.asked_clear_ns.max() - GUARD_NS
+            spans["after"] = (faults.filter(["cleared_ns", "drained_ns"]).max().max() + GUARD_NS, end_ns)
+        spans["during"] = (start_ns, stop_ns)
+    return spans
+
+
+class Run:
+    def __init__(self, folder):
+        self.folder = folder
+        self.manifest = json.loads((folder / "manifest.json").read_text())
+        self.label = self.manifest["spec"]["label"]
+        self.deadline_ms = self.manifest["spec"]["workload"]["deadline_ms"]
+        self.faults = pd.read_parquet(folder / "faults.parquet")
+        self.spans = phase_spans(self.faults, self.manifest["clock"]["workload_end_ns"])
+        rows = pd.read_parquet(folder / "operations.parquet")
+        names = dict(enumerate(member["name"] for member in self.manifest["cluster"]["members"]))
+        self.rows = rows.assign(member=rows.endpoint.map(names))[(rows.intended_ns >= 0) & rows.kind.isin(MIX)]
+
+    def measure(self, quantity, phase, kind=None, member=None):
+        """Returns `throughput` or a percentile, given as a number, and whether it is a lower bound.
+
+        The phase is a name, a pair of times, or a ratio such as `during/before`.
+        """
+        if "/" in phase:
+            changed, normal = (self.measure(quantity, part, kind, member) for part in phase.split("/"))
+            return changed[0] / normal[0], changed[1]
+        rows = self.rows
+        rows = rows[rows.kind == kind] if kind in MIX else rows
+        rows = rows[rows.member == member] if member else rows
+        start_ns, end_ns = self.spans.get(phase, phase)
+        if quantity == "throughput":
+            arrived = (rows.outcome == "ok") & rows.end_ns.between(start_ns, end_ns, "left")
+            return arrived.sum() * S / (end_ns - start_ns), False
+        is_due = rows.intended_ns.between(start_ns, end_ns, "left")
+        is_caught_by_fault = (phase == "before") & (rows.end_ns > end_ns)
+        return percentile(rows[is_due & ~is_caught_by_fault], quantity, self.deadline_ms)
