@@ -266,7 +266,7 @@ bench-logs: ## Time and memory of analyze diagnose on 1 GB of logs, next to jq (
 	tests/benches/logs $(TARGET)/$(PROFILE:dev=debug)/analyze
 
 pictures: PLOT = $(ANALYZE) plot --dir notebooks/data/recorded.tar.zst
-pictures: needs-demo build ## Redraw the manual's example plots (records for 2 minutes); docs/results/ and docs/tune.md have their own commands
+pictures: needs-demo build ## Redraw the manual's example plots (records for 3 minutes); docs/results/ and docs/tune.md have their own commands
 	$(PLOT) --kind latency --pattern 'slowleader_mid5*' --output docs/pictures/latency.svg
 	$(PLOT) --kind cdf --pattern 'delay*_full' --pattern loss5_full --output docs/pictures/cdf.svg
 	$(PLOT) --kind delta --sweep 20261229_103126_follower --output docs/pictures/delta.svg
@@ -290,6 +290,11 @@ bench-shaper: needs-demo ## How exactly the queue shaper delays and drops, measu
 bench-client: needs-etcd needs-demo ## CPU time of a put, and puts a second, beside etcd's own load generator (10 minutes)
 	cargo build --release --workspace --bins --example bare-client
 	tests/benches/client --recorder $(TARGET)/release/recorder --bare $(TARGET)/release/examples/bare-client --benchmark "$$(tests/support/etcd/build 3.7.3 benchmark)"
+
+bench-backlog: PROFILE = release
+bench-backlog: needs-etcd needs-demo ## Whether a paused member delays the requests to the others, and the recorder's memory (2 minutes)
+	cargo build --profile $(PROFILE) --workspace --bins
+	tests/benches/backlog --programs $(TARGET)/$(PROFILE:dev=debug)
 
 bench-fsync: ## What the supervisor of slow disks costs a call, and how exactly it holds (PLACE=folder: on that disk)
 	cargo run --release --package recorder --example fsync-cost -- $(PLACE)
