@@ -36,7 +36,6 @@ use polars::prelude::DataFrame;
 use crate::bundle::Session;
 use crate::columns::{DocumentedTable, other_tables};
 use crate::conclusions::finding_rows::FindingRow;
-use crate::effects::delta::METRICS;
 use crate::load::{Listed, Selection};
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
@@ -300,7 +299,8 @@ fn metrics_of_data(shown: &[Metric], usual: &[Metric]) -> Vec<Metric> {
     if shown != usual {
         return shown.to_vec();
     }
-    METRICS.into_iter().filter(|metric| usual.contains(metric) || Metric::ACKNOWLEDGED.contains(metric)).collect()
+    let (throughput, others) = usual.split_at(1);
+    [throughput, &Metric::ACKNOWLEDGED, others].concat()
 }
 
 /// Runs a command. Its data are written; everything else is in the returned messages.

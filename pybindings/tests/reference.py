@@ -18,7 +18,7 @@ def percentile(rows, percent, deadline_ms):
     rank = max(1, math.ceil(len(rows) * Fraction(str(percent)) / 100))
     if rank <= len(times_ms):
         return times_ms[rank - 1], False
-    return max([deadline_ms, *times_ms]), True
+    return max((ms for ms in times_ms if ms > 1.05 * deadline_ms), default=deadline_ms), True
 
 
 def phase_spans(faults, end_ns):

@@ -67,7 +67,7 @@ def throughput(table, runs):
 
 
 def cdf(table, runs):
-    for row in table("cdf") + table("cdf", "--by", "member", "--where", "member = 'etcd1' AND phase = 'during'"):
+    for row in table("cdf") + table("cdf", "--by", "member", "--where", "member = 'etcd1'"):
         if row["time"] == "response_due" and row["fraction"] in (0.5, 0.99):
             yield claim(row, round(row["fraction"] * 100), row["phase"], row["value_ms"], row["value_ms"] is None)
 
@@ -256,6 +256,7 @@ def test_rows_decide_between_etcd_versions(results, analyze, tmp_path):
     for row, folder in zip(rows, sorted(tmp_path.iterdir()), strict=True):
         for column, quantity in [("ops_per_s", "throughput"), ("response_p50_ms", 50)]:
             assert row[column] == pytest.approx(Run(folder).measure(quantity, "during")[0])
+        assert row["response_p50_is_at_least"] == Run(folder).measure(50, "during")[1]
 
 
 def test_application_requests_follow_both_laws(analyze, tmp_path):

@@ -141,7 +141,9 @@ def check_phases(run: Run, verdict: Verdict) -> Iterator[str]:
         if verdict.is_worse(f"not_ok_share{suffix}") and rows.ok.all():
             yield "failures are placed in a phase that had none"
         for quantity in [f"response_{name}{suffix}" for name in ["p50", "p90", "p99", "max"]]:
-            if verdict.is_worse(quantity) and not (rows.ms >= 0.99 * verdict.value(quantity)).any():
+            # A percentile among requests that failed early is the deadline, and its text has to say that they failed.
+            has_failed = "requests failed" in verdict.findings.get(quantity, {}).get("text", "") and not rows.ok.all()
+            if verdict.is_worse(quantity) and not has_failed and not (rows.ms >= 0.99 * verdict.value(quantity)).any():
                 yield "slow requests are placed in a phase that had none"
     p99 = verdict.value("response_p99")
     if p99 and run.start > 0 and (run.due_in(run.start, run.stop).ms > 2 * p99).mean() > 0.03:

@@ -2,15 +2,15 @@
 //! soon it failed; otherwise a cluster that drops its slow requests would look fast.
 //!
 //! A percentile that falls among these requests is a *lower bound*. Its value is the deadline, or the slowest response if
-//! that took longer. It has no upper limit, and nothing is divided by it.
+//! that took clearly longer, as watch events can. It has no upper limit, and nothing is divided by it.
 
 use stats::QUANTILES;
 use stats::bootstrap::phase::Interval;
 use stats::intervals::Bounded;
 use stats::sorted::Sorted;
 
-/// Failed requests timed out if they waited for this share of the deadline.
-const TIMEOUT_SHARE_MIN: f64 = 0.95;
+/// Timers are inexact, so times within this factor of the deadline count as the deadline.
+const DEADLINE_TOLERANCE: f64 = 1.05;
 
 /// A number, with what is known of its certainty.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -35,7 +35,8 @@ impl Estimate {
     /// without requests, and if there is neither a response nor a deadline above 0.
     pub fn percentile(ok_ns: &Sorted, due: usize, quantile: f64, deadline_ms: f64) -> Option<Self> {
         let exact_ms = ok_ns.at(stats::nearest_rank(due, quantile)?).map(to_ms);
-        let bound_ms = ok_ns.max().map_or(deadline_ms, |slowest_ns| to_ms(slowest_ns).max(deadline_ms));
+        let bound_ms =
+            ok_ns.max().map(to_ms).filter(|&ms| ms > deadline_ms * DEADLINE_TOLERANCE).unwrap_or(deadline_ms);
         Some(Self {
             value: exact_ms.or((bound_ms > 0.0).then_some(bound_ms))?,
             interval: None,
@@ -86,7 +87,7 @@ impl ResponseTimes {
         let has_failed_early = std::array::from_fn(|index| {
             percentiles[index].filter(|percentile| percentile.is_lower_bound).is_some_and(|bound| {
                 let timeout_ms = if deadline_ms > 0.0 { deadline_ms } else { bound.value };
-                all_ns.quantile(QUANTILES[index].1).is_some_and(|ns| to_ms(ns) < TIMEOUT_SHARE_MIN * timeout_ms)
+                all_ns.quantile(QUANTILES[index].1).is_some_and(|ns| to_ms(ns) * DEADLINE_TOLERANCE < timeout_ms)
             })
         });
         let bulk_ms = ok_ns.quantile(0.1).map(to_ms).zip(ok_ns.quantile(0.9).map(to_ms));

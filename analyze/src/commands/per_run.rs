@@ -20,8 +20,9 @@ pub(super) const SUMMARY_HELP: &str = "\
 An operation belongs to the phase in which it was due (scheduled to start). `edge` has the operations right at the \
 start or end of the fault. `all` is the whole run without `warm_up`.
 
-Response time counts from when an operation was due, and service time from when it was sent. Both cover successful \
-operations only; `of due` also covers the others, which rank as the slowest. Percentiles are nearest-rank, so they can \
+Response time counts from when an operation was due, and service time from when it was sent. Service time covers \
+acknowledged operations. Response time (response_due_* in files) also covers the others, which rank as the slowest. \
+Throughput counts acknowledgements when they arrive. Percentiles are nearest-rank, so they can \
 differ from the interpolated ones of pandas.
 
 A `failed` operation was not applied, an `unknown` one may have been applied, and an `unsent` one was never sent.";

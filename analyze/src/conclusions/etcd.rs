@@ -24,13 +24,13 @@ table_row! {
         etcd: String, "text", "etcd version and the flags set for the run";
         runs: u64, "count", "number of repeats";
         runs_with_election: u64, "count", "runs in which the leader changed after the warm-up";
-        response_p99_ms: Option<f64>, "ms", "p99 response time during the fault; median over runs";
+        response_p99_ms: Option<f64>, "ms", "p99 response time of all operations during the fault; median over runs";
         longest_gap_s: Option<f64>, "s",
             "longest time without an acknowledged write after the fault started; median over runs";
         observed_s: Option<f64>, "s", "time recorded after the fault ended; median over runs";
         recovery: Pooled;
         member_caught_up: Pooled;
-        response_p50_ms: Option<f64>, "ms", "median response time during the fault; median over runs";
+        response_p50_ms: Option<f64>, "ms", "median response time of all operations during the fault; median over runs";
         not_ok_share: Option<f64>, "share", "share of operations not acknowledged during the fault; median over runs";
         leases: Option<u64>, "count", "total leases over all runs; null if none were used";
         leases_lost: Option<u64>, "count", "leases that expired or could not be renewed within their TTL";
@@ -46,6 +46,8 @@ table_row! {
             "CPU time per second of all members together, over the whole run; median over runs";
         memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; median over runs";
         ops_per_s: Option<f64>, "ops/s", "throughput of a closed loop during the fault; median over runs";
+        response_p50_is_at_least: bool, "yes/no", "whether the median falls among failed operations in some run";
+        response_p99_is_at_least: bool, "yes/no", "the same for p99";
     }
 }
 
@@ -149,9 +151,15 @@ fn row(runs: &[&RunAnalysis], variant: &Variant, headline: &str) -> EtcdRow {
         cpu_cores: median(runs.iter().filter_map(|run| run.results.resources.cpu_cores).collect()),
         memory_peak_mib: median(runs.iter().filter_map(|run| run.results.resources.memory_peak_mib).collect()),
         ops_per_s: median_of(variant, Quantity::Throughput),
+        response_p50_is_at_least: is_lower_bound(variant, Quantity::Median),
+        response_p99_is_at_least: is_lower_bound(variant, Quantity::P99),
     }
 }
 
 fn median_of(variant: &Variant, quantity: Quantity) -> Option<f64> {
     median(variant.runs.iter().filter_map(|run| Some(run.get(quantity)?.value)).collect())
+}
+
+fn is_lower_bound(variant: &Variant, quantity: Quantity) -> bool {
+    variant.runs.iter().filter_map(|run| run.get(quantity)).any(|run| run.is_lower_bound)
 }

@@ -22,8 +22,8 @@
 //! baseline (for ratios within a run), and baselines compared with each other (for ratios between runs). It is not an
 //! interval, and tends to be smaller when there are fewer such runs. An effect within normal variation is never called
 //! significant, whatever its p value: repeats can establish a small difference, but not that the fault caused it. The
-//! same applies to changes of up to 1 %, and to throughput changes of up to two operations per run, which depend on
-//! exactly where a phase ends.
+//! same applies to changes of up to 1 %, and to throughput changes that depend on exactly where a phase ends: two
+//! operations per run, and those that a constant delay moves past its end.
 
 mod notes;
 mod rows;

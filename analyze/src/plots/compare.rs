@@ -102,7 +102,8 @@ struct Effect {
     is_within_run: bool,
     margin: f64,
     verdict: Verdict,
-    effects: (Option<f64>, Option<f64>),
+    /// The effects in A and B, each with whether it is a lower bound.
+    effects: [Option<(f64, bool)>; 2],
 }
 
 fn rows(compared: &[CompareRow]) -> Vec<Row> {
@@ -126,7 +127,8 @@ fn rows(compared: &[CompareRow]) -> Vec<Row> {
             is_within_run: row.interval != Some(IntervalKind::BetweenRun),
             margin: place(row.margin),
             verdict: row.verdict,
-            effects: (row.effect_a.map(|effect| effect * unit), row.effect_b.map(|effect| effect * unit)),
+            effects: [(row.effect_a, row.effect_a_is_at_least), (row.effect_b, row.effect_b_is_at_least)]
+                .map(|(effect, is_bound)| Some((effect? * unit, is_bound))),
         };
         match rows.iter_mut().find(|known| known.name == name) {
             Some(known) => known.effects.push(effect),
@@ -161,9 +163,12 @@ impl Row {
 
 impl Effect {
     fn draw(&self, canvas: &Canvas<'_>, axis: &Axis, y: f64) -> Result<()> {
-        let figure = |effect: Option<f64>| effect.map_or("?".to_owned(), crate::numbers::number);
-        let figures = format!("{} → {}", figure(self.effects.0), figure(self.effects.1));
-        canvas.text((axis.pixels.1 + FIGURES / 2.0 + 4.0, y), Anchor::Middle, FIGURE, &figures)?;
+        let figures = self.effects.map(|effect| match effect {
+            Some((value, true)) => format!("≥{}", crate::numbers::number(value)),
+            Some((value, false)) => crate::numbers::number(value),
+            None => "?".to_owned(),
+        });
+        canvas.text((axis.pixels.1 + FIGURES / 2.0 + 4.0, y), Anchor::Middle, FIGURE, &figures.join(" → "))?;
         let colour = colour(self.verdict);
         if let Some((low, high)) = self.interval {
             let (from, to) = (axis.at(low), axis.at(high));

@@ -93,7 +93,13 @@ struct Grid<'a> {
 
 impl<'a> Grid<'a> {
     fn new(trends: &'a [Trend], quantities: &'a [Quantity], area_height: f64, width: f64) -> Self {
-        let columns = if width < 500.0 { 2 } else { 3 };
+        let columns = if width < 500.0 {
+            2
+        } else if quantities.len() == 4 {
+            4
+        } else {
+            3
+        };
         Self {
             trends,
             quantities,

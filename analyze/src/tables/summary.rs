@@ -81,7 +81,7 @@ table_row! {
             "median response time over all scheduled operations; those without a response rank as the slowest";
         p90_ms as "response_due_p90_ms": Option<f64>, "ms",
             "p90 response time over all scheduled operations. If over 10 % got no response, a lower bound: the \
-             request timeout, or the slowest response if that took longer";
+             request timeout, or the slowest response if that took over 5 % longer";
         p95_ms as "response_due_p95_ms": Option<f64>, "ms", "p95 response time over all scheduled operations";
         p99_ms as "response_due_p99_ms": Option<f64>, "ms", "p99 response time over all scheduled operations";
         p99_9_ms as "response_due_p99_9_ms": Option<f64>, "ms", "p99.9 response time over all scheduled operations";

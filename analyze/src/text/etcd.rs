@@ -32,8 +32,8 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     }
     text = text
         .right("failed", |(_, row)| or_missing(row.not_ok_share.map(percent).as_deref()))
-        .number("p50, ms", |(_, row)| row.response_p50_ms)
-        .number("p99, ms", |(_, row)| row.response_p99_ms)
+        .bounded("p50, ms", |(_, row)| Some((row.response_p50_ms?, row.response_p50_is_at_least)))
+        .bounded("p99, ms", |(_, row)| Some((row.response_p99_ms?, row.response_p99_is_at_least)))
         .right("cores", |(_, row)| or_missing(row.cpu_cores.map(|cores| format!("{cores:.2}")).as_deref()))
         .count("MiB", |(_, row)| row.memory_peak_mib.map(|mib| mib.round() as u64));
     let has_recovery = rows.iter().any(|(_, row)| row.longest_gap_s.or(row.observed_s).is_some());
@@ -58,6 +58,9 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     text.note(
         "new leader: runs with a leader change; failed, p50 and p99: measured during any fault (median of the runs)",
     );
+    if rows.iter().any(|(_, row)| row.response_p99_is_at_least) {
+        text.note(super::delta::NOTE_BOUND);
+    }
     text.note("cores: CPU use of all members together; MiB: peak memory of the largest member");
     if has_recovery {
         text.note("back to normal: measured from the end of the fault; > means not recovered when the run ended");

@@ -33,13 +33,16 @@ fn assert_whole(place: &Workplace, recorded: &Recorded) {
     assert!(!place.results().join(".laggard-data").exists(), "members' data were left behind");
 }
 
-fn assert_window(fault: &FaultEvent, from_s: i64, to_s: i64) {
-    let near = |time_ns: Option<i64>, asked_s: i64| {
+/// A fault without an end stays beyond `to_s` until the last request has ended.
+fn assert_window(run: &Recorded, fault: &FaultEvent, from_s: i64, to_s: i64) {
+    let mut to_ns = to_s * 1_000_000_000;
+    if run.manifest.spec.faults().all(|fault| fault.for_ms.is_none()) {
+        to_ns = run.longs("end_ns").into_iter().flatten().fold(to_ns, i64::max);
+    }
+    for (time_ns, asked_ns) in [(fault.applied_ns, from_s * 1_000_000_000), (fault.cleared_ns, to_ns)] {
         let time_ns = time_ns.expect("the edge happened");
-        assert!((time_ns - asked_s * 1_000_000_000).abs() <= EDGE_NS_MAX, "edge at {time_ns} ns, asked {asked_s} s");
-    };
-    near(fault.applied_ns, from_s);
-    near(fault.cleared_ns, to_s);
+        assert!((time_ns - asked_ns).abs() <= EDGE_NS_MAX, "edge at {time_ns} ns, asked {asked_ns} ns");
+    }
     assert_eq!(fault.confirmed, Some(true), "{}", fault.evidence);
     assert!(fault.confirmed_ns.is_some() && fault.clear_confirmed_ns.is_some(), "{fault:?}");
     assert_eq!(fault.packets_matched, fault.packets_received, "packets bypassed the shaper");
@@ -159,7 +162,7 @@ fn a_run_is_reproduced_from_its_manifest() {
     spec.fault.as_mut().unwrap().mechanism = Some(serde_json::from_value(used.into()).unwrap());
     assert_eq!(second.spec, spec, "the same run, by the mechanism that was used");
     let compared = run(&mut place.analyze(&format!("compare {}", again.stdout.trim()))).expect_code(0);
-    for part in ["original", "agree", "response_p50_ms", "differences in settings", "fault.mechanism"] {
+    for part in ["original", "agree", "response_due_p50_ms", "differences in settings", "fault.mechanism"] {
         assert!(compared.stdout.contains(part), "no {part:?} in {}", compared.stdout);
     }
     assert_eq!(second.reproduces.as_deref(), Some(folders[0].name().as_str()));
@@ -172,7 +175,7 @@ mod alone {
     fn slow_follower_mid_delay() {
         let (_place, run) = record("slow-follower 100ms 8 delay100_mid delay 4 --warm-up 1 --seed 7 --mechanism queue");
         let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
-        assert_window(fault, 4, 8);
+        assert_window(&run, fault, 4, 8);
         assert_eq!((fault.role.as_str(), fault.mechanism.as_str()), ("follower", "queue"));
         let connect_us = fault.probe_during_us.unwrap();
         assert!((100_000.0..150_000.0).contains(&connect_us), "connecting took {connect_us} us with a delay of 100 ms");
@@ -195,7 +198,7 @@ mod alone {
         let recorded = Recorded::only_one_in(&place.results());
         assert_whole(&place, &recorded);
         let [fault] = &recorded.faults[..] else { panic!("one fault, not {:?}", recorded.faults) };
-        assert_window(fault, 0, 5);
+        assert_window(&recorded, fault, 0, 5);
         let (low, high) = (fault.loss_low_percent.unwrap(), fault.loss_high_percent.unwrap());
         assert!(low < 20.0 && 20.0 < high, "[{low}, {high}]");
         let owner = std::os::unix::fs::MetadataExt::uid(&recorded.folder.manifest_json().metadata().unwrap());
@@ -207,7 +210,7 @@ mod alone {
     fn slow_leader_paces_ten_thousand_puts_evenly_and_lifts_the_fault() {
         let (_place, run) = record("slow-leader 20ms 6 slowleader_mid20ms delay 3 --warm-up 0");
         let [fault] = &run.faults[..] else { panic!("one fault, not {:?}", run.faults) };
-        assert_window(fault, 3, 9);
+        assert_window(&run, fault, 3, 9);
         assert_eq!(fault.role, "leader");
         assert_eq!(run.manifest.leaders.injection, Some(fault.target as usize));
         assert_eq!(run.due_after_warm_up(), 10_000, "every put that was due has its row");
@@ -231,7 +234,7 @@ mod alone {
             let (_place, run) = record(&format!("run factor {arguments} --at 2 --duration 5 --warm-up 0"));
             assert_eq!(run.faults.len(), members, "{arguments}");
             for fault in &run.faults {
-                assert_window(fault, 2, 4);
+                assert_window(&run, fault, 2, 4);
                 // Not the difference to the time before: without the fault, clients keep a small machine busy.
                 let connect_us = fault.probe_during_us.unwrap();
                 let room_us = 0.8 * crossing_us..1.5 * crossing_us + 20_000.0;
@@ -244,6 +247,6 @@ mod alone {
     fn an_open_window_under_even_pacing_lasts_to_the_end_of_the_schedule() {
         let (_place, run) =
             record("run sparse --pacing even --operations 4 --duration 6 --at 1 --fault delay --value 5ms --warm-up 0");
-        assert_window(&run.faults[0], 1, 6);
+        assert_window(&run, &run.faults[0], 1, 6);
     }
 }

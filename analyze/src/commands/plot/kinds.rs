@@ -6,9 +6,9 @@ use clap::ValueEnum;
 use polars::prelude::*;
 
 use super::{Data, Drawn, app, groups, notes, over_time, subject};
-use crate::commands::grouped;
 use crate::commands::placement::NOTHING as NO_PLACEMENT;
 use crate::commands::severity::NOTHING as NO_SEVERITY;
+use crate::commands::{grouped, metrics_of_data};
 use crate::conclusions::trends::{self, SettingRow};
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
 use crate::effects::placement::{self, PlacementRow};
@@ -249,15 +249,20 @@ fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Message
 fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
     let notes = effect_notes(&analysis);
-    let points = severity::rows(&analysis, &severity::USUAL)?;
+    let metrics = metrics_of_data(&severity::USUAL, &severity::USUAL);
+    let mut points = severity::rows(&analysis, &metrics)?;
     if points.is_empty() {
         return Err(Error::nothing(NO_SEVERITY));
     }
-    let found = crossings::rows(&analysis, &severity::USUAL, crossings::USUAL_PERCENT)?;
+    let mut found = crossings::rows(&analysis, &metrics, crossings::USUAL_PERCENT)?;
+    let all_points = severity::frame(&points)?;
+    let all_crossings = CrossingRow::frame(&found)?;
+    points.retain(|row| severity::USUAL.contains(&row.curve.metric));
+    found.retain(|row| severity::USUAL.contains(&row.curve.metric));
     let runs = delta::by_run(&analysis)?;
     let svg = plots::severity::draw_svg(&points, &found, &runs, &subject(selection))?;
-    let points = Data::with_text("points", severity::frame(&points)?, text::severity::table(&points, false)?);
-    let found = Data::with_text("crossings", CrossingRow::frame(&found)?, text::severity::crossings(&found, false)?);
+    let points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
+    let found = Data::with_text("crossings", all_crossings, text::severity::crossings(&found, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
     Ok(Drawn { svg, run: None, tables: vec![points, found, runs], notes })
 }

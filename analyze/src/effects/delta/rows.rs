@@ -14,7 +14,7 @@ use crate::model::{Analysis, Pooling};
 use crate::tables::metric::Metric;
 use crate::tables::stack;
 use crate::tables::summary::{Group, SummaryRow, main_kind_of};
-use crate::tables::table_row::{TableRow, table_row};
+use crate::tables::table_row::{Cells, TableRow, table_row};
 
 const SIGNIFICANT: f64 = 0.05;
 
@@ -45,6 +45,7 @@ table_row! {
         interval: Option<IntervalKind>, "text", "confidence interval type, if any: between-run or within-run";
         ok: u64, "count", "acknowledged operations during (or after) the fault";
         ok_reference: Option<u64>, "count", "acknowledged operations before the fault, or in the baselines";
+        shifted: ShiftedOperations;
         ..effects: [Effect; "{metric}" in METRICS];
         ..bounds: Bounds;
     }
@@ -98,6 +99,20 @@ impl DeltaRow {
     /// Returns the effect on one of [`METRICS`].
     pub fn effect(&self, metric: Metric) -> Effect {
         self.effects[METRICS.iter().position(|known| *known == metric).expect("the table has this metric")]
+    }
+}
+
+/// The operations that count for a phase's throughput or not, depending on exactly where it ends: two in each run, and
+/// those in flight unless they are a backlog.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct ShiftedOperations(u64);
+
+impl Cells for ShiftedOperations {}
+
+impl ShiftedOperations {
+    fn new(repeats: &Repeats<'_>) -> Self {
+        let rows = repeats.0.iter().map(|repeat| repeat.changed);
+        Self(rows.map(|row| 2 + row.in_flight.filter(|_| row.backlog.is_none()).unwrap_or(0)).sum())
     }
 }
 
@@ -192,6 +207,7 @@ fn row<'a>(repeats: &Repeats<'a>, pooling: Pooling, noise: &Noise<'a>) -> DeltaR
         ok_reference: references.iter().map(|row| row.ok).reduce(|a, b| a + b),
         effects,
         bounds: Bounds::new(repeats),
+        shifted: ShiftedOperations::new(repeats),
     }
 }
 
@@ -242,9 +258,9 @@ fn mark_significant(groups: &mut [Vec<DeltaRow>]) {
         for (index, metric) in METRICS.into_iter().enumerate() {
             let p: Vec<Option<f64>> = sweep.iter().map(|row| row.effects[index].p).collect();
             for (row, p) in sweep.iter_mut().zip(holm(&p)) {
-                let two_operations = 2.0 * row.runs as f64 / row.ok.max(row.ok_reference.unwrap_or(0)) as f64;
+                let shifted_share = row.shifted.0 as f64 / row.ok.max(row.ok_reference.unwrap_or(0)) as f64;
                 let floor = if metric == Metric::Throughput {
-                    findings::NOISE_FLOOR_MIN.max(1.0 + two_operations)
+                    findings::NOISE_FLOOR_MIN.max(1.0 / (1.0 - shifted_share.min(0.5)))
                 } else {
                     findings::NOISE_FLOOR_MIN
                 };

@@ -183,12 +183,12 @@ fn default_sweep_uses_others_containers_only_after_yes() {
     let member = LoneMember::start("");
 
     let screen = Terminal::recorder(&home, "sweep --duration 1 </dev/null")
-        .answer("[ 1/32] baseline: ", CTRL_C)
+        .answer("[ 1/30] baseline: ", CTRL_C)
         .expect_code(130);
     assert!(screen.contains("using a sandbox"), "{screen}");
     // Ctrl-D closes the input, which counts as no answer.
     let unanswered = Terminal::recorder(&home, "sweep --duration 1 --force").answer(QUESTION, "\x04");
-    unanswered.answer("[ 1/32] baseline: ", CTRL_C).expect_code(130);
+    unanswered.answer("[ 1/30] baseline: ", CTRL_C).expect_code(130);
     assert_eq!(member.revision(), 1, "nothing was written");
 
     // A single member has no follower to slow down.
