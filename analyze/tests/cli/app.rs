@@ -278,8 +278,9 @@ fn gates_judge_every_metric() {
         ("during.app.failed <= 10%", json!(["fail", 0.4])),
         ("during.app.p50 <= 3 * before", json!(["fail", 40.0])),
         ("after.app.p99 <= 5ms", json!(["pass", 4.0])),
-        // The 99th percentile of all requests is among those that failed.
-        ("during.app.p99 <= 10s", json!(["cannot tell", 6000.0])),
+        // The 99th percentile of all requests is among those that failed, which count as the deadline.
+        ("during.app.p99 <= 10s", json!(["fail", 70000.0])),
+        ("during.app.p99 <= 80s", json!(["cannot tell", 70000.0])),
     ] {
         assert_eq!(gate(results.path(), rule), expected, "{rule}");
     }
