@@ -26,18 +26,16 @@ impl Balance {
         (self.acknowledged as f64) < KEPT_SHARE_MIN * self.due as f64
     }
 
-    fn merge(&mut self, other: Self) {
-        self.due += other.due;
-        self.acknowledged += other.acknowledged;
+    fn plus(self, other: Self) -> Self {
+        Self { due: self.due + other.due, acknowledged: self.acknowledged + other.acknowledged }
     }
 }
 
 /// The requests and responses in the time of one phase.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Flow {
-    whole: Balance,
-    /// From the middle of the fault on. A constant delay costs responses only at the fault's start.
-    settled: Balance,
+    /// Before and after the middle of the fault. A constant delay costs responses only in the first half.
+    halves: [Balance; 2],
     /// Requests that had not ended at the end of the phase, and at the end of the workload.
     in_flight: u64,
     in_flight_at_end: u64,
@@ -77,10 +75,14 @@ impl fmt::Display for Backlog {
 }
 
 impl Flow {
+    fn whole(&self) -> Balance {
+        self.halves[0].plus(self.halves[1])
+    }
+
     /// Returns the throughput. Edges have none, because they last milliseconds.
     pub fn ops_per_s(&self, phases: &Phases, phase: Phase) -> Option<f64> {
         let length_s = phases.length_s(phase).filter(|_| phase != Phase::Edge)?;
-        Some(self.whole.acknowledged as f64 / length_s)
+        Some(self.whole().acknowledged as f64 / length_s)
     }
 
     /// Returns the requests that had not ended at the end of their phase; `None` for edges, which have no single end.
@@ -94,25 +96,24 @@ impl Flow {
 
     /// Returns how far the cluster fell behind, if it did. It has a meaning only in an open loop.
     pub fn backlog(&self, phases: &Phases, phase: Phase) -> Option<Backlog> {
-        let due_per_s = self.whole.due as f64 / phases.length_s(phase)?;
-        let is_behind = self.whole.is_short()
-            && (phase != Phase::During || self.settled.is_short())
+        let due_per_s = self.whole().due as f64 / phases.length_s(phase)?;
+        let is_behind = self.whole().is_short()
+            && (phase != Phase::During || self.halves[1].is_short())
             && self.in_flight(phase)? as f64 >= BACKLOG_MIN.max(BACKLOG_S_MIN * due_per_s);
         is_behind.then_some(Backlog {
             due_per_s,
             ops_per_s: self.ops_per_s(phases, phase)?,
-            after_fault_share: self.after_fault as f64 / self.whole.due as f64,
+            after_fault_share: self.after_fault as f64 / self.whole().due as f64,
         })
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.whole.due + self.whole.acknowledged == 0
+        self.whole().due + self.whole().acknowledged == 0
     }
 
     /// Adds another kind or phase.
     pub fn merge(&mut self, other: &Self) {
-        self.whole.merge(other.whole);
-        self.settled.merge(other.settled);
+        self.halves = [0, 1].map(|half| self.halves[half].plus(other.halves[half]));
         self.in_flight += other.in_flight;
         self.in_flight_at_end += other.in_flight_at_end;
         self.after_fault += other.after_fault;
@@ -125,22 +126,30 @@ pub struct FlowCounter([Flow; Phase::ALL.len()]);
 
 impl FlowCounter {
     /// Adds a request.
-    #[inline]
+    #[inline(always)]
     pub fn add(&mut self, phases: &Phases, Timing { intended_ns, end_ns, outcome, .. }: Timing) {
         let is_ok = outcome == Outcome::Ok;
-        let settled_ns = phases.window().map_or(0, |window| window.from_ns.midpoint(window.to_ns));
+        let phase = phases.of(intended_ns);
+        let halves = &mut self.0[phase as usize].halves;
+        halves[half_at(phases, intended_ns)].due += 1;
+        if phases.end_of(phase).is_some_and(|phase_end_ns| end_ns < phase_end_ns) {
+            halves[half_at(phases, end_ns)].acknowledged += u64::from(is_ok);
+        } else {
+            self.add_late_end(phases, intended_ns, end_ns, is_ok);
+        }
+    }
+
+    /// Counts the end of a request that may have outlasted its phase.
+    #[cold]
+    fn add_late_end(&mut self, phases: &Phases, intended_ns: i64, end_ns: i64, is_ok: bool) {
         let flow = &mut self.0[phases.of(intended_ns) as usize];
-        flow.whole.due += 1;
-        flow.settled.due += u64::from(intended_ns >= settled_ns);
         flow.in_flight_at_end += u64::from(end_ns > phases.end_ns());
         if phases.is_outlasted(intended_ns, end_ns) {
             flow.in_flight += 1;
             flow.after_fault += u64::from(is_ok && phases.is_after_fault(end_ns));
         }
         if is_ok && let Some(phase) = phases.response_phase(intended_ns, end_ns) {
-            let flow = &mut self.0[phase as usize];
-            flow.whole.acknowledged += 1;
-            flow.settled.acknowledged += u64::from(end_ns >= settled_ns);
+            self.0[phase as usize].halves[half_at(phases, end_ns)].acknowledged += 1;
         }
     }
 
@@ -148,4 +157,9 @@ impl FlowCounter {
     pub fn get(&self, phase: Phase) -> Flow {
         self.0[phase as usize]
     }
+}
+
+#[inline]
+fn half_at(phases: &Phases, time_ns: i64) -> usize {
+    usize::from(phases.window().is_some_and(|window| time_ns >= window.from_ns.midpoint(window.to_ns)))
 }

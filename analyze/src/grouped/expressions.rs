@@ -8,8 +8,6 @@ use crate::sql::text_keys::group_by_text;
 
 /// The outcome that a partial row counts for; null in rows without operations. `outcome` itself may be a key.
 pub(super) const COUNTED_AS: &str = "counted_as";
-/// The index of the phase in which a response arrived.
-pub(super) const RESPONSE_PHASE: &str = "response_phase";
 
 pub(super) fn columns(names: &[&str]) -> Vec<Expr> {
     names.iter().copied().map(col).collect()
@@ -20,7 +18,7 @@ pub(super) fn count_by_outcome(operations: LazyFrame, keys: &[&str], aggregates:
     let keys = if keys.contains(&"outcome") { keys.to_vec() } else { [keys, &["outcome"]].concat() };
     let aggregates = [&[len().cast(DataType::UInt64).alias("count")], aggregates].concat();
     let (numbers, texts): (Vec<&str>, Vec<&str>) =
-        keys.into_iter().partition(|key| ["worker", "second", "from_ns", RESPONSE_PHASE].contains(key));
+        keys.into_iter().partition(|key| ["worker", "second", "from_ns"].contains(key));
     group_by_text(operations, &texts, &columns(&numbers), &aggregates).with_column(col("outcome").alias(COUNTED_AS))
 }
 

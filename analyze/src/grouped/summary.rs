@@ -6,7 +6,7 @@ use polars::prelude::*;
 use run_folder::operation::{Kind, Outcome};
 use run_folder::phases::Phase;
 
-use super::expressions::{COUNTED_AS, RESPONSE_PHASE, ascending, columns, divide, is_counted_as, union};
+use super::expressions::{COUNTED_AS, ascending, columns, divide, is_counted_as, union};
 use super::times::{self, TIMES, Times};
 use super::{Grouping, PooledRun};
 use crate::Result;
@@ -15,6 +15,8 @@ use crate::tables::{ALL_KINDS, partition};
 
 /// Keys that the table has in any case.
 pub const KEYS: [&str; 2] = ["kind", "phase"];
+/// The column with the index of the phase in which a response arrived.
+const RESPONSE_PHASE: &str = "response_phase";
 /// The [`RESPONSE_PHASE`] of a response that counts for no throughput.
 const NO_PHASE: u32 = Phase::ALL.len() as u32;
 

@@ -274,6 +274,7 @@ impl Phases {
     }
 
     /// The fault's window; `None` in a run without a fault in force.
+    #[inline]
     pub fn window(&self) -> Option<Window> {
         self.fault.map(|fault| fault.window)
     }
