@@ -15,7 +15,7 @@ use crate::cli::SharedOptions;
 const CLOSED_CONCURRENCY: u32 = 16;
 /// The default of an open loop on other people's clusters, which it protects.
 pub(crate) const OPEN_CONCURRENCY: u32 = 512;
-/// On our own clusters, only memory limits it: so many requests in flight take up to 1 GB, besides their values.
+/// On our own clusters, only memory limits it: so many requests in flight take about 150 MB, besides their values.
 pub(crate) const OWN_OPEN_CONCURRENCY: u32 = 30_000;
 const CLOSED_CONCURRENCY_MAX: u32 = 10_000;
 const OPEN_CONCURRENCY_MAX: u32 = 200_000;
