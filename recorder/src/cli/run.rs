@@ -249,7 +249,7 @@ options! {
         /// Maximum requests in flight [default: 16; with --rate: 30000]
         ///
         /// In a closed loop, this is the number of clients; each waits for a response before it sends its next request.
-/// With --rate, the default is 512 on clusters that Laggard did not start.
+        /// With --rate, the default is 512 on clusters that Laggard did not start.
         #[arg(long, value_name = "N", help_heading = "Workload")]
         pub concurrency: Option<u32>,
         /// Number of connections to each member, shared by all clients
