@@ -36,13 +36,13 @@ use polars::prelude::DataFrame;
 use crate::bundle::Session;
 use crate::columns::{DocumentedTable, other_tables};
 use crate::conclusions::finding_rows::FindingRow;
-use crate::load::{Listed, Selection};
+use crate::load::Selection;
+use crate::model::{Analysis, Needs};
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::tables::metric::Metric;
-use crate::tables::runs;
 use crate::tables::table_row::TableRow;
-use crate::{Error, Messages, OptionName, Result, text};
+use crate::{Error, Message, Messages, OptionName, Result, text};
 
 pub use crate::gate::rule::Rule as GateRule;
 pub use app::{App, AppBy};
@@ -225,7 +225,7 @@ pub trait Query {
     /// Describes its table, and then any others that its options choose.
     fn describe() -> Vec<DocumentedTable>;
 
-    /// Validates the options and makes the table. Notes, and errors of single runs, are added to `messages`.
+    /// Validates the options and makes the table. Warnings, notes and errors of single runs, are added to `messages`.
     fn answer(&self, runs: &Selection, messages: &mut Messages) -> Result<Answer>;
 }
 
@@ -241,12 +241,20 @@ pub struct TableOutput {
 }
 
 impl TableOutput {
-    fn write(&self, answer: Answer, messages: &mut Messages) -> Result<()> {
-        if self.format != Format::Table {
-            // The text table contains these notes; other formats contain only rows.
-            messages.note_all(answer.beside);
+    /// Writes a table. Text has the warnings below it. They also stay in `messages`, for standard error, unless the
+    /// reader would then see them twice.
+    fn write(&self, mut answer: Answer, messages: &mut Messages) -> Result<()> {
+        let destination = Destination::new(self.output.clone());
+        let text = &mut answer.text;
+        text.notes.extend(messages.warning_lines(Message::to_string));
+        output::write(&answer.frame, text, self.format, &destination)?;
+        if self.format == Format::Table {
+            messages.notes.retain(|note| !text.leads.iter().chain(&text.notes).any(|line| *line == note.to_string()));
+            if destination.is_shared_with_stderr() {
+                messages.warnings.clear();
+            }
         }
-        output::write(&answer.frame, &answer.text, self.format, &Destination::new(self.output.clone()))
+        Ok(())
     }
 }
 
@@ -257,24 +265,32 @@ pub struct Answer {
     pub frame: DataFrame,
     /// The same as a text table.
     pub text: TextTable,
-    /// Notes of the text table that are not in any row.
-    pub beside: Vec<String>,
 }
 
 impl Answer {
     fn new(frame: DataFrame, text: TextTable) -> Self {
-        Self { frame, text, beside: Vec::new() }
+        Self { frame, text }
     }
 
     fn from_findings(rows: &[FindingRow]) -> Result<Self> {
         Ok(Self::new(FindingRow::frame(rows)?, text::finding_rows::table(rows)))
     }
 
-    /// Adds notes about runs that were disturbed, or in which the clients were the bottleneck.
-    fn with_distortions<'a>(mut self, runs: impl Iterator<Item = &'a Listed> + Clone) -> Self {
-        runs::distortion_notes(runs).iter().for_each(|note| self.text.note(note));
+    /// Adds explanations below the text, and to the notes that accompany other formats.
+    fn with_notes(mut self, notes: impl IntoIterator<Item = String>, messages: &mut Messages) -> Self {
+        for note in notes {
+            self.text.note(&note);
+            messages.note(note);
+        }
         self
     }
+}
+
+/// Loads what the ratios of the selected runs are computed from, and warns of runs that have none.
+fn load_ratios(selection: &Selection, needs: &Needs, messages: &mut Messages) -> Result<Analysis> {
+    let analysis = Analysis::load(selection, needs, messages)?;
+    messages.warn_all(crate::effects::delta::warnings(&analysis));
+    Ok(analysis)
 }
 
 /// Looks up metrics by the names of their columns.

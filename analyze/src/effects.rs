@@ -6,7 +6,6 @@ pub mod compare;
 mod comparison;
 pub mod delta;
 pub mod levels;
-pub mod noise;
 pub mod placement;
 pub mod severity;
 
@@ -19,8 +18,11 @@ use crate::tables::recovery::{self, LabelRecoveryRow};
 /// Returns the recovery of each label.
 pub(crate) fn recovery_by_label(analysis: &Analysis) -> PolarsResult<Vec<LabelRecoveryRow>> {
     let mut rows = Vec::new();
-    for repeats in analysis.repeats(Pooling::Label)? {
-        rows.extend(recovery::by_kind(repeats.iter().flat_map(|run| run.results.recovery.iter()))?);
+    for repeats in analysis.repeats(Pooling::Repeats) {
+        let pooled = recovery::by_kind(repeats.iter().flat_map(|run| run.results.recovery.iter()))?;
+        rows.extend(
+            pooled.into_iter().map(|row| LabelRecoveryRow { experiment: repeats[0].experiment.clone(), ..row }),
+        );
     }
     Ok(rows)
 }

@@ -82,7 +82,9 @@ pub enum Error {
 /// What a command reports besides its data.
 #[derive(Debug, Default)]
 pub struct Messages {
-    /// Notes, as about runs that were left out, with the next step.
+    /// What qualifies the result, such as disturbed runs and runs that were left out. Each writer places them.
+    pub warnings: Vec<Message>,
+    /// Explanations and advice, without which the result is still right.
     pub notes: Vec<Message>,
     /// Errors of single runs, followed by the reason why there is no result, if there is none.
     pub errors: Vec<Error>,
@@ -93,12 +95,29 @@ pub struct Messages {
 impl Messages {
     /// Adds a note.
     pub(crate) fn note(&mut self, note: impl Into<Message>) {
-        self.notes.push(note.into());
+        push_once(&mut self.notes, note.into());
+    }
+
+    /// Adds a warning.
+    pub(crate) fn warn(&mut self, warning: impl Into<Message>) {
+        push_once(&mut self.warnings, warning.into());
+    }
+
+    /// Adds any number of warnings.
+    pub(crate) fn warn_all(&mut self, warnings: impl IntoIterator<Item = impl Into<Message>>) {
+        warnings.into_iter().for_each(|warning| self.warn(warning));
+    }
+
+    /// Returns the lines that go into the result itself: the warnings, after one about any errors.
+    pub fn warning_lines(&self, render: impl Fn(&Message) -> String) -> Vec<String> {
+        let unreadable = (!self.errors.is_empty()).then(|| "some runs could not be read, and are left out".to_owned());
+        let warnings = unreadable.into_iter().chain(self.warnings.iter().map(render));
+        warnings.map(|warning| format!("warning: {warning}")).collect()
     }
 
     /// Adds any number of notes.
     pub(crate) fn note_all(&mut self, notes: impl IntoIterator<Item = String>) {
-        self.notes.extend(notes.into_iter().map(Message::from));
+        notes.into_iter().for_each(|note| self.note(note));
     }
 
     /// Adds an error of a run, unless it is there: a run can be read for several tables.
@@ -112,6 +131,13 @@ impl Messages {
     /// Returns the exit code, see [`crate::commands::EXIT_CODES`].
     pub fn exit_code(&self) -> u8 {
         self.errors.first().map_or(self.verdict.unwrap_or(0), Error::exit_code)
+    }
+}
+
+/// Runs may be opened for several tables, and then cause the same messages again.
+fn push_once(messages: &mut Vec<Message>, message: Message) {
+    if !messages.contains(&message) {
+        messages.push(message);
     }
 }
 

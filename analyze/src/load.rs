@@ -1,14 +1,17 @@
-//! Finds and reads runs. Only this module, [`crate::bundle`] and [`crate::import`] access run folders.
+//! Finds and reads runs: `catalog` lists a folder, [`find`] applies a selection to it, and [`open`] checks the files.
 
 mod app;
-mod factors;
+mod catalog;
 mod for_checks;
 mod frames;
 pub(crate) mod imported;
 mod listed;
+mod matches;
+mod missing;
 mod parts;
 mod run_info;
 mod selection;
+pub(crate) mod warnings;
 
 use std::iter;
 use std::num::NonZero;
@@ -18,9 +21,10 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
 use findings::HeldBack;
+use findings::design::{ExperimentName, name_experiments};
 use findings::failures::Failures;
 use polars::prelude::*;
-use run_folder::manifest::{Role, SweepPlace};
+use run_folder::manifest::Role;
 use run_folder::message::one_line;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
@@ -31,16 +35,19 @@ use crate::{Error, Message, Messages, OptionName, Result, interruption};
 
 use listed::FAULT_COLUMNS_NEEDED;
 
-pub use factors::{Comparable, Factors};
+pub(crate) use catalog::Catalog;
+pub use catalog::Entry;
+pub use findings::design::Factors;
 pub(crate) use findings::overview::reading_order;
 pub(crate) use for_checks::OlderFiles;
 pub use frames::read_source;
 pub use listed::Listed;
-pub use parts::{missing, other_etcds};
+pub(crate) use matches::latest_sweep;
+pub use matches::{Matches, find};
+pub use missing::MissingRun;
+pub use parts::incomplete_parts;
 pub use run_info::RunInfo;
-pub use selection::{
-    Pattern, Selection, SweepChoice, companions, find, no_match, parse_kind, results_folder, sort_by_likeness,
-};
+pub use selection::{Pattern, Selection, SweepChoice, no_match, parse_kind, sort_by_likeness};
 
 const KIND: &str = "kind";
 
@@ -84,42 +91,51 @@ pub struct Run {
     pub listed: Listed,
     /// The factors by which it is grouped and compared.
     pub factors: Factors,
+    /// Unique among the runs that were opened with it.
+    pub experiment: ExperimentName,
     /// As in [`Terms`].
     pub(crate) of_kind: Option<Kind>,
 }
 
-/// Opens run folders: reads manifests and faults, and checks that every file is complete. Returns the valid runs, ordered
-/// by time; there are notes about unfinished and failed ones, with the next step, and errors about unreadable ones.
-pub fn open(folders: &[RunFolder], terms: Terms, messages: &mut Messages) -> Vec<Run> {
-    open_as(folders, terms, messages, |folder, manifest| {
+/// Returns the valid runs, whose files are complete. Unfinished and failed ones get a warning, unreadable ones an error.
+pub fn open(entries: &[Entry], terms: Terms, messages: &mut Messages) -> Vec<Run> {
+    let mut runs = open_as(entries, terms, messages, |folder, manifest| {
         let faults = reader::faults(folder)?;
-        let listed = Listed { run: folder.name(), label: folder.label().to_string(), manifest, faults };
-        let factors = Factors::of(&listed.label, &listed.manifest);
-        Ok(Run { folder: folder.clone(), listed, factors, of_kind: terms.of_kind })
-    })
+        let held_back = undamaged(&folder.operations_parquet(), || Ok(HeldBack::read(folder, &manifest)?))?;
+        let factors = Factors::new(&manifest);
+        let listed = Listed { run: folder.name(), label: factors.label.clone(), manifest, faults, held_back };
+        Ok(Run {
+            folder: folder.clone(),
+            listed,
+            factors,
+            experiment: ExperimentName::default(),
+            of_kind: terms.of_kind,
+        })
+    });
+    let names = name_experiments(runs.iter().map(|run| &run.factors));
+    runs.iter_mut().zip(names).for_each(|(run, name)| run.experiment = name);
+    runs
 }
 
 /// As [`open`], with what `make` returns for a valid run.
 pub fn open_as<T: Send>(
-    folders: &[RunFolder],
+    entries: &[Entry],
     terms: Terms,
     messages: &mut Messages,
     make: impl Fn(&RunFolder, Manifest) -> Result<T> + Sync,
 ) -> Vec<T> {
     let mut runs = Vec::new();
-    let mut made = parts::Made::default();
     let mut measured_capacity = 0;
-    for (folder, result) in folders.iter().zip(each(folders, |folder| open_one(folder, terms, &make))) {
+    let counted = Vec::from_iter(entries.iter().filter(|entry| !entry.is_superseded));
+    for (entry, result) in counted.iter().zip(each(&counted, |entry| open_one(entry, terms, &make))) {
         match result {
-            // A run that is named alone opens in any case.
-            Ok(Found::Run(_, Some(place))) if folders.len() > 1 && made.is_second(folder, &place) => {}
-            Ok(Found::Run(run, _)) => runs.push(*run),
-            Ok(Found::LeftOut(reason)) => messages.note(Message::from(folder.name()) + ": left out: " + reason),
+            Ok(Found::Run(run)) => runs.push(*run),
+            Ok(Found::LeftOut(reason)) => messages.warn(Message::from(entry.folder.name()) + ": left out: " + reason),
             Ok(Found::MeasuresCapacity) => measured_capacity += 1,
             Err(error) => messages.add(error),
         }
     }
-    messages.note_all(made.notes());
+    messages.warn_all(parts::describe_superseded(entries));
     if measured_capacity > 0 {
         let noun = if measured_capacity == 1 { "run" } else { "runs" };
         let left_out = format!(
@@ -133,16 +149,16 @@ pub fn open_as<T: Send>(
 
 /// The result of opening one run folder.
 enum Found<T> {
-    Run(Box<T>, Option<SweepPlace>),
+    Run(Box<T>),
     /// The run is left out, with the reason.
     LeftOut(Message),
     /// A capacity measurement that is left out.
     MeasuresCapacity,
 }
 
-/// Opens a run folder. The manifest is read only once, since it takes most of the time with many runs.
-fn open_one<T>(folder: &RunFolder, terms: Terms, make: impl Fn(&RunFolder, Manifest) -> Result<T>) -> Result<Found<T>> {
-    let manifest = folder.manifest()?;
+fn open_one<T>(entry: &Entry, terms: Terms, make: impl Fn(&RunFolder, Manifest) -> Result<T>) -> Result<Found<T>> {
+    let folder = &entry.folder;
+    let manifest = entry.try_manifest()?;
     let measures_capacity = manifest.sweep.as_ref().is_some_and(|place| place.role == Role::Capacity);
     match &manifest.status {
         _ if terms.capacity == CapacityRuns::LeaveOut && measures_capacity => return Ok(Found::MeasuresCapacity),
@@ -163,8 +179,7 @@ fn open_one<T>(folder: &RunFolder, terms: Terms, make: impl Fn(&RunFolder, Manif
         true => reader::check(folder, &manifest)?,
         false => reader::check_but_operations(folder, &manifest)?,
     }
-    let place = manifest.sweep.clone();
-    Ok(Found::Run(Box::new(make(folder, manifest)?), place))
+    Ok(Found::Run(Box::new(make(folder, manifest)?)))
 }
 
 /// Returns the next step for a run that is being recorded, or whose recorder was killed.
@@ -173,18 +188,18 @@ fn unfinished(folder: &RunFolder) -> String {
     format!("unfinished; if it is no longer being recorded, run `recorder recover {dir}`")
 }
 
-/// Reads manifests, and of the faults what the list shows, also of unfinished and failed runs, about which there are notes.
-pub fn list(folders: &[RunFolder], messages: &mut Messages) -> Vec<Listed> {
-    let read = each(folders, |folder| {
-        let manifest = folder.manifest()?;
+/// Reads manifests, and of the faults what the list shows, also of unfinished and failed runs, with a warning for each.
+pub fn list(entries: &[Entry], messages: &mut Messages) -> Vec<Listed> {
+    let read = each(entries, |entry| {
+        let manifest = entry.try_manifest()?;
         let faults = match manifest.status {
             Status::Running => Ok(Vec::new()),
-            _ => reader::faults_with(folder, &FAULT_COLUMNS_NEEDED),
+            _ => reader::faults_with(&entry.folder, &FAULT_COLUMNS_NEEDED),
         };
         Ok((manifest, faults))
     });
     let mut listed = Vec::new();
-    for (folder, read) in folders.iter().zip(read) {
+    for (Entry { folder, .. }, read) in entries.iter().zip(read) {
         let (manifest, faults) = match read {
             Ok(read) => read,
             Err(error) => {
@@ -194,15 +209,15 @@ pub fn list(folders: &[RunFolder], messages: &mut Messages) -> Vec<Listed> {
         };
         let run = folder.name();
         match &manifest.status {
-            Status::Running => messages.note(format!("{run}: {}", unfinished(folder))),
-            Status::Failed { reason, .. } => messages.note(format!("{run}: failed: {}", one_line(reason))),
+            Status::Running => messages.warn(format!("{run}: {}", unfinished(folder))),
+            Status::Failed { reason, .. } => messages.warn(format!("{run}: failed: {}", one_line(reason))),
             Status::Finished => {}
         }
         let faults = faults.unwrap_or_else(|error| {
             messages.errors.push(error.into());
             Vec::new()
         });
-        listed.push(Listed { run, label: folder.label().to_string(), manifest, faults });
+        listed.push(Listed { run, label: folder.label().to_string(), manifest, faults, held_back: None });
     }
     listed
 }
@@ -248,11 +263,6 @@ impl Run {
     /// Returns why and when operations failed.
     pub(crate) fn failures(&self, phases: &Phases) -> Result<Failures> {
         undamaged(&self.folder.operations_parquet(), || Ok(Failures::read(&self.folder, phases, self.is_asked())?))
-    }
-
-    /// Reads whether the limit on requests in flight held any back.
-    pub(crate) fn held_back(&self) -> Result<Option<HeldBack>> {
-        undamaged(&self.folder.operations_parquet(), || Ok(HeldBack::read(&self.folder, &self.listed.manifest)?))
     }
 
     fn is_asked(&self) -> impl Fn(Kind) -> bool + use<> {
@@ -388,4 +398,13 @@ pub fn each<R: Sync, T: Send>(runs: &[R], work: impl Fn(&R) -> Result<T> + Sync)
     });
     results.sort_unstable_by_key(|(at, _)| *at);
     results.into_iter().map(|(_, result)| result).collect()
+}
+
+/// Returns the condition of a synthetic run, for tests that plant their rows.
+#[cfg(test)]
+pub(crate) fn test_condition() -> Arc<findings::design::Condition> {
+    use run_folder::synthetic::{Shape, write_run};
+    let results = tempfile::tempdir().unwrap();
+    let folder = write_run(results.path(), &Shape::busy(1, 1), Default::default()).unwrap();
+    Factors::new(&folder.manifest().unwrap()).condition
 }

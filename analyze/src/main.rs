@@ -17,6 +17,9 @@ fn main() -> ExitCode {
     for note in &messages.notes {
         let _ = writeln!(stderr, "note: {note}");
     }
+    for warning in &messages.warnings {
+        let _ = writeln!(stderr, "warning: {warning}");
+    }
     for error in &messages.errors {
         let _ = writeln!(stderr, "error: {error}");
     }

@@ -2,35 +2,36 @@
 //! [`Analysis`], and Python calls the same functions.
 //!
 //! A command states its [`Needs`]. [`Analysis::load`] then reduces each selected run to a [`RunAnalysis`] and drops the raw
-//! rows, so memory depends on the largest run and not on the number of runs. The model has the rules that all results share:
+//! rows, so memory depends on the largest run and not on the number of runs. A [`Design`] relates the runs to each other:
 //!
 //! | question | answer |
 //! |---|---|
 //! | What is a run compared with? | [`Analysis::baselines`] |
-//! | Which runs are pooled? | [`Analysis::repeats`] |
-//! | How are they pooled? | [`findings::Contrast`] |
+//! | Which runs are pooled, and under which name? | [`Analysis::repeats`] and [`RunAnalysis::experiment`] |
+//! | How much do results vary without a fault? | [`Analysis::noise`] |
 //! | What is not known? | [`Analysis::missing`] and [`RunAnalysis::gaps`] |
 //!
 //! Tables that never relate runs to each other, such as `summary`, stream their rows through [`select`] instead.
 
 pub(crate) mod causes;
-mod missing;
 mod read;
 mod requested;
 mod run;
 pub(crate) mod select;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashSet};
 
-use polars::prelude::PolarsResult;
+use findings::design::{Condition, Design, RatioTo, describe_differences, group, name_experiments, with_details};
+use findings::text::enumerate;
+use run_folder::manifest::Role;
 
-use crate::load::{self, CapacityRuns, Listed, Run, Selection};
+use self::select::OpenRuns;
+use crate::load::{CapacityRuns, Listed, MissingRun, Selection, warnings};
 use crate::numbers::counted;
-use crate::tables::group_by::{group_items, keys};
-use crate::tables::runs::machines_note;
+use crate::tables::metric::Metric;
 use crate::{Messages, Result};
 
-pub use missing::MissingRun;
+pub use findings::design::Pooling;
 pub use read::{Need, Needs};
 pub use requested::Requested;
 pub use run::{Gaps, MemberSeries, Results, RunAnalysis};
@@ -40,53 +41,88 @@ pub use run::{Gaps, MemberSeries, Results, RunAnalysis};
 pub struct Analysis {
     /// In reading order; repeats in order of time.
     runs: Vec<RunAnalysis>,
-    /// For each cohort, the indices of its usable baselines.
-    baselines: HashMap<String, Vec<usize>>,
+    design: Design,
     missing: Vec<MissingRun>,
 }
 
-/// Which runs count as repeats of each other.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Pooling {
-    /// None: each run is judged alone.
-    Run,
-    /// Runs of one sweep with the same label, workload, cluster and fault. Runs with a leader change are pooled
-    /// separately, because an election outweighs most faults.
-    Label,
-    /// As [`Self::Label`], in any sweep.
-    AcrossSweeps,
-    /// As [`Self::AcrossSweeps`], with or without a leader change, which may be what two variants differ in.
-    Variant,
+/// A ratio that runs have, and whose normal variation can be measured.
+#[derive(Debug, Clone, Copy)]
+pub struct Ratio<'a> {
+    /// Its numerator.
+    pub metric: Metric,
+    /// Its denominator.
+    pub to: RatioTo,
+    /// The kind of operation.
+    pub kind: &'a str,
+    /// The [`crate::tables::summary::Group::baseline`] of its operations; empty for a whole run.
+    pub group: &'a str,
 }
 
 impl Analysis {
     /// Loads the selected runs. Runs that cannot be used are reported in `messages`; it is an error if none remains.
     pub fn load(selection: &Selection, needs: &Needs, messages: &mut Messages) -> Result<Self> {
-        Self::from_runs(&select::select(selection, CapacityRuns::LeaveOut, messages)?, selection, needs, messages)
+        Self::from_runs(&select::select(selection, CapacityRuns::LeaveOut, messages)?, needs, messages)
     }
 
-    /// As [`Self::load`], for runs of `selection` that are already open.
-    pub fn from_runs(selected: &[Run], selection: &Selection, needs: &Needs, messages: &mut Messages) -> Result<Self> {
+    /// As [`Self::load`], for runs that are already open.
+    pub(crate) fn from_runs(selected: &OpenRuns, needs: &Needs, messages: &mut Messages) -> Result<Self> {
+        let OpenRuns { matches, missing, .. } = selected;
         let mut runs = select::map(selected, messages, |run| read::read_selected(run, selected, needs))?;
-        if needs.has(Need::References) {
-            let references = load::companions(selection, selected, messages)?;
-            runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, needs))?);
+        let mut missing = missing.clone();
+        if needs.has(Need::MissingRuns) {
+            let loaded: HashSet<&str> = runs.iter().map(RunAnalysis::name).collect();
+            let others = matches.entries.iter().filter(|entry| !loaded.contains(entry.folder.name().as_str()));
+            missing.extend(others.filter(|entry| matches.is_usable(entry)).map(MissingRun::unreadable));
         }
-        messages.note_all(machines_note(runs.iter().map(|run| &run.listed.manifest)));
-        let missing =
-            if needs.has(Need::MissingRuns) { missing::find(selection, &runs, messages)? } else { Vec::new() };
-        Ok(Self::new(runs, missing))
+        if !needs.has(Need::References) {
+            return Ok(Self::new(runs, missing));
+        }
+        let references = matches.open_references(selected, messages)?;
+        runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, needs))?);
+        let analysis = Self::new(runs, missing);
+        messages.warn_all(analysis.reference_warnings());
+        Ok(analysis)
     }
 
     /// Relates runs to each other.
     pub fn new(mut runs: Vec<RunAnalysis>, missing: Vec<MissingRun>) -> Self {
         runs.sort_by(|a, b| a.factors.reading_order(&b.factors).then_with(|| a.name().cmp(b.name())));
-        causes::judge(&mut runs);
-        let mut baselines: HashMap<String, Vec<usize>> = HashMap::new();
-        for (index, run) in runs.iter().enumerate().filter(|(_, run)| run.is_baseline()) {
-            baselines.entry(run.factors.cohort.clone()).or_default().push(index);
+        runs.iter_mut().enumerate().for_each(|(id, run)| run.id = id);
+        let names = name_experiments(runs.iter().filter(|run| run.is_selected).map(|run| &run.factors));
+        runs.iter_mut().filter(|run| run.is_selected).zip(names).for_each(|(run, name)| run.experiment = name);
+        name_families(&mut runs);
+        let design = Design::new(runs.iter().map(RunAnalysis::facts).collect());
+        causes::judge(&mut runs, &design);
+        Self { runs, design, missing }
+    }
+
+    /// Returns the relations between the runs, by their [`RunAnalysis::id`].
+    pub fn design(&self) -> &Design {
+        &self.design
+    }
+
+    /// Returns the warnings about references that are not selected, and about baselines that are not used.
+    pub fn reference_warnings(&self) -> Vec<String> {
+        let mut warnings = warnings::about_runs(self.runs.iter().filter(|run| !run.is_selected).map(|run| &run.listed));
+        if warnings::different_machines(&Vec::from_iter(self.listed())).is_none() {
+            warnings.extend(warnings::different_machines(&Vec::from_iter(self.runs.iter().map(|run| &run.listed))));
         }
-        Self { runs, baselines, missing }
+        let ignored =
+            self.runs.iter().filter(|run| run.factors.role == Role::Baseline && !self.design.is_baseline(run.id));
+        for runs in group(ignored, |a, b| a.factors.is_failed == b.factors.is_failed) {
+            let reason = if runs[0].factors.is_failed { "that failed" } else { "with an election" };
+            let names = enumerate(&Vec::from_iter(runs.iter().map(|run| run.name())), 2);
+            warnings.push(format!("ignored {} {reason}: {names}", counted(runs.len(), "baseline")));
+        }
+        let missing = Vec::from_iter(self.missing.iter().filter(|missing| {
+            let is_needed =
+                self.selected().any(|run| run.factors.sweep == missing.sweep && run.ratio_to() == RatioTo::Baselines);
+            missing.role == Role::Baseline && !missing.is_selected && is_needed
+        }));
+        warnings.extend(
+            missing.first().map(|first| format!("{} missing ({})", counted(missing.len(), "baseline"), first.reason)),
+        );
+        warnings
     }
 
     /// Returns all runs, including baselines and controls that were loaded only as references.
@@ -104,11 +140,9 @@ impl Analysis {
         self.selected().map(|run| &run.listed)
     }
 
-    /// Returns the other [baselines](RunAnalysis::is_baseline) with a run's sweep, workload, cluster and version of etcd.
-    /// In a sweep that was recorded in parts, they also have its repeat and machine.
+    /// Returns the runs that a run is compared with.
     pub fn baselines<'a>(&'a self, run: &'a RunAnalysis) -> impl Iterator<Item = &'a RunAnalysis> {
-        let cohort = self.baselines.get(&run.factors.cohort).into_iter().flatten().map(|&index| &self.runs[index]);
-        cohort.filter(|baseline| baseline.factors.block == run.factors.block && baseline.name() != run.name())
+        self.design.baselines(run.id).map(|baseline| &self.runs[baseline])
     }
 
     /// Returns the baselines of any of these runs, each once.
@@ -118,20 +152,24 @@ impl Analysis {
     }
 
     /// Groups the selected runs into repeats, in reading order. No group is empty.
-    pub fn repeats(&self, pooling: Pooling) -> PolarsResult<Vec<Vec<&RunAnalysis>>> {
-        let runs: Vec<&RunAnalysis> = self.selected().collect();
-        if pooling == Pooling::Run {
-            return Ok(runs.into_iter().map(|run| vec![run]).collect());
-        }
-        let keys = keys!(&runs, |run| {
-            "condition" => if pooling == Pooling::Label { run.factors.condition.clone() } else { run.factors.condition_anywhere() },
-            "leader_changed" => pooling != Pooling::Variant && run.has_leader_change(),
-        })?;
-        let mut groups = group_items(&runs, &keys)?;
-        groups.sort_by(|a, b| {
-            a[0].factors.reading_order(&b[0].factors).then(a[0].has_leader_change().cmp(&b[0].has_leader_change()))
-        });
-        Ok(groups)
+    pub fn repeats(&self, pooling: Pooling) -> Vec<Vec<&RunAnalysis>> {
+        self.design.groups(pooling).iter().map(|runs| runs.iter().map(|&run| &self.runs[run]).collect()).collect()
+    }
+
+    /// Returns the normal variation of a run's ratio; see [`Design::noise`].
+    pub fn noise(&self, run: &RunAnalysis, ratio: Ratio<'_>) -> Option<f64> {
+        self.design.noise(run.id, ratio.to, |quiet| self.runs[quiet].phase_values(ratio))
+    }
+
+    /// Returns the normal variation in a run's cohort, without the runs that have these names.
+    pub(crate) fn noise_without(&self, run: &RunAnalysis, ratio: Ratio<'_>, names: &[&str]) -> Option<f64> {
+        let runs = &self.runs;
+        self.design.noise_without(
+            run.id,
+            ratio.to,
+            |quiet| runs[quiet].phase_values(ratio),
+            |quiet| names.contains(&runs[quiet].name()),
+        )
     }
 
     /// Returns the runs that were planned or begun, but are absent, unfinished, failed or unreadable.
@@ -142,9 +180,9 @@ impl Analysis {
     /// Says what a group of [`Self::repeats`] lacks: the end of a recording, or other repeats.
     pub fn describe_gaps(&self, runs: &[&RunAnalysis], pooling: Pooling) -> Option<String> {
         // A repeat that was cut off before its election is pooled apart from the others, but is missing among them.
-        let repeats = self.selected().filter(|other| {
-            pooling != Pooling::Run && runs.iter().any(|run| run.factors.condition == other.factors.condition)
-        });
+        let repeats = self
+            .selected()
+            .filter(|other| pooling != Pooling::Run && runs.iter().any(|run| run.experiment == other.experiment));
         let cut_off = runs.iter().copied().chain(repeats).find_map(|run| {
             Some(format!(
                 "the recording of {} was cut off after {:.1} s",
@@ -173,5 +211,18 @@ impl Analysis {
         }
         let analyses = sweeps.into_values().map(|runs| Self::new(runs, self.missing.clone()));
         analyses.filter(|analysis| analysis.selected().next().is_some()).collect()
+    }
+}
+
+/// Sets [`RunAnalysis::family_name`] for the selected runs.
+fn name_families(runs: &mut [RunAnalysis]) {
+    let selected = runs.iter_mut().filter(|run| run.is_selected);
+    for family in group(selected, |a, b| a.factors.family == b.factors.family && a.factors.sweep == b.factors.sweep) {
+        let setups =
+            family.iter().map(|run| Condition { setup: run.factors.condition.setup.clone(), faults: Vec::new() });
+        let differences = describe_differences(&Vec::from_iter(setups));
+        for (run, differences) in family.into_iter().zip(differences) {
+            run.family_name = with_details(&run.factors.family, &differences);
+        }
     }
 }

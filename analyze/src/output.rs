@@ -47,6 +47,13 @@ impl Destination {
     pub fn new(file: Option<PathBuf>) -> Self {
         file.map_or(Self::Stdout, Self::File)
     }
+
+    /// Whether standard error goes to the same terminal, pipe or file.
+    pub(crate) fn is_shared_with_stderr(&self) -> bool {
+        let is_terminal = io::stdout().is_terminal() && io::stderr().is_terminal();
+        let streams = same_file::Handle::stdout().ok().zip(same_file::Handle::stderr().ok());
+        *self == Self::Stdout && (is_terminal || streams.is_some_and(|(stdout, stderr)| stdout == stderr))
+    }
 }
 
 /// Writes a table. `text` is the same table for [`Format::Table`].

@@ -28,15 +28,17 @@ pub(crate) mod timeline;
 pub(crate) mod timeouts;
 pub(crate) mod trends;
 
+pub(crate) use heading::add_warnings;
 pub(crate) use panels::shared_window;
 
+use findings::design::ExperimentName;
 use findings::flow::Backlog;
 use findings::text::fault::describe_faults;
 use run_folder::Manifest;
 use run_folder::phases::Phase;
 
 use crate::load::Factors;
-use crate::model::{Analysis, Results, RunAnalysis};
+use crate::model::{Analysis, Pooling, Results, RunAnalysis};
 use crate::numbers::{counted, grouped};
 use crate::tables::throughput::PhaseRate;
 use crate::tables::{runs, seconds};
@@ -46,8 +48,9 @@ use crate::tables::{runs, seconds};
 pub(crate) struct PlottedRun<T = ()> {
     pub(crate) run: String,
     pub(crate) factors: Factors,
-    /// See [`RunAnalysis::is_baseline`].
-    pub(crate) is_baseline: bool,
+    pub(crate) experiment: ExperimentName,
+    /// The experiment that is drawn behind it: its baselines, if they are selected.
+    pub(crate) baseline: Option<ExperimentName>,
     /// The fault in words, with its measured window.
     pub(crate) fault: String,
     /// The fault without member names and times, which repeats have in common.
@@ -89,7 +92,8 @@ impl<T> PlottedRun<T> {
         Self {
             run: run.name().to_owned(),
             factors: run.factors.clone(),
-            is_baseline: run.is_baseline(),
+            experiment: run.experiment.clone(),
+            baseline: None,
             fault: runs::fault_in_words(&run.listed),
             planned_fault: planned_fault(manifest),
             workload: runs::workload_in_words(&manifest.spec.workload),
@@ -107,11 +111,16 @@ impl<T> PlottedRun<T> {
 
     /// Returns each selected run with one of its tables.
     pub(crate) fn all(analysis: &Analysis, table: impl Fn(&Results) -> T) -> Vec<Self> {
-        analysis.selected().map(|run| Self::new(run, table(&run.results))).collect()
-    }
-
-    fn label(&self) -> &str {
-        &self.factors.label
+        let design = analysis.design();
+        let mut baselines = analysis.repeats(Pooling::Repeats);
+        baselines.retain(|runs| runs.iter().all(|run| design.is_baseline(run.id)));
+        let runs = analysis.selected().map(|run| {
+            let baseline =
+                baselines.iter().map(|runs| runs[0]).find(|other| design.cohort(other.id) == design.cohort(run.id));
+            let baseline = baseline.map(|baseline| baseline.experiment.clone()).filter(|name| *name != run.experiment);
+            Self { baseline, ..Self::new(run, table(&run.results)) }
+        });
+        runs.collect()
     }
 
     fn acknowledged(&self) -> u64 {
@@ -146,12 +155,12 @@ fn planned_fault(manifest: &Manifest) -> String {
     if fault.is_empty() { "no fault".to_owned() } else { fault }
 }
 
-/// A label and its runs.
-pub(crate) type Group<'a, T> = (&'a str, Vec<&'a PlottedRun<T>>);
+/// An experiment and its runs.
+pub(crate) type Group<'a, T> = (&'a ExperimentName, Vec<&'a PlottedRun<T>>);
 
-/// Groups runs by label, in the order in which the labels first occur.
-pub(crate) fn by_label<T>(runs: &[PlottedRun<T>]) -> Vec<Group<'_, T>> {
-    group_by_key(runs.iter().map(|run| (run.label(), run)))
+/// Groups runs by experiment, in the order in which the experiments first occur.
+pub(crate) fn by_experiment<T>(runs: &[PlottedRun<T>]) -> Vec<Group<'_, T>> {
+    group_by_key(runs.iter().map(|run| (&run.experiment, run)))
 }
 
 /// Groups items by their keys, in the order in which the keys first occur.
@@ -166,18 +175,18 @@ fn group_by_key<K: PartialEq, T>(items: impl Iterator<Item = (K, T)>) -> Vec<(K,
     groups
 }
 
-/// Combines the repeats of each label by `across`, in the order of [`by_label`]. Runs in which the leader changed are
+/// Combines the repeats of each experiment by `across`, in the order of [`by_experiment`]. Runs in which the leader changed are
 /// left out, unless it changed in all of them: then the second argument of `across` is true.
 pub(crate) fn combine_repeats<T, R>(
     runs: &[PlottedRun<T>],
-    across: impl Fn(&str, bool, &[&T]) -> Vec<R>,
+    across: impl Fn(&ExperimentName, bool, &[&T]) -> Vec<R>,
 ) -> Vec<Vec<R>> {
     let of_group = |(label, group): &Group<'_, T>| {
         let has_changed = steady(group).next().is_none();
         let pooled = group.iter().filter(|run| has_changed || !run.has_changes());
         across(label, has_changed, &pooled.map(|run| &run.table).collect::<Vec<_>>())
     };
-    by_label(runs).iter().map(of_group).collect()
+    by_experiment(runs).iter().map(of_group).collect()
 }
 
 /// Returns the runs in which the leader did not change.
@@ -204,17 +213,12 @@ fn counted_runs<T>(group: &[&PlottedRun<T>]) -> String {
     }
 }
 
-/// Returns the group of baselines that the runs of another group can be compared with.
-fn baseline_of<T>(groups: &[Group<'_, T>], at: usize) -> Option<usize> {
-    let cohort = &groups[at].1[0].factors.cohort;
+/// Returns for each group the index of the group that is drawn behind it.
+fn backgrounds<T>(groups: &[Group<'_, T>]) -> Vec<Option<usize>> {
     groups
         .iter()
-        .position(|(_, runs)| {
-            runs[0].factors.cohort == *cohort
-                && steady(runs).next().is_some()
-                && steady(runs).all(|run| run.is_baseline)
-        })
-        .filter(|&baseline| baseline != at)
+        .map(|(_, runs)| groups.iter().position(|(name, _)| Some(*name) == runs[0].baseline.as_ref()))
+        .collect()
 }
 
 /// Minimum number of repeats for which a label is drawn as the median of its runs and the band between the outermost.

@@ -35,8 +35,9 @@ pub(crate) struct Report {
     pub(crate) command: String,
     /// The parts: one for each sweep, and one for the runs outside of sweeps.
     pub(crate) parts: Vec<Part>,
-    /// Runs that were left out on purpose, each with its reason.
-    pub(crate) left_out: Vec<String>,
+    /// See [`crate::Messages`].
+    pub(crate) warnings: Vec<String>,
+    pub(crate) notes: Vec<String>,
     /// Runs that could not be read.
     pub(crate) unreadable: Vec<String>,
 }

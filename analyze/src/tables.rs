@@ -9,7 +9,7 @@ pub mod cdf;
 pub(crate) mod collected;
 pub mod detection;
 pub mod disk_latency;
-pub(crate) mod factors;
+pub mod factors;
 pub(crate) mod group_by;
 pub(crate) mod groups;
 pub mod latency;

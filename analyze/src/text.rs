@@ -22,3 +22,8 @@ pub mod severity;
 pub mod summary;
 pub(crate) mod timeouts;
 pub(crate) mod verdict;
+
+/// Returns the note below a table that shows only the totals, which have these kinds.
+fn describe_totals<'a>(kinds: impl Iterator<Item = &'a str>) -> String {
+    format!("kind of operation: {}", kinds.reduce(|a, b| if a == b { a } else { "all" }).unwrap_or_default())
+}

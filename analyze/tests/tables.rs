@@ -7,6 +7,7 @@ use analyze::load::{Factors, Listed, RunInfo};
 use analyze::model::{Analysis, RunAnalysis};
 use analyze::tables::summary::Summary;
 use analyze::tables::{latency, throughput};
+use findings::design::Condition;
 use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::Manifest;
@@ -83,16 +84,25 @@ fn facts(has_fault: bool) -> RunInfo {
     }
 }
 
+static MANIFEST: LazyLock<Manifest> = LazyLock::new(|| {
+    let results = tempfile::tempdir().expect("a folder");
+    let folder = write_run(results.path(), &Shape::busy(1, 1), Default::default()).expect("a run");
+    folder.manifest().expect("a manifest")
+});
+
+/// Runs are comparable if they get the same `version`.
+fn condition(version: &str) -> Arc<Condition> {
+    let mut condition = Factors::new(&MANIFEST).condition;
+    version.clone_into(&mut Arc::make_mut(&mut condition).setup.etcd_version);
+    condition
+}
+
 /// A selected run whose fault, if it has one, is a delay on the leader.
 fn analysed(name: &str, factors: Factors, leader_changes: usize, summary: Summary) -> RunAnalysis {
-    static MANIFEST: LazyLock<Manifest> = LazyLock::new(|| {
-        let results = tempfile::tempdir().expect("a folder");
-        let folder = write_run(results.path(), &Shape::busy(1, 1), Default::default()).expect("a run");
-        folder.manifest().expect("a manifest")
-    });
     let mut manifest = MANIFEST.clone();
     manifest.spec.fault = factors.fault.is_some().then(|| FaultSpec::new(Effect::delay(20_000), Target::Leader));
-    let listed = Listed { run: name.to_owned(), label: factors.label.clone(), manifest, faults: Vec::new() };
+    let listed =
+        Listed { run: name.to_owned(), label: factors.label.clone(), manifest, faults: Vec::new(), held_back: None };
     let mut run = RunAnalysis::new(listed, factors, facts(true));
     run.leader_changes = vec![LeaderChange { time_ns: S, from: 0, to: 1 }; leader_changes];
     run.results.summary = summary.into();
@@ -110,11 +120,11 @@ fn model(runs: &[RunAnalysis]) -> Analysis {
 }
 
 fn by_run(runs: &[RunAnalysis]) -> DataFrame {
-    delta::frame_by_run(&delta::by_run(&model(runs)).expect("rows")).expect("a frame")
+    delta::frame_by_run(&delta::by_run(&model(runs))).expect("a frame")
 }
 
 fn by_label(runs: &[RunAnalysis]) -> DataFrame {
-    delta::frame_by_label(&delta::by_label(&model(runs)).expect("rows")).expect("a frame")
+    delta::frame_by_label(&delta::by_label(&model(runs))).expect("a frame")
 }
 
 /// The cells of the row of a kind and a phase.

@@ -34,7 +34,7 @@ impl Failure {
     pub(crate) fn of(error: Error, messages: &Messages) -> Self {
         let has_no_runs = matches!(error, Error::Nothing(_));
         let failure = Self::from(error);
-        let notes = messages.notes.iter().map(message_text);
+        let notes = messages.warnings.iter().chain(&messages.notes).map(message_text);
         let reasons: Vec<String> = messages.errors.iter().map(error_text).chain(notes).take(REASONS_MAX).collect();
         if !has_no_runs || reasons.is_empty() {
             return failure;
@@ -114,6 +114,11 @@ fn argument(option: OptionName) -> &'static str {
 /// Renders a message with the names of Python's arguments.
 pub(crate) fn message_text(message: &Message) -> String {
     message.render(argument)
+}
+
+/// Returns the errors of single runs and the warnings, each of which becomes a `LaggardWarning`.
+pub(crate) fn warning_texts(messages: &Messages) -> Vec<String> {
+    messages.errors.iter().map(error_text).chain(messages.warnings.iter().map(message_text)).collect()
 }
 
 /// Renders an error with the names of Python's arguments.

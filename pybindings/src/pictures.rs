@@ -9,7 +9,7 @@ use analyze::output::image::ImageFile;
 use pyo3::prelude::*;
 
 use crate::arguments::{choice, grouping};
-use crate::errors::{Failure, error_text, message_text};
+use crate::errors::{Failure, message_text, warning_texts};
 use crate::selection::Selection;
 use crate::tables::Answer;
 use crate::work::apart;
@@ -51,25 +51,24 @@ pub(crate) fn draw(
     let scale = scale.map(|scale| choice(py, "scale", scale)).transpose()?;
     let grouping = grouping(py, &by, condition)?;
     let asked = runs.asked.clone();
-    let (drawn, notes, unreadable) = apart(py, move || {
+    let (drawn, notes, warnings) = apart(py, move || {
         let mut messages = Messages::default();
         let drawn = commands::draw(&asked, kind, scale, &grouping, &mut messages)
             .map_err(|error| Failure::of(error, &messages))?;
-        let mut notes: Vec<String> = messages.notes.iter().map(message_text).collect();
+        let notes: Vec<String> = messages.notes.iter().chain(&messages.warnings).map(message_text).collect();
         let mut pictures: Vec<Drawn> = Vec::with_capacity(drawn.len());
         for picture in drawn {
             let tables = picture.tables.iter().map(|data| Ok((data.name, Answer::of_data(data)?)));
             let tables = tables.collect::<analyze::Result<Vec<_>>>()?;
-            notes.extend(picture.notes.iter().map(message_text));
             pictures.push((picture.svg, picture.run, tables));
         }
-        Ok::<_, Failure>((pictures, notes, messages.errors.iter().map(error_text).collect()))
+        Ok::<_, Failure>((pictures, notes, warning_texts(&messages)))
     })?;
     let pictures = drawn.into_iter().map(|(svg, run, tables)| {
         let tables = tables.into_iter().map(|(name, table)| Ok((name, Py::new(py, table)?)));
         Ok(Picture { svg, run, tables: tables.collect::<PyResult<Vec<_>>>()? })
     });
-    Ok((pictures.collect::<PyResult<Vec<_>>>()?, notes, unreadable))
+    Ok((pictures.collect::<PyResult<Vec<_>>>()?, notes, warnings))
 }
 
 /// Returns the report as HTML, with notes about it.
@@ -80,7 +79,7 @@ pub(crate) fn report(py: Python<'_>, runs: &Selection) -> PyResult<(String, Vec<
         let mut messages = Messages::default();
         let page = commands::page(&asked, &mut messages).map_err(|error| Failure::of(error, &messages))?;
         let notes = messages.notes.iter().map(message_text).collect();
-        Ok::<_, Failure>((page, notes, messages.errors.iter().map(error_text).collect()))
+        Ok::<_, Failure>((page, notes, warning_texts(&messages)))
     })
 }
 

@@ -88,21 +88,21 @@ impl Selection {
     fn find(&self, py: Python<'_>) -> PyResult<Found> {
         let asked = self.asked.clone();
         apart(py, move || {
-            let folders = load::find(&asked)?;
+            let matches = load::find(&asked)?;
             let load::Selection { include_failed, of_kind, .. } = asked;
             let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind };
             let mut messages = Messages::default();
-            let opened = load::open_as(&folders, terms, &mut messages, |folder, _| {
+            let opened = load::open_as(&matches.entries, terms, &mut messages, |folder, _| {
                 let path = folder.manifest_json();
                 let manifest = std::fs::read_to_string(&path).map_err(analyze::Error::unreadable(&path))?;
                 let (name, label) = (folder.name(), folder.label().to_string());
                 Ok(FoundRun { name, label, path: folder.dir().to_path_buf(), manifest })
             });
-            let notes = messages.notes.iter().map(errors::message_text);
+            matches.report_folders(&mut messages);
+            let notes = messages.warnings.iter().map(errors::message_text);
             let left_out = messages.errors.iter().map(errors::error_text).chain(notes).collect();
             // Without valid runs and errors, each folder has a note, in the same order.
-            let first_status =
-                folders.first().and_then(|folder| folder.manifest().ok()).map(|manifest| manifest.status);
+            let first_status = matches.entries.first().and_then(|entry| Some(&entry.manifest.as_ref()?.status));
             let class = match (messages.errors.first(), first_status) {
                 (Some(error), _) => errors::class_of(error),
                 (None, Some(Status::Running)) => "UnfinishedRunError",

@@ -11,7 +11,7 @@ use itertools::Itertools;
 use pyo3::prelude::*;
 use pyo3::types::PyCapsule;
 
-use crate::errors::{error_text, internal, message_text, raised};
+use crate::errors::{error_text, internal, message_text, raised, warning_texts};
 use crate::work::not_forked;
 
 /// Name of streams in the Arrow PyCapsule interface.
@@ -29,6 +29,9 @@ pub(crate) struct Answer {
     /// Notes that are printed with the table, and runs that were left out.
     #[pyo3(get)]
     notes: Vec<String>,
+    /// The notes that become a `LaggardWarning`.
+    #[pyo3(get)]
+    warnings: Vec<String>,
     /// Runs that could not be read.
     #[pyo3(get)]
     unreadable: Vec<String>,
@@ -40,27 +43,36 @@ pub(crate) struct Answer {
 impl Answer {
     /// Creates the answer from a table and the messages about it.
     pub(crate) fn of(answer: commands::Answer, messages: Messages) -> Self {
-        let commands::Answer { frame, text, beside } = answer;
-        let unreadable: Vec<String> = messages.errors.iter().map(error_text).collect();
-        let notes = messages.notes.iter().map(message_text).chain(beside).chain(text.notes().to_vec());
-        let notes = notes.chain(unreadable.clone()).unique().collect();
-        Self { notes, unreadable, verdict: messages.verdict, ..Self::new(frame, text) }
+        let commands::Answer { frame, mut text } = answer;
+        let unreadable = messages.errors.iter().map(error_text).collect();
+        let warnings = warning_texts(&messages);
+        let notes = messages.notes.iter().map(message_text).chain(warnings.clone()).chain(text.notes().to_vec());
+        let notes = notes.unique().collect();
+        messages.warning_lines(message_text).iter().for_each(|line| text.note(line));
+        Self { notes, warnings, unreadable, verdict: messages.verdict, ..Self::new(frame, text) }
     }
 
     /// Creates the answer from a plotted table.
     pub(crate) fn of_data(data: &commands::Data) -> Result<Self> {
-        let answer = commands::Answer { frame: data.frame.clone(), text: data.text()?, beside: Vec::new() };
+        let answer = commands::Answer { frame: data.frame.clone(), text: data.text()? };
         Ok(Self::of(answer, Messages::default()))
     }
 
     /// Shows every column of a frame.
     pub(crate) fn from_frame(frame: Frame) -> Result<Self> {
-        let commands::Answer { frame, text, .. } = commands::Answer::from_frame(frame)?;
+        let commands::Answer { frame, text } = commands::Answer::from_frame(frame)?;
         Ok(Self::new(frame, text))
     }
 
     fn new(frame: Frame, text: TextTable) -> Self {
-        Self { frame, text: text.excerpt(ROWS_SHOWN), notes: Vec::new(), unreadable: Vec::new(), verdict: None }
+        Self {
+            frame,
+            text: text.excerpt(ROWS_SHOWN),
+            notes: Vec::new(),
+            warnings: Vec::new(),
+            unreadable: Vec::new(),
+            verdict: None,
+        }
     }
 }
 

@@ -42,6 +42,8 @@ const ALPHA: f64 = 0.01;
 const RUNS_MIN: usize = 3;
 /// A smaller share of failed operations is only possible harm.
 const FAILED_SHARE_MIN: f64 = 0.0005;
+/// A variant in which this much more of the operations failed may be worse, however few runs show it.
+const SUSPECT_SHARE_DIFFERENCE: f64 = 0.1;
 
 /// What runs with a fault are compared with.
 #[derive(Debug, Clone, Copy)]
@@ -136,6 +138,15 @@ pub(crate) fn mark_saturated(findings: Vec<Finding>) -> Vec<Finding> {
         Answer::Worse(_) | Answer::Better(_) => {
             Finding { answer: Answer::cannot_tell(Doubt::ClientSaturated), ..finding }
         }
+        _ => finding,
+    }))
+}
+
+/// Withdraws the differences between single runs that are within `factor`.
+pub(crate) fn mark_chance(findings: Vec<Finding>, factor: f64) -> Vec<Finding> {
+    ranked(findings.into_iter().map(|finding| match (finding.answer, finding.ratio) {
+        (_, Some(ratio)) if ratio.value.ln().abs() > factor.ln() && ratio.value > 0.0 => finding,
+        (Answer::Worse(_) | Answer::Better(_), _) => Finding { answer: undecided(1, None, |_| false), ..finding },
         _ => finding,
     }))
 }
@@ -437,7 +448,9 @@ impl Sides {
         } else {
             undecided(runs, contrast, |test| is_shown(test) || is_within_margin(test))
         };
-        self.finding(answer, None)
+        // A share above one half cannot double, which is what makes other differences suspect.
+        let fails_more = self.quantity.is_failed_share() && level.value - reference.value > SUSPECT_SHARE_DIFFERENCE;
+        self.finding(answer, None).with_sign_of_harm(fails_more)
     }
 }
 

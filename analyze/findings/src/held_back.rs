@@ -31,7 +31,11 @@ impl HeldBack {
     pub fn read(folder: &RunFolder, manifest: &Manifest) -> Result<Option<Self>> {
         let workload = &manifest.spec.workload;
         let is_punctual = manifest.generator.as_ref().is_some_and(|sent| sent.lag_max_us * 1e3 < WAIT_NS_MIN as f64);
-        if workload.pacing == Pacing::Closed || manifest.imported.is_some() || is_punctual {
+        if workload.pacing == Pacing::Closed
+            || manifest.imported.is_some()
+            || is_punctual
+            || !reaches_limit(folder, workload.concurrency)?
+        {
             return Ok(None);
         }
         let mut held = Self { limit: workload.concurrency, requests: 0, total_wait_ms: 0.0 };
@@ -68,6 +72,17 @@ impl HeldBack {
             ..sum
         })
     }
+}
+
+/// Rules out most runs by reading a single column.
+fn reaches_limit(folder: &RunFolder, limit: u32) -> Result<bool> {
+    for batch in reader::operations(folder, &["worker"])? {
+        let highest = batch?["worker"].as_primitive::<Int32Type>().values().iter().copied().max();
+        if highest.is_some_and(|worker| i64::from(worker) + 1 >= i64::from(limit)) {
+            return Ok(true);
+        }
+    }
+    Ok(false)
 }
 
 impl fmt::Display for HeldBack {

@@ -1,6 +1,6 @@
 //! Turns recorded runs into conclusions, for both the recorder and the analyzer.
 //!
-//! In the order of the data flow:
+//! [`design`] decides which runs belong together. Then, in the order of the data flow:
 //!
 //! 1. [`summary`] and [`bootstrap`] reduce a run's operations to numbers and intervals for each phase, and [`app`]
 //!    does the same for the rows of its application. [`Estimate`] defines percentiles, and [`flow`] throughput.
@@ -17,6 +17,7 @@ pub mod app;
 mod assessment;
 pub mod bootstrap;
 mod contrast;
+pub mod design;
 mod estimate;
 pub mod failures;
 mod finding;

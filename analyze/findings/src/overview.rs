@@ -133,7 +133,7 @@ pub struct Table {
     /// The rows of experiments, and the rows of controls and baselines.
     pub sections: [Vec<Vec<String>>; 2],
     /// What a reader must know about the numbers.
-    pub notes: Vec<&'static str>,
+    pub notes: Vec<String>,
 }
 
 impl Table {
@@ -152,7 +152,11 @@ impl Table {
             .then_some("> marks a lower bound: the percentile falls among requests that timed out");
         let headings = columns.iter().map(|column| column.heading);
         let headings = [["", "experiment"]].into_iter().chain(headings).chain([["", "runs"]]).collect();
-        Self { caption, headings, sections, notes: Vec::from_iter(bounds) }
+        let ranges = experiments.iter().filter_map(|experiment| {
+            let range = numbers::shares_by_run(experiment.level(Phase::During, Quantity::Failed)?.range())?;
+            Some(format!("failed in {}: {range}", experiment.name()))
+        });
+        Self { caption, headings, sections, notes: bounds.map(str::to_owned).into_iter().chain(ranges).collect() }
     }
 }
 
@@ -173,7 +177,7 @@ pub fn tables(experiments: &[Experiment]) -> Vec<Table> {
     }
     if !without_fault.is_empty() {
         let mut table = Table::new("Runs without a fault", &WITHOUT_FAULT, &without_fault);
-        table.notes.push("CPU is the time of all members together, and memory the peak of the largest one");
+        table.notes.push("CPU is the time of all members together, and memory the peak of the largest one".to_owned());
         tables.push(table);
     }
     tables

@@ -5,7 +5,6 @@ mod sweep;
 use std::collections::BTreeMap;
 
 use run_folder::leaders::LeaderChange;
-use run_folder::manifest::Role;
 use run_folder::operation::Kind;
 use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
@@ -16,6 +15,7 @@ use run_folder::{Manifest, Operation, Result, RunFolder, leaders, reader};
 use crate::absence::{self, Status};
 use crate::app::AppSummary;
 use crate::bootstrap::{Bootstrap, PhaseIntervals};
+use crate::design::{Elections, Factors, RunFacts};
 use crate::failures::Failures;
 use crate::groups::{GroupCollector, RunGroups};
 use crate::outage::Writes;
@@ -111,8 +111,7 @@ impl RunSummary {
 #[derive(Debug)]
 struct MemberFacts {
     leader_changes: Vec<LeaderChange>,
-    /// Also true if the same leader won.
-    has_election: bool,
+    elections: Elections,
     resources: Resources,
     longest_absence: Option<Observation>,
 }
@@ -140,9 +139,9 @@ impl MemberFacts {
         })?;
         let mut leader_changes = leaders::changes(reported, manifest.cluster.deciding_members());
         leader_changes.retain(|change| change.time_ns < end_ns);
-        let has_election = terms[1] > terms[0] || !leader_changes.is_empty();
+        let elections = Elections::new(!leader_changes.is_empty(), terms[1] > terms[0]);
         let longest_absence = absence::longest(&reader::faults(folder)?, &statuses, &member_names(manifest));
-        Ok(Self { leader_changes, has_election, resources: resources.finish(), longest_absence })
+        Ok(Self { leader_changes, elections, resources: resources.finish(), longest_absence })
     }
 }
 
@@ -150,12 +149,13 @@ fn member_names(manifest: &Manifest) -> Vec<String> {
     manifest.cluster.members.iter().map(|member| member.name.clone()).collect()
 }
 
-/// Whether the samples show a change of leader during the workload.
+/// Reads what decides which other runs a finished run belongs with.
 ///
 /// # Errors
 /// When the folder cannot be read.
-pub fn has_leader_change(folder: &RunFolder, manifest: &Manifest) -> Result<bool> {
-    Ok(!MemberFacts::read(folder, manifest)?.leader_changes.is_empty())
+pub fn read_facts(folder: &RunFolder, manifest: &Manifest) -> Result<RunFacts> {
+    let elections = MemberFacts::read(folder, manifest)?.elections;
+    Ok(RunFacts { factors: Factors::new(manifest), elections, is_selected: true })
 }
 
 /// The quantities that have a noise floor.
@@ -166,6 +166,7 @@ const NOISY: [Quantity; 4] = [Quantity::Throughput, Quantity::Median, Quantity::
 #[derive(Debug)]
 pub struct Recording {
     manifest: Manifest,
+    factors: Factors,
     phases: Phases,
     /// Its only kind of operation, or `all`.
     pub kind: &'static str,
@@ -237,6 +238,7 @@ impl Recording {
             levels: RunLevels::new(has_fault, |phase| summary.levels(phase, &intervals, &failures), members.resources),
             kind: summary.kind,
             groups: groups.finish(),
+            factors: Factors::new(&manifest),
             manifest,
             phases,
             observations,
@@ -266,41 +268,8 @@ impl Recording {
         self.values.get(&phase)?[NOISY.iter().position(|noisy| *noisy == quantity)?]
     }
 
-    fn label(&self) -> &str {
-        self.manifest.spec.label.as_str()
-    }
-
-    fn role(&self) -> Role {
-        self.manifest.sweep.as_ref().map_or(Role::Experiment, |place| place.role)
-    }
-
-    fn repeat(&self) -> Option<u32> {
-        self.manifest.sweep.as_ref().map(|place| place.repeat)
-    }
-
-    fn is_of_part(&self) -> bool {
-        self.manifest.sweep.as_ref().is_some_and(|place| place.part.is_some())
-    }
-
-    fn has_fault(&self) -> bool {
-        self.manifest.spec.fault.is_some()
-    }
-
-    fn has_leader_change(&self) -> bool {
-        !self.members.leader_changes.is_empty()
-    }
-
     fn has_leader_change_since_fault(&self) -> bool {
         let start_ns = self.phases.window().map_or(0, |window| window.from_ns);
         self.members.leader_changes.iter().any(|change| change.time_ns >= start_ns)
-    }
-
-    /// Whether it shows only noise.
-    fn is_quiet(&self) -> bool {
-        (!self.has_fault() || self.manifest.spec.is_control()) && !self.members.has_election
-    }
-
-    fn is_comparable(&self, other: &Self) -> bool {
-        self.manifest.comparable() == other.manifest.comparable()
     }
 }

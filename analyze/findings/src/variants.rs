@@ -1,6 +1,8 @@
 //! Compares variants of one experiment with each other, such as versions of etcd or numbers of members.
 
-use crate::assessment::{mark_incomplete, mark_saturated};
+use run_folder::spec::{Effect, FaultSpec};
+
+use crate::assessment::{mark_chance, mark_incomplete, mark_saturated};
 use crate::text::Variants;
 use crate::{Level, MARGIN, Observations, Quantity, compare};
 
@@ -8,12 +10,14 @@ use crate::{Level, MARGIN, Observations, Quantity, compare};
 const BENCHMARK_VARIANTS_MAX: usize = 12;
 
 /// The repeats of one variant.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Variant {
     /// Its name in sentences.
     pub name: String,
     /// One for each run.
     pub runs: Vec<Observations>,
+    /// The faults of each run.
+    pub faults: Vec<FaultSpec>,
     /// Whether planned repeats, or the end of a recording, are missing.
     pub is_incomplete: bool,
     /// Whether the load generator was saturated in some run.
@@ -32,11 +36,33 @@ impl Variant {
         if self.is_incomplete || other.is_incomplete {
             findings = mark_incomplete(findings);
         }
-        if (self.is_saturated || other.is_saturated) && self.runs.len().min(other.runs.len()) == 1 {
-            findings = mark_saturated(findings);
+        if self.runs.len().min(other.runs.len()) == 1 {
+            if self.is_saturated || other.is_saturated {
+                findings = mark_saturated(findings);
+            }
+            if let Some(factor) = chance_factor(&self.faults, &other.faults) {
+                findings = mark_chance(findings, factor);
+            }
         }
         Variants { name: self.name.clone(), other: other.name.clone(), findings }
     }
+}
+
+/// Returns the factor by which single runs with these faults may differ by chance, if either drops packets at random.
+/// Such a run has only a handful of TCP stalls, which decide its percentiles.
+pub fn chance_factor(a: &[FaultSpec], b: &[FaultSpec]) -> Option<f64> {
+    /// The medians of recorded repeats with 20 % loss differ fivefold.
+    const BETWEEN_DIFFERENT_FAULTS: f64 = 10.0;
+    let [a, b] = [a, b].map(|faults| Vec::from_iter(faults.iter().map(|fault| (fault.effect, &fault.target))));
+    let is_random = a
+        .iter()
+        .chain(&b)
+        .any(|(effect, _)| matches!(effect, Effect::Loss { .. } | Effect::Gemodel { .. } | Effect::Corrupt { .. }));
+    (is_random && !a.is_empty() && !b.is_empty()).then_some(if a == b {
+        f64::INFINITY
+    } else {
+        BETWEEN_DIFFERENT_FAULTS
+    })
 }
 
 /// Returns the number of unordered pairs.

@@ -478,7 +478,13 @@ fn single_saturated_run_is_never_worse() {
         let [slow, fast] = [30.0, 3.0].map(|ms| {
             let mut observations = Observations::default();
             observations.set(Quantity::Median, Some(Observation { count: 1000, ..Observation::new(ms) }));
-            Variant { name: format!("{ms} ms"), runs: vec![observations; repeats], is_incomplete: false, is_saturated }
+            Variant {
+                name: format!("{ms} ms"),
+                runs: vec![observations; repeats],
+                faults: Vec::new(),
+                is_incomplete: false,
+                is_saturated,
+            }
         });
         assert_eq!(slow.compare(&fast, 1, MARGIN).findings[0].is_harm(), is_worse, "{repeats} repeats");
     }

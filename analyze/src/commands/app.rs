@@ -6,7 +6,7 @@ use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::effects::app;
 use crate::load::{CapacityRuns, Run, Selection};
-use crate::model::select::select;
+use crate::model::select::{OpenRuns, select};
 use crate::model::{Analysis, Need, Needs, Pooling};
 use crate::numbers::counted;
 use crate::tables::table_row::Cells;
@@ -53,30 +53,26 @@ impl Query for App {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let analysis = Analysis::from_runs(
-            &select_with_app(selection, messages)?,
-            selection,
-            &Needs::new(&[Need::App]),
-            messages,
-        )?;
+        let analysis =
+            Analysis::from_runs(&select_with_app(selection, messages)?, &Needs::new(&[Need::App]), messages)?;
         let is_by_run = self.by == AppBy::Run;
-        let rows = app::by_repeats(&analysis, if is_by_run { Pooling::Run } else { Pooling::Label })?;
+        let rows = app::by_repeats(&analysis, if is_by_run { Pooling::Run } else { Pooling::Repeats });
         Ok(Answer::new(app::frame(&rows, is_by_run)?, text::app::table(&rows)))
     }
 }
 
 /// Opens the selected runs that have an application. It is an error if there is none.
-pub(super) fn select_with_app(selection: &Selection, messages: &mut Messages) -> Result<Vec<Run>> {
+pub(super) fn select_with_app(selection: &Selection, messages: &mut Messages) -> Result<OpenRuns> {
     let mut runs = select(selection, CapacityRuns::LeaveOut, messages)?;
     let selected = runs.len();
-    runs.retain(Run::has_app);
+    runs.runs.retain(Run::has_app);
     if runs.is_empty() {
         return Err(Error::nothing(
             "none of the selected runs has an application\nhint: record one with `recorder run --app APP`",
         ));
     }
     if runs.len() < selected {
-        messages.note(format!("skipped {} without an application", counted(selected - runs.len(), "run")));
+        messages.warn(format!("skipped {} without an application", counted(selected - runs.len(), "run")));
     }
 
     Ok(runs)

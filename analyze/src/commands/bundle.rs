@@ -8,7 +8,7 @@ use run_folder::shell::quoted;
 use run_folder::{RunFolder, Status};
 
 use crate::bundle::{self, Parts, Reason};
-use crate::load::{self, CapacityRuns, Run, Selection, Terms};
+use crate::load::{self, CapacityRuns, Catalog, Run, Selection, Terms};
 use crate::model::select;
 use crate::output::{self, Destination};
 use crate::{Error, Messages, Result};
@@ -103,20 +103,23 @@ impl Bundle {
                 quoted(&dir.to_string_lossy())
             )));
         }
-        let found = match &self.names[..] {
-            [] => load::find(&self.runs)?,
-            names => names.iter().map(|name| select::named(name, dir)).collect::<Result<_>>()?,
-        };
-        let results = results_of(&found)?;
+        let named = self.names.iter().map(|name| select::named(name, dir)).collect::<Result<Vec<_>>>()?;
+        let dir = if named.is_empty() { dir.clone() } else { results_of(&named)? };
+        let names = named.iter().map(RunFolder::name).collect();
+        let matches = load::find(&Selection { dir, names, ..self.runs.clone() })?;
+        matches.report_folders(messages);
+        let found = Vec::from_iter(matches.entries.iter().map(|entry| entry.folder.clone()));
+        let catalog = matches.catalog.whole_folder()?;
+        let results = catalog.dir.clone();
         let selection = &Selection { dir: results.clone(), ..self.runs.clone() };
         let include_failed = selection.include_failed;
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: true, of_kind: None };
         // The bundle has its own notes on runs that are left out, without paths of this machine.
         let mut of_opening = Messages::default();
-        let opened = load::open(&found, terms, &mut of_opening);
+        let opened = load::open(&matches.entries, terms, &mut of_opening);
         messages.errors.append(&mut of_opening.errors);
         if opened.is_empty() {
-            messages.notes.append(&mut of_opening.notes);
+            messages.warnings.append(&mut of_opening.warnings);
             let found = runs(found.len());
             return Err(Error::nothing(format!(
                 "nothing to bundle: {found} matched, but none is complete\n\
@@ -126,14 +129,14 @@ impl Bundle {
         let is_out = |folder: &&RunFolder| !opened.iter().any(|run| run.folder.name() == folder.name());
         let mut left_out: Vec<String> =
             found.iter().filter(is_out).map(|folder| format!("{}: {}", folder.name(), reason(folder))).collect();
-        let companions = load::companions(selection, &opened, messages)?;
+        let companions = matches.open_references(&opened, messages)?;
         let report = if self.no_report { None } else { page(selection, &opened, messages)? };
         if report.is_none() {
             let why = if self.no_report { "--no-report was used" } else { "none of the runs can be used in a report" };
             left_out.push(format!("report.html: {why}"));
         }
         let mut runs: Vec<_> = opened.iter().map(|run| (run.folder.clone(), Reason::Selected)).collect();
-        let originals = opened.iter().filter_map(|run| original(&run.folder));
+        let originals = opened.iter().filter_map(|run| original(run, &catalog));
         for folder in companions.into_iter().map(|run| run.folder).chain(originals) {
             if !runs.iter().any(|(there, _)| there.name() == folder.name()) {
                 runs.push((folder, Reason::Compared));
@@ -164,9 +167,8 @@ fn results_of(runs: &[RunFolder]) -> Result<PathBuf> {
 
 /// Returns the run that this one reproduces, if it is complete and in the same folder: the two are compared with each
 /// other.
-fn original(run: &RunFolder) -> Option<RunFolder> {
-    let name = run.manifest().ok()?.reproduces?;
-    let original = RunFolder::open(&run.dir().parent()?.join(name)).ok()?;
+fn original(run: &Run, catalog: &Catalog) -> Option<RunFolder> {
+    let original = catalog.get(run.listed.manifest.reproduces.as_ref()?)?;
     select::one(original, false).ok().map(|run| run.folder)
 }
 
@@ -182,10 +184,13 @@ fn reason(folder: &RunFolder) -> String {
 
 /// Returns the report on the selected runs; `None` when none is an experiment, as after a capacity measurement alone.
 fn page(selection: &Selection, runs: &[Run], messages: &mut Messages) -> Result<Option<Vec<u8>>> {
-    let folders = runs.iter().map(|run| run.folder.clone()).collect();
+    let names = runs.iter().map(|run| run.folder.name()).collect();
+    let mut matches = load::find(&Selection { names, sweep: None, ..selection.clone() })?;
+    // They are not in the bundle, and their warnings have paths of this machine.
+    matches.catalog.skipped.clear();
     // Runs that the report leaves out are listed in it.
     let mut of_page = Messages::default();
-    let page = super::report::page_of(folders, selection, &mut of_page);
+    let page = super::report::page_of(matches, selection, &mut of_page);
     messages.errors.append(&mut of_page.errors);
     match page {
         Ok(page) => Ok(Some(page.into_bytes())),

@@ -10,7 +10,7 @@ use crate::check::Verdict;
 use crate::columns::DocumentedTable;
 use crate::conclusions::check::CheckRow;
 use crate::load::{self, CapacityRuns, Selection, Terms};
-use crate::model::select::{map, open};
+use crate::model::select::{map, open_with};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, conclusions, text};
 
@@ -52,7 +52,7 @@ impl Query for Check {
         // Missing and surplus rows are findings here, and no reason to skip a run.
         let include_failed = selection.include_failed;
         let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: false, of_kind: None };
-        let runs = open(load::find(selection)?, terms, messages)?;
+        let runs = open_with(load::find(selection)?, terms, messages)?;
         let found = map(&runs, messages, |run| {
             Ok(conclusions::check::rows(&run.listed.run, &run.listed.label, &run.check(&run.samples(&[])?)?))
         })?;
@@ -63,12 +63,12 @@ impl Query for Check {
             (false, true) => Some(CANNOT_TELL),
             (false, false) => None,
         };
-        let mut text = text::check::table(&rows, self.wide);
+        let text = text::check::table(&rows, self.wide);
         let manifests = runs.iter().map(|run| &run.listed.manifest);
         let known: BTreeSet<_> = manifests
             .flat_map(|manifest| known_faults::describe_for_run(&manifest.cluster.etcd_version, &manifest.spec))
             .collect();
-        known.iter().for_each(|known| text.note(&format!("known issue in {known}")));
+        messages.warn_all(known.iter().map(|known| format!("known issue in {known}")));
         Ok(Answer::new(CheckRow::frame(&rows)?, text))
     }
 }

@@ -10,13 +10,12 @@ use run_folder::RunFolder;
 
 use super::{Answer, TableOutput, find_metrics, metrics_of_data};
 use crate::conclusions::compare::Conclusion;
-use crate::effects::compare::sets::{self, Set};
-use crate::effects::compare::{self, CompareRow, differences};
+use crate::effects::compare::pairing::Pairing;
+use crate::effects::compare::{self, CompareRow, differences, sets};
 use crate::effects::delta::METRICS;
-use crate::effects::noise::Noise;
-use crate::load::{Listed, Run, Selection, results_folder};
+use crate::load::{Catalog, Selection};
 use crate::model::select::one;
-use crate::model::{Analysis, Need, Needs, RunAnalysis};
+use crate::model::{Analysis, Need, Needs};
 use crate::output;
 use crate::tables::KindDetail;
 use crate::tables::metric::Metric;
@@ -36,7 +35,7 @@ A and B can each be any of the following. The first match is used, and a note is
 
 The first sentence of the output states which side is worse in any recorded quantity, using the rules of `analyze \
 etcd`. It compares absolute values during the fault, so a slower machine makes its side worse. The table compares \
-effects, which compensates for that.
+effects.
 
 An effect is the value during or after the fault divided by the value before it. If the fault lasts the whole run, the \
 baselines of the same set are used instead. With no reference (`compared` is `all` or `during`), the effect is the \
@@ -47,9 +46,11 @@ The verdict depends on the 95 % interval of B/A, and does not affect the exit co
   agree        the interval is entirely between 1/margin and margin (see --margin)
   differ       the interval is entirely outside that range
   cannot tell  neither
-A lower bound (>=) never agrees, and differs only from an exact effect below it.
+A lower bound (>=) never agrees, and differs only from an exact effect below it. Latencies do not differ if the fault \
+added the same time on both sides (`added`). Under random packet loss, a single run never differs from runs with the \
+same fault, and from those with another fault only beyond a factor of 10.
 
-For two runs, the margin is widened if necessary to cover normal variation. The intervals come from a block bootstrap \
+For two runs, the margin is widened if necessary to cover the normal variation of either. The intervals come from a block bootstrap \
 within each run, and exclude run-to-run variation.
 
 For two sets, labels are matched by name. Sets with no label in common are matched by fault strength, provided that \
@@ -156,161 +157,131 @@ impl Compare {
     }
 
     fn two_sides(&self, a: Resolved, b: Resolved, metrics: &[Metric], messages: &mut Messages) -> Result<Answer> {
-        match (a.run, b.run) {
-            (Some(run_a), Some(run_b)) => self.two_runs(
-                one(run_a, a.selection.include_failed)?,
-                one(run_b, b.selection.include_failed)?,
-                messages,
-            ),
-            _ => self.two_sets((a.name, a.selection), (b.name, b.selection), metrics, messages),
-        }
-    }
-
-    fn two_runs(&self, a: Run, b: Run, messages: &mut Messages) -> Result<Answer> {
-        let sides = [self.load_run(&a, messages)?, self.load_run(&b, messages)?];
-        let noise = Noise::new(&sides[0]);
-        let [run_a, run_b] = sides.each_ref().map(|side| side.selected().next().expect("loading fails without a run"));
-        let mut rows = compare::compare_runs(run_a, run_b, self.margin, |kind, is_between_runs, metric| {
-            noise.floor_without(&[&a, &b], kind, is_between_runs, metric)
-        });
-        let frame = compare::frame_of_runs(&rows)?;
-        rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
-        let text = text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed));
-        if let Some(path) = &self.plot {
-            write_plot(
-                &rows,
-                (&a.listed.run, &b.listed.run),
-                &sides.each_ref().map(|side| side.selected().collect()),
-                path,
-            )?;
-        }
-        // Rows have a verdict each; the overall verdict is printed beside the table.
-        let answer = Answer { frame, text, beside: vec![text::compare::overall(&rows)] };
-        self.with_conclusion(answer, &Conclusion::new(sides.each_ref(), &rows, self.margin)?)
-    }
-
-    fn needs(&self) -> Needs {
-        let mut needs = Needs { kinds: KindDetail::Each, ..Needs::for_findings(Rule::default()) };
-        needs.parts.extend(self.plot.is_some().then_some(Need::Cdf));
-        needs
-    }
-
-    fn load_run(&self, run: &Run, messages: &mut Messages) -> Result<Analysis> {
-        let loaded =
-            Analysis::from_runs(std::slice::from_ref(run), &Selection::of(run.folder.dir()), &self.needs(), messages);
-        loaded.map_err(|error| messages.errors.pop().unwrap_or(error))
-    }
-
-    fn load_set(&self, side: &str, (name, selection): (String, Selection), messages: &mut Messages) -> Result<Set> {
-        match Analysis::load(&selection, &self.needs(), messages) {
-            Err(Error::Nothing(problem)) => Err(Error::nothing(Message::from(format!("{side} ({name}): ")) + problem)),
-            loaded => Ok(Set { name, analysis: loaded? }),
-        }
-    }
-
-    /// Puts the conclusion in front of the table of effects, or returns its findings instead.
-    fn with_conclusion(&self, mut answer: Answer, conclusion: &Conclusion) -> Result<Answer> {
+        let sides = [self.load("A", &a, messages)?, self.load("B", &b, messages)?];
+        let pairing = Pairing::new(sides.each_ref());
+        let conclusion = Conclusion::new(&pairing, self.margin);
+        messages.warn_all(describe_shared_runs(&pairing));
+        let mut answer = if a.run.is_some() && b.run.is_some() {
+            self.two_runs(&pairing, messages)?
+        } else {
+            self.two_sets(&pairing, [&a.name, &b.name], &conclusion, metrics, messages)?
+        };
         if self.findings {
             return Answer::from_findings(&conclusion.rows());
         }
-        let sentences = conclusion.sentences();
-        answer.text.leads.splice(..0, [sentences.clone(), conclusion.lines(), vec![String::new()]].concat());
+        answer.text.leads.splice(..0, [conclusion.sentences(), conclusion.lines(), vec![String::new()]].concat());
         answer.text.hint("use --findings to list all findings, or --format csv for all numbers");
-        answer.beside.extend(sentences);
+        messages.note_all(conclusion.sentences());
         Ok(answer)
+    }
+
+    fn load(&self, letter: &str, side: &Resolved, messages: &mut Messages) -> Result<Analysis> {
+        let mut needs = Needs { kinds: KindDetail::Each, ..Needs::for_findings(Rule::default()) };
+        needs.parts.extend(self.plot.is_some().then_some(Need::Cdf));
+        if let Some(run) = &side.run {
+            // Fails with the reason why this run cannot be used.
+            one(run, side.selection.include_failed)?;
+        }
+        Analysis::load(&side.selection, &needs, messages).map_err(|error| match error {
+            Error::Nothing(_) if side.run.is_some() => messages.errors.pop().unwrap_or(error),
+            Error::Nothing(problem) => Error::nothing(Message::from(format!("{letter} ({}): ", side.name)) + problem),
+            other => other,
+        })
+    }
+
+    fn two_runs(&self, pairing: &Pairing<'_>, messages: &mut Messages) -> Result<Answer> {
+        let arms @ [arm_a, arm_b] = &pairing.pairs[0];
+        let [a, b] = [arm_a.runs[0], arm_b.runs[0]];
+        let mut rows = compare::compare_runs(a, b, self.margin, |ratio| {
+            let noises =
+                arms.iter().filter_map(|arm| arm.analysis.noise_without(arm.runs[0], ratio, &[a.name(), b.name()]));
+            noises.reduce(f64::max)
+        });
+        let frame = compare::frame_of_runs(&rows)?;
+        rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
+        warn_of_left_out(&[arm_a.unmatched_parts(arm_b), arm_b.unmatched_parts(arm_a)].map(Vec::from_iter), messages);
+        if let Some(path) = &self.plot {
+            write_plot(&rows, (a.name(), b.name()), pairing, path, messages)?;
+        }
+        messages.note_all((!self.findings).then(|| text::compare::overall(&rows)));
+        Ok(Answer::new(frame, text::compare::table(&rows, &differences::of_runs(&a.listed, &b.listed))))
     }
 
     fn two_sets(
         &self,
-        a: (String, Selection),
-        b: (String, Selection),
+        pairing: &Pairing<'_>,
+        names: [&str; 2],
+        conclusion: &Conclusion,
         metrics: &[Metric],
         messages: &mut Messages,
     ) -> Result<Answer> {
-        let folders = [&a.1, &b.1].map(|selection| results_folder(selection).ok()?.canonicalize().ok());
-        let a = self.load_set("A", a, messages)?;
-        let b = self.load_set("B", b, messages)?;
-        let sides = [&a.analysis, &b.analysis];
-        let mut runs: [Vec<&RunAnalysis>; 2] = sides.map(|side| side.selected().collect());
-        runs.iter_mut().for_each(|runs| runs.sort_by_key(|run| run.name()));
-        let mut compared = sets::compare_sets(&a, &b, &metrics_of_data(metrics, &sets::USUAL), self.margin)?;
+        let mut compared = sets::compare_sets(pairing, names, &metrics_of_data(metrics, &sets::USUAL), self.margin);
         let frame = CompareRow::frame(&compared.rows)?;
         compared.rows.retain(|row| metrics.contains(&row.metric));
-        let conclusion = Conclusion::new(sides, &compared.rows, self.margin)?;
         // Effects are not compared where the leader changed on one side only, but that is itself a difference.
-        let elections = sides.map(|side| side.selected().any(RunAnalysis::has_leader_change));
-        let differ_in_elections = elections[0] != elections[1] && conclusion.has_difference();
-        let has_effects = !compared.rows.is_empty();
-        if !has_effects && !differ_in_elections {
-            return Err(Error::nothing(nothing_in_common(&a, &b)));
+        let [changed_a, changed_b] = pairing.runs().map(|runs| runs.iter().any(|run| run.has_leader_change()));
+        if compared.rows.is_empty() && !(changed_a != changed_b && conclusion.has_difference()) {
+            return Err(Error::nothing(nothing_in_common(names, &compared.left_out)));
         }
-        if !has_effects && self.plot.is_some() {
+        if compared.rows.is_empty() && self.plot.is_some() {
             return Err(Error::nothing(
                 "nothing to plot: A and B are not comparable, because the leader changed in only one of them\n\
                  hint: omit --plot to see what differs",
             ));
         }
-        if has_effects {
-            runs[0].retain(|run| compared.rows.iter().any(|row| row.label_a.as_ref() == Some(&run.listed.label)));
-            runs[1].retain(|run| compared.rows.iter().any(|row| row.label_b.as_ref() == Some(&run.listed.label)));
+        warn_of_left_out(&compared.left_out, messages);
+        if let Some(path) = &self.plot {
+            write_plot(&compared.rows, names.into(), pairing, path, messages)?;
         }
-        let mut shared = runs[0]
-            .iter()
-            .filter(|run| folders[0] == folders[1] && runs[1].iter().any(|other| other.name() == run.name()));
-        if let Some(first) = shared.next() {
-            let more = shared.count();
-            let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-            let first = &first.listed.run;
-            messages
-                .note(format!("A and B both include {first}{more}, which makes them look more similar than they are"));
-        }
-        let [listed_a, listed_b]: [Vec<Listed>; 2] =
-            runs.each_ref().map(|runs| runs.iter().map(|run| run.listed.clone()).collect());
+        let [a, b] = pairing.runs().map(|runs| Vec::from_iter(runs.iter().map(|run| run.listed.clone())));
         let text = text::compare_sets::table(
             &compared,
-            (listed_a.len(), listed_b.len()),
-            &differences::of_sets(&listed_a, &listed_b),
-            &differences::varying(&listed_a, &listed_b),
+            (a.len(), b.len()),
+            &differences::of_sets(&a, &b),
+            &differences::varying(&a, &b),
         );
-        let mut beside = vec![text::compare_sets::overall(&compared)];
-        beside.extend(text::compare_sets::notes(&compared));
-        if let Some(path) = &self.plot {
-            write_plot(&compared.rows, (&a.name, &b.name), &runs, path)?;
-        }
-        self.with_conclusion(Answer { frame, text, beside }, &conclusion)
+        messages.note_all((!self.findings).then(|| text::compare_sets::overall(&compared)));
+        let matching = text::compare_sets::describe_matching(pairing.match_by);
+        Ok(Answer::new(frame, text).with_notes(matching.map(str::to_owned), messages))
     }
 }
 
+fn warn_of_left_out(left_out: &[Vec<String>; 2], messages: &mut Messages) {
+    let sides = ["A", "B"].into_iter().zip(left_out).filter(|(_, names)| !names.is_empty());
+    messages.warn_all(sides.map(|(side, names)| format!("only in {side}, not compared: {}", names.join(", "))));
+}
+
+fn describe_shared_runs(pairing: &Pairing<'_>) -> Option<String> {
+    let [mut shared, runs_b] = pairing.runs();
+    shared.retain(|a| runs_b.iter().any(|b| a.listed.manifest == b.listed.manifest));
+    let first = shared.iter().map(|run| run.name()).min()?;
+    let more = if shared.len() > 1 { format!(" and {} more", shared.len() - 1) } else { String::new() };
+    Some(format!("A and B both include {first}{more}, which makes them look more similar than they are"))
+}
+
 /// Draws the comparison from its tables.
-fn write_plot(rows: &[CompareRow], names: (&str, &str), runs: &[Vec<&RunAnalysis>; 2], path: &Path) -> Result<()> {
-    let has_one_label = runs.iter().all(|runs| runs.iter().all(|run| run.listed.label == runs[0].listed.label));
-    let [a, b]: &[Vec<DataFrame>; 2] = &runs
-        .each_ref()
-        .map(|runs| runs.iter().filter(|_| has_one_label).map(|run| DataFrame::clone(&run.results.cdf)).collect());
+fn write_plot(
+    rows: &[CompareRow],
+    names: (&str, &str),
+    pairing: &Pairing<'_>,
+    path: &Path,
+    messages: &Messages,
+) -> Result<()> {
+    let [a, b]: &[Vec<DataFrame>; 2] = &pairing.runs().map(|runs| {
+        runs.iter().filter(|_| pairing.pairs.len() == 1).map(|run| DataFrame::clone(&run.results.cdf)).collect()
+    });
     let svg = plots::compare::draw_svg(rows, names, &text::compare::overall(rows), (a, b))?;
+    let svg = plots::add_warnings(svg, &messages.warning_lines(Message::to_string))?;
     output::write_extra_file(&ImageFile::new(path)?.encode(&svg)?, "--plot", path)
 }
 
-/// Returns why two sets cannot be compared, with the labels of each.
-fn nothing_in_common(a: &Set, b: &Set) -> String {
-    const NAMED: usize = 6;
-    let labels = |set: &Set| {
-        let mut labels: Vec<&str> = set.analysis.selected().map(|run| run.listed.label.as_str()).collect();
-        labels.sort_unstable();
-        labels.dedup();
-        let more = labels.len().saturating_sub(NAMED);
-        labels.truncate(NAMED);
-        let more = if more > 0 { format!(" and {more} more") } else { String::new() };
-        format!("{}{more}", labels.join(", "))
-    };
+/// Returns why two sets cannot be compared, with the experiments of each.
+fn nothing_in_common([a, b]: [&str; 2], experiments: &[Vec<String>; 2]) -> String {
+    let [in_a, in_b] = experiments.each_ref().map(|names| findings::text::enumerate(names, 6));
     format!(
-        "A and B have no comparable runs: A ({}) has {}; B ({}) has {}\n\
+        "A and B have no comparable runs: A ({a}) has {in_a}; B ({b}) has {in_b}\n\
          hint: select runs with the same labels or fault strengths; they must also match in fault timing (mid-run or \
-         whole run) and in whether the leader changed",
-        a.name,
-        labels(a),
-        b.name,
-        labels(b)
+         whole run) and in whether the leader changed"
     )
 }
 
@@ -323,13 +294,13 @@ fn original_of(repeat: &RunFolder) -> Result<RunFolder> {
             repeat.name()
         )));
     };
-    let beside = repeat.dir().parent().unwrap_or(Path::new(".")).join(&original);
-    if !beside.is_dir() {
+    let catalog = Catalog::read(repeat.dir().parent().unwrap_or(Path::new(".")))?;
+    let Some(folder) = catalog.get(&original) else {
         return Err(Error::nothing(format!(
             "{} is a reproduction of {original}, which is not in the same results folder\n\
              hint: pass both run folders as arguments, the original first",
             repeat.name()
         )));
-    }
-    Ok(RunFolder::open(&beside)?)
+    };
+    Ok(folder.clone())
 }

@@ -30,8 +30,8 @@ Columns and marks:
   not ok  share of the scheduled operations that were not acknowledged
   ldr     number of leader changes
   ~       within normal variation
-  *       significant: beyond normal variation, and p < 0.05 after Holm's correction
-          over the sweep's experiments";
+  *       significant: beyond normal variation, and p < 0.05 after Holm's
+          correction over the selected experiments of the sweep";
 
 /// The options of `analyze delta`.
 #[derive(Debug, Default, Args)]
@@ -63,15 +63,14 @@ impl Query for Delta {
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let (analysis, runs) = grouped::load_effects(selection, &self.grouping, messages)?;
         let by_run = self.grouping.has("run");
-        let (frame, mut text) = if by_run {
-            let rows = delta::by_run(&analysis)?;
+        let (frame, text) = if by_run {
+            let rows = delta::by_run(&analysis);
             (delta::frame_by_run(&rows)?, text::delta::by_run(&rows, self.wide)?)
         } else {
-            let rows = delta::by_label(&analysis)?;
+            let rows = delta::by_label(&analysis);
             (delta::frame_by_label(&rows)?, text::delta::by_label(&rows, self.wide)?)
         };
-        delta::notes(&analysis).iter().for_each(|note| text.note(note));
         let notes = grouped::notes(&self.grouping, &runs, frame.height() == 0, !by_run);
-        Ok(Answer::new(frame, text).with_notes(notes).with_distortions(analysis.listed()))
+        Ok(Answer::new(frame, text).with_notes(notes, messages))
     }
 }

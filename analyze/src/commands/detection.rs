@@ -48,6 +48,6 @@ impl Query for Detection {
         let analysis = Analysis::load(selection, &Needs::new(&[Need::Detection]), messages)?;
         let detected: Vec<_> = analysis.selected().map(|run| DetectionRow::clone(&run.results.detection)).collect();
         let text = text::detection::table(&detected, self.wide)?;
-        Ok(Answer::new(DetectionRow::frame(&detected)?, text).with_distortions(analysis.listed()))
+        Ok(Answer::new(DetectionRow::frame(&detected)?, text))
     }
 }

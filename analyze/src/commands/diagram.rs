@@ -110,7 +110,8 @@ pub(super) fn diagram(asked: &Diagram, messages: &mut Messages) -> Result<()> {
     let drawing = match &asked.run {
         None => textbook::drawing(asked.subject),
         Some(run) => {
-            let run = select::one(select::named(run, &asked.dir)?, asked.include_failed)?;
+            let run = select::one(&select::named(run, &asked.dir)?, asked.include_failed)?;
+            messages.warn_all(crate::load::warnings::about_runs([&run.listed]));
             recorded::drawing(asked.subject, &recorded_of(&run)?)
         }
     };

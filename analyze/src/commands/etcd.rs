@@ -47,7 +47,7 @@ impl Query for Etcd {
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
         let analysis = Analysis::load(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
-        let experiments = etcd::experiments(&analysis)?;
+        let experiments = etcd::experiments(&analysis);
         if experiments.is_empty() {
             return Err(Error::nothing(
                 "nothing to compare: no fault was recorded with several etcd versions or flag sets under otherwise \
@@ -65,6 +65,6 @@ impl Query for Etcd {
             return Answer::from_findings(&rows.collect::<Vec<_>>());
         }
         let rows: Vec<EtcdRow> = experiments.iter().flat_map(|experiment| experiment.rows.clone()).collect();
-        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)).with_distortions(analysis.listed()))
+        Ok(Answer::new(EtcdRow::frame(&rows)?, text::etcd::table(&experiments)))
     }
 }

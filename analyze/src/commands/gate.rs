@@ -4,17 +4,16 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::PathBuf;
 
 use clap::{Args, ValueEnum};
-use findings::text::fault::idle_caveat;
-use run_folder::RunFolder;
 use run_folder::message::one_line;
 
-use super::{Answer, CANNOT_TELL, FAILED, Query};
+use super::{Answer, CANNOT_TELL, FAILED, Query, TableOutput};
 use crate::columns::DocumentedTable;
 use crate::gate::evaluate::{self, GateRow, Verdict};
 use crate::gate::file;
 use crate::gate::rule::{RULES_MAX, Rule};
-use crate::load::{self, Selection};
+use crate::load::{self, CapacityRuns, Matches, Selection};
 use crate::model::Analysis;
+use crate::model::select::select;
 use crate::output::{self, Destination, Format};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Message, Messages, OptionName, Result, text};
@@ -66,7 +65,7 @@ A rules file is TOML, with at most 1 MiB and 1000 rules. Keys above the first ru
 The verdict is `pass` (exit code 0) if the limit is met and `fail` (4) if it is not. It is `cannot tell` (5) if:
   - there is no such run, phase, operation, baseline or application
   - no operation was acknowledged, or a member or the leader was not sampled
-  - a run is missing, failed or was cut short
+  - a run is missing, failed, was cut short, is in a subfolder or was not imported
   - the value is only a lower bound that does not settle the rule
   - the limit and the p99 fall in the same bucket of etcd's histogram
   - a latency depends on unacknowledged requests, which rank as the slowest
@@ -128,13 +127,14 @@ impl GateArgs {
     /// Checks the runs and writes the verdicts.
     pub(super) fn write(&self, messages: &mut Messages) -> Result<()> {
         let judged = self.gate.judge(&self.runs, messages);
+        let warnings = &messages.warning_lines(Message::to_string);
         // The files are written first, so that they do not depend on a reader of standard output. They are written after an
         // error too, or a pass from an earlier job would remain in them.
         for (option, file, format) in
             [("--markdown", &self.markdown, GateFormat::Markdown), ("--junit", &self.junit, GateFormat::Junit)]
         {
             if let Some(file) = file {
-                let report = format_report(format, judged.as_deref())?;
+                let report = format_report(format, judged.as_deref(), warnings)?;
                 messages.errors.extend(output::write_extra_file(report.as_bytes(), option, file).err());
             }
         }
@@ -142,22 +142,23 @@ impl GateArgs {
         let to = Destination::new(self.output.clone());
         let format = match self.format {
             GateFormat::Markdown | GateFormat::Junit => {
-                return output::write_bytes(format_report(self.format, Ok(&rows))?.as_bytes(), &to);
+                return output::write_bytes(format_report(self.format, Ok(&rows), warnings)?.as_bytes(), &to);
             }
             GateFormat::Table => Format::Table,
             GateFormat::Json => Format::Json,
             GateFormat::Csv => Format::Csv,
             GateFormat::Parquet => Format::Parquet,
         };
-        output::write(&GateRow::frame(&rows)?, &text::gate::table(&rows), format, &to)
+        TableOutput { format, output: self.output.clone() }
+            .write(Answer::new(GateRow::frame(&rows)?, text::gate::table(&rows)), messages)
     }
 }
 
-fn format_report(format: GateFormat, judged: Result<&[GateRow], &Error>) -> Result<String> {
+fn format_report(format: GateFormat, judged: Result<&[GateRow], &Error>, warnings: &[String]) -> Result<String> {
     let report = match (format, judged) {
-        (GateFormat::Junit, Ok(rows)) => text::gate::junit(rows),
+        (GateFormat::Junit, Ok(rows)) => text::gate::junit(rows, warnings),
         (GateFormat::Junit, Err(error)) => text::gate::junit_error(&error.to_string()),
-        (_, Ok(rows)) => Ok(text::gate::markdown(rows)),
+        (_, Ok(rows)) => Ok(text::gate::markdown(rows, warnings)),
         (_, Err(error)) => Ok(format!(
             "### Gate: error\n\n{}",
             output::markdown::table(&["why"], &[vec![one_line(&error.to_string())]])
@@ -201,12 +202,10 @@ impl Gate {
             );
             return Err(Error::usage(Message::from(problem) + OptionName::Rule));
         }
-        let analysis = Analysis::load(selection, &evaluate::needs(&rules), messages)?;
-        check_labels(&rules, selection, &analysis)?;
-        for run in analysis.listed() {
-            messages.notes.extend(idle_caveat(&run.faults).map(|caveat| format!("{}: {caveat}", run.run).into()));
-        }
-        let mut rows = evaluate::judge(&rules, &analysis)?;
+        let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
+        let analysis = Analysis::from_runs(&runs, &evaluate::needs(&rules), messages)?;
+        check_labels(&rules, &runs.matches, &analysis)?;
+        let mut rows = evaluate::judge(&rules, &analysis);
         // An error sets the exit code, so the reports must not say that all is well.
         if rows.iter().all(|row| row.verdict == Verdict::Pass) {
             rows.extend(messages.errors.iter().map(|error| evaluate::nothing(&rules[0], one_line(&error.to_string()))));
@@ -222,11 +221,12 @@ impl Gate {
 
 /// Refuses a name in a rule that matches no run, because a typo would exempt runs in silence. A narrower selection may
 /// leave out runs that the rules name.
-fn check_labels(rules: &[Rule], selection: &Selection, analysis: &Analysis) -> Result<()> {
+fn check_labels(rules: &[Rule], matches: &Matches, analysis: &Analysis) -> Result<()> {
+    let selection = &matches.selection;
     let mut labels: BTreeSet<String> = analysis.selected().map(|run| run.factors.label.clone()).collect();
     labels.extend(analysis.missing().iter().filter_map(|run| run.label.clone()));
     if selection.sweep.is_none() || !selection.patterns.is_empty() {
-        labels.extend(RunFolder::list(&load::results_folder(selection)?)?.iter().map(|run| run.label().to_string()));
+        labels.extend(matches.catalog.whole_folder()?.entries.iter().map(|run| run.label().to_string()));
     }
     // Rules share the default list of their file, which may be long.
     let mut checked = HashSet::new();

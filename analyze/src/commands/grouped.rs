@@ -2,17 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use findings::text::enumerate;
 use polars::prelude::DataFrame;
 
 use super::Answer;
 use crate::grouped::{self, Grouping, PooledRun};
 use crate::load::CapacityRuns;
 use crate::load::{Run, Selection};
-use crate::model::select::select;
-use crate::model::select::{all, map};
+use crate::model::select::{OpenRuns, all, map, select};
 use crate::model::{Analysis, Need, Needs};
 use crate::sql::Condition;
-use crate::{Messages, Result};
+use crate::{Message, Messages, OptionName, Result};
 
 /// Computes a table for each pool of runs, and concatenates them.
 pub(super) fn table(
@@ -21,8 +21,15 @@ pub(super) fn table(
     messages: &mut Messages,
     compute: impl Fn(&[PooledRun<'_>], &Grouping) -> Result<DataFrame> + Sync,
 ) -> Result<DataFrame> {
-    let grouping = &grouping.with_apps_apart(runs);
-    all(map(&grouping.pools(runs)?, messages, |pool| pool.table(|runs| compute(runs, grouping)))?)
+    let grouping = &grouping.with_experiments_apart(runs);
+    let pools = grouping.pools(runs)?;
+    let mut names =
+        pools.iter().map(|pool| BTreeSet::from_iter(pool.runs.iter().map(|run| run.experiment.to_string())));
+    if let Some(mixed) = names.find(|names| names.len() > 1) {
+        let problem = format!("rows pool runs that are not repeats, such as {}", enumerate(&Vec::from_iter(mixed), 2));
+        messages.warn(Message::from(problem) + "; to separate them, add label to " + OptionName::By);
+    }
+    all(map(&pools, messages, |pool| pool.table(|runs| compute(runs, grouping)))?)
 }
 
 /// Opens the runs that the selection and the condition choose. Also returns the grouping for their operations.
@@ -31,9 +38,9 @@ pub(super) fn select_runs(
     capacity: CapacityRuns,
     grouping: &Grouping,
     messages: &mut Messages,
-) -> Result<(Vec<Run>, Grouping)> {
+) -> Result<(OpenRuns, Grouping)> {
     let mut runs = select(selection, capacity, messages)?;
-    let grouping = grouping.select_runs(&mut runs)?;
+    let grouping = grouping.select_runs(&mut runs.runs)?;
     Ok((runs, grouping))
 }
 
@@ -45,7 +52,7 @@ pub(super) fn load_effects(
 ) -> Result<(Analysis, Vec<Run>)> {
     let (runs, grouping) = select_runs(selection, CapacityRuns::LeaveOut, grouping, messages)?;
     if grouping.condition.as_ref().and_then(Condition::for_operations).is_some_and(|terms| terms.has_factors()) {
-        messages.note(
+        messages.warn(
             "the filter refers to run settings, so it may match different operations in fault runs and baseline \
                  runs",
         );
@@ -55,7 +62,9 @@ pub(super) fn load_effects(
     } else {
         Needs { grouping: Some(grouping), ..Needs::new(&[Need::References]) }
     };
-    Ok((Analysis::from_runs(&runs, selection, &needs, messages)?, runs))
+    let analysis = Analysis::from_runs(&runs, &needs, messages)?;
+    messages.warn_all(crate::effects::delta::warnings(&analysis));
+    Ok((analysis, runs.runs))
 }
 
 /// Returns what a reader must know about a grouped table. `pools_repeats` is whether its rows cover several runs.
@@ -91,16 +100,16 @@ pub(super) fn notes(grouping: &Grouping, runs: &[Run], is_empty: bool, pools_rep
 }
 
 fn targets_differ(runs: &[Run]) -> bool {
-    let mut targets: BTreeMap<&str, BTreeSet<&[usize]>> = BTreeMap::new();
+    let mut targets: BTreeMap<String, BTreeSet<&[usize]>> = BTreeMap::new();
     for run in runs {
-        targets.entry(&run.factors.condition).or_default().insert(&run.listed.manifest.fault_targets);
+        targets.entry(run.experiment.to_string()).or_default().insert(&run.listed.manifest.fault_targets);
     }
     targets.values().any(|targets| targets.len() > 1)
 }
 
 impl Answer {
     /// Adds the notes about a table of pools.
-    pub(super) fn with_grouping(self, grouping: &Grouping, runs: &[Run]) -> Self {
+    pub(super) fn with_grouping(self, grouping: &Grouping, runs: &[Run], messages: &mut Messages) -> Self {
         let mut notes = notes(grouping, runs, self.frame.height() == 0, grouping.pools_runs());
         if grouping.pools_runs() {
             notes.push(
@@ -108,13 +117,6 @@ impl Answer {
                     .to_owned(),
             );
         }
-        self.with_notes(notes)
-    }
-
-    /// Adds notes that every format shows.
-    pub(super) fn with_notes(mut self, notes: Vec<String>) -> Self {
-        notes.iter().for_each(|note| self.text.note(note));
-        self.beside.extend(notes);
-        self
+        self.with_notes(notes, messages)
     }
 }

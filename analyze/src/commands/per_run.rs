@@ -7,14 +7,14 @@ use super::grouped::select_runs;
 use super::{Answer, Query};
 use crate::columns::DocumentedTable;
 use crate::grouped::{self, Grouping};
-use crate::load::{self, CapacityRuns, Run, Selection, imported};
+use crate::load::{self, CapacityRuns, Run, Selection, warnings};
 use crate::model::select::{all, map};
 use crate::output::text::TextTable;
 use crate::tables::runs::{self, RunRow};
 use crate::tables::summary::{self, SummaryRow};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::tables::{cdf, throughput};
-use crate::{Messages, Result, bundle, text};
+use crate::{Messages, Result, text};
 
 pub(super) const SUMMARY_HELP: &str = "\
 An operation belongs to the phase in which it was due (scheduled to start). `edge` has the operations right at the \
@@ -48,16 +48,16 @@ impl Query for List {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let listed = load::list(&load::find(selection)?, messages);
-        messages.note_all(imported::note(&listed));
-        messages.note_all(load::other_etcds(&listed));
-        let rows = runs::rows(&listed);
-        let mut text = text::runs::table(&rows, self.wide)?;
-        runs::distortion_notes(listed.iter()).iter().for_each(|note| text.note(note));
-        if selection.patterns.is_empty() {
-            messages.note_all(load::missing(&bundle::results(&selection.dir)?, &listed));
+        let matches = load::find(selection)?;
+        let listed = load::list(&matches.entries, messages);
+        matches.report_folders(messages);
+        matches.find_missing(messages)?;
+        messages.warn_all(warnings::about_runs(&listed));
+        if selection.patterns.is_empty() && !matches.catalog.is_single_run {
+            messages.warn_all(load::incomplete_parts(&matches.catalog.dir, &listed));
         }
-        Ok(Answer::new(RunRow::frame(&rows)?, text))
+        let rows = runs::rows(&listed);
+        Ok(Answer::new(RunRow::frame(&rows)?, text::runs::table(&rows, self.wide)?))
     }
 }
 
@@ -105,9 +105,7 @@ impl Query for Summary {
             super::grouped::table(&runs, &grouping, messages, grouped::summary::table)?
         };
         let text = text::summary::table(&frame, self.wide)?;
-        Ok(Answer::new(frame, text)
-            .with_grouping(&self.grouping, &runs)
-            .with_distortions(runs.iter().map(|run| &run.listed)))
+        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
     }
 }
 
@@ -143,7 +141,7 @@ impl Query for Throughput {
             super::grouped::table(&runs, &grouping, messages, grouped::throughput::table)?
         };
         let text = TextTable::by_run(&frame)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs))
+        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
     }
 }
 
@@ -173,7 +171,7 @@ impl Query for Cdf {
             super::grouped::table(&runs, &grouping, messages, grouped::cdf::table)?
         };
         let text = text::cdf::table(&frame)?;
-        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs))
+        Ok(Answer::new(frame, text).with_grouping(&self.grouping, &runs, messages))
     }
 }
 

@@ -4,10 +4,9 @@ use clap::Args;
 
 use super::{Answer, Query};
 use crate::columns::DocumentedTable;
-use crate::effects::delta;
 use crate::effects::placement::{self, PlacementRow};
 use crate::load::Selection;
-use crate::model::{Analysis, Need, Needs};
+use crate::model::{Need, Needs};
 use crate::tables::metric::Metric;
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, Result, text};
@@ -55,14 +54,13 @@ impl Query for Placements {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
-        messages.note_all(placement::notes(&analysis));
+        let analysis = super::load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
+        messages.warn_all(placement::warnings(&analysis));
         let rows = placement::rows(&analysis)?;
         if rows.is_empty() {
             return Err(Error::nothing(NOTHING));
         }
-        let mut text = text::placement::table(&rows, self.wide)?;
-        delta::notes(&analysis).iter().for_each(|note| text.note(note));
-        Ok(Answer::new(PlacementRow::frame(&rows)?, text).with_distortions(analysis.listed()))
+        let text = text::placement::table(&rows, self.wide)?;
+        Ok(Answer::new(PlacementRow::frame(&rows)?, text))
     }
 }

@@ -8,7 +8,6 @@ mod groups;
 mod kinds;
 pub(super) mod over_time;
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -16,20 +15,20 @@ use clap::Args;
 use polars::prelude::*;
 use run_folder::RunFolder;
 
+use super::{Answer, TableOutput};
 use crate::grouped::Grouping;
 use crate::load::{self, Listed, Selection, SweepChoice};
 use crate::model::select::all;
 use crate::output::text::TextTable;
 use crate::output::{self, Destination, Format};
 use crate::plots::cdf::Scale;
-use crate::tables::runs;
-use crate::{Error, Message, Messages, OptionName, Result};
+use crate::{Error, Message, Messages, Result, plots};
 
 use crate::output::image::ImageFile;
 /// Lists and parses the kinds of plots.
 pub use clap::ValueEnum;
+pub use kinds::PlotKind;
 pub(super) use kinds::latency_bin_ns;
-pub use kinds::{PlotKind, draw};
 
 #[derive(Debug, Args)]
 pub(crate) struct Plot {
@@ -80,8 +79,33 @@ pub struct Drawn {
     pub run: Option<String>,
     /// The tables; `--format csv` and the like write the first one.
     pub tables: Vec<Data>,
-    /// Notes to print beside the picture.
-    pub notes: Vec<Message>,
+}
+
+/// Draws a plot of the selected runs, with its warnings: one picture, or one per run. Without a kind it draws throughput,
+/// and for runs at a fixed rate also latency.
+pub fn draw(
+    selection: &Selection,
+    kind: Option<PlotKind>,
+    scale: Option<Scale>,
+    grouping: &Grouping,
+    messages: &mut Messages,
+) -> Result<Vec<Drawn>> {
+    let mut pictures = kinds::draw(selection, kind, scale, grouping, messages)?;
+    for picture in pictures.iter_mut().filter(|picture| picture.run.is_none()) {
+        picture.svg =
+            plots::add_warnings(std::mem::take(&mut picture.svg), &messages.warning_lines(Message::to_string))?;
+    }
+    Ok(pictures)
+}
+
+impl Drawn {
+    /// Creates the picture of a single run, with only that run's warnings.
+    fn for_run(run: &Listed, svg: String, tables: Vec<Data>) -> Result<Self> {
+        let mut messages = Messages::default();
+        messages.warn_all(load::warnings::about_runs([run]));
+        let svg = plots::add_warnings(svg, &messages.warning_lines(Message::to_string))?;
+        Ok(Self { svg, run: Some(run.run.clone()), tables })
+    }
 }
 
 /// A plotted table.
@@ -131,16 +155,15 @@ impl Plot {
             // Fails before the runs are read.
             ImageFile::new(path)?;
         }
-        let mut drawn = draw(&self.runs, self.kind, self.scale, &self.grouping, messages)?;
-        messages.notes.extend(drawn.iter_mut().flat_map(|drawn| drawn.notes.drain(..)));
+        let drawn = draw(&self.runs, self.kind, self.scale, &self.grouping, messages)?;
         match format {
-            Some(format) => self.write_table(drawn, format),
+            Some(format) => self.write_table(drawn, format, messages),
             None => self.write_pictures(drawn),
         }
     }
 
     /// Writes the first table of each picture.
-    fn write_table(&self, drawn: Vec<Drawn>, format: Format) -> Result<()> {
+    fn write_table(&self, drawn: Vec<Drawn>, format: Format, messages: &mut Messages) -> Result<()> {
         let first: Vec<Data> = drawn.into_iter().filter_map(|drawn| drawn.tables.into_iter().next()).collect();
         let mut text = TextTable::default();
         if format == Format::Table {
@@ -148,7 +171,7 @@ impl Plot {
             text = texts.into_iter().reduce(TextTable::followed_by).unwrap_or_default();
         }
         let frame = all(first.into_iter().map(|data| data.frame).collect())?;
-        output::write(&frame, &text, format, &Destination::new(self.output.clone()))
+        TableOutput { format, output: self.output.clone() }.write(Answer::new(frame, text), messages)
     }
 
     /// Writes pictures, and their tables if requested, and prints the path of each file.
@@ -208,17 +231,6 @@ fn data_path(picture: &Path, name: Option<&str>) -> PathBuf {
     picture.with_file_name(file)
 }
 
-/// Returns notes for every picture: runs that may be distorted, and whether it mixes sweeps.
-fn notes<'a>(runs: impl Iterator<Item = &'a Listed> + Clone) -> Vec<Message> {
-    let distortions = runs::distortion_notes(runs.clone());
-    let sweeps: BTreeSet<&str> = runs.filter_map(|run| Some(run.manifest.sweep.as_ref()?.sweep.as_str())).collect();
-    let several = (sweeps.len() > 1).then(|| {
-        let sweeps = sweeps.into_iter().collect::<Vec<_>>().join(", ");
-        Message::from("the plot mixes several sweeps; select one with ") + OptionName::Sweep + format!(": {sweeps}")
-    });
-    distortions.into_iter().map(Message::from).chain(several).collect()
-}
-
 /// Describes the selected runs.
 fn subject(selection: &Selection) -> String {
     let labels = selection.labels().unwrap_or_else(|| "all labels".to_owned());
@@ -250,7 +262,8 @@ pub(super) fn results_dir(dir: &Path) -> PathBuf {
         // `dir` is a bundle: files go beside it.
         _ if dir.is_file() => dir.parent().unwrap_or(Path::new("")).to_path_buf(),
         Ok(run) if run.manifest_json().exists() => {
-            dir.parent().filter(|parent| *parent != Path::new("")).unwrap_or(Path::new("..")).to_path_buf()
+            // A path such as `.` has no name to remove.
+            dir.file_name().and(dir.parent()).map_or_else(|| dir.join(".."), Path::to_path_buf)
         }
         _ => dir.to_path_buf(),
     }

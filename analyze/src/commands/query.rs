@@ -66,12 +66,9 @@ impl Query for Sql {
         for table in SQL_TABLES.iter().filter(|table| query.uses_table(table.name)) {
             tables.push((table.name, (table.compute)(selection, messages)?.frame));
         }
-        // Each table has opened the runs, and has repeated the notes about them.
-        let mut seen = std::collections::HashSet::new();
-        messages.notes.retain(|note| seen.insert(note.clone()));
         let frame = query.run(&runs, tables, selection, messages)?;
         let notes = notes(&query, &frame, selection, &runs);
-        Ok(Answer::from_frame(frame)?.with_notes(notes).with_distortions(runs.iter().map(|run| &run.listed)))
+        Ok(Answer::from_frame(frame)?.with_notes(notes, messages))
     }
 }
 

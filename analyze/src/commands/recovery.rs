@@ -123,6 +123,6 @@ impl Query for Recovery {
                 (LabelRecoveryRow::frame(&rows)?, text::recovery::by_label(&rows, self.wide, &rule)?)
             }
         };
-        Ok(Answer::new(frame, text).with_distortions(analysis.listed()))
+        Ok(Answer::new(frame, text))
     }
 }

@@ -3,12 +3,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
+use run_folder::SweepManifest;
 use run_folder::message::one_line;
-use run_folder::{RunFolder, SweepManifest};
 
 use super::plot;
-use crate::load::{self, CapacityRuns, Run, Selection};
-use crate::model::select::opened;
+use crate::effects::delta;
+use crate::load::{self, CapacityRuns, Matches, Run, Selection};
+use crate::model::select::open;
 use crate::model::{Analysis, Need, Needs};
 use crate::report::{self, Part, Tables};
 use crate::tables::KindDetail;
@@ -60,16 +61,16 @@ pub fn page(selection: &Selection, messages: &mut Messages) -> Result<String> {
 }
 
 /// Returns the page for these runs of a selection.
-pub(super) fn page_of(found: Vec<RunFolder>, selection: &Selection, messages: &mut Messages) -> Result<String> {
-    let (left_out, unreadable) = (messages.notes.len(), messages.errors.len());
-    let named = Selection { names: found.iter().map(RunFolder::name).collect(), ..selection.clone() };
-    let selected = opened(found, selection, CapacityRuns::LeaveOut, messages)?;
-    let results = load::results_folder(selection)?;
+pub(super) fn page_of(matches: Matches, selection: &Selection, messages: &mut Messages) -> Result<String> {
+    let selected = open(matches, CapacityRuns::LeaveOut, messages)?;
+    let results = &selected.matches.catalog.dir;
+    let analysis = Analysis::from_runs(&selected, &needs(), messages)?;
+    messages.warn_all(delta::warnings(&analysis));
     let mut parts = Vec::new();
-    for analysis in Analysis::from_runs(&selected, &named, &needs(), messages)?.split_by_sweep() {
+    for analysis in analysis.split_by_sweep() {
         let sweep = analysis.runs()[0].factors.sweep.clone();
         // The model reports a plan that is absent or unreadable.
-        let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(&results, sweep).ok());
+        let plan = sweep.as_deref().and_then(|sweep| SweepManifest::read(results, sweep).ok());
         let mut part = Part { tables: Tables::new(&analysis)?, sweep, plan, analysis, split_latency: None };
         part.split_latency = split_latency(&part, &selected)?;
         parts.push(part);
@@ -78,8 +79,9 @@ pub(super) fn page_of(found: Vec<RunFolder>, selection: &Selection, messages: &m
         subject: subject(selection, &parts),
         command: command(selection),
         parts,
-        left_out: messages.notes[left_out..].iter().map(|note| one_line(&note.to_string())).collect(),
-        unreadable: messages.errors[unreadable..].iter().map(|error| one_line(&error.to_string())).collect(),
+        warnings: messages.warnings.iter().map(|warning| one_line(&warning.to_string())).collect(),
+        notes: messages.notes.iter().map(|note| one_line(&note.to_string())).collect(),
+        unreadable: messages.errors.iter().map(|error| one_line(&error.to_string())).collect(),
     })
 }
 

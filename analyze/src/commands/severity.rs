@@ -4,11 +4,10 @@ use clap::Args;
 
 use super::{Answer, Query, find_metrics, options};
 use crate::columns::DocumentedTable;
-use crate::effects::delta;
 use crate::effects::severity::crossings::{self, CrossingRow, USUAL_PERCENT};
 use crate::effects::severity::{self, USUAL};
 use crate::load::Selection;
-use crate::model::{Analysis, Need, Needs};
+use crate::model::{Need, Needs};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Error, Messages, OptionName, Result, text};
 
@@ -109,9 +108,9 @@ impl Query for Severity {
                     + format!(" {certain}"),
             ));
         }
-        let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
+        let analysis = super::load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
         let all_metrics = &super::metrics_of_data(metrics, &USUAL);
-        let (frame, mut text) = if *crossings {
+        let (frame, text) = if *crossings {
             let mut rows = crossings::rows(&analysis, all_metrics, (*begins, *certain))?;
             let frame = CrossingRow::frame(&rows)?;
             rows.retain(|row| metrics.contains(&row.curve.metric));
@@ -125,8 +124,7 @@ impl Query for Severity {
         if frame.height() == 0 {
             return Err(Error::nothing(NOTHING));
         }
-        delta::notes(&analysis).iter().for_each(|note| text.note(note));
-        Ok(Answer::new(frame, text).with_distortions(analysis.listed()))
+        Ok(Answer::new(frame, text))
     }
 }
 

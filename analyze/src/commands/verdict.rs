@@ -8,7 +8,7 @@ use crate::columns::DocumentedTable;
 use crate::conclusions::finding_rows::{self, FindingRow};
 use crate::conclusions::verdict::{self, SweepVerdictRow};
 use crate::load::Selection;
-use crate::model::{Analysis, Needs, Pooling};
+use crate::model::{Needs, Pooling};
 use crate::tables::table_row::{Cells, TableRow};
 use crate::{Messages, Result, text};
 
@@ -74,13 +74,13 @@ impl Query for Verdict {
     }
 
     fn answer(&self, selection: &Selection, messages: &mut Messages) -> Result<Answer> {
-        let analysis = Analysis::load(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
-        let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Label };
-        let verdicts = verdict::by_repeats(&analysis, pooling)?;
+        let analysis = super::load_ratios(selection, &Needs::for_findings(self.rule.rule()?), messages)?;
+        let pooling = if self.by == VerdictBy::Run { Pooling::Run } else { Pooling::Repeats };
+        let verdicts = verdict::by_repeats(&analysis, pooling);
         if self.findings {
             let rows = verdicts.iter().flat_map(|verdict| {
                 let row = &verdict.row;
-                let subject = row.run.as_ref().unwrap_or(&row.label);
+                let subject = &row.run.clone().unwrap_or_else(|| row.experiment.within_sweep());
                 let rows = finding_rows::rows(subject, row.factors.sweep.as_deref(), &verdict.findings);
                 rows.into_iter().zip(&verdict.findings).map(|(row, finding)| FindingRow {
                     against: verdict.against.clone().filter(|_| finding.compares_variants),

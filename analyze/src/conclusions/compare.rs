@@ -5,12 +5,11 @@ use std::collections::BTreeSet;
 use findings::Finding;
 use findings::text::{Variants, enumerate, interference, variants_headline};
 use findings::variants::compare_all;
-use polars::prelude::PolarsResult;
 
 use super::finding_rows::{self, FindingRow};
 use super::variants::{self, observe_variant};
-use crate::effects::compare::CompareRow;
-use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::effects::compare::pairing::Pairing;
+use crate::numbers::counted;
 
 /// The most labels whose differences are spelled out.
 const LABELS_MAX: usize = 4;
@@ -24,32 +23,15 @@ pub struct Conclusion {
 }
 
 impl Conclusion {
-    /// Compares labels of the same name, those that `rows` match, or the only label of each side. Unlike `rows`, it pools
-    /// runs with and without a leader change, because that may be the difference.
-    pub fn new([a, b]: [&Analysis; 2], rows: &[CompareRow], margin: f64) -> PolarsResult<Self> {
-        let groups_a = a.repeats(Pooling::Variant)?;
-        let groups_b = b.repeats(Pooling::Variant)?;
-        let is_matched = |a: &RunAnalysis, b: &RunAnalysis| {
-            let labels = (Some(&a.factors.label), Some(&b.factors.label));
-            labels.0 == labels.1
-                || (groups_a.len() == 1 && groups_b.len() == 1)
-                || rows.iter().any(|row| (row.label_a.as_ref(), row.label_b.as_ref()) == labels)
-        };
-        let mut matches = Vec::new();
-        for runs_a in &groups_a {
-            let candidates: Vec<_> = groups_b.iter().filter(|runs_b| is_matched(runs_a[0], runs_b[0])).collect();
-            let condition = runs_a[0].factors.condition_anywhere();
-            let same = candidates.iter().find(|runs_b| runs_b[0].factors.condition_anywhere() == condition);
-            let is_unique = candidates.len() == 1
-                && groups_a.iter().filter(|runs| runs[0].factors.label == runs_a[0].factors.label).count() == 1;
-            matches.extend(same.or(candidates.first().filter(|_| is_unique)).map(|runs_b| (runs_a, *runs_b)));
-        }
-        let mut labels = Vec::new();
-        for (runs_a, runs_b) in &matches {
-            let sides = [observe_variant("B".to_owned(), runs_b, b), observe_variant("A".to_owned(), runs_a, a)];
-            labels.push((runs_a[0].factors.label.clone(), compare_all(&sides, matches.len(), margin)));
-        }
-        Ok(Self { labels, caveats: caveats([a, b]) })
+    /// Compares each pair. Unlike the table of effects, it pools runs with and without a leader change, because that may
+    /// be the difference.
+    pub fn new(pairing: &Pairing<'_>, margin: f64) -> Self {
+        let labels = pairing.pairs.iter().map(|[a, b]| {
+            let sides =
+                [("B", b), ("A", a)].map(|(side, arm)| observe_variant(side.to_owned(), &arm.runs, arm.analysis));
+            (a.name.clone(), compare_all(&sides, pairing.pairs.len(), margin))
+        });
+        Self { labels: labels.collect(), caveats: caveats(pairing) }
     }
 
     /// Whether a side is worse in some label.
@@ -110,8 +92,8 @@ impl Conclusion {
     }
 }
 
-fn caveats(sides: [&Analysis; 2]) -> Vec<String> {
-    let sides = sides.map(|side| Vec::from_iter(side.listed().map(|run| &run.manifest)));
+fn caveats(pairing: &Pairing<'_>) -> Vec<String> {
+    let sides = pairing.runs().map(|runs| Vec::from_iter(runs.into_iter().map(|run| &run.listed.manifest)));
     let [a, b] = sides.each_ref().map(|runs| {
         let names = runs.iter().map(|run| run.congestion_control().unwrap_or_else(|| "unknown".to_owned()));
         enumerate(&Vec::from_iter(BTreeSet::from_iter(names)), runs.len())
@@ -121,5 +103,9 @@ fn caveats(sides: [&Analysis; 2]) -> Vec<String> {
         caveats
             .extend(interference::describe_runs(runs, "run").map(|load| format!("{name} may be distorted: {load}.")));
     }
+    let unpaired = pairing.unpaired.iter().map(Vec::len).sum();
+    caveats.extend(
+        (unpaired > 0).then(|| format!("This leaves out {} without a counterpart.", counted(unpaired, "experiment"))),
+    );
     caveats
 }

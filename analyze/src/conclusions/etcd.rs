@@ -1,9 +1,9 @@
 //! Compares etcd's versions and flags under the same fault, and says which is worse.
 
+use findings::design::{Condition, group};
 use findings::text::{Variants, variants_headline};
 use findings::variants::{Variant, compare_all};
 use findings::{MARGIN, Quantity};
-use polars::prelude::PolarsResult;
 use run_folder::known_faults;
 use run_folder::manifest::Role;
 use run_folder::other_clients::OtherClients;
@@ -11,7 +11,6 @@ use run_folder::other_clients::OtherClients;
 use super::variants::observe_variant;
 use crate::load::Factors;
 use crate::model::{Analysis, RunAnalysis};
-use crate::tables::group_by::{group_items, keys};
 use crate::tables::recovery::{Pooled, RecoveryRow, median, pooled};
 use crate::tables::table_row::table_row;
 
@@ -63,20 +62,35 @@ pub struct Experiment {
 }
 
 /// Returns each experiment that was recorded with several variants.
-pub fn experiments(analysis: &Analysis) -> PolarsResult<Vec<Experiment>> {
-    let runs: Vec<&RunAnalysis> =
-        analysis.selected().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some()).collect();
-    let keys = keys!(&runs, |run| {
-        "experiment" => Factors::without_etcd(&run.listed.manifest),
-        "etcd" => run.factors.etcd.as_deref(),
-        // In a sweep, two programs of one version differ only in their labels.
-        "label" => run.factors.sweep.is_some().then_some(run.factors.label.as_str()),
-    })?;
-    let groups = group_items(&runs, &keys)?;
+pub fn experiments(analysis: &Analysis) -> Vec<Experiment> {
+    let runs = analysis.selected().filter(|run| run.factors.role == Role::Experiment && run.factors.etcd.is_some());
+    let runs = runs.map(|run| (run, (&run.factors.sweep, without_etcd(run))));
+    let experiments = group(runs, |(_, a), (_, b)| a == b).into_iter().filter_map(|runs| {
+        let variants = group(runs.into_iter().map(|(run, _)| run), |a, b| is_same_variant(&a.factors, &b.factors));
+        let first = &variants[0][0].factors;
+        let differ = variants[1..].iter().any(|runs| first.sweep.is_some() || runs[0].factors.etcd != first.etcd);
+        differ.then(|| Experiment::new(&variants, analysis))
+    });
+    experiments.collect()
+}
 
-    let keys = keys!(&groups, |group| { "experiment" => Factors::without_etcd(&group[0].listed.manifest) })?;
-    let experiments = group_items(&groups, &keys)?.into_iter();
-    Ok(experiments.filter(|groups| groups.len() > 1).map(|groups| Experiment::new(&groups, analysis)).collect())
+/// Returns a run's condition without what differs between variants of etcd: their capacity, and their members.
+fn without_etcd(run: &RunAnalysis) -> Condition {
+    let Condition { mut setup, mut faults } = Condition::clone(&run.factors.condition);
+    setup.workload = run.listed.manifest.spec.as_planned().workload;
+    setup.cluster.etcd = Default::default();
+    setup.etcd_version.clear();
+    setup.external_members.clear();
+    // A reproduced run has the mechanism that `auto` stood for.
+    faults.iter_mut().for_each(|fault| fault.mechanism = None);
+    Condition { setup, faults }
+}
+
+fn is_same_variant(a: &Factors, b: &Factors) -> bool {
+    // In a sweep, two programs of one version differ only in their labels.
+    a.etcd == b.etcd
+        && (a.sweep.is_none() || a.label == b.label)
+        && a.condition.setup.external_members == b.condition.setup.external_members
 }
 
 impl Experiment {
@@ -86,7 +100,7 @@ impl Experiment {
             let factors = &runs[0].factors;
             let is_ambiguous = groups.iter().filter(|other| other[0].factors.etcd == factors.etcd).count() > 1;
             let name = if is_ambiguous {
-                factors.label.clone()
+                runs[0].experiment.within_sweep()
             } else {
                 format!("etcd {}", factors.etcd.as_deref().unwrap_or("-"))
             };

@@ -4,9 +4,10 @@ use findings::{Observation, Observations, Period, PhaseLevels, Quantity, Split};
 use run_folder::phases::Phase;
 
 use crate::check;
-use crate::model::{Analysis, RunAnalysis};
+use crate::model::{Analysis, Ratio, RunAnalysis};
 use crate::tables::causes::{self, CausesRow, Judgement};
 use crate::tables::member_events::MemberEvents;
+use crate::tables::metric::Metric;
 use crate::tables::ms;
 use crate::tables::recovery::{RecoveryRow, RecoveryTime};
 use crate::tables::sample_series::BETWEEN_MAX_NS;
@@ -76,14 +77,22 @@ pub(super) fn observe_requests(run: &RunAnalysis, phase: Phase) -> Option<Observ
 }
 
 /// Returns how the members' clients or the kinds of request fared differently in repeats, if they did.
-pub fn find_split(
-    analysis: &Analysis,
-    runs: &[&RunAnalysis],
-    noise: impl Fn(Quantity) -> Option<f64> + Copy,
-) -> Option<Split> {
-    let [runs, baselines] = [runs, &analysis.all_baselines(runs)]
+pub fn find_split(analysis: &Analysis, runs: &[&RunAnalysis]) -> Option<Split> {
+    let [groups, baselines] = [runs, &analysis.all_baselines(runs)]
         .map(|runs| Vec::from_iter(runs.iter().map(|run| &*run.results.client_groups)));
-    Split::find(&runs, &baselines, noise)
+    Split::find(&groups, &baselines, |quantity| noise(analysis, runs[0], quantity))
+}
+
+/// Returns the normal variation of a quantity of all requests under a run's fault.
+pub(super) fn noise(analysis: &Analysis, run: &RunAnalysis, quantity: Quantity) -> Option<f64> {
+    let metric = match quantity {
+        Quantity::Throughput => Metric::Throughput,
+        Quantity::Median => Metric::P50,
+        Quantity::P90 => Metric::P90,
+        Quantity::P99 => Metric::P99,
+        _ => return None,
+    };
+    analysis.noise(run, Ratio { metric, to: run.ratio_to(), kind: run.main_kind(), group: "" })
 }
 
 fn add_member_events(observations: &mut Observations, run: &RunAnalysis) {

@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use findings::Quantity;
 use findings::overview::{Experiment, RunLevels, reading_order};
-use polars::prelude::PolarsResult;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use run_folder::spec::SeverityScale;
@@ -53,14 +52,14 @@ impl Trend {
 }
 
 /// Returns the repeats of each label, with the first of their runs.
-pub fn experiments(analysis: &Analysis) -> PolarsResult<Vec<(Experiment, &RunAnalysis)>> {
-    let experiments = analysis.repeats(Pooling::Label)?.into_iter().map(|runs| {
+pub fn experiments(analysis: &Analysis) -> Vec<(Experiment, &RunAnalysis)> {
+    let experiments = analysis.repeats(Pooling::Repeats).into_iter().map(|runs| {
         let first = runs[0];
         let has_fault = first.factors.fault.is_some();
         let levels =
             runs.iter().map(|run| RunLevels::new(has_fault, |phase| levels(run, phase), *run.results.resources));
         let experiment = Experiment {
-            label: first.factors.label.clone(),
+            label: first.experiment.to_string(),
             role: first.factors.role,
             has_fault,
             has_leader_change: first.has_leader_change(),
@@ -68,7 +67,7 @@ pub fn experiments(analysis: &Analysis) -> PolarsResult<Vec<(Experiment, &RunAna
         };
         (experiment, first)
     });
-    Ok(experiments.collect())
+    experiments.collect()
 }
 
 /// Returns a trend for each kind of fault that was recorded at several strengths.
@@ -84,9 +83,9 @@ pub fn by_strength(experiments: &[(Experiment, &RunAnalysis)]) -> Vec<Trend> {
             let curve = name_curve(run, aim);
             let is_ambiguous = own.clone().any(|(_, other, other_aim, _)| {
                 name_curve(other, other_aim) == curve
-                    && (other.factors.cohort != run.factors.cohort || other_aim.faults != aim.faults)
+                    && (!other.factors.is_comparable(&run.factors) || other_aim.faults != aim.faults)
             });
-            let curve = if is_ambiguous { run.factors.family.clone() } else { curve };
+            let curve = if is_ambiguous { run.family_name.clone() } else { curve };
             Point { curve, value: strength.to_string(), number: Some(*strength), experiment: (*experiment).clone() }
         });
         Trend::new(kind.to_owned(), SeverityScale::of_kind(kind).map(|scale| scale.unit), points.collect())
@@ -143,7 +142,7 @@ fn count_values(rows: &[&[Setting]], columns: &[usize]) -> usize {
 table_row! {
     /// The runs of a label without a fault.
     pub struct SettingRow {
-        label: String, "text", "the runs' label";
+        label: String, "text", "the runs' label, followed by what differs if it is not unique";
         setting: String, "text", "the setting on the x axis: a column of the factors table";
         value: String, "text", "its value";
         curve: String, "text", "the other settings that differ; empty if there are none";

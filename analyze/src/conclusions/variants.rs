@@ -3,12 +3,10 @@
 use findings::Quantity;
 use findings::text::{self, Variants};
 use findings::variants::Variant;
-use polars::prelude::PolarsResult;
 use run_folder::phases::Phase;
 
 use super::observed::observe;
 use crate::model::{Analysis, Pooling, RunAnalysis};
-use crate::tables::group_by::{group_items, keys};
 
 /// Observes repeats under their fault, or as a whole if they have none.
 pub fn observe_variant(name: String, runs: &[&RunAnalysis], analysis: &Analysis) -> Variant {
@@ -21,17 +19,17 @@ pub fn observe_variant(name: String, runs: &[&RunAnalysis], analysis: &Analysis)
     Variant {
         name,
         runs: observed.collect(),
-        is_incomplete: analysis.describe_gaps(runs, Pooling::Variant).is_some(),
+        faults: runs[0].factors.condition.faults.clone(),
+        is_incomplete: analysis.describe_gaps(runs, Pooling::AcrossSweeps).is_some(),
         is_saturated: runs.iter().any(|run| run.listed.manifest.is_client_saturated()),
     }
 }
 
 /// Returns the selected experiments of a sweep that have no fault, in reading order.
-pub fn benchmark(analysis: &Analysis, sweep: Option<&str>) -> PolarsResult<Vec<Variant>> {
-    let runs =
-        Vec::from_iter(analysis.selected().filter(|run| run.is_benchmark() && run.factors.sweep.as_deref() == sweep));
-    let groups = group_items(&runs, &keys!(&runs, |run| { "label" => run.factors.label.as_str() })?)?;
-    Ok(groups.iter().map(|runs| observe_variant(runs[0].factors.label.clone(), runs, analysis)).collect())
+pub fn benchmark(analysis: &Analysis, sweep: Option<&str>) -> Vec<Variant> {
+    let mut experiments = analysis.repeats(Pooling::Experiment);
+    experiments.retain(|runs| runs[0].is_benchmark() && runs[0].factors.sweep.as_deref() == sweep);
+    experiments.iter().map(|runs| observe_variant(runs[0].experiment.within_sweep(), runs, analysis)).collect()
 }
 
 /// Returns the pair with the most harmful finding; of equal ones the first.

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 use findings::ResponseTimes;
 use findings::app::{AppSummary, AppTotals, Requests};
+use findings::design::ExperimentName;
 use polars::prelude::*;
 use run_folder::phases::Phase;
 
@@ -56,16 +57,17 @@ table_row! {
             "lowest percentile, such as p99, that falls among requests without success. From it on, the value is a lower \
              bound: the longest latency, or the application's deadline if that is longer";
         response_times: ResponseTimes;
+        experiment: ExperimentName;
     }
 }
 
 /// Returns the rows of each run or label that has an application.
-pub(crate) fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<AppSummaryRow>> {
-    Ok(analysis
-        .repeats(pooling)?
+pub(crate) fn by_repeats(analysis: &Analysis, pooling: Pooling) -> Vec<AppSummaryRow> {
+    analysis
+        .repeats(pooling)
         .iter()
         .flat_map(|runs| rows(runs, (pooling == Pooling::Run).then(|| runs[0].name())))
-        .collect())
+        .collect()
 }
 
 fn summaries<'a>(runs: &[&'a RunAnalysis]) -> impl Iterator<Item = &'a AppSummary> {
@@ -153,5 +155,6 @@ fn row(
         response_due_p99_ms: response_times.percentile(0.99).map(|percentile| percentile.value),
         response_due_bound_from: response_times.first_bound(),
         response_times,
+        experiment: first.experiment.clone(),
     }
 }

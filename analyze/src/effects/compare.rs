@@ -1,16 +1,19 @@
 //! Compares two runs: each effect with an interval and a margin.
 
+mod caution;
 pub mod differences;
+pub mod pairing;
 pub mod sets;
 
+use findings::design::RatioTo;
 use findings::{Against, Contrast, Estimate, Scale};
 use polars::prelude::*;
 use run_folder::phases::Phase;
 
 use super::comparison::{Compared, Comparison, IntervalKind, Repeats};
-use crate::model::RunAnalysis;
+use crate::model::{Ratio, RunAnalysis};
 use crate::tables::metric::Metric;
-use crate::tables::summary::{SummaryRow, main_kind_of};
+use crate::tables::summary::SummaryRow;
 use crate::tables::table_row::{Documented, TableRow, documented, named_enum, table_row};
 
 /// The metrics by which two runs are compared.
@@ -47,21 +50,29 @@ impl Verdict {
     }
 }
 
-/// Returns a run's effect in a phase with its logarithm: the ratio to the time before the fault, or the value itself.
-fn effect(
-    run: &RunAnalysis,
-    changed: &SummaryRow,
-    compared: Option<Compared>,
-    metric: Metric,
-) -> Option<(Estimate, Option<Contrast>)> {
-    let summary = &run.results.summary;
-    let Some(compared) = compared else {
-        let value = changed.estimate(metric)?;
-        return Some((value, Contrast::new(&[value.into()], Against::Nothing, Scale::Logarithm)));
-    };
-    let references = vec![summary.get(&changed.kind, Phase::Before)?];
-    let repeats = Repeats(vec![Comparison { run, group: &summary.group, compared, changed, references }]);
-    Some((repeats.estimate(metric)?, repeats.contrast(metric, Scale::Logarithm)))
+/// A run's effect on a metric in one phase.
+struct RunEffect {
+    /// The ratio to the time before the fault, or the value itself.
+    estimate: Option<Estimate>,
+    logarithm: Option<Contrast>,
+    /// The change from the time before the fault.
+    added: Option<Contrast>,
+}
+
+impl RunEffect {
+    fn new(run: &RunAnalysis, changed: &SummaryRow, compared: Option<Compared>, metric: Metric) -> Self {
+        let summary = &run.results.summary;
+        let Some(compared) = compared else {
+            let estimate = changed.estimate(metric);
+            let logarithm =
+                estimate.and_then(|value| Contrast::new(&[value.into()], Against::Nothing, Scale::Logarithm));
+            return Self { estimate, logarithm, added: None };
+        };
+        let references = Vec::from_iter(summary.get(&changed.kind, Phase::Before));
+        let repeats = Repeats(vec![Comparison { run, group: &summary.group, compared, changed, references }]);
+        let [logarithm, added] = [Scale::Logarithm, Scale::Linear].map(|scale| repeats.contrast(metric, scale));
+        Self { estimate: repeats.estimate(metric), logarithm, added }
+    }
 }
 
 table_row! {
@@ -108,10 +119,15 @@ table_row! {
         verdict: Verdict, "text",
             "whether A and B match: agree, differ (beyond both --margin and normal variation) or cannot tell";
         because: Option<String>, "text",
-            "reason for the verdict, if the difference is within normal variation, an effect is a lower bound, or a \
-             run's operations all failed";
+            "reason for the verdict, if the interval does not explain it";
         effect_a_is_at_least: bool, "yes/no", "whether effect_a is a lower bound; ratio and difference are then null";
         effect_b_is_at_least: bool, "yes/no", "the same for effect_b";
+        experiment_a: Option<String>, "text", "label_a, followed by what differs if set A has several such experiments";
+        experiment_b: Option<String>, "text", "the same for label_b";
+    }
+    unprinted {
+        /// Whether it covers all requests of either side. Only such rows count for the overall verdict.
+        is_total: bool,
     }
 }
 
@@ -130,52 +146,29 @@ pub(crate) const COLUMNS_OF_RUNS: &[Documented] = documented! {
     "verdict", "text", "whether the two runs match: agree, differ or cannot tell";
     "effect_a_is_at_least", "yes/no", "whether effect_a is a lower bound; ratio is then null";
     "effect_b_is_at_least", "yes/no", "the same for effect_b";
+    "because", "text", "reason for the verdict, if the interval does not explain it";
 };
 
 impl CompareRow {
+    /// Names the compared experiments; empty for two runs.
+    pub fn name(&self) -> String {
+        let [a, b] = [&self.experiment_a, &self.experiment_b].map(|name| name.as_deref().unwrap_or_default());
+        if a == b { a.to_owned() } else { format!("{a} and {b}") }
+    }
+
     /// Whether the metric is a share, which is compared by difference.
     pub fn is_share(&self) -> bool {
         self.metric == Metric::NotOkShare
     }
-
-    /// Withdraws what is unknown if the effect in A or in B is a lower bound. Such an effect never agrees with another,
-    /// and differs only from an exact one below it.
-    fn with_bounds(mut self, [is_bound_a, is_bound_b]: [bool; 2]) -> Self {
-        let because = match (is_bound_a, is_bound_b) {
-            (false, false) => return self,
-            (true, false) => "A is a lower bound",
-            (false, true) => "B is a lower bound",
-            (true, true) => "both are lower bounds",
-        };
-        let is_lower_side_bound = if self.effect_a < self.effect_b { is_bound_a } else { is_bound_b };
-        if is_lower_side_bound || self.verdict == Verdict::Agree {
-            self.verdict = Verdict::CannotTell;
-        }
-        Self {
-            effect_a_is_at_least: is_bound_a,
-            effect_b_is_at_least: is_bound_b,
-            effect_a_high: self.effect_a_high.filter(|_| !is_bound_a),
-            effect_b_high: self.effect_b_high.filter(|_| !is_bound_b),
-            difference: None,
-            difference_low: self.difference_low.filter(|_| !is_bound_a),
-            difference_high: self.difference_high.filter(|_| !is_bound_b),
-            ratio: None,
-            ratio_low: self.ratio_low.filter(|_| !is_bound_a),
-            ratio_high: self.ratio_high.filter(|_| !is_bound_b),
-            because: Some(because.to_owned()),
-            ..self
-        }
-    }
 }
 
 /// Compares two runs, one row for each kind, phase and metric that both have. Intervals are *within the two runs*: they do
-/// not cover the variation between repeats. The margin is `margin` or `noise(kind, is_between_runs, metric)`, whichever is
-/// larger.
+/// not cover the variation between repeats. The margin is `margin` or `noise`, whichever is larger.
 pub fn compare_runs(
     a: &RunAnalysis,
     b: &RunAnalysis,
     margin: f64,
-    noise: impl Fn(&str, bool, Metric) -> Option<f64>,
+    noise: impl Fn(Ratio<'_>) -> Option<f64>,
 ) -> Vec<CompareRow> {
     let have_before = [a, b].iter().all(|run| run.info.phases.parts().contains(&Phase::Before));
     let mut rows = Vec::new();
@@ -190,11 +183,13 @@ pub fn compare_runs(
         };
         let Some(row_b) = b.results.summary.get(kind, *phase) else { continue };
         for metric in METRICS {
-            let (effect_a, log_a) = effect(a, row_a, compared, metric).unzip();
-            let (effect_b, log_b) = effect(b, row_b, compared, metric).unzip();
-            let logs = log_a.flatten().zip(log_b.flatten()).and_then(|(a, b)| b.minus(&a).interval());
+            let effects = [(a, row_a), (b, row_b)].map(|(run, row)| RunEffect::new(run, row, compared, metric));
+            let [effect_a, effect_b] = effects.each_ref().map(|effect| effect.estimate);
+            let [log_a, log_b] = effects.each_ref().map(|effect| effect.logarithm.as_ref());
+            let logs = log_a.zip(log_b).and_then(|(a, b)| b.minus(a).interval());
             let interval = logs.map(|(low, high)| (low.exp(), high.exp()));
-            let margin = noise(kind, compared.is_none(), metric).map_or(margin, |noise| noise.max(margin));
+            let to = if compared.is_some() { RatioTo::Before } else { RatioTo::Baselines };
+            let margin = noise(Ratio { metric, to, kind, group: "" }).map_or(margin, |noise| noise.max(margin));
             let row = CompareRow {
                 a: a.name().to_owned(),
                 b: b.name().to_owned(),
@@ -209,10 +204,13 @@ pub fn compare_runs(
                 interval: interval.map(|_| IntervalKind::WithinRun),
                 margin,
                 verdict: Verdict::of_ratio(interval, margin),
+                is_total: kind == a.main_kind() || kind == b.main_kind(),
                 ..CompareRow::default()
             };
             rows.push(
-                row.with_bounds([effect_a, effect_b].map(|effect| effect.is_some_and(|effect| effect.is_lower_bound))),
+                row.with_added_times(effects.each_ref().map(|effect| effect.added.as_ref()))
+                    .with_chance([a, b].map(|run| &run.factors.condition.faults[..]))
+                    .with_bounds([effect_a, effect_b].map(|effect| effect.is_some_and(|effect| effect.is_lower_bound))),
             );
         }
     }
@@ -224,14 +222,9 @@ pub fn frame_of_runs(rows: &[CompareRow]) -> PolarsResult<DataFrame> {
     CompareRow::frame(rows)?.select(COLUMNS_OF_RUNS.iter().map(|column| column.name))
 }
 
-/// Returns the rows that count for the overall verdict: those of the main kind of operation, for each label where there
-/// are several.
+/// Returns the rows that count for the overall verdict.
 pub fn main_rows(compared: &[CompareRow]) -> Vec<&CompareRow> {
-    let is_main = |row: &&CompareRow| {
-        let own = compared.iter().filter(|other| other.label_a == row.label_a);
-        row.kind == main_kind_of(own.map(|row| row.kind.as_str()))
-    };
-    compared.iter().filter(is_main).collect()
+    compared.iter().filter(|row| row.is_total).collect()
 }
 
 #[cfg(test)]

@@ -1,11 +1,12 @@
 //! Pairs each phase of a run with its reference, and pools these pairs over repeats.
 
+use findings::design::RatioTo;
 use findings::{Against, Contrast, Estimate, Scale};
 use run_folder::phases::Phase;
 use stats::intervals::{Bounded, mean};
 
 use crate::load::reading_order;
-use crate::model::{Analysis, RunAnalysis};
+use crate::model::{Analysis, Ratio, RunAnalysis};
 use crate::tables::groups::place_of_kind;
 use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::summary::{Group, SummaryRow};
@@ -109,6 +110,17 @@ impl<'a> Comparison<'a> {
         &self.changed.kind
     }
 
+    /// Whether it covers all requests of its run or group.
+    pub(super) fn is_total(&self) -> bool {
+        self.kind() == self.run.main_kind()
+    }
+
+    /// Returns the normal variation of its ratio.
+    pub(super) fn noise(&self, analysis: &Analysis, metric: Metric) -> Option<f64> {
+        let to = if self.compared == Compared::DuringBaseline { RatioTo::Baselines } else { RatioTo::Before };
+        analysis.noise(self.run, Ratio { metric, to, kind: self.kind(), group: &self.group.baseline })
+    }
+
     /// Whether a baseline is compared with the others, which only shows the noise.
     pub(super) fn is_among_baselines(&self) -> bool {
         self.changed.phase == Phase::All
@@ -155,6 +167,12 @@ impl<'a> Comparison<'a> {
         }
         self.references_for(metric).iter().filter_map(|row| row.estimate(metric)).map(Bounded::from).collect()
     }
+}
+
+/// Whether a ratio is no further from 1 than `noise`; unknown for a lower bound that is not above it.
+pub(super) fn is_within(ratio: Option<Estimate>, noise: Option<f64>) -> Option<bool> {
+    let (ratio, noise) = ratio.zip(noise)?;
+    (!ratio.is_lower_bound || ratio.value > noise).then(|| ratio.value.ln().abs() <= noise.ln())
 }
 
 /// The same comparison in each repeat.

@@ -14,7 +14,8 @@
 //!   measured, but does not predict the next run. Such an interval never makes an effect significant.
 //!
 //! A sweep involves many tests, and one in twenty would be significant by chance. The p values are therefore corrected
-//! with Holm's method, separately for each sweep and metric, over the experiments' main kind of operation. A single
+//! with Holm's method, separately for each sweep and metric, over the selected experiments. Runs outside of sweeps
+//! are corrected together if they share a workload and cluster. Only the total of all operations is tested. A single
 //! correction over all metrics would be too strict: the metrics describe the same operations, and with six hundred
 //! tests, three repeats (two degrees of freedom) could not reach significance.
 //!
@@ -25,12 +26,14 @@
 //! same applies to changes of up to 1 %, and to throughput changes that depend on exactly where a phase ends: two
 //! operations per run, and those that a constant delay moves past its end.
 
-mod notes;
 mod rows;
+mod warnings;
 
 pub use super::comparison::{Bounds, Compared, IntervalKind};
-pub use notes::notes;
-pub use rows::{DeltaRow, Effect, by_label, by_repeats, by_run, frame_by_label, frame_by_run, group_count};
+pub use rows::{
+    DeltaRow, Effect, by_label, by_repeats, by_run, describe_correction, frame_by_label, frame_by_run, group_count,
+};
+pub use warnings::warnings;
 
 use crate::tables::metric::Metric::{self, Latency};
 use crate::tables::metric::Statistic::{Mean, P50, P90, P95, P99, P99_9};

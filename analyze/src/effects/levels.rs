@@ -5,11 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use polars::prelude::*;
 use run_folder::phases::Phase;
 
-use crate::load::Factors;
 use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::tables::factors::ExperimentColumns;
 use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::summary::SummaryRow;
 use crate::tables::table_row::table_row;
@@ -26,6 +25,11 @@ table_row! {
         time: &'static str, "text", "latency type: response, service or response_due, as in the summary";
         quantile: &'static str, "text", "p50, p90, p99 or p99_9";
         value_ms: Option<f64>, "ms", "latency at the quantile; null if the phase has too few operations";
+        experiment: ExperimentColumns;
+    }
+    unprinted {
+        /// Whether it covers all requests of a selected run.
+        is_drawn: bool,
     }
 }
 
@@ -44,16 +48,19 @@ table_row! {
         low_ms: Option<f64>, "ms", "lower 95 % confidence limit of the latency; null with fewer than two runs";
         high_ms: Option<f64>, "ms", "upper 95 % confidence limit of the latency";
         is_at_least: bool, "yes/no", "whether the quantile falls among unacknowledged operations in some run";
+        experiment: ExperimentColumns;
+    }
+    unprinted {
+        /// Whether it covers all requests of its runs.
+        is_total: bool,
     }
 }
 
-/// The repeats of one condition (see [`Factors`]).
+/// The repeats of one experiment.
 #[derive(Debug)]
 pub struct LabelLevels<'a> {
-    /// Their factors.
-    pub factors: &'a Factors,
-    /// The manifest of the first run.
-    pub manifest: &'a run_folder::Manifest,
+    /// The first of them.
+    pub first: &'a RunAnalysis,
     /// Number of runs.
     pub runs: usize,
     /// Their levels.
@@ -102,26 +109,23 @@ pub fn by_run(analysis: &Analysis) -> Vec<RunLevelRow> {
                 time,
                 quantile,
                 value_ms: supported_value(row, metric),
+                experiment: (&run.experiment).into(),
+                is_drawn: run.is_selected && row.kind == run.main_kind(),
             }));
         }
     }
     rows
 }
 
-/// Returns the levels of each condition. If its fault lasts the whole run, its baselines take the place of `before`.
-pub fn by_label(analysis: &Analysis) -> PolarsResult<Vec<LabelLevels<'_>>> {
-    let repeats = analysis.repeats(Pooling::Label)?;
-    let labels = repeats.chunk_by(|a, b| a[0].factors.condition == b[0].factors.condition).map(|groups| {
+/// Returns the levels of each experiment. If its fault lasts the whole run, its baselines take the place of `before`.
+pub fn by_label(analysis: &Analysis) -> Vec<LabelLevels<'_>> {
+    let repeats = analysis.repeats(Pooling::Repeats);
+    let labels = repeats.chunk_by(|a, b| a[0].experiment == b[0].experiment).map(|groups| {
         let mut rows: Vec<LevelRow> = groups.iter().flat_map(|runs| pool(analysis, runs)).collect();
         rows.sort_by(|a, b| a.kind.cmp(&b.kind));
-        LabelLevels {
-            factors: &groups[0][0].factors,
-            manifest: &groups[0][0].listed.manifest,
-            runs: groups.iter().map(Vec::len).sum(),
-            rows,
-        }
+        LabelLevels { first: groups[0][0], runs: groups.iter().map(Vec::len).sum(), rows }
     });
-    Ok(labels.collect())
+    labels.collect()
 }
 
 fn pool(analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<LevelRow> {
@@ -152,6 +156,8 @@ fn pool(analysis: &Analysis, runs: &[&RunAnalysis]) -> Vec<LevelRow> {
                 low_ms,
                 high_ms,
                 is_at_least,
+                experiment: (&runs[0].experiment).into(),
+                is_total: kind == runs[0].main_kind(),
             });
         }
     }

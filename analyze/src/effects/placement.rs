@@ -10,6 +10,7 @@
 
 mod rows;
 
+use findings::design::{Condition, describe_differences, group};
 use findings::{Contrast, Scale};
 use polars::prelude::*;
 use run_folder::manifest::Role;
@@ -17,8 +18,8 @@ use run_folder::spec::{Attachment, ClientPlace, FaultSpec, Target};
 
 use super::comparison::{Compared, Comparison, IntervalKind, Repeats, comparisons};
 use crate::load::{Listed, reading_order};
-use crate::model::Analysis;
-use crate::tables::group_by::{group_items, join_items, keys};
+use crate::model::{Analysis, RunAnalysis};
+use crate::tables::group_by::{group_items, keys};
 use crate::tables::metric::{Metric, Statistic, Time};
 use crate::tables::table_row::named_enum;
 
@@ -118,15 +119,17 @@ impl Placement {
 }
 
 /// Says which runs with a fault cannot be placed, and why.
-pub fn notes(analysis: &Analysis) -> impl Iterator<Item = String> {
+pub fn warnings(analysis: &Analysis) -> impl Iterator<Item = String> {
     analysis.listed().filter_map(|run| Some(format!("skipped {}: {}", run.run, Placement::of(run).err()?)))
 }
 
 /// The repeats of a placement.
 struct Group<'a> {
     placement: Placement,
-    /// The cohort without the members that clients use: groups with the same setting can be compared.
-    setting: String,
+    /// The condition without what a row shows itself: the fault's target and traffic, and the members that clients use.
+    setting: Condition,
+    /// How the setting differs from others with the same sweep and fault.
+    differences: Vec<String>,
     repeats: Repeats<'a>,
     /// The logarithms of the ratios, in the order of [`METRICS`]; `None` if a run has no ratio, or a ratio of 0.
     logs: [Option<Contrast>; METRICS.len()],
@@ -147,27 +150,38 @@ impl Group<'_> {
         self.logs.iter().flatten().filter_map(IntervalKind::from_contrast).min()
     }
 
+    fn shares_heading(&self, other: &Group<'_>) -> bool {
+        let [a, b] = [self.repeats.first(), other.repeats.first()]
+            .map(|row| (&row.run.factors.sweep, &row.run.factors.fault, row.compared));
+        a == b && self.placement.client_at == other.placement.client_at
+    }
+
     /// Whether its clients use these members, and the leader did not change.
     fn is_steady_at(&self, clients: Clients) -> bool {
         self.placement.clients == clients && self.repeats.leader_changes() == 0
     }
 }
 
-/// Returns for each group the groups that differ only in that their clients use healthy members. They are in order of
-/// preference: clients at a follower before those at the leader, which is faster anyway.
-fn healthy_groups<'a, 'b>(groups: &'a [Group<'b>]) -> PolarsResult<Vec<Vec<&'a Group<'b>>>> {
-    let healthy: Vec<&Group<'_>> = groups.iter().filter(|group| group.is_steady_at(Clients::Healthy)).collect();
-    join_items(&setting_keys(&Vec::from_iter(groups))?, &healthy, &setting_keys(&healthy)?)
+/// Returns the group that differs only in that its clients use healthy members. Clients at a follower are preferred to
+/// those at the leader, which is faster anyway.
+fn healthy_group<'a, 'b>(group: &Group<'_>, groups: &'a [Group<'b>]) -> Option<&'a Group<'b>> {
+    groups.iter().find(|other| {
+        other.is_steady_at(Clients::Healthy)
+            && other.shares_heading(group)
+            && other.placement.fault == group.placement.fault
+            && other.setting == group.setting
+            && other.repeats.first().kind() == group.repeats.first().kind()
+    })
 }
 
-fn setting_keys(groups: &[&Group<'_>]) -> PolarsResult<DataFrame> {
-    keys!(groups, |group| {
-        "setting" => group.setting.as_str(),
-        "fault" => format!("{:?}", group.placement.fault),
-        "client_at" => format!("{:?}", group.placement.client_at),
-        "kind" => group.repeats.first().kind(),
-        "compared" => group.repeats.first().compared.as_str(),
-    })
+fn setting(run: &RunAnalysis) -> Condition {
+    let mut setting = Condition::clone(&run.factors.condition);
+    setting.setup.workload.attachment = Attachment::RoundRobin;
+    for fault in &mut setting.faults {
+        let FaultSpec { target, scope, peer, direction, .. } = FaultSpec::new(fault.effect, Target::Leader);
+        *fault = FaultSpec { target, scope, peer, direction, ..fault.clone() };
+    }
+    setting
 }
 
 /// Groups the runs that have a placement, in reading order.
@@ -179,7 +193,7 @@ fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
         placed.extend(during.map(|row| (row, placement.clone())));
     }
     let keys = keys!(&placed, |(row, placement)| {
-        "cohort" => row.run.factors.cohort.as_str(),
+        "cohort" => analysis.design().cohort(row.run.id),
         "placement" => format!("{placement:?}"),
         "role" => row.run.factors.role.as_str(),
         "kind" => row.kind(),
@@ -191,12 +205,7 @@ fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
         let placement = runs[0].1.clone();
         let repeats = Repeats::new(runs.into_iter().map(|(row, _)| row).collect());
         let logs = METRICS.map(|metric| repeats.contrast(metric, Scale::Logarithm));
-        groups.push(Group {
-            placement,
-            setting: repeats.first().run.factors.cohort_anywhere_attached(),
-            repeats,
-            logs,
-        });
+        groups.push(Group { placement, setting: setting(repeats.first().run), differences: Vec::new(), repeats, logs });
     }
     groups.sort_by(|a, b| {
         let [a, b] = [a, b].map(|Group { placement, setting, repeats, .. }| {
@@ -205,10 +214,20 @@ fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
             (
                 sweep,
                 placement.fault.effect.to_string(),
-                (compared.as_str(), setting, placement.place(), run.has_leader_change()),
+                compared.as_str(),
+                setting,
+                (placement.place(), run.has_leader_change()),
             )
         });
-        a.0.cmp(&b.0).then_with(|| reading_order(&a.1, &b.1)).then_with(|| a.2.cmp(&b.2))
+        a.0.cmp(&b.0)
+            .then_with(|| reading_order(&a.1, &b.1))
+            .then(a.2.cmp(b.2))
+            .then_with(|| a.3.order(b.3))
+            .then(a.4.cmp(&b.4))
     });
+    for rivals in group(&mut groups, |a, b| a.shares_heading(b)) {
+        let differences = describe_differences(rivals.iter().map(|rival| &rival.setting));
+        rivals.into_iter().zip(differences).for_each(|(rival, differences)| rival.differences = differences);
+    }
     Ok(groups)
 }

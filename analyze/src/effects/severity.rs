@@ -20,7 +20,6 @@ use run_folder::spec::{Direction, FaultSpec, Scope, SeverityScale};
 
 use super::comparison::{Comparison, Repeats, comparisons};
 use super::delta::{Compared, METRICS};
-use super::noise::Noise;
 use crate::load::Listed;
 use crate::model::Analysis;
 use crate::tables::group_by::{group_items, keys};
@@ -210,13 +209,14 @@ fn curves(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Curve>> {
             runs.push(OnCurve { index: runs.len(), aim: aim.clone(), value, comparison });
         }
     }
-    let noise = Noise::new(analysis);
-    let mut curves = Vec::new();
-    for mut runs in group_by_curve(&runs)? {
+    let mut curves: Vec<Curve> = Vec::new();
+    for mut runs in group_by_curve(&runs, analysis)? {
         let OnCurve { aim, comparison, .. } = runs[0];
         runs.sort_by(|a, b| a.by_severity(b));
         for metric in self::metrics().filter(|metric| metrics.contains(metric)) {
-            let name = CurveName {
+            let mut name = CurveName {
+                title: comparison.run.family_name.clone(),
+                is_total: comparison.is_total(),
                 sweep: comparison.run.factors.sweep.clone(),
                 family: comparison.run.factors.family.clone(),
                 target: aim.target.clone(),
@@ -226,17 +226,20 @@ fn curves(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Curve>> {
                 metric,
                 fault_unit: SeverityScale::of_kind(aim.fault_kind).map_or("", |scale| scale.unit),
             };
+            if curves.iter().any(|curve| curve.name == name) {
+                name.title = comparison.run.experiment.within_sweep();
+            }
             let repeats = runs.chunk_by(|a, b| a.by_severity(b).is_eq());
-            curves.push(Curve { name, points: repeats.map(|runs| point(runs, metric, &noise)).collect() });
+            curves.push(Curve { name, points: repeats.map(|runs| point(runs, metric, analysis)).collect() });
         }
     }
     Ok(curves)
 }
 
 /// Groups the runs whose labels or whose faults differ only in the value, in the order of their first rows.
-fn group_by_curve<'a, 'b>(runs: &'a [OnCurve<'b>]) -> PolarsResult<Vec<Vec<&'a OnCurve<'b>>>> {
+fn group_by_curve<'a, 'b>(runs: &'a [OnCurve<'b>], analysis: &Analysis) -> PolarsResult<Vec<Vec<&'a OnCurve<'b>>>> {
     let keys = keys!(runs, |OnCurve { aim, comparison, .. }| {
-        "cohort" => comparison.run.factors.cohort.as_str(),
+        "cohort" => analysis.design().cohort(comparison.run.id),
         "target" => aim.target.as_str(),
         "fault_kind" => aim.fault_kind,
         "kind" => comparison.kind(),
@@ -247,17 +250,20 @@ fn group_by_curve<'a, 'b>(runs: &'a [OnCurve<'b>]) -> PolarsResult<Vec<Vec<&'a O
         // "Same family or same faults" is not transitive, so it cannot be a key.
         while let Some(&first) = rest.first() {
             let family = &first.comparison.run.factors.family;
-            let curve = rest.extract_if(.., |run| {
-                run.comparison.run.factors.family == *family || run.aim.faults == first.aim.faults
-            });
-            curves.push(curve.collect());
+            let mut curve = Vec::from_iter(rest.extract_if(.., |run| run.aim.faults == first.aim.faults));
+            // The family's other faults may add strengths, but a point never pools different faults.
+            for run in std::mem::take(&mut rest) {
+                let is_free = curve.iter().all(|other| other.value != run.value || other.aim.faults == run.aim.faults);
+                if is_free && run.comparison.run.factors.family == *family { curve.push(run) } else { rest.push(run) }
+            }
+            curves.push(curve);
         }
     }
     curves.sort_by_key(|runs| runs[0].index);
     Ok(curves)
 }
 
-fn point<'a>(runs: &[&OnCurve<'a>], metric: Metric, noise: &Noise<'a>) -> Point {
+fn point(runs: &[&OnCurve<'_>], metric: Metric, analysis: &Analysis) -> Point {
     let repeats = Repeats::new(runs.iter().map(|run| run.comparison.clone()).collect());
     let contrast = repeats.contrast(metric, Scale::Logarithm);
     Point {
@@ -268,6 +274,6 @@ fn point<'a>(runs: &[&OnCurve<'a>], metric: Metric, noise: &Noise<'a>) -> Point 
         loss: if metric == Metric::Throughput { contrast.map(Contrast::negate) } else { contrast },
         is_bound: repeats.is_lower_bound(metric),
         lost: repeats.0.iter().filter(|run| run.is_lost(metric)).count(),
-        noise: noise.floor(repeats.first(), metric),
+        noise: repeats.first().noise(analysis, metric),
     }
 }

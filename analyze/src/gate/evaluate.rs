@@ -22,10 +22,11 @@ use super::rule::{HealthMetric, Limit, Of, Op, Reference, Rule, Source, Unit};
 use crate::effects::delta::IntervalKind;
 use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use crate::numbers::number;
+use crate::tables::factors::ExperimentColumns;
 use crate::tables::table_row::{enum_cells, table_row};
 
 const NO_BASELINE: &str = "no baseline: record a run without a fault, with the same workload and cluster, in the same sweep (or the same \
-     folder if there is no sweep); runs with a leader change are not used";
+     folder if there is no sweep); runs with an election are not used";
 
 /// A value, or the reason why there is none.
 type Reading<T> = Result<T, String>;
@@ -96,6 +97,7 @@ table_row! {
             "load of other programs that may have distorted the runs or their baselines; it never changes the verdict";
         held_back: Option<String>, "text",
             "how the recorder's limit on requests in flight delayed requests, if it did; it never changes the verdict";
+        experiment: ExperimentColumns;
     }
 }
 
@@ -113,7 +115,7 @@ impl Rule {
 
 /// Returns what the rules need of the model.
 pub(crate) fn needs(rules: &[Rule]) -> Needs {
-    let mut needs = Needs::new(&[Need::MissingRuns, Need::Summary, Need::HeldBack]);
+    let mut needs = Needs::new(&[Need::MissingRuns, Need::Summary]);
     for rule in rules {
         let by_source = match rule.condition.quantity.source {
             Source::Summary(_) if matches!(rule.condition.limit, Limit::Relative { .. }) => Need::Intervals,
@@ -137,9 +139,9 @@ pub(crate) fn needs(rules: &[Rule]) -> Needs {
 }
 
 /// Applies every rule to the selected runs. A missing run gets "cannot tell", because it may be the one that fails.
-pub(crate) fn judge(rules: &[Rule], analysis: &Analysis) -> crate::Result<Vec<GateRow>> {
-    let by_run = analysis.repeats(Pooling::Run)?;
-    let by_label = analysis.repeats(Pooling::Label)?;
+pub(crate) fn judge(rules: &[Rule], analysis: &Analysis) -> Vec<GateRow> {
+    let by_run = analysis.repeats(Pooling::Run);
+    let by_label = analysis.repeats(Pooling::Repeats);
     let mut rows = Vec::new();
     for rule in rules {
         let earlier = rows.len();
@@ -156,6 +158,7 @@ pub(crate) fn judge(rules: &[Rule], analysis: &Analysis) -> crate::Result<Vec<Ga
                 run: run.name.clone(),
                 label: run.label.clone(),
                 runs: 1,
+                experiment: ExperimentColumns { sweep: run.sweep.clone(), ..ExperimentColumns::default() },
                 ..nothing(rule, run.reason.clone())
             });
         }
@@ -163,7 +166,7 @@ pub(crate) fn judge(rules: &[Rule], analysis: &Analysis) -> crate::Result<Vec<Ga
             rows.push(nothing(rule, no_run(rule, analysis)));
         }
     }
-    Ok(rows)
+    rows
 }
 
 /// Returns the row of a rule that could not be applied.
@@ -199,6 +202,7 @@ pub(crate) fn nothing(rule: &Rule, why: String) -> GateRow {
         why: Some(why),
         interference: None,
         held_back: None,
+        experiment: ExperimentColumns::default(),
     }
 }
 
@@ -230,10 +234,11 @@ fn judge_group(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Gate
     let blank = GateRow {
         run: (rule.of == Of::Run).then(|| group[0].name().to_owned()),
         label: Some(group[0].factors.label.clone()),
+        experiment: (&group[0].experiment).into(),
         runs: group.len() as u64,
         leader_changes: group.iter().map(|run| run.leader_changes.len() as u64).sum(),
         interference: describe_runs(&Vec::from_iter(used.iter().map(|run| &run.listed.manifest)), "run"),
-        held_back: HeldBack::sum(used.iter().filter_map(|run| *run.results.held_back)).map(|held| held.to_string()),
+        held_back: HeldBack::sum(used.iter().filter_map(|run| run.listed.held_back)).map(|held| held.to_string()),
         ..nothing(rule, String::new())
     };
     let judged = match rule.condition.quantity.source {

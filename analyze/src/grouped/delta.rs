@@ -16,7 +16,7 @@ use crate::tables::{ALL_KINDS, KindDetail, group_by};
 const MEMBER_ROLE: &str = "member_role";
 
 /// Factors that are columns of the table, and never differ within one of its rows.
-const OWN_FACTORS: [&str; 7] = ["run", "label", "family", "sweep", "fault", "fault_value", "etcd"];
+const OWN_FACTORS: [&str; 8] = ["run", "label", "experiment", "family", "sweep", "fault", "fault_value", "etcd"];
 
 /// Whether the table of whole runs is the table of this grouping.
 pub fn is_default(grouping: &Grouping) -> bool {

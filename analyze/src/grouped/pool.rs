@@ -1,5 +1,6 @@
 //! Pools the runs whose operations are grouped together, and reads these operations.
 
+use findings::design::group;
 use polars::prelude::*;
 
 use super::{Grouping, Key, OperationKey};
@@ -38,12 +39,18 @@ impl Grouping {
         factors
     }
 
-    /// Adds the key `app` where pools could mix runs with different applications, or with and without one.
-    pub fn with_apps_apart(&self, runs: &[Run]) -> Self {
+    /// Adds the keys without which a pool would mix different applications, or a label different experiments.
+    pub fn with_experiments_apart(&self, runs: &[Run]) -> Self {
+        let labels = group(runs.iter().map(|run| &run.experiment), |a, b| a.label == b.label);
+        let is_by_label = self.has("label") || self.has("experiment");
+        let needed = [
+            ("app", runs.iter().any(|run| run.app_name() != runs[0].app_name())),
+            ("experiment", is_by_label && labels.iter().flatten().any(|name| name.within_sweep() != name.label)),
+            ("sweep", is_by_label && labels.iter().any(|names| names.iter().any(|name| name.sweep != names[0].sweep))),
+        ];
+        let needed = needed.into_iter().filter(|(_, is_needed)| *is_needed && self.pools_runs());
         let mut grouping = self.clone();
-        if self.pools_runs() && runs.windows(2).any(|pair| pair[0].app_name() != pair[1].app_name()) {
-            grouping.by.extend(Factor::find("app").map(Key::Factor));
-        }
+        grouping.by.extend(needed.filter_map(|(name, _)| Factor::find(name)).map(Key::Factor));
         grouping
     }
 

@@ -27,7 +27,7 @@ pub(crate) struct Source {
 
 impl Source {
     /// Finds the recordings in a folder itself.
-    pub(super) fn of(dir: &Path) -> io::Result<Vec<Self>> {
+    pub(crate) fn of(dir: &Path) -> io::Result<Vec<Self>> {
         let mut names = Vec::new();
         for entry in dir.read_dir()? {
             let entry = entry?;
@@ -73,7 +73,7 @@ impl Source {
     }
 
     /// Returns the checksum of all files together.
-    pub(super) fn sha256(&self) -> Result<String> {
+    pub(crate) fn sha256(&self) -> Result<String> {
         let mut all = Sha256::new();
         for (known, name) in &self.files {
             let path = self.dir.join(name);

@@ -1,10 +1,20 @@
 //! A run's manifest and faults.
 
+use findings::HeldBack;
 use run_folder::{FaultEvent, Manifest};
 
 /// Optional columns of `faults` that the list shows, or that decide on the window of the fault.
-pub(super) const FAULT_COLUMNS_NEEDED: [&str; 8] =
-    ["number", "delay_us", "loss_percent", "peer", "asked_clear_ns", "applied_ns", "cleared_ns", "confirmed"];
+pub(super) const FAULT_COLUMNS_NEEDED: [&str; 9] = [
+    "number",
+    "delay_us",
+    "loss_percent",
+    "peer",
+    "asked_clear_ns",
+    "applied_ns",
+    "cleared_ns",
+    "confirmed",
+    "evidence",
+];
 
 /// A run in the list.
 #[derive(Debug, Clone, PartialEq)]
@@ -17,6 +27,8 @@ pub struct Listed {
     pub manifest: Manifest,
     /// The faults; empty when the run has none or they cannot be read yet.
     pub faults: Vec<FaultEvent>,
+    /// The requests that the limit on requests in flight delayed. `analyze list` does not read them.
+    pub held_back: Option<HeldBack>,
 }
 
 impl Listed {

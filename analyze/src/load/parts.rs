@@ -3,10 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use findings::design::group;
 use run_folder::manifest::{Role, SweepPlace};
-use run_folder::{Manifest, Part, RunFolder, Status, SweepManifest};
+use run_folder::{Manifest, Part, Status, SweepManifest};
 
-use super::each;
+use super::Entry;
 use crate::load::Listed;
 
 /// A repeat of a part: its sweep, its part and its number. Runs that measure the capacity belong to none.
@@ -44,46 +45,30 @@ fn choose<'a>(runs: impl Iterator<Item = (String, &'a Manifest)>) -> BTreeMap<Re
     made.into_iter().filter_map(|(repeat, machines)| Some((repeat, most(machines)?))).collect()
 }
 
-/// The runs of parts that were made more than once, as by a part that was started on two machines.
-#[derive(Default)]
-pub(super) struct Made {
-    /// The runs that count, among all of the results folder: a pattern may select others. Read for the first part.
-    chosen: Option<BTreeMap<Repeat, OfMachine>>,
-    /// How many runs are left out, by part.
-    second: BTreeMap<(String, Part), usize>,
+/// Marks the runs of parts that were recorded more than once, as by a part that was started on two machines.
+pub(super) fn mark_superseded(entries: &mut [Entry]) {
+    let chosen = choose(entries.iter().filter_map(|entry| Some((entry.folder.name(), entry.manifest.as_deref()?))));
+    for entry in entries {
+        let Some(Manifest { sweep: Some(place), host, .. }) = entry.manifest.as_deref() else { continue };
+        let Some(machine) = repeat(place).and_then(|repeat| chosen.get(&repeat)) else { continue };
+        entry.is_superseded =
+            machine.runs.get(&place.number).map_or(host.id != machine.host, |name| *name != entry.folder.name());
+    }
 }
 
-impl Made {
-    /// Whether other runs count instead of this one.
-    pub(super) fn is_second(&mut self, folder: &RunFolder, place: &SweepPlace) -> bool {
-        let Some(repeat) = repeat(place) else { return false };
-        let chosen = self.chosen.get_or_insert_with(|| {
-            let folders = folder.dir().parent().and_then(|results| RunFolder::list(results).ok()).unwrap_or_default();
-            let manifests = each(&folders, |folder| Ok(folder.manifest()?));
-            let read = folders.iter().zip(&manifests);
-            choose(read.filter_map(|(folder, manifest)| Some((folder.name(), manifest.as_ref().ok()?))))
-        });
-        let is_second = chosen.get(&repeat).is_some_and(|machine| match machine.runs.get(&place.number) {
-            Some(name) => *name != folder.name(),
-            // A failed run, or one of another machine.
-            None => folder.manifest().is_ok_and(|manifest| manifest.host.id != machine.host),
-        });
-        if is_second {
-            *self.second.entry((repeat.0, repeat.1)).or_default() += 1;
-        }
-        is_second
-    }
-
-    pub(super) fn notes(&self) -> impl Iterator<Item = String> {
-        self.second.iter().map(|((sweep, part), count)| {
-            let runs = if *count == 1 { "1 run is".to_owned() } else { format!("{count} runs are") };
-            format!("part {part} of sweep {sweep} was recorded twice: {runs} left out to avoid double counting")
-        })
-    }
+/// Says how many runs of each part are superseded.
+pub(super) fn describe_superseded(entries: &[Entry]) -> impl Iterator<Item = String> {
+    let superseded = entries.iter().filter(|entry| entry.is_superseded);
+    let repeats = superseded.filter_map(|entry| repeat(entry.manifest.as_ref()?.sweep.as_ref()?));
+    group(repeats.map(|(sweep, part, _)| (sweep, part)), PartialEq::eq).into_iter().map(|runs| {
+        let (sweep, part) = &runs[0];
+        let runs = if runs.len() == 1 { "1 run is".to_owned() } else { format!("{} runs are", runs.len()) };
+        format!("part {part} of sweep {sweep} was recorded twice: {runs} left out to avoid double counting")
+    })
 }
 
 /// Says which parts of a sweep ran another etcd than the others, so that their runs are no repeats of each other.
-pub fn other_etcds<'a>(listed: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
+pub(super) fn other_etcds<'a>(listed: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
     // For each sweep and label, because a plan can ask for several versions.
     let mut etcds: BTreeMap<(&str, &str), BTreeMap<String, BTreeSet<Part>>> = BTreeMap::new();
     for run in listed.into_iter().filter(|run| run.manifest.status == Status::Finished) {
@@ -110,7 +95,7 @@ pub fn other_etcds<'a>(listed: impl IntoIterator<Item = &'a Listed>) -> Vec<Stri
 }
 
 /// Says which parts of sweeps lack runs, if all runs of a results folder are listed.
-pub fn missing(results: &Path, listed: &[Listed]) -> Vec<String> {
+pub fn incomplete_parts(results: &Path, listed: &[Listed]) -> Vec<String> {
     let in_parts = listed.iter().filter_map(|run| run.manifest.sweep.as_ref().filter(|place| place.part.is_some()));
     let ids: BTreeSet<&String> = in_parts.map(|place| &place.sweep).collect();
     let chosen = choose(listed.iter().map(|run| (run.run.clone(), &run.manifest)));
@@ -162,15 +147,13 @@ mod tests {
             let mut manifest = folder.manifest().unwrap();
             manifest.host.id = host.to_owned();
             manifest.write(&folder.manifest_json()).unwrap();
-            (folder, manifest)
+            Entry::read(folder.dir()).unwrap()
         };
-        let written: Vec<_> = (0..).zip(&made).map(write).collect();
-        let mut runs = Made::default();
-        let counts =
-            |(folder, manifest): &(RunFolder, Manifest)| !runs.is_second(folder, manifest.sweep.as_ref().unwrap());
-        assert_eq!(written.iter().map(counts).collect::<Vec<_>>(), made.map(|run| run.3));
+        let mut written: Vec<_> = (0..).zip(&made).map(write).collect();
+        mark_superseded(&mut written);
+        assert_eq!(written.iter().map(|entry| !entry.is_superseded).collect::<Vec<_>>(), made.map(|run| run.3));
         assert_eq!(
-            runs.notes().collect::<Vec<_>>(),
+            describe_superseded(&written).collect::<Vec<_>>(),
             ["part 1/1 of sweep s was recorded twice: 4 runs are left out to avoid double counting"]
         );
     }

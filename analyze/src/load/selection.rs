@@ -1,19 +1,15 @@
-//! Selects runs by label patterns and sweeps, and finds the runs that they are compared with.
+//! The options that select runs: a folder, label patterns and a sweep.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
 use clap::Args;
-use run_folder::manifest::Role;
 use run_folder::operation::Kind;
 use run_folder::shell::quoted;
-use run_folder::{RunFolder, Status};
 use wildmatch::WildMatch;
 
-use super::{CapacityRuns, Run, Terms, open};
-use crate::load::Factors;
-use crate::{Error, Message, Messages, OptionName, Result, bundle};
+use crate::{Error, Message};
 
 /// A glob over labels: `*` matches any text, `?` one character, everything else itself.
 #[derive(Debug, Clone, PartialEq)]
@@ -148,115 +144,6 @@ impl FromStr for SweepChoice {
     fn from_str(text: &str) -> std::result::Result<Self, Self::Err> {
         Ok(if text == "latest" { Self::Latest } else { Self::Id(text.to_owned()) })
     }
-}
-
-/// Finds the selected run folders, ordered by time, whatever their status. If there is none, the error has similar labels.
-pub fn find(selection: &Selection) -> Result<Vec<RunFolder>> {
-    let dir = &selection.dir;
-    if !dir.exists() {
-        return Err(Error::nothing(
-            OptionName::Dir
-                + format!(
-                    " {}: no such folder\n\
-                     hint: specify the folder that `recorder` wrote to, or a file created by `analyze bundle`",
-                    dir.display()
-                ),
-        ));
-    }
-    let results = bundle::results(dir)?;
-    let all = match RunFolder::open(&results) {
-        Ok(run) if run.manifest_json().exists() => vec![run],
-        _ => RunFolder::list(&results)?,
-    };
-    if all.is_empty() {
-        return Err(Error::nothing(
-            OptionName::Dir
-                + format!(
-                    " {}: no runs found\nhint: record one with `recorder slow-follower`, or specify another folder",
-                    dir.display()
-                ),
-        ));
-    }
-    for pattern in &selection.patterns {
-        if !all.iter().any(|run| pattern.matches(run.label().as_str())) {
-            return Err(no_match(
-                OptionName::Pattern.into(),
-                pattern,
-                all.iter().map(|run| run.label().as_str()).collect(),
-                dir,
-            ));
-        }
-    }
-    let is_wanted = |run: &RunFolder| {
-        (selection.names.is_empty() || selection.names.contains(&run.name()))
-            && selection.has_label(run.label().as_str())
-    };
-    let wanted = all.into_iter().filter(is_wanted).collect();
-    match &selection.sweep {
-        Some(sweep) => of_sweep(wanted, sweep, dir),
-        None => Ok(wanted),
-    }
-}
-
-/// Returns the runs of one sweep. Those with an unreadable manifest are kept, because they may belong to it, and are
-/// reported later.
-fn of_sweep(folders: Vec<RunFolder>, choice: &SweepChoice, dir: &Path) -> Result<Vec<RunFolder>> {
-    let sweep_of = |folder: &RunFolder| folder.manifest().map(|manifest| manifest.sweep.map(|place| place.sweep));
-    let sweeps: Vec<_> = folders.iter().map(sweep_of).collect();
-    let ids: BTreeSet<&String> = sweeps.iter().flatten().flatten().collect();
-    // Runs are in order of time, so the sweep whose first run comes last is the latest.
-    let first_run =
-        |id: &&&String| sweeps.iter().position(|sweep| sweep.as_ref().is_ok_and(|of| of.as_ref() == Some(**id)));
-    let (typed, wanted) = match choice {
-        SweepChoice::Latest => ("latest", ids.iter().max_by_key(first_run)),
-        SweepChoice::Id(id) => (id.as_str(), ids.get(id)),
-    };
-    let Some(&wanted) = wanted else {
-        let advice = if ids.is_empty() {
-            Message::from("none of these runs belongs to a sweep, so omit ") + OptionName::Sweep
-        } else {
-            format!("available sweeps: {}", ids.into_iter().cloned().collect::<Vec<_>>().join(", ")).into()
-        };
-        let problem = format!(" {typed}: no such sweep among the matching runs in {}\nhint: ", dir.display());
-        return Err(Error::nothing(OptionName::Sweep + problem + advice));
-    };
-    let is_wanted =
-        |sweep: &run_folder::Result<Option<String>>| sweep.as_ref().map_or(true, |id| id.as_ref() == Some(wanted));
-    Ok(folders.into_iter().zip(&sweeps).filter(|(_, sweep)| is_wanted(sweep)).map(|(folder, _)| folder).collect())
-}
-
-/// Returns the runs that the selected ones are compared with: finished ones without a fault, or with a null fault, of a
-/// cohort in `runs`. They are in the same results folder, whether or not a pattern matches them.
-pub fn companions(selection: &Selection, runs: &[Run], messages: &mut Messages) -> Result<Vec<Run>> {
-    let dir = results_folder(selection)?;
-    let cohorts: BTreeSet<&str> = runs.iter().map(|run| run.factors.cohort.as_str()).collect();
-    let selected: HashSet<&str> = runs.iter().map(|run| run.listed.run.as_str()).collect();
-    let is_companion = |folder: &RunFolder| {
-        if selected.contains(folder.name().as_str()) {
-            return false;
-        }
-        let Ok(manifest) = folder.manifest() else { return false };
-        let factors = Factors::of(folder.label().as_str(), &manifest);
-        let is_compared_with = factors.is_null() && factors.role != Role::Capacity;
-        manifest.status == Status::Finished && is_compared_with && cohorts.contains(factors.cohort.as_str())
-    };
-    let folders: Vec<RunFolder> = RunFolder::list(&dir)?.into_iter().filter(is_companion).collect();
-    let terms = Terms {
-        include_failed: false,
-        capacity: CapacityRuns::LeaveOut,
-        must_be_whole: true,
-        of_kind: selection.of_kind,
-    };
-    Ok(open(&folders, terms, messages))
-}
-
-/// Returns the folder that contains the selected runs, also if the selection names a single run or a bundle.
-pub fn results_folder(selection: &Selection) -> Result<PathBuf> {
-    let dir = bundle::results(&selection.dir)?;
-    Ok(match RunFolder::open(&dir) {
-        Ok(run) if run.manifest_json().exists() => run.dir().parent().map(Path::to_path_buf).unwrap_or_default(),
-        _ => dir,
-    })
 }
 
 /// Sorts names by their similarity to a text, the most similar one first.

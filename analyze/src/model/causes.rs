@@ -5,10 +5,10 @@ pub(crate) mod tests;
 
 use std::collections::BTreeMap;
 
+use findings::design::Design;
 use run_folder::spec::Effect;
 
 use super::RunAnalysis;
-use crate::load::Comparable;
 use crate::tables::causes::{CausesRow, Judgement, RATIO_LEAST, is_lower_bound};
 
 /// Metrics that are judged by their values both under the fault and after it.
@@ -24,19 +24,19 @@ const HEALTHY_DISK: [(&str, f64); 2] = [("wal_fsync_p99_ms", 10.0), ("backend_co
 /// of the same metric over all members of its baselines. The noise is the largest such ratio, or ratio of after to before,
 /// in baselines and null faults of the cohort; for comparisons with baselines the largest baseline value divided by their
 /// mean. A run is not judged by runs of its own label.
-pub(super) fn judge(runs: &mut [RunAnalysis]) {
+pub(super) fn judge(runs: &mut [RunAnalysis], design: &Design) {
     if runs.iter().any(|run| run.results.causes.if_requested().is_none()) {
         return;
     }
-    let mut quiet: BTreeMap<(&str, &str), Quiet<'_>> = BTreeMap::new();
-    for run in runs.iter().filter(|run| run.is_undisturbed()) {
+    let mut quiet: BTreeMap<(u64, &str), Quiet<'_>> = BTreeMap::new();
+    for run in runs.iter().filter(|run| design.is_quiet(run.id)) {
         for row in run.results.causes.iter() {
-            let known = quiet.entry((&run.factors.cohort, row.metric)).or_default();
+            let known = quiet.entry((design.cohort(run.id), row.metric)).or_default();
             let later = [row.during, row.after].into_iter().flatten();
             let ratios = later.filter_map(|later| ratio(later, row.before?));
             known.ratios.extend(ratios.map(|ratio| (run.factors.label.as_str(), ratio)));
-            if let Some(level) = row.all.filter(|_| run.is_baseline()) {
-                known.levels.entry(run.factors.comparable()).or_default().push(level);
+            if let Some(level) = row.all.filter(|_| design.is_baseline(run.id)) {
+                known.levels.entry(&run.factors.block).or_default().push(level);
             }
         }
     }
@@ -48,7 +48,7 @@ pub(super) fn judge(runs: &mut [RunAnalysis]) {
         let has_before = rows.iter().any(|row| row.before.is_some());
         let has_slow_disk = run.listed.manifest.spec.faults().any(|fault| matches!(fault.effect, Effect::Fsync { .. }));
         judged.push(Vec::from_iter(rows.iter().map(|row| {
-            let quiet = quiet.get(&(run.factors.cohort.as_str(), row.metric)).unwrap_or(&none);
+            let quiet = quiet.get(&(design.cohort(run.id), row.metric)).unwrap_or(&none);
             let is_slowed = has_slow_disk && row.is_faulted == Some(true);
             let healthy = HEALTHY_DISK.iter().find(|(metric, _)| *metric == row.metric && !is_slowed);
             let least = healthy.map_or(row.least, |(_, limit_ms)| *limit_ms);
@@ -63,8 +63,8 @@ pub(super) fn judge(runs: &mut [RunAnalysis]) {
 struct Quiet<'a> {
     /// Labels, and ratios between the parts of a run.
     ratios: Vec<(&'a str, f64)>,
-    /// Values of whole baselines.
-    levels: BTreeMap<Comparable<'a>, Vec<f64>>,
+    /// Values of whole baselines, by block.
+    levels: BTreeMap<&'a Option<(u32, String)>, Vec<f64>>,
 }
 
 impl Quiet<'_> {
@@ -98,7 +98,7 @@ fn judged_row(row: &CausesRow, has_before: bool, is_bound: bool, quiet: &Quiet<'
     let (compared, reference, noise) = match has_before {
         true => ("during/before", row.before, quiet.noise(&row.factors.label)),
         false => {
-            let levels = quiet.levels.get(&row.factors.comparable());
+            let levels = quiet.levels.get(&row.factors.block);
             ("during/baseline", levels.map(|levels| mean(levels)), quiet.level_noise())
         }
     };

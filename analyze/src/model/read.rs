@@ -43,7 +43,6 @@ pub enum Need {
     Disks,
     /// The reasons and times of failures. It must follow the summary and the other clients.
     Failures,
-    HeldBack,
     Latency,
     MemberEvents,
     Members,
@@ -107,7 +106,7 @@ impl Needs {
     /// Requests everything that findings are computed from.
     pub fn for_findings(recovery: Rule) -> Self {
         use Need::*;
-        let clients = [App, ClientGroups, ResponseChecks, OtherClients, Failures, HeldBack, Recovery];
+        let clients = [App, ClientGroups, ResponseChecks, OtherClients, Failures, Recovery];
         let parts = [Need::EFFECTS, &clients, &[MissingRuns, Causes, MemberEvents, Resources]].concat();
         Self { recovery, kinds: KindDetail::Total, ..Self::new(&parts) }
     }
@@ -130,17 +129,15 @@ pub(super) fn read_selected(run: &Run, selected: &[Run], needs: &Needs) -> Resul
 pub(super) fn read_reference(run: &Run, needs: &Needs) -> Result<RunAnalysis> {
     use Need::*;
     let mut needs = needs.clone();
-    needs
-        .parts
-        .retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | ClientGroups | Disks | HeldBack));
+    needs.parts.retain(|need| matches!(need, Summary | Intervals | App | Causes | Cdf | ClientGroups | Disks));
     Ok(RunAnalysis { is_selected: false, ..read(run, &[], &needs)? })
 }
 
 /// Returns the first run of each experiment.
 fn examples(runs: &[Run]) -> impl Iterator<Item = &Run> {
-    let mut labels = PlHashSet::default();
-    runs.iter().filter(move |Run { factors, .. }| {
-        factors.role == Role::Experiment && factors.fault.is_some() && labels.insert((&factors.sweep, &factors.label))
+    let mut experiments = PlHashSet::default();
+    runs.iter().filter(move |Run { factors, experiment, .. }| {
+        factors.role == Role::Experiment && factors.fault.is_some() && experiments.insert(experiment.to_string())
     })
 }
 
@@ -229,7 +226,6 @@ impl Recording<'_> {
                     || *results.other_clients != Default::default();
                 results.failures = if has_any { run.failures(&info.phases)? } else { Failures::default() }.into();
             }
-            Need::HeldBack => results.held_back = run.held_back()?.into(),
             Need::ClientGroups => results.client_groups = collected::groups(operations, &run.listed, info)?.into(),
             Need::MemberEvents => {
                 results.member_events = MemberEvents::new(samples, &run.listed.faults, leadership, info)?.into();

@@ -1,7 +1,7 @@
 //! What the model keeps of one run.
 
-use findings::HeldBack;
 use findings::app::AppSummary;
+use findings::design::{Elections, ExperimentName, PhaseValues, RatioTo, RunFacts, RunId};
 use findings::failures::Failures;
 use findings::groups::RunGroups;
 use findings::resources::Resources;
@@ -13,7 +13,7 @@ use run_folder::other_clients::OtherClients;
 use run_folder::phases::{Phase, Phases};
 use run_folder::spec::Pacing;
 
-use super::Requested;
+use super::{Ratio, Requested};
 use crate::check::Finding;
 use crate::load::{Factors, Listed, RunInfo};
 use crate::sql::factors::Setting;
@@ -23,16 +23,23 @@ use crate::tables::disk_latency::DiskHistogram;
 use crate::tables::latency::LatencyRow;
 use crate::tables::leader_periods::{Change, Outcome};
 use crate::tables::member_events::MemberEvents;
+use crate::tables::metric::Metric;
 use crate::tables::recovery::RecoveryRow;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::samples::{MemberPhaseRow, MemberSecond, RoleRow};
 use crate::tables::status_replies::Unsampled;
-use crate::tables::summary::{Summary, SummaryRow};
+use crate::tables::summary::{Summary, SummaryRow, main_kind_of};
 use crate::tables::throughput::{PhaseRate, ThroughputRow};
 
 /// A run, reduced to its results.
 #[derive(Debug, Clone)]
 pub struct RunAnalysis {
+    /// Its index in the analysis.
+    pub id: RunId,
+    /// Equal for selected runs exactly if they are repeats.
+    pub experiment: ExperimentName,
+    /// Its family, with what tells its setup from those of the family's other runs.
+    pub family_name: String,
     /// Its manifest and faults.
     pub listed: Listed,
     /// What it is grouped and compared by.
@@ -79,7 +86,6 @@ pub struct Results {
     pub(crate) detection: Requested<DetectionRow>,
     pub(crate) failures: Requested<Failures>,
     pub(crate) fsyncs: Requested<Vec<DiskHistogram>>,
-    pub(crate) held_back: Requested<Option<HeldBack>>,
     pub(crate) latency: Requested<Vec<LatencyRow>>,
     pub(crate) member_events: Requested<MemberEvents>,
     pub(crate) members: Requested<MemberSeries>,
@@ -111,6 +117,9 @@ impl RunAnalysis {
     /// Creates a selected run without results.
     pub fn new(listed: Listed, factors: Factors, info: RunInfo) -> Self {
         Self {
+            id: 0,
+            experiment: ExperimentName::new(&factors),
+            family_name: factors.family.clone(),
             listed,
             factors,
             info,
@@ -139,17 +148,28 @@ impl RunAnalysis {
         terms.filter(|(old, new)| old.leader == new.leader && new.from_ns >= 0).map(|(_, new)| new.from_ns)
     }
 
-    /// Whether the run shows only noise: it has no fault or a null fault, did not fail, and had no election.
-    pub fn is_undisturbed(&self) -> bool {
-        self.factors.is_null()
-            && self.factors.role != Role::Capacity
-            && !self.has_leader_change()
-            && self.reelections_ns().next().is_none()
+    pub(super) fn facts(&self) -> RunFacts {
+        let elections = Elections::new(self.has_leader_change(), self.reelections_ns().next().is_some());
+        RunFacts { factors: self.factors.clone(), elections, is_selected: self.is_selected }
     }
 
-    /// Whether other runs may be compared with this one.
-    pub fn is_baseline(&self) -> bool {
-        self.is_undisturbed() && self.factors.fault.is_none() && self.factors.role == Role::Baseline
+    /// Returns what the time under its fault is compared with.
+    pub(crate) fn ratio_to(&self) -> RatioTo {
+        let has_before = self.factors.fault.is_none() || self.info.phases.parts().contains(&Phase::Before);
+        if has_before { RatioTo::Before } else { RatioTo::Baselines }
+    }
+
+    /// Returns the values behind a ratio, for each matching group of operations.
+    pub(super) fn phase_values(&self, ratio: Ratio<'_>) -> Vec<PhaseValues> {
+        let needs_equal_size = ratio.metric == Metric::Throughput && ratio.to == RatioTo::Baselines;
+        self.summaries()
+            .filter(|summary| {
+                summary.group.baseline == ratio.group && !(needs_equal_size && summary.group.has_other_size)
+            })
+            .map(|summary| {
+                PhaseValues::new(|phase| summary.get(ratio.kind, phase)?.estimate(ratio.metric)?.exact_value())
+            })
+            .collect()
     }
 
     /// Whether it is an experiment of a sweep that has no fault, and so is compared with the other such experiments.
@@ -190,6 +210,11 @@ impl RunAnalysis {
     pub fn summary_rows(&self) -> impl Iterator<Item = &SummaryRow> {
         let rows = self.results.summary.rows.iter();
         rows.filter(|row| self.factors.fault.is_some() || matches!(row.phase, Phase::WarmUp | Phase::All))
+    }
+
+    /// Returns the kind of operation that stands for all its requests.
+    pub fn main_kind(&self) -> &str {
+        main_kind_of(self.summaries().map(Summary::main_kind))
     }
 
     /// Returns the summary of the whole run, or of each of its groups.

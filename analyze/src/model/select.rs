@@ -1,5 +1,6 @@
 //! Opens the selected runs and processes them in parallel. Runs that are left out are reported.
 
+use std::ops::Deref;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -8,55 +9,53 @@ use run_folder::RunFolder;
 use run_folder::manifest::Role;
 use run_folder::shell::quoted;
 
-use crate::load::{self, CapacityRuns, Run, Selection, Terms, imported};
+use crate::load::{self, CapacityRuns, Catalog, Entry, Matches, MissingRun, Run, Selection, Terms, warnings};
 use crate::numbers::counted;
 use crate::tables;
 use crate::{Error, Messages, Result, bundle, interruption};
 
-/// Opens the selected runs. There are messages about invalid ones; it is an error if none remains.
-pub(crate) fn select(selection: &Selection, capacity: CapacityRuns, messages: &mut Messages) -> Result<Vec<Run>> {
-    opened(load::find(selection)?, selection, capacity, messages)
+/// The valid runs of a selection, in order of time. It dereferences to them.
+pub(crate) struct OpenRuns {
+    pub(crate) runs: Vec<Run>,
+    pub(crate) matches: Matches,
+    pub(super) missing: Vec<MissingRun>,
 }
 
-/// As [`select`], for runs of a selection that are found already.
-pub(crate) fn opened(
-    folders: Vec<RunFolder>,
-    selection: &Selection,
-    capacity: CapacityRuns,
-    messages: &mut Messages,
-) -> Result<Vec<Run>> {
-    let measures_capacity = |folder: &RunFolder| {
-        let sweep = folder.manifest().ok().and_then(|manifest| manifest.sweep);
-        sweep.is_some_and(|place| place.role == Role::Capacity)
-    };
+impl Deref for OpenRuns {
+    type Target = [Run];
+
+    fn deref(&self) -> &[Run] {
+        &self.runs
+    }
+}
+
+/// Opens the selected runs, and warns of whatever qualifies them or is left out. It is an error if no run remains.
+pub(crate) fn select(selection: &Selection, capacity: CapacityRuns, messages: &mut Messages) -> Result<OpenRuns> {
+    open(load::find(selection)?, capacity, messages)
+}
+
+/// As [`select`], for runs that are found already.
+pub(crate) fn open(matches: Matches, capacity: CapacityRuns, messages: &mut Messages) -> Result<OpenRuns> {
+    let Selection { include_failed, of_kind, ref patterns, .. } = matches.selection;
+    let mut roles = matches.entries.iter().map(|entry| Some(entry.manifest.as_ref()?.sweep.as_ref()?.role));
     // Capacity runs are included if their label is named, or if the selection has nothing else.
-    let capacity = match !selection.patterns.is_empty() || folders.iter().all(measures_capacity) {
-        true => CapacityRuns::Keep,
-        false => capacity,
-    };
-    let Selection { include_failed, of_kind, .. } = *selection;
-    open(folders, Terms { include_failed, capacity, must_be_whole: true, of_kind }, messages)
+    let is_capacity_wanted = !patterns.is_empty() || roles.all(|role| role == Some(Role::Capacity));
+    let capacity = if is_capacity_wanted { CapacityRuns::Keep } else { capacity };
+    open_with(matches, Terms { include_failed, capacity, must_be_whole: true, of_kind }, messages)
 }
 
-/// As [`opened`], with explicit terms.
-pub(crate) fn open(folders: Vec<RunFolder>, terms: Terms, messages: &mut Messages) -> Result<Vec<Run>> {
-    let runs = load::open(&folders, terms, messages);
+/// As [`open`], with explicit terms.
+pub(crate) fn open_with(matches: Matches, terms: Terms, messages: &mut Messages) -> Result<OpenRuns> {
+    let runs = load::open(&matches.entries, terms, messages);
     interruption::check()?;
-    messages.note_all(imported::note(runs.iter().map(|run| &run.listed)));
-    messages.note_all(load::other_etcds(runs.iter().map(|run| &run.listed)));
-    messages.note_all(unsampled_note(&runs));
+    matches.report_folders(messages);
+    if runs.is_empty() {
+        return Err(nothing(matches.entries.len()));
+    }
+    let missing = matches.find_missing(messages)?;
+    messages.warn_all(warnings::about_runs(runs.iter().map(|run| &run.listed)));
     messages.note_all(unoptimised_note(&runs));
-    if runs.is_empty() { Err(nothing(folders.len())) } else { Ok(runs) }
-}
-
-fn unsampled_note(runs: &[Run]) -> Option<String> {
-    let count = runs.iter().filter(|run| run.listed.manifest.spec.workload.sample_interval().is_none()).count();
-    (count > 0).then(|| {
-        format!(
-            "metrics collection was off in {}: elections, disks and logs were not measured, even if a column shows 0",
-            counted(count, "run")
-        )
-    })
+    Ok(OpenRuns { runs, matches, missing })
 }
 
 /// Returns advice the first time that an unoptimised build opens millions of rows.
@@ -132,7 +131,11 @@ pub(crate) fn named(asked: &str, dir: &Path) -> Result<RunFolder> {
     if within.is_dir() {
         return Ok(RunFolder::open(&within)?);
     }
-    let mut near: Vec<String> = RunFolder::list(&results).unwrap_or_default().iter().map(RunFolder::name).collect();
+    let catalog = Catalog::read(&results).unwrap_or_default();
+    if let Some(renamed) = catalog.get(name) {
+        return Ok(RunFolder::open(renamed.dir())?);
+    }
+    let mut near = Vec::from_iter(catalog.entries.iter().map(|entry| entry.folder.name()));
     load::sort_by_likeness(&mut near, name);
     near.truncate(3);
     let near =
@@ -154,14 +157,14 @@ fn only_run_of(file: &Path) -> Result<RunFolder> {
 }
 
 /// Opens one run; returns an error if it is invalid.
-pub(crate) fn one(folder: RunFolder, include_failed: bool) -> Result<Run> {
+pub(crate) fn one(folder: &RunFolder, include_failed: bool) -> Result<Run> {
     let mut messages = Messages::default();
     let terms = Terms { include_failed, capacity: CapacityRuns::Keep, must_be_whole: true, of_kind: None };
-    match (load::open(&[folder], terms, &mut messages).pop(), messages.errors.pop()) {
+    match (load::open(Entry::read(folder.dir()).as_slice(), terms, &mut messages).pop(), messages.errors.pop()) {
         (Some(run), _) => Ok(run),
         (None, Some(error)) => Err(error),
         (None, None) => {
-            let reasons = messages.notes.into_iter().reduce(|reasons, note| reasons + "; " + note);
+            let reasons = messages.warnings.into_iter().reduce(|reasons, note| reasons + "; " + note);
             Err(Error::nothing(reasons.unwrap_or_default()))
         }
     }

@@ -162,6 +162,26 @@ pub(super) fn draw(
     ))
 }
 
+/// Returns the width and the height of a picture from [`draw`].
+pub(super) fn size(svg: &str) -> Result<(f64, f64)> {
+    let [width, height] =
+        [" width=\"", " height=\""].map(|name| svg.split_once(name)?.1.split_once('"')?.0.parse().ok());
+    width.zip(height).ok_or_else(|| Error::Plot("the picture has no size".to_owned()))
+}
+
+/// Enlarges a picture from [`draw`], and paints the new area.
+pub(super) fn extend(svg: &str, size: (f64, f64), paint: impl FnOnce(&Canvas<'_>) -> Result<()>) -> Result<String> {
+    let larger = draw(size, "", "", paint)?;
+    let [Some((_, titles, original)), Some((start, _, added))] = [svg, &larger].map(|svg| {
+        let (start, rest) = svg.strip_suffix("</svg>\n")?.split_once('\n')?;
+        let (titles, body) = rest.split_once("</desc>")?;
+        Some((start, titles, body))
+    }) else {
+        return Err(Error::Plot("the picture has no description".to_owned()));
+    };
+    Ok(format!("{start}\n{titles}</desc>{added}{original}</svg>\n"))
+}
+
 /// Converts encoded line widths to SVG's attribute for dashes.
 fn dashed(svg: &str) -> String {
     const WIDTH: &str = "stroke-width=\"";

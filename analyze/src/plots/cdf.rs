@@ -13,9 +13,8 @@ use super::canvas::{Anchor, BLUE, FAULT_EDGE, Font, GREEN, GRID, INK, LineStyle,
 use super::heading::{Heading, Swatch};
 use super::panels::TICK;
 use super::sections::{PanelTitle, Sections, Shape, left_of};
-use super::{DAGGER, PlottedRun, by_label, compact_count, counted_runs, distinct, grouped};
+use super::{DAGGER, PlottedRun, by_experiment, compact_count, counted_runs, distinct, grouped};
 use crate::Result;
-use crate::tables::summary::main_kind_of;
 
 /// Phases and their line styles, the same in every picture; `all` is a run without a fault.
 const PHASES: [(&str, LineStyle); 4] = [
@@ -91,7 +90,7 @@ pub(crate) fn draw_svg(
         .key_if(has_unanswered, Swatch::Symbol("×", INK), "the rest failed or timed out")
         .key_if(runs.iter().any(PlottedRun::has_changes), Swatch::Symbol(DAGGER, INK), "leader changed");
 
-    let groups = by_label(runs);
+    let groups = by_experiment(runs);
     let all = || curves.iter().flatten().map(|curve| &curve.points).chain(&references).flatten();
     let (from, to) = extent(all().map(|point| point.0)).unwrap_or((0.0, 1.0));
     let room = 0.03 * (to - from).max(0.3);
@@ -109,7 +108,7 @@ pub(crate) fn draw_svg(
             panel.vertical(canvas, panel.x.at(tick.value), GRID, 1.0, 0.8)?;
         }
         panel.axes(canvas, &x_ticks, &y_ticks, labelled)?;
-        let own = || runs.iter().zip(&curves).zip(&references).filter(|((run, _), _)| run.label() == *label);
+        let own = || runs.iter().zip(&curves).zip(&references).filter(|((run, _), _)| run.experiment == **label);
         // Repeats share their baselines, unless several machines made them.
         for points in distinct(own().map(|(_, points)| points).filter(|points| !points.is_empty())) {
             panel.line(canvas, points, REFERENCE, 1.0, 1.4)?;
@@ -222,9 +221,9 @@ pub(super) fn rows<'a>(table: &'a DataFrame, time: &str) -> Result<Vec<Row<'a>>>
     let (fractions, values_ms) = (table.column("fraction")?.f64()?, table.column("value_ms")?.f64()?);
     // The mean over baselines is one of whole runs, and does not count operations.
     let (phases, operations) = (text("phase").ok(), table.column("operations").and_then(|column| column.u64()).ok());
-    let main = main_kind_of(kinds.iter().flatten()).to_owned();
+    let main = crate::tables::cdf::total_kind(table)?;
     let of_row = |row: usize| {
-        let is_wanted = kinds.get(row) == Some(main.as_str()) && times.get(row) == Some(time);
+        let is_wanted = kinds.get(row) == Some(main) && times.get(row) == Some(time);
         Some(Row {
             phase: phases.map_or(Some("all"), |phases| phases.get(row)).filter(|_| is_wanted)?,
             operations: operations.and_then(|column| column.get(row)).unwrap_or(0),

@@ -11,7 +11,7 @@ use super::distinct;
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, Labelled, MARGIN, Panel, WIDTH, place_rows, ratio_axis};
 use crate::Result;
-use crate::effects::compare::{CompareRow, Verdict, main_rows, sets};
+use crate::effects::compare::{CompareRow, Verdict, main_rows};
 use crate::effects::delta::IntervalKind;
 use crate::tables::metric::Metric;
 
@@ -111,7 +111,7 @@ fn rows(compared: &[CompareRow]) -> Vec<Row> {
     for row in main_rows(compared) {
         let label = match (&row.label_a, &row.label_b) {
             (Some(a), Some(b)) if a != b => format!("{a} | {b}"),
-            _ => sets::name(row, compared),
+            _ => row.name(),
         };
         let label = format!("{label}{}", if row.leader_changes_a > 0 { " *" } else { "" });
         let name = if label.is_empty() { row.compared.to_owned() } else { format!("{label}, {}", row.compared) };

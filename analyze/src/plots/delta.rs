@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 use run_folder::manifest::Role;
 
@@ -11,9 +12,8 @@ use super::counted;
 use super::heading::{Heading, Swatch};
 use super::panels::{AXIS_TITLE, MARGIN, TICK, WIDTH, join_notes, place_rows, ratio_axis};
 use crate::Result;
-use crate::effects::delta::{Compared, DeltaRow, IntervalKind};
+use crate::effects::delta::{Compared, DeltaRow, IntervalKind, describe_correction};
 use crate::tables::metric::Metric;
-use crate::tables::summary::main_kind_of;
 
 const ROW: f64 = 24.0;
 const FAMILY_GAP: f64 = 8.0;
@@ -41,7 +41,8 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) ->
     let words: Vec<String> = rows.iter().map(Row::described).collect();
     let description = format!("Ratios by label for {subject}. {}", words.join(" "));
     let heading = Heading::new("Effect of each fault", description, WIDTH);
-    let heading = add_legend(heading.context(&format!("{}; {subject}", counted(count, "run"))), &rows);
+    let correction = describe_correction(labels).map_or(String::new(), |correction| format!("; {correction}"));
+    let heading = add_legend(heading.context(&format!("{}; {subject}{correction}", counted(count, "run"))), &rows);
     let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max);
     let left = MARGIN + names + 12.0;
     let width = (WIDTH - left - MARGIN - 2.0 * PANEL_GAP) / 3.0;
@@ -89,14 +90,13 @@ struct Effect {
 }
 
 fn rows<'a>(labels: &'a [DeltaRow], runs: &[DeltaRow]) -> Vec<Row<'a>> {
-    let main = main_kind_of(labels.iter().map(|row| row.kind.as_str()));
-    let shown: Vec<&DeltaRow> = labels.iter().filter(|row| row.kind == main).collect();
-    shown.chunk_by(|a, b| is_of_one_label(a, b)).map(|group| Row::of(group, runs)).collect()
+    let shown: Vec<&DeltaRow> = labels.iter().filter(|row| row.is_total).collect();
+    shown.chunk_by(|a, b| row_key(a) == row_key(b)).map(|group| Row::of(group, runs)).collect()
 }
 
-fn is_of_one_label(a: &DeltaRow, b: &DeltaRow) -> bool {
-    (&a.label, &a.sweep, &a.group.name, a.leader_changes > 0)
-        == (&b.label, &b.sweep, &b.group.name, b.leader_changes > 0)
+/// Rows of the table with the same key share a row of the plot.
+fn row_key(row: &DeltaRow) -> (&ExperimentName, &str, bool) {
+    (&row.experiment, &row.group.name, row.leader_changes > 0)
 }
 
 /// A ratio of nothing has no place on a logarithmic scale.
@@ -108,7 +108,7 @@ impl Effect {
     fn of(row: &DeltaRow, runs: &[DeltaRow], metric: Metric) -> Self {
         let effect = row.effect(metric);
         let is_own =
-            |run: &&DeltaRow| is_of_one_label(run, row) && run.compared == row.compared && run.kind == row.kind;
+            |run: &&DeltaRow| row_key(run) == row_key(row) && run.compared == row.compared && run.kind == row.kind;
         Self {
             ratio: log10(effect.ratio),
             interval: effect.ratio_interval().map(|(low, high)| (low.log10(), high.log10())),
@@ -143,7 +143,7 @@ impl<'a> Row<'a> {
         let group_name = if first.group.name.is_empty() { String::new() } else { format!(": {}", first.group.name) };
         let changed = if first.leader_changes > 0 { " †" } else { "" };
         Self {
-            name: format!("{}{group_name}{times}{changed}", first.label),
+            name: format!("{}{group_name}{times}{changed}", first.experiment),
             first,
             effects: COMPARED.map(|(compared, ..)| {
                 let row = group.iter().rfind(|row| row.compared == compared)?;

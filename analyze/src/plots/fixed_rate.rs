@@ -9,7 +9,7 @@ use super::canvas::{Anchor, BLUE, Canvas, GREEN, INK, LineStyle, Stroke, VERMILL
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, NOTE, Panel, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
-use super::{PlottedRun, by_label, counted, grouped, shared, split};
+use super::{PlottedRun, by_experiment, counted, grouped, shared, split};
 use crate::Result;
 use crate::numbers::number;
 use crate::tables::latency::{self, LatencyRow, Quantiles, SplitLatency};
@@ -66,7 +66,7 @@ pub(crate) fn draw_svg(runs: &[Run], subject: &str) -> Result<String> {
         .key_if(has_failures, Swatch::Area(INK, FAILED_ALPHA), "failed or timed out")
         .event_keys(runs)
         .key_if(runs.iter().any(|run| !run.reelections_s.is_empty()), Swatch::Symbol("▼", GREEN), "leader re-elected");
-    let mut groups = by_label(runs);
+    let mut groups = by_experiment(runs);
     groups.sort_by(|(_, a), (_, b)| a[0].factors.order_across_sweeps(&b[0].factors));
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
 

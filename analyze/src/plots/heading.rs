@@ -2,7 +2,7 @@
 
 use plotters::style::RGBColor;
 
-use super::canvas::{Anchor, Canvas, FAULT, Font, INK, LineStyle, draw, elided, text_width, wrapped};
+use super::canvas::{Anchor, Canvas, FAULT, Font, INK, LineStyle, draw, elided, extend, size, text_width, wrapped};
 use super::panels::{MARGIN, NOTE, NOTE_LINE, SUBTITLE, WIDTH};
 use super::{PlottedRun, counted, shared};
 use crate::Result;
@@ -90,7 +90,7 @@ impl Heading {
 
     /// Names what the runs have in common: label, fault and workload.
     pub(super) fn from_runs<T>(what: &str, runs: &[PlottedRun<T>], description: String) -> Self {
-        let label = shared(runs.iter().map(PlottedRun::label));
+        let label = shared(runs.iter().map(|run| &run.factors.label));
         let title = label.map_or(what.to_owned(), |label| format!("{what}: {label}"));
         let count = counted(runs.len(), "run");
         let subject = match (runs, shared(runs.iter().map(|run| &run.planned_fault))) {
@@ -179,4 +179,29 @@ impl Heading {
             Ok(())
         })
     }
+}
+
+/// Adds lines of warnings below a finished picture, so that they stay with it wherever it is pasted.
+pub(crate) fn add_warnings(svg: String, warnings: &[String]) -> Result<String> {
+    const SHOWN_MAX: usize = 6;
+    const WARNING: Font = Font::new(11.0, RGBColor(0x9A, 0x3F, 0x00));
+    if warnings.is_empty() {
+        return Ok(svg);
+    }
+    let (width, height) = size(&svg)?;
+    let room = width - 2.0 * MARGIN;
+    let mut lines = Vec::from_iter(warnings.iter().take(SHOWN_MAX).flat_map(|warning| wrapped(warning, WARNING, room)));
+    if warnings.len() > SHOWN_MAX {
+        lines.push(format!("and {} in the command's output", counted(warnings.len() - SHOWN_MAX, "more warning")));
+    }
+    extend(&svg, (width, height + lines.len() as f64 * NOTE_LINE + 6.0), |canvas| {
+        lines.iter().enumerate().try_for_each(|(index, line)| {
+            canvas.text(
+                (MARGIN, height + 7.0 + index as f64 * NOTE_LINE),
+                Anchor::Left,
+                WARNING,
+                &elided(line, WARNING, room),
+            )
+        })
+    })
 }

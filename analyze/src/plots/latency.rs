@@ -9,7 +9,7 @@ use super::canvas::{Anchor, BLUE, Canvas, INK, LineStyle, Stroke, VERMILLION, te
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, MARGIN, NOTE, Panel, WIDTH};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
-use super::{MANY_REPEATS, PlottedRun, by_label, compact_count, counted, grouped};
+use super::{MANY_REPEATS, PlottedRun, by_experiment, compact_count, counted, grouped};
 use crate::Result;
 use crate::tables::latency::{LatencyRow, Quantiles, RepeatsRow};
 use crate::tables::metric::{Metric, Statistic, Time};
@@ -49,7 +49,7 @@ pub(crate) fn draw_svg(
         description += &format!(" {}{}", run.described(), described(summary));
     }
     let heading = Heading::from_runs("Latency", runs, description);
-    let most = by_label(runs).iter().map(|(_, group)| group.len()).max().unwrap_or(0);
+    let most = by_experiment(runs).iter().map(|(_, group)| group.len()).max().unwrap_or(0);
     if runs.len() > PANELS_OF_REPEATS && most >= MANY_REPEATS {
         return repeated::draw_svg(runs, across, heading);
     }
@@ -283,8 +283,8 @@ fn small_multiples(runs: &[Run], bands: &[Bands], heading: &Heading) -> Result<S
 /// Names a run's panel, with the number of the repeat if its label has several.
 fn numbered_title(runs: &[Run], index: usize) -> PanelTitle<'_> {
     let mut title = PanelTitle::new(&[&runs[index]]);
-    if runs.iter().filter(|run| run.label() == title.label).count() > 1 {
-        let number = runs[..=index].iter().filter(|run| run.label() == title.label).count();
+    if runs.iter().filter(|run| run.experiment == runs[index].experiment).count() > 1 {
+        let number = runs[..=index].iter().filter(|run| run.experiment == runs[index].experiment).count();
         title.label += &format!(" #{number}");
     }
     title

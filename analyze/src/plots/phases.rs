@@ -1,6 +1,7 @@
 //! Draws quantiles of response time before, during and after a fault side by side, with a panel for each label and a
 //! common scale.
 
+use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 
 use super::axis::{Tick, extent, log_ms, log_ticks, milliseconds};
@@ -11,8 +12,6 @@ use super::sections::{PanelTitle, Sections, Shape, left_of};
 use super::{counted, counts, planned_fault};
 use crate::Result;
 use crate::effects::levels::{LabelLevels, LevelRow, QUANTILES, RunLevelRow};
-use crate::load::Factors;
-use crate::tables::summary::main_kind_of;
 
 const TITLES: (&str, Option<&str>) = ("percentile", Some("response time (ms)"));
 /// The time that is drawn.
@@ -32,13 +31,13 @@ const SYMBOLS: [&str; 4] = ["◆", "●", "■", "▲"];
 /// Draws labels as marks with intervals, and runs as dots beside them, as SVG. Runs in which the leader changed are
 /// dots only.
 pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject: &str) -> Result<String> {
-    let kind = main_kind_of(shown.iter().flat_map(|label| &label.rows).map(|row| row.kind.as_str()));
+    let kind = super::shared(shown.iter().map(|label| label.first.main_kind())).unwrap_or("all");
     let of_label: Vec<Vec<Level>> =
-        shown.iter().map(|label| label.rows.iter().filter_map(|row| Level::new(row, kind)).collect()).collect();
+        shown.iter().map(|label| label.rows.iter().filter_map(Level::new).collect()).collect();
     let levels = || of_label.iter().flatten();
     let steady = |at: usize| -> Vec<&Level> { of_label[at].iter().filter(|level| !level.leader_changed).collect() };
-    let mut dots: Vec<Dot> = runs.iter().filter_map(|row| Dot::new(row, kind)).collect();
-    dots.retain(|dot| shown.iter().enumerate().any(|(at, label)| dot.is_of(label.factors, &steady(at))));
+    let mut dots: Vec<Dot> = runs.iter().filter_map(Dot::new).collect();
+    dots.retain(|dot| shown.iter().enumerate().any(|(at, label)| dot.is_of(&label.first.experiment, &steady(at))));
     let count: usize = shown.iter().map(|label| label.runs).sum();
     let description = format!("Response time percentiles by phase for {subject}.{}", described(&of_label, shown));
     let means = if dots.iter().any(|dot| !dot.leader_changed) {
@@ -86,7 +85,7 @@ pub(crate) fn draw_svg(shown: &[LabelLevels<'_>], runs: &[RunLevelRow], subject:
         let tick = |(at, name): (usize, &&str)| Tick::new(at as f64 + 0.5, name.replace('_', "."));
         panel.axes(canvas, &quantiles.iter().enumerate().map(tick).collect::<Vec<_>>(), &y_ticks, labelled)?;
         let (label, of_label) = (&shown[at], steady(at));
-        for dot in dots.iter().filter(|dot| dot.is_of(label.factors, &of_label)) {
+        for dot in dots.iter().filter(|dot| dot.is_of(&label.first.experiment, &of_label)) {
             let (phase, colour) = PHASES[dot.phase];
             let at = panel.at((dot.quantile as f64 + place(&places, dot.phase), dot.value));
             canvas.hint_at(at, &format!("{phase}: {}", in_words(dot.quantile, dot.value, None)));
@@ -136,8 +135,8 @@ fn place_of(phase: &str, quantile: &str) -> Option<(usize, usize)> {
 
 impl Level {
     /// `None` for other kinds and times, and without a value.
-    fn new(row: &LevelRow, kind: &str) -> Option<Self> {
-        let (phase, quantile) = place_of(row.phase, row.quantile).filter(|_| row.kind == kind && row.time == TIME)?;
+    fn new(row: &LevelRow) -> Option<Self> {
+        let (phase, quantile) = place_of(row.phase, row.quantile).filter(|_| row.is_total && row.time == TIME)?;
         Some(Self {
             leader_changed: row.leader_changed,
             phase,
@@ -202,7 +201,7 @@ fn draw_mark(canvas: &Canvas<'_>, phase: usize, (x, y): (f64, f64)) -> Result<()
 
 /// A quantile of one phase of one run.
 struct Dot {
-    label: String,
+    experiment: ExperimentName,
     phase: usize,
     quantile: usize,
     leader_changed: bool,
@@ -211,16 +210,16 @@ struct Dot {
 
 impl Dot {
     /// As [`Level::new`].
-    fn new(row: &RunLevelRow, kind: &str) -> Option<Self> {
-        let (phase, quantile) = place_of(row.phase, row.quantile).filter(|_| row.kind == kind && row.time == TIME)?;
-        let (label, leader_changed) = (row.label.clone(), row.leader_changes > 0);
-        Some(Self { label, phase, quantile, leader_changed, value: log_ms(row.value_ms?) })
+    fn new(row: &RunLevelRow) -> Option<Self> {
+        let (phase, quantile) = place_of(row.phase, row.quantile).filter(|_| row.is_drawn && row.time == TIME)?;
+        let experiment = row.experiment.name.clone();
+        Some(Self { experiment, phase, quantile, leader_changed: row.leader_changes > 0, value: log_ms(row.value_ms?) })
     }
 
     /// Whether it stands beside the marks of a label: a mean of one run needs no dot.
-    fn is_of(&self, factors: &Factors, levels: &[&Level]) -> bool {
+    fn is_of(&self, experiment: &ExperimentName, levels: &[&Level]) -> bool {
         let mean = levels.iter().find(|level| (level.phase, level.quantile) == (self.phase, self.quantile));
-        self.label == factors.label && (self.leader_changed || mean.is_some_and(|level| level.runs > 1))
+        self.experiment == *experiment && (self.leader_changed || mean.is_some_and(|level| level.runs > 1))
     }
 }
 
@@ -232,7 +231,7 @@ fn described(of_label: &[Vec<Level>], shown: &[LabelLevels<'_>]) -> String {
             let is_it = |level: &&Level| level.phase == phase && !level.leader_changed;
             let found: Vec<String> = levels.iter().filter(is_it).map(Level::in_words).collect();
             if !found.is_empty() {
-                words += &format!(" {} {name}: {}.", label.factors.label, found.join(", "));
+                words += &format!(" {} {name}: {}.", label.first.experiment, found.join(", "));
             }
         }
     }
@@ -240,6 +239,11 @@ fn described(of_label: &[Vec<Level>], shown: &[LabelLevels<'_>]) -> String {
 }
 
 fn panel_title<'a>(levels: &LabelLevels<'a>) -> PanelTitle<'a> {
-    let factors = levels.factors;
-    PanelTitle { factors, fault: planned_fault(levels.manifest), label: factors.label.clone() }
+    let factors = &levels.first.factors;
+    PanelTitle {
+        factors,
+        fault: planned_fault(&levels.first.listed.manifest),
+        details: levels.first.experiment.details(),
+        label: factors.label.clone(),
+    }
 }

@@ -7,11 +7,10 @@ use super::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, GREEN, INK, Stroke, VERMIL
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, Panel, TICK, join_notes};
 use super::sections::{PanelTitle, Sections, Shape, left_of};
-use super::{DAGGER, PlottedRun, by_label, counted, grouped};
+use super::{DAGGER, PlottedRun, by_experiment, counted, grouped};
 use crate::Result;
 use crate::tables::recovery::curve::CurveRow;
 use crate::tables::recovery::{RecoveryRow, RecoveryTime, Rule};
-use crate::tables::summary::main_kind_of;
 
 /// Shares above this one are drawn at it: what is caught up at once would make everything else flat.
 const SHARE_MAX: f64 = 2.0;
@@ -29,7 +28,7 @@ pub(crate) type RecoveredRun = PlottedRun<(Vec<CurveRow>, Vec<RecoveryRow>)>;
 /// are.
 pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Result<String> {
     let recoveries: Vec<RunRecovery<'_>> = runs.iter().filter_map(RunRecovery::new).collect();
-    let groups = by_label(runs);
+    let groups = by_experiment(runs);
     let words: Vec<String> = recoveries.iter().map(RunRecovery::described).collect();
     let description = format!("Throughput around the end of the fault for {subject}. {}", words.join(" "));
     let held = format!("recovered (≥ {} % of normal for {} s)", rule.share_percent, rule.hold_s);
@@ -54,7 +53,7 @@ pub(crate) fn draw_svg(runs: &[RecoveredRun], rule: &Rule, subject: &str) -> Res
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
     let layout = Sections::new(&titles, (left, heading.bottom()), Shape::Square, (x, upper_y));
     layout.draw(&heading, (X_TITLE, None), &caption(runs, share >= SHARE_MAX), |canvas, at, whole, labelled| {
-        let own: Vec<&RunRecovery<'_>> = recoveries.iter().filter(|run| run.run.label() == groups[at].0).collect();
+        let own: Vec<&RunRecovery<'_>> = recoveries.iter().filter(|run| run.run.experiment == *groups[at].0).collect();
         let (upper, lower) = split_panel(whole, upper_y, lower_y);
         if labelled.y {
             upper.y_title(canvas, "relative throughput")?;
@@ -94,8 +93,7 @@ struct RunRecovery<'a> {
 impl<'a> RunRecovery<'a> {
     fn new(run: &'a RecoveredRun) -> Option<Self> {
         let (points, recovery) = &run.table;
-        let main = main_kind_of(recovery.iter().map(|row| row.kind.as_str()));
-        Some(Self { run, points, recovery: recovery.iter().find(|row| row.kind == main)? })
+        Some(Self { run, points, recovery: recovery.iter().find(|row| row.is_total)? })
     }
 
     /// Seconds from the fault's end to the recovery.

@@ -30,13 +30,20 @@ pub(super) struct PanelTitle<'a> {
     pub(super) factors: &'a Factors,
     pub(super) fault: String,
     pub(super) label: String,
+    /// What tells the experiment from others with its label.
+    pub(super) details: Option<String>,
 }
 
 impl<'a> PanelTitle<'a> {
-    /// Names the runs of one label.
+    /// Names the runs of one experiment.
     pub(super) fn new<T>(runs: &[&'a PlottedRun<T>]) -> Self {
         let fault = shared(runs.iter().map(|run| run.planned_fault.as_str())).unwrap_or("different faults");
-        Self { factors: &runs[0].factors, fault: fault.to_owned(), label: runs[0].label().to_owned() }
+        Self {
+            factors: &runs[0].factors,
+            fault: fault.to_owned(),
+            label: runs[0].factors.label.clone(),
+            details: runs[0].experiment.details(),
+        }
     }
 }
 
@@ -58,7 +65,8 @@ struct Cell {
     panel: Panel,
     is_first_column: bool,
     fault_lines: Vec<String>,
-    label: String,
+    /// The label, and below it any details.
+    name_lines: Vec<String>,
 }
 
 /// The layout of all panels.
@@ -94,7 +102,8 @@ impl Sections {
             Shape::Square => (width * 0.95).min(300.0),
         };
         let title_font = Font::new(if columns < 4 { 12.0 } else { 11.0 }, INK).bold();
-        let is_crowded = titles.iter().any(|title| text_width(&title.label, NOTE) + COUNTS_WIDTH > width);
+        let is_crowded =
+            titles.iter().any(|title| title.details.is_some() || text_width(&title.label, NOTE) + COUNTS_WIDTH > width);
         let counts_height = if is_crowded { NOTE_LINE } else { 0.0 };
         let mut layout =
             Self { cells: Vec::new(), left, bottom: top, size: (width, height), ranges, title_font, counts_height };
@@ -106,13 +115,16 @@ impl Sections {
 
     fn add_row(&mut self, row: &[usize], titles: &[PanelTitle<'_>]) {
         let faults: Vec<Vec<String>> = row.iter().map(|&index| self.wrap_fault(&titles[index].fault)).collect();
-        let lines = faults.iter().map(Vec::len).max().unwrap_or(0) + 1;
+        let names = Vec::from_iter(row.iter().map(|&index| {
+            let details = titles[index].details.iter().flat_map(|details| details.split(", ").map(str::to_owned));
+            Vec::from_iter([titles[index].label.clone()].into_iter().chain(details))
+        }));
+        let lines = faults.iter().zip(&names).map(|(fault, name)| fault.len() + name.len()).max().unwrap_or(0);
         let top = self.bottom + ROW_GAP + lines as f64 * NOTE_LINE + self.counts_height;
-        for (column, (&index, fault_lines)) in row.iter().zip(faults).enumerate() {
+        for (column, ((&index, fault_lines), name_lines)) in row.iter().zip(faults).zip(names).enumerate() {
             let left = self.left + column as f64 * (self.size.0 + COLUMN_GAP);
             let panel = Panel::new((left, top), self.size, self.ranges.0, self.ranges.1);
-            let label = titles[index].label.clone();
-            self.cells.push(Cell { index, panel, is_first_column: column == 0, fault_lines, label });
+            self.cells.push(Cell { index, panel, is_first_column: column == 0, fault_lines, name_lines });
         }
         self.bottom = top + self.size.1 + X_LABELS;
     }
@@ -168,14 +180,17 @@ impl Sections {
     fn draw_title(&self, canvas: &Canvas<'_>, cell: &Cell, counts: &[String]) -> Result<()> {
         let left = cell.panel.left();
         let counts_y = cell.panel.top() - 10.0;
-        let label_y = counts_y - self.counts_height;
+        let label_y = counts_y - self.counts_height - (cell.name_lines.len() - 1) as f64 * NOTE_LINE;
         for (index, line) in cell.fault_lines.iter().enumerate() {
             let y = label_y - (cell.fault_lines.len() - index) as f64 * NOTE_LINE;
             canvas.text((left, y), Anchor::Left, self.title_font, line)?;
         }
-        // Long labels often differ only at their end, so they shrink instead of being cut.
-        let scale = (self.title_width() / text_width(&cell.label, NOTE)).min(1.0);
-        let label_end = canvas.text_until((left, label_y), Font { size: NOTE.size * scale, ..NOTE }, &cell.label)?;
+        let mut label_end = left;
+        for (index, line) in cell.name_lines.iter().enumerate() {
+            // Long names often differ only at their end, so they shrink instead of being cut.
+            let font = Font { size: NOTE.size * (self.title_width() / text_width(line, NOTE)).min(1.0), ..NOTE };
+            label_end = canvas.text_until((left, label_y + index as f64 * NOTE_LINE), font, line)?;
+        }
         let has_own_line = self.counts_height > 0.0;
         let room = cell.panel.right() - if has_own_line { left } else { label_end + 6.0 };
         match counts.iter().find(|text| text_width(text, NOTE) <= room) {

@@ -2,6 +2,7 @@
 
 mod by_label;
 
+use findings::design::ExperimentName;
 use plotters::style::RGBColor;
 
 use super::axis::{Tick, linear_ticks, spread};
@@ -9,7 +10,9 @@ use super::canvas::{Anchor, Canvas, FAINT, Font, GREY, INK, LineStyle, ORDERED, 
 use super::heading::{Heading, Swatch};
 use super::panels::{Labelled, MARGIN, NOTE, Panel, WIDTH, common_window, join_notes};
 use super::sections::{PanelTitle, left_of};
-use super::{DAGGER, Group, MANY_REPEATS, PlottedRun, by_label, compact_count, counted, grouped, is_pooled, shared};
+use super::{
+    DAGGER, Group, MANY_REPEATS, PlottedRun, by_experiment, compact_count, counted, grouped, is_pooled, shared,
+};
 use crate::Result;
 use crate::numbers::number;
 use crate::tables::repeats::Repeats;
@@ -41,13 +44,16 @@ type Run = PlottedRun<Vec<ThroughputRow>>;
 pub(crate) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], subject: &str) -> Result<String> {
     let lines: Vec<Line> = runs.iter().map(Line::new).collect();
     let across: Vec<Repeated> = across.iter().map(|rows| Repeated::new(rows)).collect();
-    let labels = by_label(runs);
+    let labels = by_experiment(runs);
     let words: Vec<String> = runs.iter().map(PlottedRun::described).collect();
     let description = format!("Acknowledged operations per second for {subject}. {}", words.join(" "));
     let heading = Heading::from_runs("Throughput", runs, description);
     let most = labels.iter().map(|(_, group)| group.len()).max().unwrap_or(0);
     let is_one = labels.len() == 1 || labels.len() <= SERIES.len() && most < MANY_REPEATS;
-    let names_fit = runs.iter().all(|run| text_width(&run.planned_fault, FAULT_NAME) <= CAPTION_WIDTH_MAX);
+    let names_fit = runs.iter().all(|run| {
+        text_width(&run.planned_fault, FAULT_NAME).max(text_width(&run.experiment.to_string(), COUNT))
+            <= CAPTION_WIDTH_MAX
+    });
     let picture = if is_one && names_fit { one_panel } else { by_label::draw_svg };
     picture(runs, &lines, &across, heading)
 }
@@ -159,13 +165,13 @@ fn repeat_keys(heading: Heading, has_band: bool) -> Heading {
 fn line_caption(group: &[&Run]) -> [String; 3] {
     let title = PanelTitle::new(group);
     let [count, _] = counts(group, &counted(group.len(), "run"));
-    [title.fault, title.label, count]
+    [title.fault, group[0].experiment.to_string(), count]
 }
 
 fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading) -> Result<String> {
-    let groups = by_label(runs);
+    let groups = by_experiment(runs);
     let styles = styles(&groups);
-    let style_of = |run: &Run| styles[groups.iter().position(|(label, _)| *label == run.label()).unwrap_or(0)];
+    let style_of = |run: &Run| styles[groups.iter().position(|(label, _)| **label == run.experiment).unwrap_or(0)];
     // The repeats of a single label.
     let banded = across.first().filter(|_| groups.len() == 1 && is_pooled(&groups[0].1));
     let captions: Vec<[String; 3]> = groups.iter().map(|(_, group)| line_caption(group)).collect();
@@ -243,7 +249,11 @@ fn one_panel(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading
             canvas,
             match banded {
                 Some(across) => rates("median of runs", &across.middle),
-                None => runs.iter().zip(lines).flat_map(|(run, line)| rates(run.label(), &line.points)).collect(),
+                None => runs
+                    .iter()
+                    .zip(lines)
+                    .flat_map(|(run, line)| rates(&run.experiment.to_string(), &line.points))
+                    .collect(),
             },
         );
         let ends: Vec<(f64, f64)> = groups.iter().map(|(label, _)| panel.at(end_of(label, runs, lines))).collect();
@@ -307,8 +317,8 @@ fn draw_captions(
 }
 
 /// The last point of a label's lines, that of the middle run where there are several.
-fn end_of(label: &str, runs: &[Run], lines: &[Line]) -> (f64, f64) {
-    let own = runs.iter().zip(lines).filter(|(run, _)| run.label() == label);
+fn end_of(label: &ExperimentName, runs: &[Run], lines: &[Line]) -> (f64, f64) {
+    let own = runs.iter().zip(lines).filter(|(run, _)| run.experiment == *label);
     let mut ends: Vec<(f64, f64)> = own.filter_map(|(_, line)| line.points.last().copied()).collect();
     ends.sort_by(|a, b| a.1.total_cmp(&b.1));
     ends.get(ends.len() / 2).copied().unwrap_or_default()

@@ -84,12 +84,13 @@ pub(crate) fn draw_svg(rows: &[TimeoutsRow], subject: &str) -> Result<String> {
 fn lines(rows: &[TimeoutsRow]) -> Vec<Line<'_>> {
     let is_one_fault = shared(rows.iter().map(|row| &row.fault)).is_some();
     let is_one_sweep = shared(rows.iter().map(|row| &row.sweep)).is_some();
-    let groups = group_by_key(rows.iter().map(|row| ((&row.sweep, &row.fault, row.heartbeat_interval_ms), row)));
+    let groups =
+        group_by_key(rows.iter().map(|row| ((&row.sweep, &row.fault, &row.setting, row.heartbeat_interval_ms), row)));
     let mut lines = Vec::new();
-    for ((sweep, fault, heartbeat_ms), rows) in groups {
+    for ((sweep, fault, setting, heartbeat_ms), rows) in groups {
         let mut name = format!("heartbeat {heartbeat_ms} ms");
-        if !is_one_fault {
-            name += &format!(", {fault}");
+        if let Some(difference) = setting.as_ref().or((!is_one_fault).then_some(fault)) {
+            name += &format!(", {difference}");
         }
         if !is_one_sweep {
             name += &format!(", {}", sweep.as_deref().unwrap_or("no sweep"));

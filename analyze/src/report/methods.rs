@@ -36,7 +36,7 @@ const METHODS: &[(&str, &str, &[&str])] = &[
     ("Member metrics", include_str!("../tables/causes.rs"), &[]),
     ("Consistency checks", include_str!("../check.rs"), &[]),
     ("Leader changes", include_str!("../../../recorder/run-folder/src/leaders.rs"), &["pub fn changes("]),
-    ("Which runs are compared", include_str!("../load/factors.rs"), &["pub cohort:", "pub condition:"]),
+    ("Which runs are compared", include_str!("../../findings/src/design.rs"), &[]),
 ];
 
 /// Every method with its documentation.

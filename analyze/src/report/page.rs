@@ -6,6 +6,7 @@ use super::figures::Numbers;
 use super::sections::{self, appendix};
 use super::{Report, Section};
 use crate::Result;
+use crate::numbers::counted;
 
 pub(super) const STYLE: &str = include_str!("style.css");
 
@@ -35,6 +36,7 @@ pub(crate) fn html(report: &Report) -> Result<String> {
 
     let last: Vec<Section> = appendix::left_out(report).into_iter().chain([appendix::method(report)]).collect();
     let title = format!("Laggard: {}", report.subject);
+    let warnings = report.warnings.len() + report.unreadable.len();
     let page = html! {
         (PreEscaped("<!DOCTYPE html>"))
         html lang="en" {
@@ -47,7 +49,10 @@ pub(crate) fn html(report: &Report) -> Result<String> {
                 a .skip href="#content" { "Skip to the content" }
                 header {
                     h1 { "Laggard report" }
-                    p .subject { (report.subject) }
+                    p .subject {
+                        (report.subject)
+                        @if warnings > 0 { "; " a href="#left-out" { (counted(warnings, "warning")) } }
+                    }
                 }
                 main id="content" {
                     @for (number, part) in parts.iter().enumerate() {

@@ -14,7 +14,7 @@ pub(crate) struct Tables {
     pub(super) effects: Vec<DeltaRow>,
     /// [`delta::by_run`].
     pub(super) effects_by_run: Vec<DeltaRow>,
-    /// [`delta::notes`].
+    /// The warnings about its ratios.
     pub(super) notes: Vec<String>,
     /// [`severity::rows`].
     pub(super) severity: Vec<SeverityRow>,
@@ -33,8 +33,8 @@ pub(crate) struct Tables {
 
 impl Tables {
     pub(crate) fn new(analysis: &Analysis) -> Result<Self> {
-        let verdicts = verdict::by_repeats(analysis, Pooling::Label)?;
-        let mut variants = etcd::experiments(analysis)?;
+        let verdicts = verdict::by_repeats(analysis, Pooling::Repeats);
+        let mut variants = etcd::experiments(analysis);
         variants.sort_by_key(|experiment| {
             experiment
                 .pairs
@@ -46,15 +46,15 @@ impl Tables {
                 .ok_or(())
         });
         Ok(Self {
-            notes: delta::notes(analysis),
+            notes: [delta::warnings(analysis), analysis.reference_warnings()].concat(),
             severity: severity::rows(analysis, &severity::USUAL)?,
             crossings: crossings::rows(analysis, &severity::USUAL, crossings::USUAL_PERCENT)?,
-            verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run)?,
+            verdicts_by_run: verdict::by_repeats(analysis, Pooling::Run),
             variants,
             verdict: verdict::by_sweep(&verdicts, analysis)?,
             verdicts,
-            effects: delta::by_label(analysis)?,
-            effects_by_run: delta::by_run(analysis)?,
+            effects: delta::by_label(analysis),
+            effects_by_run: delta::by_run(analysis),
         })
     }
 }

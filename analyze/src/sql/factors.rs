@@ -146,6 +146,8 @@ factors! {
     "leader_asked" ("leader"), "text", "the member chosen as the initial leader", Computed(|run| condition(run, "leader"));
     "congestion_control", "text", "TCP congestion control that the connections used, such as cubic; null if unknown",
         Computed(|run| run.listed.manifest.congestion_control().into());
+    "experiment", "text", "the label, followed by what differs if other selected runs of its sweep have the same label",
+        Computed(|run| run.experiment.within_sweep().into());
 }
 
 /// Returns the value of an option for standing conditions.
@@ -242,7 +244,9 @@ pub struct Setting {
 
 /// Returns the factors that describe how a run was made, without those that only identify it.
 pub(crate) fn settings(run: &Run) -> Vec<Setting> {
-    let factors = FACTORS.iter().filter(|factor| !["run", "label", "family", "sweep", "repeat"].contains(&factor.name));
+    let factors = FACTORS
+        .iter()
+        .filter(|factor| !["run", "label", "family", "sweep", "repeat", "experiment"].contains(&factor.name));
     let settings = factors.map(|factor| {
         let value = factor.value(run);
         // A run without leases has 0 of them.

@@ -89,3 +89,8 @@ pub fn geometric_mean(runs: &[&DataFrame]) -> PolarsResult<Option<DataFrame>> {
     frame.with_column(means.with_name("value_ms".into()).into_column())?;
     frame.filter(&is_complete)?.sort(keys.get_column_names_owned(), SortMultipleOptions::default()).map(Some)
 }
+
+/// Returns the kind that covers all requests in the table of a single run, or of its baselines.
+pub(crate) fn total_kind(table: &DataFrame) -> PolarsResult<&str> {
+    Ok(super::summary::main_kind_of(table.column("kind")?.str()?.iter().flatten()))
+}

@@ -1,8 +1,9 @@
 //! The columns of a run's factors.
 
+use findings::design::ExperimentName;
 use polars::prelude::Column;
 
-use super::table_row::{Cells, Documented, documented};
+use super::table_row::{Cells, Documented, documented, table_row};
 use crate::load::Factors;
 
 /// The columns of tables that begin with a run's name, label and factors.
@@ -40,5 +41,33 @@ impl Cells for Factors {
             Column::new("fault_value".into(), factors.clone().map(|factors| factors.value).collect::<Vec<_>>()),
             text("etcd", |factors| factors.etcd.as_deref()),
         ]
+    }
+}
+
+/// The column `experiment`, for tables that have a column `sweep`.
+impl Cells for ExperimentName {
+    fn describe() -> Vec<Documented> {
+        let meaning = "the label, followed by what differs if other selected runs of its sweep have the same label";
+        vec![Documented { name: "experiment", unit: "text", meaning }]
+    }
+
+    fn columns<'a>(_: &str, names: impl Iterator<Item = &'a Self> + Clone) -> Vec<Column> {
+        let names = names.map(|name| Some(name.within_sweep()).filter(|name| !name.is_empty()));
+        vec![Column::new("experiment".into(), Vec::from_iter(names))]
+    }
+}
+
+table_row! {
+    /// The columns that identify an experiment.
+    #[derive(Default)]
+    pub struct ExperimentColumns {
+        sweep: Option<String>, "text", "sweep id; null outside a sweep";
+        name: ExperimentName;
+    }
+}
+
+impl From<&ExperimentName> for ExperimentColumns {
+    fn from(name: &ExperimentName) -> Self {
+        Self { sweep: name.sweep.clone(), name: name.clone() }
     }
 }

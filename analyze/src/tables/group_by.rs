@@ -1,4 +1,4 @@
-//! Groups and joins rows with polars, for results that are not aggregates: typed rows for the statistics, or parts of a frame.
+//! Groups rows with polars, for results that are not aggregates: typed rows for the statistics, or parts of a frame.
 
 use polars::prelude::*;
 
@@ -17,22 +17,6 @@ pub(crate) use keys;
 pub(crate) fn group_items<T: Clone>(items: &[T], keys: &DataFrame) -> PolarsResult<Vec<Vec<T>>> {
     let groups = row_indices(keys)?.into_iter();
     Ok(groups.map(|rows| rows.into_iter().map(|row| items[row as usize].clone()).collect()).collect())
-}
-
-/// Returns for each row of `left` the `items` whose rows of `keys` equal it, in their order. Nulls are equal.
-pub(crate) fn join_items<T: Clone>(left: &DataFrame, items: &[T], keys: &DataFrame) -> PolarsResult<Vec<Vec<T>>> {
-    let on = keys.get_column_names_owned();
-    let args = JoinArgs { nulls_equal: true, ..JoinArgs::new(JoinType::Inner) };
-    let pairs = left
-        .with_row_index("__row".into(), None)?
-        .join(&keys.with_row_index("__item".into(), None)?, &on, &on, args, None)?
-        .select(["__row", "__item"])?
-        .sort(["__item"], SortMultipleOptions::default())?;
-    let mut matches = vec![Vec::new(); left.height()];
-    for (row, item) in pairs["__row"].idx()?.into_no_null_iter().zip(pairs["__item"].idx()?.into_no_null_iter()) {
-        matches[row as usize].push(items[item as usize].clone());
-    }
-    Ok(matches)
 }
 
 /// Splits a frame by the columns `keys`, in the order of their first rows. Without keys, all rows are one part.
@@ -54,26 +38,4 @@ fn row_indices(keys: &DataFrame) -> PolarsResult<Vec<Vec<IdxSize>>> {
         GroupsIndicator::Slice([first, length]) => (first..first + length).collect(),
     });
     Ok(indices.collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn frame(names: &[Option<&str>]) -> DataFrame {
-        df!("name" => names, "size" => vec![1; names.len()]).expect("a frame")
-    }
-
-    #[test]
-    fn joins_each_item_once_and_in_order() {
-        let keys = frame(&[Some("a"), Some("b"), None, Some("a")]);
-        let matches = join_items(&frame(&[Some("a"), Some("c"), None]), &[0, 1, 2, 3], &keys).expect("a join");
-        assert_eq!(matches, [vec![0, 3], vec![], vec![2]]);
-    }
-
-    #[test]
-    fn joins_empty_sides() {
-        assert_eq!(join_items::<u8>(&frame(&[None]), &[], &frame(&[])).expect("a join"), [[0_u8; 0]]);
-        assert!(join_items(&frame(&[]), &[0], &frame(&[None])).expect("a join").is_empty());
-    }
 }

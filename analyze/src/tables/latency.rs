@@ -1,10 +1,12 @@
 //! Computes latency over time: quantiles of service and response time in time bins.
 
+use findings::design::ExperimentName;
 use findings::{Estimate, Split};
 use polars::prelude::*;
 use run_folder::operation::Kind;
 use stats::sorted::{Sorted, Values};
 
+use super::factors::ExperimentColumns;
 use super::repeats::{self, Repeats};
 use super::table_row::table_row;
 use super::{Counts, Operation, seconds};
@@ -161,16 +163,24 @@ table_row! {
             "response_p50_ms", "response_p99_ms", "response_max_ms", "not_ok",
             "response_due_p50_ms", "response_due_p99_ms", "response_due_max_ms",
         ]];
+        ..experiment: ExperimentColumns;
     }
 }
 
 /// Combines repeats bin by bin; all must have bins of one length.
-pub fn across(label: &str, leader_changed: bool, runs: &[&Vec<LatencyRow>]) -> Vec<RepeatsRow> {
+pub fn across(name: &ExperimentName, leader_changed: bool, runs: &[&Vec<LatencyRow>]) -> Vec<RepeatsRow> {
     let values = |row: &LatencyRow| {
         let [ok, _, due] = row.times;
         (row.from_s, [ok.p50_ms, ok.p99_ms, ok.max_ms, Some(row.not_ok as f64), due.p50_ms, due.p99_ms, due.max_ms])
     };
     let found = repeats::across(runs.iter().flat_map(|rows| rows.iter()).map(values));
-    let row = |(from_s, runs, columns)| RepeatsRow { label: label.to_owned(), leader_changed, from_s, runs, columns };
+    let row = |(from_s, runs, columns)| RepeatsRow {
+        label: name.label.clone(),
+        experiment: name.into(),
+        leader_changed,
+        from_s,
+        runs,
+        columns,
+    };
     found.into_iter().map(row).collect()
 }

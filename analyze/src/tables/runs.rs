@@ -3,7 +3,6 @@
 use chrono::{DateTime, SecondsFormat};
 use findings::text::fault::describe_faults;
 use findings::text::interference;
-use polars::prelude::PlIndexMap;
 use run_folder::in_words::beside_the_mix;
 use run_folder::interference::Interference;
 use run_folder::manifest::Role;
@@ -12,7 +11,6 @@ use run_folder::{FaultEvent, Manifest, Status};
 
 use crate::load::Listed;
 use crate::load::imported;
-use crate::numbers::counted;
 use crate::tables::table_row::{cells_by, table_row};
 use run_folder::phases::Phases;
 
@@ -227,48 +225,6 @@ pub fn client_saturated(manifest: &Manifest) -> Option<&str> {
     manifest.generator.as_ref()?.client_saturated.as_deref()
 }
 
-/// Returns notes about the runs in which the load generator was saturated, and about those that were disturbed.
-pub fn distortion_notes<'a>(runs: impl Iterator<Item = &'a Listed> + Clone) -> Vec<String> {
-    saturation_note(runs.clone()).into_iter().chain(interference_note(runs)).collect()
-}
-
-fn interference_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<String> {
-    let mut disturbed = runs.filter_map(|run| Some((&run.run, interference::describe(&run.manifest)?)));
-    let (run, load) = disturbed.next()?;
-    let more = match disturbed.count() {
-        0 => String::new(),
-        more => format!(" (other runs affected: {more}; see interference in `analyze list --format csv`)"),
-    };
-    Some(format!("results may be distorted in {run}: {load}{more}"))
-}
-
-fn saturation_note<'a>(runs: impl Iterator<Item = &'a Listed>) -> Option<String> {
-    let saturated: Vec<(&str, &str)> =
-        runs.filter_map(|run| Some((run.run.as_str(), client_saturated(&run.manifest)?))).collect();
-    let (run, reason) = saturated.first()?;
-    let more = match saturated.len() - 1 {
-        0 => String::new(),
-        more => format!(" (other runs affected: {more}; see client_saturated in `analyze list --format csv`)"),
-    };
-    Some(format!("results may be distorted in {run}: {reason}{more}"))
-}
-
-/// Returns a note about runs of different machines, which are not comparable; `None` where all are of one machine.
-pub fn machines_note<'a>(runs: impl Iterator<Item = &'a Manifest>) -> Option<String> {
-    let hosts = runs.filter(|manifest| manifest.imported.is_none()).map(|manifest| &manifest.host);
-    let mut machines: PlIndexMap<String, usize> = PlIndexMap::default();
-    for host in hosts {
-        *machines.entry(format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores)).or_default() += 1;
-    }
-    let counts = machines.iter().map(|(machine, &runs)| format!("{machine} in {}", counted(runs, "run")));
-    (machines.len() > 1).then(|| {
-        format!(
-            "the runs were recorded on different machines, which alone can cause differences: {}",
-            counts.collect::<Vec<_>>().join("; ")
-        )
-    })
-}
-
 fn started(manifest: &Manifest) -> Option<String> {
     let origin_ns = Some(manifest.clock.origin_unix_ns).filter(|&origin_ns| origin_ns > 0)?;
     Some(DateTime::from_timestamp_nanos(origin_ns).to_rfc3339_opts(SecondsFormat::Millis, true))
@@ -339,7 +295,7 @@ mod tests {
         let mut writer = FaultsWriter::create(&folder).unwrap();
         faults.iter().for_each(|fault| writer.push(fault).unwrap());
         writer.finish().unwrap();
-        let listed = list(&[folder], &mut Messages::default());
+        let listed = list(&[crate::load::Entry::read(folder.dir()).unwrap()], &mut Messages::default());
         assert_ne!(listed[0].faults, faults, "some columns are not read");
         assert_eq!(rows(&listed), rows(&[Listed { faults, ..listed[0].clone() }]));
     }

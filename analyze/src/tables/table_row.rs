@@ -106,14 +106,17 @@ pub(crate) use named_enum;
 ///
 /// Columns that a table has for each of several names are a struct of their own, and its columns have a placeholder in
 /// theirs, as in `ratio as "{metric}_ratio": Option<f64>, ...;`. The row ends with `..effects: [Effect; "{metric}" in
-/// METRICS];`, and may have the columns of one more row after them, as in `..due: DueTimes;`.
+/// METRICS];`, and may have the columns of more rows after them, as in `..due: DueTimes;`.
+///
+/// Fields that only text and plots use follow the struct, as in `unprinted { is_total: bool, }`.
 macro_rules! table_row {
     (
         $(#[$attribute:meta])*
         $visibility:vis struct $row:ident {
             $($column:ident $(as $name:literal)?: $cell:ty $(, $unit:literal, $meaning:literal)?;)*
-            $(..$parts:ident: [$part:ty; $placeholder:literal in $names:expr]; $(..$last:ident: $last_row:ty;)?)?
+            $(..$parts:ident: [$part:ty; $placeholder:literal in $names:expr]; $(..$last:ident: $last_row:ty;)*)?
         }
+        $(unprinted { $($(#[$doc:meta])* $field:ident: $type:ty,)* })?
     ) => {
         $(#[$attribute])*
         #[derive(Debug, Clone, PartialEq)]
@@ -122,8 +125,9 @@ macro_rules! table_row {
             $($(#[doc = $meaning])? pub $column: $cell,)*
             $(
                 #[doc = "In the order of their names."] pub $parts: [$part; $names.len()],
-                $(#[doc = "The last columns."] pub $last: $last_row,)?
+                $(#[doc = "The last columns."] pub $last: $last_row,)*
             )?
+            $($($(#[$doc])* pub $field: $type,)*)?
         }
 
         impl $crate::tables::table_row::TableRow for $row {}
@@ -141,7 +145,7 @@ macro_rules! table_row {
                 )*
                 $(
                     columns.extend(<$part as Cells>::describe());
-                    $(columns.extend(<$last_row as Cells>::describe());)?
+                    $(columns.extend(<$last_row as Cells>::describe());)*
                 )?
                 columns
             }
@@ -160,7 +164,7 @@ macro_rules! table_row {
                             column.with_name(name.into())
                         }));
                     }
-                    $(columns.extend(<$last_row as $crate::tables::table_row::Cells>::columns("", rows.clone().map(|row| &row.$last)));)?
+                    $(columns.extend(<$last_row as $crate::tables::table_row::Cells>::columns("", rows.clone().map(|row| &row.$last)));)*
                 )?
                 columns
             }

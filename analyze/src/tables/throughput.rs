@@ -1,8 +1,10 @@
 //! Counts the operations that ended in each second of a run.
 
+use findings::design::ExperimentName;
 use findings::flow::{Backlog, FlowCounter};
 use polars::prelude::*;
 
+use super::factors::ExperimentColumns;
 use super::groups::measured_parts;
 use super::repeats::{self, Repeats};
 use super::table_row::table_row;
@@ -96,14 +98,22 @@ table_row! {
         second: f64, "s", "start of the one-second interval, from the end of the warm-up";
         runs: u64, "count", "runs that cover this second";
         ..columns: [Repeats; "{column}" in ["ops_per_s", "not_ok_share"]];
+        ..experiment: ExperimentColumns;
     }
 }
 
 /// Combines repeats second by second, without the last second where the workload did not fill it.
-pub fn across(label: &str, leader_changed: bool, runs: &[&Vec<ThroughputRow>]) -> Vec<RepeatsRow> {
+pub fn across(name: &ExperimentName, leader_changed: bool, runs: &[&Vec<ThroughputRow>]) -> Vec<RepeatsRow> {
     let whole = runs.iter().flat_map(|rows| rows.iter()).filter(|row| row.length_s >= 1.0);
     let found = repeats::across(whole.map(|row| (row.second as f64, [Some(row.ops_per_s), row.not_ok_share])));
-    let row = |(second, runs, columns)| RepeatsRow { label: label.to_owned(), leader_changed, second, runs, columns };
+    let row = |(second, runs, columns)| RepeatsRow {
+        label: name.label.clone(),
+        experiment: name.into(),
+        leader_changed,
+        second,
+        runs,
+        columns,
+    };
     found.into_iter().map(row).collect()
 }
 

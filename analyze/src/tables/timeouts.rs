@@ -1,6 +1,7 @@
 //! Shows how clusters with different timeouts of etcd took disturbances: how often they lost their leader although no
 //! member died, and how long writes waited when the leader did die.
 
+use findings::design::{Condition, Factors, describe_differences};
 use polars::prelude::*;
 use run_folder::Manifest;
 use run_folder::disturbances::{Disturbances, Resilience};
@@ -41,6 +42,7 @@ table_row! {
         failover_low_s: Option<f64>, "s",
             "lower 95 % confidence limit of failover_s; null with fewer than six failovers";
         failover_high_s: Option<f64>, "s", "upper 95 % confidence limit of failover_s";
+        setting: Option<String>, "text", "what else differs between runs outside of sweeps, if anything";
     }
 }
 
@@ -52,6 +54,8 @@ pub struct TimeoutsOfRun {
     election_ms: u64,
     heartbeat_ms: u64,
     resilience: Resilience,
+    /// Without etcd's flags. Absent in a sweep, where faults and durations follow from the timeouts.
+    condition: Option<Condition>,
 }
 
 impl TimeoutsOfRun {
@@ -69,7 +73,10 @@ impl TimeoutsOfRun {
             disturbances.add_write(write.start_ns.unwrap_or(write.intended_ns), write.end_ns);
         }
         let manifest = &run.manifest;
+        let mut condition = Condition::clone(&Factors::new(manifest).condition);
+        condition.setup.cluster.etcd = Default::default();
         Ok(Some(Self {
+            condition: manifest.sweep.is_none().then_some(condition),
             sweep: manifest.sweep.as_ref().map(|place| place.sweep.clone()),
             fault: manifest.spec.faults_in_words().unwrap_or_default(),
             // Without the flags, a member has etcd's defaults.
@@ -86,7 +93,13 @@ fn flag(manifest: &Manifest, name: &str) -> Option<u64> {
 
 /// Returns a row for each pair of timeouts, the shortest election timeout first.
 pub fn rows(runs: Vec<TimeoutsOfRun>) -> PolarsResult<Vec<TimeoutsRow>> {
-    let keys = keys!(&runs, |run| {
+    let mut differences = describe_differences(runs.iter().flat_map(|run| &run.condition)).into_iter();
+    let runs = Vec::from_iter(runs.iter().map(|run| {
+        let setting = run.condition.as_ref().and_then(|_| differences.next()).filter(|settings| !settings.is_empty());
+        (run, setting.map(|settings| settings.join(", ")))
+    }));
+    let keys = keys!(&runs, |(run, setting)| {
+        "setting" => setting.as_deref(),
         "sweep" => run.sweep.as_deref(),
         "fault" => run.fault.as_str(),
         "election_ms" => run.election_ms,
@@ -100,13 +113,15 @@ pub fn rows(runs: Vec<TimeoutsOfRun>) -> PolarsResult<Vec<TimeoutsRow>> {
     Ok(rows)
 }
 
-fn row(runs: Vec<TimeoutsOfRun>) -> TimeoutsRow {
+fn row(runs: Vec<(&TimeoutsOfRun, Option<String>)>) -> TimeoutsRow {
+    let (runs, mut settings): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
     let sum = |of: fn(&Resilience) -> u64| runs.iter().map(|run| of(&run.resilience)).sum::<u64>();
     let (disturbed, needless) = (sum(|run| run.disturbed), sum(|run| run.needless));
     let waits = runs.iter().flat_map(|run| &run.resilience.failovers_ns);
     let failover = Bounded::median(&mut waits.flatten().map(|&wait_ns| seconds(wait_ns)).collect::<Vec<_>>());
     let interval = failover.and_then(|failover| failover.interval);
     TimeoutsRow {
+        setting: settings.swap_remove(0),
         sweep: runs[0].sweep.clone(),
         fault: runs[0].fault.clone(),
         election_timeout_ms: runs[0].election_ms,
@@ -131,6 +146,7 @@ mod tests {
     fn runs_with_the_same_timeouts_are_one_row() {
         let run = |election_ms, needless| TimeoutsOfRun {
             sweep: None,
+            condition: None,
             fault: "pause and kill".to_owned(),
             election_ms,
             heartbeat_ms: 100,

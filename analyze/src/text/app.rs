@@ -50,7 +50,7 @@ fn title(row: &AppSummaryRow) -> String {
     let changed = if row.leader_changes > 0 { ", leader changed" } else { "" };
     match &row.run {
         Some(run) => format!("{run}: {}", row.app),
-        None => format!("{} ({}{changed}): {}", row.label, counted(row.runs as usize, "run"), row.app),
+        None => format!("{} ({}{changed}): {}", row.experiment, counted(row.runs as usize, "run"), row.app),
     }
 }
 

@@ -76,7 +76,7 @@ pub fn overall(compared: &[CompareRow]) -> String {
 }
 
 fn described(row: &CompareRow) -> String {
-    let label = row.label_a.as_ref().map_or(String::new(), |label| format!("{label} "));
+    let label = row.experiment_a.as_ref().map_or(String::new(), |label| format!("{label} "));
     let subject = format!("{label}{} {}", row.metric, row.compared);
     if let Some(why) = &row.because {
         return format!("{subject} ({why})");
@@ -108,7 +108,10 @@ pub fn table(compared: &[CompareRow], differing: &[Difference]) -> TextTable {
         .number("B/A", |row| row.ratio)
         .right("95 % within", interval)
         .number("margin", |row| Some(row.margin))
-        .text("verdict", |row| row.verdict.as_str().to_owned())
+        .text("verdict", |row| match row.because.as_ref().filter(|_| row.ratio.is_some()) {
+            Some(why) => format!("{}: {why}", row.verdict.as_str()),
+            None => row.verdict.as_str().to_owned(),
+        })
         .table();
     if let Some(row) = compared.first() {
         text.lead(&format!("A: {}", row.a));

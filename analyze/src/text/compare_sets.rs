@@ -4,7 +4,8 @@ use super::compare::{self, Related, points};
 use super::delta::{NOTE_BOUND, percent};
 use super::differences;
 use crate::effects::compare::differences::Difference;
-use crate::effects::compare::sets::{Compared, Matched, name};
+use crate::effects::compare::pairing::MatchBy;
+use crate::effects::compare::sets::SetComparison;
 use crate::effects::compare::{CompareRow, main_rows};
 use crate::effects::delta::IntervalKind;
 use crate::numbers::ratio_in_words as words;
@@ -14,7 +15,7 @@ use crate::output::text::{MISSING, TextTable};
 const NOTHING: &str = "no successful operations";
 
 /// Returns the overall verdict on the effects in a sentence.
-pub fn overall(compared: &Compared) -> String {
+pub fn overall(compared: &SetComparison) -> String {
     if compared.rows.is_empty() {
         "cannot tell: no effects were compared, because no run has a counterpart in the other set".to_owned()
     } else {
@@ -22,27 +23,23 @@ pub fn overall(compared: &Compared) -> String {
     }
 }
 
-/// Returns notes about how labels were matched, and which have no counterpart.
-pub fn notes(compared: &Compared) -> Vec<String> {
-    let mut notes = Vec::new();
-    match compared.matched {
-        Matched::ByLabel => {}
-        Matched::ByValue => notes.push("the sets share no label, so runs were matched by fault strength".to_owned()),
-        Matched::One => {
-            notes.push("each set has a single label, so the two were compared although their names differ".to_owned())
-        }
+/// Explains how experiments were paired, unless it was by their labels.
+pub fn describe_matching(match_by: MatchBy) -> Option<&'static str> {
+    match match_by {
+        MatchBy::Label => None,
+        MatchBy::Strength => Some("the sets share no label, so runs were matched by fault strength"),
+        MatchBy::OnlyLabel => Some("each set has a single label, so the two were compared although their names differ"),
     }
-    for (labels, set) in [(&compared.only_a, "A"), (&compared.only_b, "B")] {
-        if !labels.is_empty() {
-            notes.push(format!("only in {set}, not compared: {}", labels.join(", ")));
-        }
-    }
-    notes
 }
 
-/// Returns the printed comparison: the verdict, the effects by label, labels without a counterpart, and the differences
+/// Returns the printed comparison: the verdict, the effects by label, and the differences
 /// between the manifests. `runs` is the number of runs in each set, `varying` the fields that vary in both.
-pub fn table(compared: &Compared, runs: (usize, usize), differing: &[Difference], varying: &[String]) -> TextTable {
+pub fn table(
+    compared: &SetComparison,
+    runs: (usize, usize),
+    differing: &[Difference],
+    varying: &[String],
+) -> TextTable {
     let mut text = if compared.rows.is_empty() {
         let mut text = TextTable::default();
         text.lead(&overall(compared));
@@ -50,7 +47,6 @@ pub fn table(compared: &Compared, runs: (usize, usize), differing: &[Difference]
     } else {
         effects_table(compared, runs)
     };
-    notes(compared).iter().for_each(|note| text.note(note));
     text.note("");
     if differing.is_empty() {
         text.note("the compared runs have the same settings and environment, as far as recorded");
@@ -65,11 +61,11 @@ pub fn table(compared: &Compared, runs: (usize, usize), differing: &[Difference]
 }
 
 /// Returns the table of effects with its legend.
-fn effects_table(compared: &Compared, (runs_a, runs_b): (usize, usize)) -> TextTable {
+fn effects_table(compared: &SetComparison, (runs_a, runs_b): (usize, usize)) -> TextTable {
     let rows: Vec<CompareRow> = main_rows(&compared.rows).into_iter().cloned().collect();
     let group = |row: &CompareRow| {
         let has_changed = row.leader_changes_a + row.leader_changes_b > 0;
-        format!("{}{}", name(row, &rows), if has_changed { ", runs with a leader change" } else { "" })
+        format!("{}{}", row.name(), if has_changed { ", runs with a leader change" } else { "" })
     };
     let or_missing = |text: Option<String>| text.unwrap_or(MISSING.to_owned());
     let effect = |row: &CompareRow, effect: Option<f64>, is_at_least: bool| {

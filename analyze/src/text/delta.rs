@@ -1,14 +1,16 @@
 //! Prints the effects.
 
+use findings::text::numbers::shares_by_run;
 use findings::{Estimate, MARGIN};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 
-use crate::effects::delta::{Compared, DeltaRow, Effect, IntervalKind, frame_by_label, frame_by_run};
+use crate::effects::delta::{
+    Compared, DeltaRow, Effect, IntervalKind, describe_correction, frame_by_label, frame_by_run,
+};
 use crate::numbers::ratio_in_words as ratio;
 use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable};
 use crate::tables::metric::Metric;
-use crate::tables::summary::main_kind_of;
 
 /// The metrics that fit into 120 characters.
 const SHOWN: [(Metric, &str); 3] =
@@ -27,11 +29,11 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
         let groups = delta.iter().map(|row| group(row, has_sweeps)).collect();
         return TextTable::of_all(&frame_by_label(delta)?.drop("family")?, "label", groups);
     }
-    let main = main_kind_of(delta.iter().map(|row| row.kind.as_str()));
-    let rows: Vec<DeltaRow> = delta.iter().filter(|row| row.kind == main).cloned().collect();
+    let rows: Vec<DeltaRow> = delta.iter().filter(|row| row.is_total).cloned().collect();
     let has = |is: &dyn Fn(&DeltaRow) -> bool| rows.iter().any(is);
     let (has_sweeps, has_intervals) = (has_several(&rows, |row| &row.sweep), has(&|row| row.interval.is_some()));
-    let mut text = TextTable::of_groups(&rows, |row| group(row, has_sweeps)).text("label", |row| row.label.clone());
+    let mut text =
+        TextTable::of_groups(&rows, |row| group(row, has_sweeps)).text("label", |row| row.experiment.within_sweep());
     text = with_group(text, &rows)
         .text("compared", |row| row.compared.as_str().to_owned())
         .count("runs", |row| Some(row.runs));
@@ -46,9 +48,18 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     }
     let mut text = text.right("not ok", lost).table();
     if rows.len() < delta.len() {
-        text.note(&format!("kind of operation: {main}"));
+        text.note(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
     }
     text.note("ratios are relative to no fault; * marks a significant change; not ok: unacknowledged operations");
+    if let Some(correction) = describe_correction(&rows) {
+        text.note(&format!("significance is after {correction}"));
+    }
+    for row in &rows {
+        if let Some(range) = row.pool.not_ok_share_min.zip(row.pool.not_ok_share_max).and_then(shares_by_run) {
+            let part = format!("{} {}", row.compared.as_str(), row.group.name);
+            text.note(&format!("not ok in {} {}: {range}", row.experiment, part.trim_end()));
+        }
+    }
     let lacks_interval = |row: &DeltaRow| {
         let mut shown = SHOWN.into_iter().map(|(metric, _)| row.effect(metric));
         shown.any(|effect| effect.ratio.is_some() && effect.ratio_low.is_none())
@@ -61,7 +72,7 @@ pub fn by_label(delta: &[DeltaRow], wide: bool) -> PolarsResult<TextTable> {
     for row in rows.iter().filter(|row| (1..row.runs).contains(&row.runs_ok)) {
         text.note(&format!(
             "{} {}: {} of {} runs had no successful operations",
-            row.label,
+            row.experiment,
             row.compared.as_str(),
             row.runs - row.runs_ok,
             row.runs,
@@ -113,9 +124,8 @@ fn with_group<'a>(text: RowsAsText<'a, DeltaRow>, rows: &[DeltaRow]) -> RowsAsTe
 }
 
 fn common_notes(text: &mut TextTable, rows: &[DeltaRow]) {
-    let main = main_kind_of(rows.iter().map(|row| row.kind.as_str()));
     let floor = |(metric, heading): (Metric, &str)| {
-        let of_main = rows.iter().filter(|row| row.kind == main);
+        let of_main = rows.iter().filter(|row| row.is_total);
         let floor = of_main.filter_map(|row| row.effect(metric).noise).reduce(f64::max)?;
         Some(format!("{heading} x{}", ratio(floor)))
     };

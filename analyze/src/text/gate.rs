@@ -1,7 +1,5 @@
 //! Prints verdicts as a table, as Markdown for the summary of a CI job, and as JUnit XML.
 
-use std::collections::BTreeSet;
-
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 
 use crate::effects::delta::IntervalKind;
@@ -50,7 +48,8 @@ fn between(low: f64, high: f64, unit: Unit) -> String {
 /// The cells of the printed table.
 impl GateRow {
     fn subject(&self) -> String {
-        match (&self.run, &self.label) {
+        let experiment = Some(self.experiment.name.to_string()).filter(|name| !name.is_empty());
+        match (&self.run, experiment.as_ref().or(self.label.as_ref())) {
             (Some(run), _) => run.clone(),
             (None, Some(label)) if self.runs > 1 => format!("{label}, {} runs", self.runs),
             (None, Some(label)) => label.clone(),
@@ -132,16 +131,11 @@ pub(crate) fn table(rows: &[GateRow]) -> TextTable {
             text.note(&format!("{}: {}{subject}: {why}", row.verdict.as_str(), row.rule));
         }
     }
-    let disturbed =
-        rows.iter().flat_map(|row| row.interference.iter().chain(&row.held_back).map(|cause| (row.subject(), cause)));
-    for (subject, load) in BTreeSet::from_iter(disturbed) {
-        text.note(&format!("results may be distorted in {subject}: {load}"));
-    }
     text
 }
 
 /// Returns the verdicts as Markdown for the summary of a CI job, with everything that does not pass first.
-pub(crate) fn markdown(rows: &[GateRow]) -> String {
+pub(crate) fn markdown(rows: &[GateRow], warnings: &[String]) -> String {
     let mut sorted: Vec<&GateRow> = rows.iter().collect();
     sorted.sort_by_key(|row| std::cmp::Reverse(row.verdict));
     let cells = |row: &GateRow| {
@@ -157,12 +151,17 @@ pub(crate) fn markdown(rows: &[GateRow]) -> String {
     };
     let cells: Vec<Vec<String>> = sorted.into_iter().map(cells).collect();
     let headings = ["verdict", "rule", "run or label", "observed", "95 %", "limit", "why"];
-    format!("### Gate: {}\n\n{}", overall(rows), markdown::table(&headings, &cells))
+    let mut page = format!("### Gate: {}\n\n{}", overall(rows), markdown::table(&headings, &cells));
+    if !warnings.is_empty() {
+        page +=
+            &format!("\n{}", markdown::table(&["warnings"], &Vec::from_iter(warnings.chunks(1).map(<[_]>::to_vec))));
+    }
+    page
 }
 
 /// Returns the verdicts as JUnit XML: a suite for each rule, a case for each run or label. `fail` is a failure, `cannot
 /// tell` an error.
-pub(crate) fn junit(rows: &[GateRow]) -> Result<String, String> {
+pub(crate) fn junit(rows: &[GateRow], warnings: &[String]) -> Result<String, String> {
     let mut report = Report::new("analyze gate");
     let mut suites: Vec<(String, TestSuite)> = Vec::new();
     for row in rows {
@@ -183,6 +182,9 @@ pub(crate) fn junit(rows: &[GateRow]) -> Result<String, String> {
         let mut case = TestCase::new(name, status);
         case.set_classname(row.rule.as_str()).set_system_out(message);
         suite.add_test_case(case);
+    }
+    for (_, suite) in suites.iter_mut().filter(|_| !warnings.is_empty()) {
+        suite.set_system_err(warnings.join("\n"));
     }
     report.add_test_suites(suites.into_iter().map(|(_, suite)| suite));
     report.to_string().map_err(|error| error.to_string())

@@ -10,7 +10,6 @@ use crate::effects::placement::{METRICS, Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
 use crate::output::text::{MISSING, TextTable};
 use crate::tables::metric::Metric;
-use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
 /// The times in the sentences and the printed table, with their names.
@@ -30,8 +29,7 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
         let groups = placements.iter().map(|row| group(&row.placed)).collect();
         return TextTable::of_all(&PlacementRow::frame(placements)?, "label", groups);
     }
-    let main = main_kind(placements);
-    let rows: Vec<&Placed> = placements.iter().map(|row| &row.placed).filter(|row| row.kind == main).collect();
+    let rows: Vec<&Placed> = placements.iter().map(|row| &row.placed).filter(|row| row.is_total).collect();
     let mut text = TextTable::of_groups(&rows, |row| group(row))
         .text("slow", |row| row.target.to_string())
         .text("traffic", |row| row.traffic())
@@ -53,14 +51,10 @@ pub fn table(placements: &[PlacementRow], wide: bool) -> PolarsResult<TextTable>
     sentences(placements).iter().for_each(|sentence| text.note(sentence));
     notes(&mut text, &rows);
     if rows.len() < placements.len() {
-        text.note(&format!("kind of operation: {main}"));
+        text.note(&super::describe_totals(rows.iter().map(|row| row.kind.as_str())));
     }
     text.hint("use --wide for all columns and kinds of operation, or --format csv for full precision");
     Ok(text)
-}
-
-fn main_kind(placements: &[PlacementRow]) -> &str {
-    main_kind_of(placements.iter().map(|row| row.placed.kind.as_str()))
 }
 
 fn notes(text: &mut TextTable, rows: &[&Placed]) {
@@ -84,15 +78,14 @@ fn notes(text: &mut TextTable, rows: &[&Placed]) {
 /// Returns sentences about how much more clients at the slow member are affected than clients at a healthy one: one for
 /// each fault, target and traffic with both, of experiments and all operations. Empty without such a comparison.
 pub fn sentences(placements: &[PlacementRow]) -> Vec<String> {
-    let main = main_kind(placements);
-    let is_asked = |row: &&PlacementRow| row.placed.kind == main && row.placed.role == Role::Experiment;
+    let is_asked = |row: &&PlacementRow| row.placed.is_total && row.placed.role == Role::Experiment;
     placements.iter().filter(is_asked).filter_map(PlacementRow::sentence).collect()
 }
 
 impl Placed {
     fn group(&self, has_sweeps: bool, has_places: bool) -> String {
         let control = if self.role == Role::Control { "controls (no effect expected): " } else { "" };
-        let mut words = format!("{control}{}, {}", self.fault, self.compared.as_str());
+        let mut words = format!("{control}{}, {}", self.title, self.compared.as_str());
         if has_places {
             words += &match &self.client_at {
                 ClientPlace::Own => ", clients in a separate network".to_owned(),
@@ -193,7 +186,7 @@ impl PlacementRow {
         };
         Some(format!(
             "{} on {target}{lasting}{traffic}{direction}: for clients connected there, {}{within}",
-            placed.fault,
+            placed.title,
             parts.join(", ")
         ))
     }

@@ -4,7 +4,6 @@ use polars::prelude::PolarsResult;
 
 use crate::output::text::{Column as Shown, MISSING, RowsAsText, TextTable, or_missing};
 use crate::tables::recovery::{LabelRecoveryRow, Levels, RecoveryRow, RecoveryTime, Rule};
-use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
 const NOTE_NO_FAULT: &str =
@@ -16,7 +15,7 @@ pub(crate) fn by_run(recovery: &[RecoveryRow], wide: bool, rule: &Rule) -> Polar
         let frame = RecoveryRow::frame(recovery)?;
         return TextTable::new(&frame, &Shown::all(&frame, "run"), Some("run"));
     }
-    let main = Main::of(recovery, |row| &row.kind);
+    let main = Main::new(recovery, |row| row.is_total);
     let recovered = |row: &RecoveryRow| match row.recovery {
         Some(RecoveryTime::Exactly(s)) if row.dipped == Some(false) && s < 0.005 => "no dip".to_owned(),
         time => time_or_bound(time),
@@ -59,7 +58,7 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
         let columns = [vec![Shown::new("label", "label")], Shown::all(&frame, "family")].concat();
         return TextTable::new(&frame, &columns, Some("family"));
     }
-    let main = Main::of(recovery, |row| &row.kind);
+    let main = Main::new(recovery, |row| row.is_total);
     let came_back = |row: &&LabelRecoveryRow| match (row.recovery.runs, row.recovery.seen) {
         (0, _) => MISSING.to_owned(),
         (can, seen) if seen == can && row.dipped == 0 => "no dip".to_owned(),
@@ -80,8 +79,14 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
         ]
         .map(|pooled| time_or_bound(pooled.median))
     };
-    let text =
-        TextTable::of_rows(&main.rows).text("label", |row| row.label.clone()).count("runs", |row| Some(row.runs));
+    let text = if recovery.iter().all(|row| row.sweep == recovery[0].sweep) {
+        TextTable::of_rows(&main.rows)
+    } else {
+        TextTable::of_groups(&main.rows, |row| {
+            row.sweep.as_ref().map_or("no sweep".to_owned(), |id| format!("sweep {id}"))
+        })
+    };
+    let text = text.text("label", |row| row.experiment.within_sweep()).count("runs", |row| Some(row.runs));
     let text = with_changes(text, &main, |row| row.leader_changes)
         .count("dip", |row| Some(row.dipped))
         .under("throughput")
@@ -101,15 +106,13 @@ pub(crate) fn by_label(recovery: &[LabelRecoveryRow], wide: bool, rule: &Rule) -
 /// The rows of the kind that represents all operations.
 struct Main<'a, R> {
     rows: Vec<&'a R>,
-    kind: &'a str,
     has_others: bool,
 }
 
 impl<'a, R> Main<'a, R> {
-    fn of(recovery: &'a [R], kind_of: fn(&R) -> &str) -> Self {
-        let kind = main_kind_of(recovery.iter().map(kind_of));
-        let rows: Vec<&R> = recovery.iter().filter(|row| kind_of(row) == kind).collect();
-        Self { has_others: rows.len() < recovery.len(), rows, kind }
+    fn new(recovery: &'a [R], is_total: fn(&R) -> bool) -> Self {
+        let rows: Vec<&R> = recovery.iter().filter(|row| is_total(row)).collect();
+        Self { has_others: rows.len() < recovery.len(), rows }
     }
 }
 
@@ -168,7 +171,7 @@ pub(super) fn time_or_bound(time: Option<RecoveryTime>) -> String {
 
 fn notes<R>(text: &mut TextTable, rule: &Rule, main: &Main<'_, R>) {
     if main.has_others {
-        text.note(&format!("kind of operation: {}", main.kind));
+        text.note("kind of operation: all");
     }
     text.note(&format!(
         "back to normal: time from the end of the fault; ops/s must hold {} % of its earlier level for {} s",

@@ -8,7 +8,6 @@ use crate::effects::severity::{CurveName, SeverityRow, frame, is_falling};
 use crate::numbers::ratio_in_words;
 use crate::output::text::{MISSING, TextTable};
 use crate::tables::metric::Metric;
-use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::TableRow;
 
 /// Number of metrics that fit into 120 characters side by side.
@@ -24,8 +23,7 @@ pub fn table(severity: &[SeverityRow], wide: bool) -> PolarsResult<TextTable> {
     let mut metrics: PlIndexSet<Metric> = severity.iter().map(|row| row.curve.metric).collect();
     metrics.truncate(SHOWN_MAX);
     // Each point is found by its row of the first metric; the other metrics are looked up.
-    let main = main_kind_of(severity.iter().map(|row| row.curve.kind.as_str()));
-    let is_point = |row: &&SeverityRow| row.curve.metric == metrics[0] && row.curve.kind == main;
+    let is_point = |row: &&SeverityRow| row.curve.metric == metrics[0] && row.curve.is_total;
     let points: Vec<&SeverityRow> = severity.iter().filter(is_point).collect();
     let mut text = TextTable::of_groups(&points, |row| group(row))
         .right("fault", |row| row.curve.with_unit(&row.fault_value.to_string()))
@@ -99,9 +97,8 @@ pub fn crossings(crossings: &[CrossingRow], wide: bool) -> PolarsResult<TextTabl
         let groups = crossings.iter().map(group).collect();
         return TextTable::of_all(&CrossingRow::frame(crossings)?, "metric", groups);
     }
-    let main = main_kind_of(crossings.iter().map(|row| row.curve.kind.as_str()));
     let both = crossings.chunks_exact(2).map(|both| (&both[0], &both[1]));
-    let rows: Vec<(&CrossingRow, &CrossingRow)> = both.filter(|(row, _)| row.curve.kind == main).collect();
+    let rows: Vec<(&CrossingRow, &CrossingRow)> = both.filter(|(row, _)| row.curve.is_total).collect();
     let above = rows.first().map_or(["?".to_owned(), "?".to_owned()], |(begins, certain)| {
         [begins, certain].map(|row| row.threshold_percent.to_string())
     });
@@ -198,7 +195,7 @@ impl CrossingRow {
 impl CurveName {
     fn in_words(&self, has_sweep: bool) -> String {
         let sweep = self.sweep.as_ref().filter(|_| has_sweep).map_or(String::new(), |sweep| format!(" ({sweep})"));
-        format!("{}, on {}, {}{sweep}", self.family, target_in_words(&self.target), self.compared.as_str())
+        format!("{}, on {}, {}{sweep}", self.title, target_in_words(&self.target), self.compared.as_str())
     }
 
     /// Whether both differ at most in the metric.

@@ -2,9 +2,10 @@
 
 use analyze::effects::compare::{CompareRow, compare_runs};
 use analyze::load::RunInfo;
-use analyze::model::RunAnalysis;
+use analyze::model::{Ratio, RunAnalysis};
 use analyze::tables::metric::Metric;
 use analyze::text::compare::overall;
+use findings::design::RatioTo;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;
 
@@ -17,7 +18,7 @@ fn analyze_rows(rows: &[Row], info: RunInfo) -> RunAnalysis {
 }
 
 /// Returns the rows that the text shows.
-fn compare(a: &RunAnalysis, b: &RunAnalysis, noise: fn(&str, bool, Metric) -> Option<f64>) -> Vec<CompareRow> {
+fn compare(a: &RunAnalysis, b: &RunAnalysis, noise: fn(Ratio<'_>) -> Option<f64>) -> Vec<CompareRow> {
     let mut rows = compare_runs(a, b, 1.25, noise);
     rows.retain(|row| !Metric::ACKNOWLEDGED.contains(&row.metric));
     rows
@@ -49,7 +50,7 @@ fn verdicts(rows: &[CompareRow]) -> Vec<String> {
 
 #[test]
 fn equal_effects_agree_although_the_levels_differ() {
-    let rows = compare(&side("a", 20, 220, true), &side("b", 10, 110, true), |_, _, _| None);
+    let rows = compare(&side("a", 20, 220, true), &side("b", 10, 110, true), |_| None);
     let expected: Vec<String> = ["during/before", "after/before"]
         .iter()
         .flat_map(|part| [Metric::Throughput, Metric::P50, Metric::P99].map(|metric| format!("{part} {metric} agree")))
@@ -62,7 +63,7 @@ fn equal_effects_agree_although_the_levels_differ() {
 #[test]
 fn another_effect_differs_unless_the_noise_is_as_large() {
     let (a, b) = (side("a", 20, 220, true), side("b", 20, 440, true));
-    let rows = compare(&a, &b, |_, _, _| None);
+    let rows = compare(&a, &b, |_| None);
     assert_eq!(verdicts(&rows)[1], "during/before response_due_p50_ms differ");
     assert_eq!(verdicts(&rows)[0], "during/before ops_per_s agree");
     let words = overall(&rows);
@@ -71,14 +72,14 @@ fn another_effect_differs_unless_the_noise_is_as_large() {
             .starts_with("differ: 2 of 6 effects differ between A and B: response_due_p50_ms during/before 2.00 times"),
         "{words}"
     );
-    let rows = compare(&a, &b, |_, is_between_runs, metric| (!is_between_runs && metric == Metric::P50).then_some(2.5));
+    let rows = compare(&a, &b, |ratio| (ratio.to == RatioTo::Before && ratio.metric == Metric::P50).then_some(2.5));
     assert_eq!(verdicts(&rows)[1], "during/before response_due_p50_ms agree");
     assert_eq!(rows[1].margin, 2.5);
 }
 
 #[test]
 fn runs_without_a_before_are_compared_by_their_levels() {
-    let rows = compare(&side("a", 20, 0, false), &side("b", 40, 0, false), |_, _, _| None);
+    let rows = compare(&side("a", 20, 0, false), &side("b", 40, 0, false), |_| None);
     assert_eq!(
         verdicts(&rows),
         ["all ops_per_s agree", "all response_due_p50_ms differ", "all response_due_p99_ms differ"]
@@ -94,11 +95,11 @@ fn too_short_or_too_different_to_tell() {
         let rows: Vec<Row> = (0..300).map(|at| ("put", at * 10, Some(at * 10), at * 10 + 2, "ok", 0)).collect();
         analyze_rows(&rows, facts(true))
     };
-    let rows = compare(&short(), &short(), |_, _, _| None);
+    let rows = compare(&short(), &short(), |_| None);
     assert!(verdicts(&rows).iter().all(|verdict| verdict.ends_with("cannot tell")), "{rows:?}");
     assert_eq!(rows[0].ratio, Some(1.0), "the ratio itself is known");
 
-    let rows = compare(&side("a", 20, 220, true), &side("b", 20, 0, false), |_, _, _| None);
+    let rows = compare(&side("a", 20, 220, true), &side("b", 20, 0, false), |_| None);
     assert!(rows.is_empty());
     insta::assert_snapshot!(overall(&rows), @"cannot tell: the runs have no comparable phase");
 }

@@ -89,8 +89,7 @@ fn measured_of(planted: Planted, rows: &[Row]) -> RunAnalysis {
         sweep: None,
         repeat: None,
         block: None,
-        cohort: planted.cohort.to_owned(),
-        condition: format!("{} {}", planted.cohort, planted.label),
+        condition: super::condition(planted.cohort),
     };
     let summary = summarise(&operations(rows), &facts, planted.fault.is_none());
     RunAnalysis { is_selected: planted.is_selected, ..analysed(planted.run, factors, planted.leader_changes, summary) }
@@ -109,7 +108,7 @@ fn column(table: &DataFrame, name: &str, compared: &str) -> Vec<Option<f64>> {
 }
 
 fn text(runs: &[RunAnalysis]) -> String {
-    text::delta::by_label(&delta::by_label(&model(runs)).expect("rows"), false).expect("text").to_string()
+    text::delta::by_label(&delta::by_label(&model(runs)), false).expect("a table").to_string()
 }
 
 fn texts(table: &DataFrame, name: &str) -> Vec<String> {
@@ -151,7 +150,7 @@ fn a_full_run_is_compared_with_the_geometric_mean_of_its_own_baselines() {
     let cell = |name: &str| column(&table, name, "during/baseline")[0].map(|value| (value * 1e9).round() / 1e9);
     assert_eq!((cell("response_p99_ms_reference"), cell("response_p99_ms_ratio")), (Some(4.0), Some(2.0)));
     assert_eq!((cell("baselines"), cell("ok_reference")), (Some(2.0), Some(300.0)));
-    let notes = delta::notes(&model(&all(&hidden)));
+    let notes = model(&all(&hidden)).reference_warnings();
     assert_eq!(notes.len(), 1, "{notes:?}");
     insta::assert_snapshot!(notes[0], @"ignored 1 baseline in which the leader changed");
 }
@@ -208,7 +207,7 @@ fn without_a_baseline_there_are_nulls_and_a_note() {
     for name in ["response_p50_ms_reference", "response_p50_ms_ratio", "response_p50_ms_ratio_low", "ok_reference"] {
         assert_eq!(column(&table, name, "during/baseline"), [None], "{name}");
     }
-    let notes = delta::notes(&model(&runs));
+    let notes = delta::warnings(&model(&runs));
     insta::assert_snapshot!(notes[0], @"no baseline for 3_delay20_full; record a run without a fault, with the same workload and cluster, in the same sweep (or the same results folder, if there is no sweep)");
     let text = text(&runs);
     assert!(text.contains("normal variation is unknown"), "{text}");

@@ -23,8 +23,7 @@ fn summarised(run: &str, label: &str, phases: &[(Phase, u64, f64)], leader_chang
         sweep: None,
         repeat: None,
         block: None,
-        cohort: "c".to_owned(),
-        condition: format!("c {label}"),
+        condition: super::condition("a"),
     };
     let times = |ms: f64| Times {
         mean_ms: None,
@@ -61,7 +60,7 @@ fn summarised(run: &str, label: &str, phases: &[(Phase, u64, f64)], leader_chang
 /// Label, whether the leader changed, phase, runs, value and whether there is an interval, of response p50.
 fn medians(runs: &[RunAnalysis]) -> Vec<String> {
     let analysis = model(runs);
-    let labels = by_label(&analysis).expect("levels");
+    let labels = by_label(&analysis);
     let rows = labels.iter().flat_map(|label| &label.rows);
     rows.filter(|row| row.time == "response" && row.quantile == "p50")
         .map(|row| {

@@ -1,6 +1,7 @@
 //! A sweep in parts, by two machines of which one is twice as slow: no table compares runs of different machines.
 
-use analyze::effects::compare::sets::{self, Set};
+use analyze::effects::compare::pairing::Pairing;
+use analyze::effects::compare::sets;
 use analyze::effects::delta::{self, IntervalKind};
 use analyze::effects::placement;
 use analyze::effects::severity;
@@ -41,8 +42,8 @@ fn check(interval: Option<(f64, f64)>, effect: f64) {
 
 #[test]
 fn sets_are_compared_by_effects_within_machines() {
-    let [a, b] = ["a", "b"].map(|name| Set { name: name.to_owned(), analysis: model(&runs()) });
-    let compared = sets::compare_sets(&a, &b, &[P50], 1.25).expect("rows");
+    let set = model(&runs());
+    let compared = sets::compare_sets(&Pairing::new([&set; 2]), ["a", "b"], &[P50], 1.25);
     let [row] = &compared.rows[..] else { panic!("{:?}", compared.rows) };
     assert_eq!((row.compared, row.interval), ("during/baseline", Some(IntervalKind::BetweenRun)));
     check(row.effect_a_low.zip(row.effect_a_high), 3.0);
@@ -70,7 +71,8 @@ fn placements_are_compared_within_machines() {
 
 #[test]
 fn notes_say_how_much_machines_differ() {
-    let differ = |runs: &[RunAnalysis]| delta::notes(&model(runs)).into_iter().find(|note| note.contains("machines"));
+    let differ =
+        |runs: &[RunAnalysis]| delta::warnings(&model(runs)).into_iter().find(|note| note.contains("machines"));
     insta::assert_snapshot!(differ(&runs()).expect("a note"), @"the runs come from 2 machines, whose baselines differ by up to x2.00 in throughput and x2.00 in median response time; effects are computed separately for each machine");
     let mut of_one = runs();
     of_one.retain(|run| run.factors.block.as_ref().is_some_and(|(_, machine)| machine == "b"));

@@ -9,7 +9,7 @@ use polars::prelude::*;
 use run_folder::FaultEvent;
 use run_folder::manifest::Role;
 use run_folder::phases::{Phase, Phases};
-use run_folder::spec::{Attachment, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target, WorkloadSpec};
+use run_folder::spec::{Attachment, Direction, Effect, FaultSpec, Peer, Scope, Shape, Target};
 use stats::intervals::{student, welch};
 
 use super::{Row, S, analysed, facts, model, operations, summarise};
@@ -73,8 +73,6 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
             _ => facts(true).phases,
         };
         let facts = RunInfo { run: run.clone(), label: label.clone(), phases, ..facts(true) };
-        // As `Factors::of` has it: sweep, workload, cluster and version.
-        let cohort = format!("[\"sweep\",{{\"attachment\":\"{}\",\"rate\":200}},3,\"3.4\"]", planted.attachment);
         let factors = Factors {
             is_failed: false,
             has_real_fault: planted.fault.is_some(),
@@ -86,8 +84,7 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
             sweep: Some("sweep".to_owned()),
             repeat: None,
             block: None,
-            condition: format!("{cohort} {label}"),
-            cohort,
+            condition: super::condition("a"),
             label,
         };
         let is_baseline = planted.fault.is_none();
@@ -96,6 +93,7 @@ fn all(planted: &[Planted]) -> Vec<RunAnalysis> {
         run.is_selected = !is_baseline;
         run.listed.manifest.spec.fault = planted.fault.clone();
         run.listed.manifest.spec.workload.attachment = planted.attachment.clone();
+        run.factors.condition = Factors::new(&run.listed.manifest).condition;
         runs.push(run);
     }
     runs
@@ -283,21 +281,4 @@ fn where_nothing_is_acknowledged_no_factor_is_made_up() {
     }
     // The geometric mean of 4 and at least 500, divided by 2.
     assert!(text::placement::sentences(&table)[0].contains("p50 grew at least 22.4 times"));
-}
-
-#[test]
-fn runs_that_differ_by_their_clients_alone_have_that_in_common() {
-    let cohort = |attachment| {
-        let factors = |label: &str, manifest| Factors::of(label, manifest);
-        let shape = run_folder::synthetic::Shape::busy(10, 1);
-        let results = tempfile::tempdir().expect("a folder");
-        let now = chrono::DateTime::from_timestamp(1_800_000_000, 0).expect("a time");
-        let folder = run_folder::synthetic::write_run(results.path(), &shape, now).expect("a run");
-        let mut manifest = folder.manifest().expect("a manifest");
-        manifest.spec.workload = WorkloadSpec { attachment, ..manifest.spec.workload };
-        factors("a", &manifest)
-    };
-    let (a, b) = (cohort(Attachment::Leader), cohort(Attachment::RoundRobin));
-    assert_ne!(a.cohort, b.cohort);
-    assert_eq!(a.cohort_anywhere_attached(), b.cohort_anywhere_attached());
 }

@@ -1,12 +1,12 @@
 //! Comparison of two sets of runs with known rows.
 
-use analyze::effects::compare::sets::{self, Compared, Matched, Set};
+use analyze::effects::compare::pairing::{MatchBy, Pairing};
+use analyze::effects::compare::sets::{self, SetComparison};
 use analyze::effects::compare::{CompareRow, Verdict};
 use analyze::effects::delta::IntervalKind;
 use analyze::load::{Factors, RunInfo};
-use analyze::model::RunAnalysis;
+use analyze::model::{Analysis, RunAnalysis};
 use analyze::tables::metric::Metric;
-use analyze::text;
 use analyze::text::compare::overall;
 use run_folder::manifest::Role;
 
@@ -40,11 +40,15 @@ fn run(label: &str, repeat: usize, during_ms: i64, leader_changes: usize) -> Run
         sweep: None,
         repeat: None,
         block: None,
-        cohort: "a".to_owned(),
-        condition: label.to_owned(),
+        condition: super::condition("a"),
     };
     let summary = summarise(&operations(&rows), &facts, false);
     analysed(&name, factors, leader_changes, summary)
+}
+
+struct Set {
+    name: String,
+    analysis: Analysis,
 }
 
 fn set(name: &str, labels: &[(&str, i64)], repeats: usize) -> Set {
@@ -57,12 +61,16 @@ fn extend(set: &mut Set, runs: &[RunAnalysis]) {
     set.analysis = model(&[set.analysis.runs(), runs].concat());
 }
 
-fn compare(a: &Set, b: &Set) -> Compared {
-    sets::compare_sets(a, b, &[Metric::Throughput, Metric::P50, Metric::P99], 1.25).expect("a table")
+fn compare_metrics(a: &Set, b: &Set, metrics: &[Metric]) -> SetComparison {
+    sets::compare_sets(&Pairing::new([&a.analysis, &b.analysis]), [&a.name, &b.name], metrics, 1.25)
+}
+
+fn compare(a: &Set, b: &Set) -> SetComparison {
+    compare_metrics(a, b, &[Metric::Throughput, Metric::P50, Metric::P99])
 }
 
 /// The verdicts on the median under the fault, by label.
-fn verdicts(compared: &Compared) -> Vec<String> {
+fn verdicts(compared: &SetComparison) -> Vec<String> {
     let is_it = |row: &&CompareRow| row.metric == Metric::P50 && row.compared == "during/before";
     let shown = |row: &CompareRow| {
         let interval = row.interval.map_or("-", IntervalKind::as_str);
@@ -81,10 +89,7 @@ fn equal_sets_agree_and_a_label_that_differs_is_found() {
     let other = [("delay10_mid", 200), ("delay20_mid", 700), ("delay50_mid", 900)];
     let compared = compare(&set("a", &labels, 4), &set("b", &other, 4));
     assert_eq!(verdicts(&compared), ["delay10_mid between-run agree", "delay20_mid between-run differ"]);
-    assert_eq!(
-        (compared.matched, compared.only_b.as_slice()),
-        (Matched::ByLabel, ["delay50_mid".to_owned()].as_slice())
-    );
+    assert_eq!(compared.left_out[1], ["delay50_mid"]);
     let words = overall(&compared.rows);
     assert!(
         words.starts_with("differ: 3 of 12 effects differ between A and B: delay20_mid ops_per_s")
@@ -127,7 +132,7 @@ fn shares_are_compared_by_differences() {
     let set_of = |name: &str, measured: Vec<RunAnalysis>| Set { name: name.to_owned(), analysis: model(&measured) };
     let (whole, lossy) = (set("a", &[("delay10_mid", 100)], 4), set_of("b", (0..4).map(lossy).collect()));
     let shares = |a: &Set, b: &Set| {
-        let compared = sets::compare_sets(a, b, &[Metric::NotOkShare], 1.25).expect("a table");
+        let compared = compare_metrics(a, b, &[Metric::NotOkShare]);
         (compared.rows[0].verdict, compared)
     };
     let (verdict, compared) = shares(&whole, &lossy);
@@ -150,10 +155,10 @@ fn labels_are_matched_by_value_or_alone_where_no_name_is_common() {
     let a = set("a", &[("delay10_mid", 200), ("delay20_mid", 400)], 3);
     let b = set("b", &[("slow10_mid", 200), ("slow20_mid", 400), ("slow50_mid", 800)], 3);
     let compared = compare(&a, &b);
-    assert_eq!((compared.matched, verdicts(&compared).len()), (Matched::ByValue, 2));
-    assert_eq!(text::compare_sets::notes(&compared).len(), 2, "{:?}", text::compare_sets::notes(&compared));
+    assert_eq!((Pairing::new([&a.analysis, &b.analysis]).match_by, verdicts(&compared).len()), (MatchBy::Strength, 2));
+    assert_eq!(compared.left_out[1], ["slow50_mid"]);
     let compared = compare(&set("a", &[("delay10_mid", 200)], 3), &set("b", &[("loss5_mid", 200)], 3));
-    assert_eq!((compared.matched, verdicts(&compared).len()), (Matched::One, 1));
+    assert_eq!(verdicts(&compared).len(), 1);
     let compared = compare(&a, &set("b", &[("loss5_mid", 200), ("rate3_mid", 100)], 3));
     assert!(compared.rows.is_empty(), "several families have nothing in common");
 }
@@ -163,12 +168,8 @@ fn runs_in_which_the_leader_changed_are_compared_with_such_only() {
     let (mut a, b) = (set("a", &[("delay10_mid", 200)], 3), set("b", &[("delay10_mid", 200)], 3));
     extend(&mut a, &[run("delay10_mid", 7, 900, 1)]);
     let unmatched = compare(&a, &b);
-    assert_eq!(unmatched.only_a, ["delay10_mid (runs with a leader change)"]);
-    assert!(
-        unmatched.only_b.is_empty() && text::compare_sets::notes(&unmatched).len() == 1,
-        "{:?}",
-        text::compare_sets::notes(&unmatched)
-    );
+    assert_eq!(unmatched.left_out[0], ["delay10_mid (runs with a leader change)"]);
+    assert!(unmatched.left_out[1].is_empty(), "{:?}", unmatched.left_out);
     let compared = compare(&a, &b);
     assert_eq!(verdicts(&compared), ["delay10_mid between-run agree"]);
     assert_eq!(compared.rows[0].runs_a, 3);
@@ -212,7 +213,7 @@ fn runs_of_other_conditions_are_no_repeats() {
         for run in &mut runs {
             run.factors.sweep = Some(sweep.to_owned());
             run.listed.run = format!("{sweep}_{}", run.name());
-            run.factors.condition = format!(r#"[["{sweep}","load"],"delay10_mid","{target}"]"#);
+            run.factors.condition = super::condition(target);
         }
         set.analysis = model(&runs);
         set
@@ -225,8 +226,11 @@ fn runs_of_other_conditions_are_no_repeats() {
     let compared = compare(&both(400), &both(800));
     assert_eq!(verdicts(&compared), ["delay10_mid between-run agree", "delay10_mid between-run differ"]);
     assert!(compared.rows.iter().all(|row| row.runs_a == 3), "{:?}", compared.rows);
-    let names: Vec<_> = compared.rows.iter().map(|row| sets::name(row, &compared.rows)).collect();
-    assert!(names[0] == "delay10_mid (first)" && names.last().is_some_and(|name| name == "delay10_mid (second)"));
+    let names: Vec<_> = compared.rows.iter().map(CompareRow::name).collect();
+    assert!(
+        names[0] == "delay10_mid (sweep first)"
+            && names.last().is_some_and(|name| name == "delay10_mid (sweep second)")
+    );
     // Another sweep with the same conditions, and one with others that nothing else could be meant by.
     let compared = compare(&of_sweep("first", "leader", 200), &of_sweep("third", "leader", 200));
     assert_eq!(verdicts(&compared), ["delay10_mid between-run agree"]);
@@ -250,7 +254,8 @@ fn a_noise_floor_makes_nothing_agree() {
         set.analysis = model(&[set.analysis.runs(), &[RunAnalysis { is_selected: false, ..null }]].concat());
         set
     };
-    let because = |compared: &Compared| compared.rows.iter().filter_map(|row| row.because.clone()).collect::<Vec<_>>();
+    let because =
+        |compared: &SetComparison| compared.rows.iter().filter_map(|row| row.because.clone()).collect::<Vec<_>>();
     let compared = compare(&with_floor(200), &with_floor(400));
     assert_eq!(verdicts(&compared), ["delay10_mid between-run cannot tell"]);
     assert!(because(&compared).iter().all(|why| why == "within normal variation"), "{:?}", because(&compared));

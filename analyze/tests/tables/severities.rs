@@ -27,7 +27,7 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
     let factors = Factors {
         is_failed: false,
         has_real_fault: true,
-        condition: label.clone(),
+        condition: super::condition("a"),
         label,
         family: "delay#_mid".to_owned(),
         fault: Some(format!("delay {value}ms")),
@@ -37,7 +37,6 @@ fn run(value: f64, repeat: u32, (from_ms, to_ms): (i64, i64), leader_changes: us
         sweep: None,
         repeat: Some(repeat),
         block: None,
-        cohort: "a".to_owned(),
     };
     let summary = summarise(&operations(&rows), &facts, false);
     analysed(&name, factors, leader_changes, summary)
@@ -136,7 +135,6 @@ fn a_change_of_leader_explains_a_curve_that_turns_back() {
 fn leader_and_follower_are_different_curves() {
     let mut runs: Vec<_> = sweep(&[(10.0, [2, 2])]);
     let mut run = run(10.0, 3, (10, 50), 0);
-    run.factors.condition = "other".to_owned();
     run.listed.manifest.spec.fault.as_mut().unwrap().target = Target::Follower;
     runs.push(run);
 
@@ -180,7 +178,7 @@ fn where_nothing_is_acknowledged_no_number_is_made_up() {
         assert_eq!(found[0].nothing_acknowledged, ["40"]);
         let text = text::severity::crossings(&found, false).expect("text").to_string();
         assert!(text.contains("> 20 ms") && text.contains("runs at 40 ms had no successful"), "{text}");
-        let by_run = delta::by_run(&model(&runs)).expect("rows");
+        let by_run = delta::by_run(&model(&runs));
         let picture = plots::severity::draw_svg(&table, &found, &by_run, "made up").expect("a picture");
         assert!(picture.contains("40 ms (all requests failed in a run)"), "{picture}");
         assert!(picture.matches(">\n†\n<").count() > 1, "a mark in addition to the legend: {picture}");

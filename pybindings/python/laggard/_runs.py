@@ -90,7 +90,7 @@ class Run(Tables):
     """One recorded run.
 
     Attributes:
-        name: The name of its folder, which identifies the run.
+        name: Its time and label; also the name of its folder, unless that was renamed.
         label: Its label, such as ``loss20_mid``; repeats share it.
         path: Its folder.
     """
@@ -195,7 +195,7 @@ class Run(Tables):
         return f"<laggard.Run {self.name}>"
 
     def _repr_html_(self) -> str:
-        return self.list()._repr_html_()
+        return _core.list_runs(self._selected()).html
 
     def __eq__(self, other: object) -> bool:
         return isinstance(other, Run) and self.path == other.path
@@ -402,7 +402,7 @@ class Runs(Tables, Sequence["Run"]):
 
     def _repr_html_(self) -> str:
         left_out = "".join(f"<li>{escape(message)}</li>" for message in self.left_out)
-        return self.list()._repr_html_() + (f"<p>Skipped:</p><ul>{left_out}</ul>" if left_out else "")
+        return _core.list_runs(self._selected()).html + (f"<p>Skipped:</p><ul>{left_out}</ul>" if left_out else "")
 
 
 def _flattened(fields: Mapping[str, Any], before: str = "") -> Iterator[tuple[str, Any]]:
@@ -415,7 +415,7 @@ def _flattened(fields: Mapping[str, Any], before: str = "") -> Iterator[tuple[st
 
 def write_report(runs: Run | Runs, path: _StrPath) -> Path:
     """Writes a report; a warning of it is about the line that called who calls this."""
-    page, _, unreadable = _core.report(runs._selected())
-    for message in unreadable:
+    page, _, caveats = _core.report(runs._selected())
+    for message in caveats:
         warnings.warn(message, LaggardWarning, stacklevel=3)
     return write_text(path, page)

@@ -61,6 +61,10 @@ class Table:
         """Number of rows."""
         return len(self._rows)
 
+    def __bool__(self) -> bool:
+        """For a gate or a check, whether it passed, so that ``assert runs.gate(...)`` works; otherwise whether it has rows."""
+        return len(self) > 0 if self.verdict is None else self.verdict == "pass"
+
     @property
     def shape(self) -> tuple[int, int]:
         """Number of rows, number of columns."""

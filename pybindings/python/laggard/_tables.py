@@ -39,8 +39,8 @@ def _keys(by: _Keys) -> list[str]:
 
 
 def computed_table(name: str, answer: _core.Answer) -> Table:
-    """A table, with a warning for each run that it had to leave out."""
-    for message in answer.unreadable:
+    """A table, whose warnings are also raised, because pandas drops ``attrs`` in a merge."""
+    for message in answer.warnings:
         warnings.warn(message, LaggardWarning, stacklevel=3)
     return Table(name, answer)
 
@@ -344,7 +344,7 @@ class Tables:
             raise ArgumentError(
                 f"plot({kind!r}) draws one run, but {len(self)} are selected\nhint: select one, as in runs[0].plot({kind!r})"
             )
-        pictures, notes, unreadable = _core.draw(self._selected(), kind, scale, _keys(by), where)
-        for message in unreadable:
+        pictures, notes, caveats = _core.draw(self._selected(), kind, scale, _keys(by), where)
+        for message in caveats:
             warnings.warn(message, LaggardWarning, stacklevel=2)
         return Plot(kind or "throughput", pictures[0], notes)

@@ -96,4 +96,4 @@ class InternalError(LaggardError, RuntimeError):
 
 
 class LaggardWarning(UserWarning):
-    """A run was skipped; the message explains why."""
+    """A result needs care: for example, a run was disturbed, is missing or was skipped."""

@@ -12,6 +12,8 @@ use crate::{Error, Label, Manifest, Part, Result};
 const NEW: std::time::Duration = std::time::Duration::from_secs(1);
 pub(crate) const STAMP_FORMAT: &str = "%Y%m%d_%H%M%S";
 const STAMP_CHARS: usize = 15;
+/// The name of a run's manifest.
+pub const MANIFEST: &str = "manifest.json";
 
 /// The folder of one run, `<STAMP>_<LABEL>`. The run may be unfinished; its [`Manifest`] has the status.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -65,16 +67,33 @@ impl RunFolder {
         Ok(Some(Self { dir, stamp: stamp.to_owned(), label: label.clone() }))
     }
 
-    /// Opens an existing run folder.
+    /// Opens an existing run folder, which may have been renamed.
     pub fn open(dir: &Path) -> Result<Self> {
         // Resolving the path makes `recover .` work inside a run folder.
         let dir = fs::canonicalize(dir).map_err(Error::io(dir, "cannot open the run folder"))?;
-        let name = dir.file_name().and_then(|name| name.to_str()).unwrap_or_default();
-        let Some((stamp, label)) = split_name(name) else {
-            return Err(Error::corrupt(&dir, "not a run folder: its name does not match <YYYYMMDD_HHMMSS>_<LABEL>"));
-        };
-        let stamp = stamp.to_owned();
-        Ok(Self { dir, stamp, label })
+        let path = dir.join(MANIFEST);
+        match (Manifest::read(&path), Self::from_name(&dir)) {
+            (Ok(manifest), _) => Ok(Self::from_manifest(&dir, &manifest)),
+            (Err(_), Some(folder)) => Ok(folder),
+            (Err(error), None) if path.exists() => Err(error),
+            (Err(_), None) => Err(Error::corrupt(&dir, "not a run folder: it has no manifest.json")),
+        }
+    }
+
+    /// Identifies a run by its manifest. The stamp comes from the folder's name if it still has one, else from the clock.
+    pub fn from_manifest(dir: &Path, manifest: &Manifest) -> Self {
+        let name = dir.file_name().unwrap_or_default().to_string_lossy();
+        let stamp =
+            (0..name.len()).filter_map(|start| name.get(start..start + STAMP_CHARS)).find(|text| is_stamp(text));
+        let started = DateTime::from_timestamp_nanos(manifest.clock.origin_unix_ns);
+        let stamp = stamp.map_or_else(|| started.format(STAMP_FORMAT).to_string(), str::to_owned);
+        Self { dir: dir.to_owned(), stamp, label: manifest.spec.label.clone() }
+    }
+
+    /// Identifies a run by its folder's name, if that has the form `<STAMP>_<LABEL>`.
+    pub fn from_name(dir: &Path) -> Option<Self> {
+        let (stamp, label) = split_name(dir.file_name()?.to_str()?)?;
+        Some(Self { dir: dir.to_owned(), stamp: stamp.to_owned(), label })
     }
 
     /// Returns all run folders directly below `results`, ordered by name and so by time. Other entries are skipped.
@@ -120,7 +139,7 @@ impl RunFolder {
         &self.dir
     }
 
-    /// The folder's name, `<STAMP>_<LABEL>`: the run's identity.
+    /// The run's name, `<STAMP>_<LABEL>`, which its folder has unless it was renamed.
     pub fn name(&self) -> String {
         format!("{}_{}", self.stamp, self.label)
     }
@@ -234,10 +253,12 @@ fn remove_if_stale(reservation: &Path) {
 /// Returns the stamp and the label in the name of a run folder or sweep.
 pub(crate) fn split_name(name: &str) -> Option<(&str, Label)> {
     let stamp = name.get(..STAMP_CHARS)?;
-    let shape_is_right =
-        stamp.bytes().enumerate().all(|(at, byte)| if at == 8 { byte == b'_' } else { byte.is_ascii_digit() });
     let label = name.get(STAMP_CHARS..)?.strip_prefix('_')?;
-    Some((stamp, Label::new(label).ok().filter(|_| shape_is_right)?))
+    Some((stamp, Label::new(label).ok().filter(|_| is_stamp(stamp))?))
+}
+
+fn is_stamp(text: &str) -> bool {
+    text.bytes().enumerate().all(|(at, byte)| if at == 8 { byte == b'_' } else { byte.is_ascii_digit() })
 }
 
 #[cfg(test)]

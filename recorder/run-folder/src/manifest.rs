@@ -8,7 +8,6 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use crate::interference::Interference;
-use crate::spec::{ClusterSpec, WorkloadSpec};
 use crate::{Error, FORMAT_VERSION, Part, Result, RunSpec, input, output};
 
 /// Size limit of a run's manifest, which normally has a few kB.
@@ -437,15 +436,6 @@ impl Manifest {
     /// Replaces the manifest atomically, also with respect to power cuts.
     pub fn write(&self, path: &Path) -> Result<()> {
         replace_json(path, self)
-    }
-
-    /// Returns what runs of a sweep (or outside of one) must have in common to be compared with each other. Clients at
-    /// the target count as clients at that member, so that runs without a fault can match them.
-    pub fn comparable(&self) -> (WorkloadSpec, &ClusterSpec, &str, Option<String>) {
-        let workload = WorkloadSpec { attachment: self.spec.attachment_without_fault(), ..self.spec.workload.clone() };
-        // The runs that complete an older sweep are measured, but belong to its runs that were not.
-        let congestion_control = self.spec.cluster.congestion_control.and_then(|_| self.congestion_control());
-        (workload, &self.spec.cluster, &self.cluster.etcd_version, congestion_control)
     }
 
     /// Returns the congestion control that the connections used, if it is known.

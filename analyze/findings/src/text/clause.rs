@@ -84,7 +84,9 @@ fn about_requests(finding: &Finding, level: &Level, subject: Subject<'_>) -> Str
     let when =
         if quantity == quantity.during() { when(level, subject.noun) } else { format!(" after the {}", subject.noun) };
     let share = numbers::level(quantity, level);
-    let why = main_reason(level).map_or(String::new(), |reason| format!(" ({reason})"));
+    let range = numbers::shares_by_run(level.range()).filter(|_| level.events() >= FEW);
+    let remarks = Vec::from_iter(range.into_iter().chain(main_reason(level)));
+    let why = if remarks.is_empty() { String::new() } else { format!(" ({})", remarks.join("; ")) };
     let longest = longest(finding, level);
     let change = change(finding, level);
     match quantity.measure() {

@@ -230,7 +230,8 @@ fn observed(finding: &Finding, level: &Level) -> String {
             "never".to_owned()
         }
         _ if quantity.is_failed_share() && level.events() > 0 => {
-            format!("{} of {} ({size})", level.events(), level.count())
+            let range = numbers::shares_by_run(level.range()).map_or(String::new(), |range| format!("; {range}"));
+            format!("{} of {} ({size}{range})", level.events(), level.count())
         }
         _ if !quantity.is_harm() => sampled(finding, level),
         _ if quantity.unit() == Unit::Count && level.events() == 0 => "none".to_owned(),

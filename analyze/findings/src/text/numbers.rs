@@ -108,6 +108,11 @@ pub fn level(quantity: Quantity, level: &Level) -> String {
     }
 }
 
+/// Formats the range of a pooled share, as in `0 to 75 % by run`; `None` if the runs do not differ.
+pub fn shares_by_run((low, high): (f64, f64)) -> Option<String> {
+    (value(Unit::Share, low) != value(Unit::Share, high)).then(|| format!("{} by run", range(Unit::Share, (low, high))))
+}
+
 /// Whether the quantity is the length of an episode, which [`level`] writes as the range over the runs.
 pub(super) fn is_duration(quantity: Quantity) -> bool {
     quantity.unit() == Unit::Ms && !quantity.is_ratio()

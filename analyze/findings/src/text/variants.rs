@@ -116,7 +116,11 @@ fn worse(pair: &Variants, quantity: Quantity, pairs: &[Variants]) -> String {
 
 fn sizes(finding: &Finding) -> String {
     let sizes = [&finding.level, &finding.reference].into_iter().flatten();
-    sizes.map(|level| numbers::level(finding.quantity, level)).collect::<Vec<_>>().join(" against ")
+    let sizes = sizes.map(|level| {
+        let range = numbers::shares_by_run(level.range()).filter(|_| finding.quantity.is_failed_share());
+        numbers::level(finding.quantity, level) + &range.map_or(String::new(), |range| format!(" ({range})"))
+    });
+    Vec::from_iter(sizes).join(" against ")
 }
 
 fn certainty(finding: &Finding) -> String {

@@ -6,7 +6,7 @@ use run_folder::message::one_line;
 use run_folder::shell::quoted;
 use run_folder::{RunFolder, SweepManifest, input};
 
-use crate::load::{self, Pattern, Selection, SweepChoice};
+use crate::load::{self, Catalog, Pattern, Selection, SweepChoice};
 use crate::model::select::named;
 use crate::{Error, Messages, Result, bundle};
 
@@ -30,9 +30,9 @@ impl Resolved {
 
     /// A selection of exactly one run is that run; any other is a set with this name.
     pub(super) fn from_selection(name: String, selection: Selection) -> Result<Self> {
-        Ok(match <[RunFolder; 1]>::try_from(load::find(&selection)?) {
-            Ok([run]) => Self::of_run(run, selection.include_failed),
-            Err(_) => Self::of_set(name, selection),
+        Ok(match &load::find(&selection)?.entries[..] {
+            [run] => Self::of_run(run.folder.clone(), selection.include_failed),
+            _ => Self::of_set(name, selection),
         })
     }
 
@@ -59,10 +59,18 @@ pub(super) fn resolve(
 ) -> Result<Resolved> {
     let results = if dir.exists() { bundle::results(dir)? } else { dir.to_path_buf() };
     let pattern: Option<Pattern> = typed.parse().ok();
-    let is_labelled = |run: &RunFolder| pattern.as_ref().is_some_and(|pattern| pattern.matches(run.label().as_str()));
-    let labelled = RunFolder::list(&results).unwrap_or_default().iter().filter(|run| is_labelled(run)).count();
+    let catalog = if results.exists() {
+        Catalog::read(&results)?
+    } else {
+        Catalog { dir: results.clone(), ..Catalog::default() }
+    };
+    let labelled = catalog
+        .entries
+        .iter()
+        .filter(|run| pattern.as_ref().is_some_and(|pattern| pattern.matches(run.label())))
+        .count();
     let all = |dir: &Path| Selection { include_failed, ..Selection::of(dir) };
-    let Some(found) = without_labels(typed, &results, all)? else {
+    let Some(found) = without_labels(typed, &catalog, all)? else {
         if labelled == 0 {
             return Err(nothing(name, typed, &results));
         }
@@ -83,7 +91,8 @@ pub(super) fn resolve(
 }
 
 /// Resolves a word to a run, results folder or sweep; `all` selects all runs of a folder.
-fn without_labels(typed: &str, dir: &Path, all: impl Fn(&Path) -> Selection) -> Result<Option<Resolved>> {
+fn without_labels(typed: &str, catalog: &Catalog, all: impl Fn(&Path) -> Selection) -> Result<Option<Resolved>> {
+    let dir = &catalog.dir;
     let of_run = |run: RunFolder| Ok(Some(Resolved::of_run(run, all(dir).include_failed)));
     let of_sweep = |id: String, dir: &Path| {
         let name = format!("sweep {id}");
@@ -92,7 +101,7 @@ fn without_labels(typed: &str, dir: &Path, all: impl Fn(&Path) -> Selection) -> 
     for path in [PathBuf::from(typed), dir.join(typed)] {
         if path.is_dir() {
             let is_run = RunFolder::open(&path).is_ok_and(|run| run.manifest_json().exists());
-            if !is_run && !RunFolder::list(&path)?.is_empty() {
+            if !is_run && !Catalog::read(&path)?.entries.is_empty() {
                 return Ok(Some(Resolved::of_set(format!("results folder {}", path.display()), all(&path))));
             }
             if let Ok(run) = RunFolder::open(&path) {
@@ -110,13 +119,15 @@ fn without_labels(typed: &str, dir: &Path, all: impl Fn(&Path) -> Selection) -> 
             };
         }
     }
-    if typed.rsplit_once(':').is_some_and(|(file, _)| Path::new(file).is_file()) {
+    if catalog.get(typed).is_some() || typed.rsplit_once(':').is_some_and(|(file, _)| Path::new(file).is_file()) {
         return of_run(named(typed, dir)?);
     }
-    let ids = SweepManifest::ids(dir).unwrap_or_default();
-    let began = |id: &&String| SweepManifest::read(dir, id).map_or(0, |sweep| sweep.started_unix_ns);
-    let id = if typed == "latest" { ids.iter().max_by_key(began) } else { ids.iter().find(|id| *id == typed) };
-    id.map_or(Ok(None), |id| of_sweep(id.clone(), dir))
+    let id = if typed == "latest" {
+        load::latest_sweep(catalog)?
+    } else {
+        SweepManifest::ids(dir)?.into_iter().find(|id| id == typed)
+    };
+    id.map_or(Ok(None), |id| of_sweep(id, dir))
 }
 
 /// Returns the results folder and the id of the sweep that a file belongs to, which is the sweep's manifest or its

@@ -1,7 +1,7 @@
 //! The plots of applications, and the tables that they draw.
 
 use super::kinds::check_picture_count;
-use super::{Data, Drawn, PlotKind, notes, subject};
+use super::{Data, Drawn, PlotKind, subject};
 use crate::commands::app::select_with_app;
 use crate::effects::app;
 use crate::effects::app::severity::{self, AppSeverityRow};
@@ -20,7 +20,7 @@ const ROW_COLUMNS: [&str; 11] =
 pub(super) fn draw_runs(selection: &Selection, messages: &mut Messages) -> Result<Vec<Drawn>> {
     let runs = select_with_app(selection, messages)?;
     check_picture_count(PlotKind::App, runs.len())?;
-    let analysis = Analysis::from_runs(&runs, selection, &Needs::new(&[Need::Rates, Need::App]), messages)?;
+    let analysis = Analysis::from_runs(&runs, &Needs::new(&[Need::Rates, Need::App]), messages)?;
     let loaded = analysis.selected().filter_map(|analysed| {
         Some((runs.iter().find(|run| run.listed.run == analysed.name())?, analysed, analysed.results.app.as_ref()?))
     });
@@ -30,14 +30,14 @@ pub(super) fn draw_runs(selection: &Selection, messages: &mut Messages) -> Resul
         let rows = all(Recorded::App.read(run, &info, Kinds::All, &ROW_COLUMNS)?.collect::<Result<_>>()?)?;
         let totals = app::rows(&[analysed], Some(&info.run));
         let totals = Data::with_text("phases", app::frame(&totals, true)?, text::app::table(&totals));
-        Ok(Drawn { svg, run: Some(info.run), tables: vec![Data::new("rows", rows), totals], notes: Vec::new() })
+        Drawn::for_run(&run.listed, svg, vec![Data::new("rows", rows), totals])
     })
 }
 
 /// Draws the applications' outcomes over the values of faults.
 pub(super) fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
     let runs = select_with_app(selection, messages)?;
-    let analysis = Analysis::from_runs(&runs, selection, &Needs::new(&[Need::References, Need::App]), messages)?;
+    let analysis = Analysis::from_runs(&runs, &Needs::new(&[Need::References, Need::App]), messages)?;
     let rows = severity::rows(&analysis)?;
     if rows.is_empty() {
         return Err(Error::nothing(
@@ -47,10 +47,5 @@ pub(super) fn draw_severity(selection: &Selection, messages: &mut Messages) -> R
         ));
     }
     let svg = plots::app::severity::draw_svg(&rows, &subject(selection))?;
-    Ok(Drawn {
-        svg,
-        run: None,
-        tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)],
-        notes: notes(analysis.listed()),
-    })
+    Ok(Drawn { svg, run: None, tables: vec![Data::new("points", AppSeverityRow::frame(&rows)?)] })
 }

@@ -3,7 +3,7 @@
 use findings::text::fault::describe_faults;
 use polars::prelude::*;
 
-use super::{Data, Drawn, notes};
+use super::{Data, Drawn};
 use crate::commands::grouped;
 use crate::grouped::{Grouping, cdf, latency, throughput};
 use crate::load::{CapacityRuns, Run, Selection};
@@ -11,7 +11,7 @@ use crate::numbers::counted;
 use crate::plots::grouped::{Chart, Layout, draw_svg};
 use crate::plots::shared;
 use crate::tables::{ALL_KINDS, latency::bin_ns, runs};
-use crate::{Error, Message, Messages, Result};
+use crate::{Error, Messages, Result};
 
 /// Fewer bins than for a whole run, since each group has only a share of the operations.
 const BINS: usize = 60;
@@ -23,8 +23,8 @@ pub(super) fn draw(
     messages: &mut Messages,
 ) -> Result<Drawn> {
     let (mut runs, grouping) = grouped::select_runs(selection, CapacityRuns::LeaveOut, requested, messages)?;
-    runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
-    let grouping = &grouping.with_apps_apart(&runs);
+    runs.runs.sort_by(|a, b| a.factors.reading_order(&b.factors));
+    let grouping = &grouping.with_experiments_apart(&runs);
     let (name, table) = match chart {
         Chart::Latency => {
             let longest_ns = runs.iter().map(|run| run.listed.manifest.clock.workload_end_ns).max().unwrap_or(0);
@@ -71,11 +71,8 @@ pub(super) fn draw(
     let context =
         format!("{count}; {}{}", condition_clause(requested), workload.as_deref().unwrap_or("workloads differ"));
     let svg = draw_svg(&drawn, chart, &layout, &context)?;
-    let notes = notes(runs.iter().map(|run| &run.listed))
-        .into_iter()
-        .chain(explanations.into_iter().map(Message::from))
-        .collect();
-    Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)], notes })
+    messages.note_all(explanations);
+    Ok(Drawn { svg, run: None, tables: vec![Data::new(name, table)] })
 }
 
 /// Returns what a subtitle must say about the condition.

@@ -5,10 +5,10 @@ use std::fmt;
 use clap::ValueEnum;
 use polars::prelude::*;
 
-use super::{Data, Drawn, app, groups, notes, over_time, subject};
+use super::{Data, Drawn, app, groups, over_time, subject};
 use crate::commands::placement::NOTHING as NO_PLACEMENT;
 use crate::commands::severity::NOTHING as NO_SEVERITY;
-use crate::commands::{grouped, metrics_of_data};
+use crate::commands::{grouped, load_ratios, metrics_of_data};
 use crate::conclusions::trends::{self, SettingRow};
 use crate::effects::levels::{self, LevelRow, RunLevelRow};
 use crate::effects::placement::{self, PlacementRow};
@@ -70,13 +70,8 @@ impl fmt::Display for PlotKind {
     }
 }
 
-/// Draws a plot of the selected runs: one picture, or one per run. Skipped and unreadable runs are added to the messages.
-/// Without a kind it draws throughput, and for runs at a fixed rate also latency.
-///
-/// # Errors
-/// [`Error::Nothing`] when no run is valid, [`Error::Usage`] when the plot cannot show these runs, and errors of making
-/// the tables.
-pub fn draw(
+/// Checks the options, and draws a kind of plot.
+pub(super) fn draw(
     selection: &Selection,
     kind: Option<PlotKind>,
     scale: Option<Scale>,
@@ -162,6 +157,8 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
             (run.operations(&timeouts::COLUMNS_NEEDED)?, run.samples(&timeouts::SAMPLES_NEEDED)?);
         Ok(TimeoutsOfRun::of(&run.listed, &operations, &samples)?)
     })?;
+    let skipped = runs.iter().filter(|run| run.is_none()).count();
+    messages.note_all((skipped > 0).then(|| format!("skipped {} without a fault or samples", counted(skipped, "run"))));
     let rows = timeouts::rows(runs.into_iter().flatten().collect())?;
     if rows.is_empty() {
         return Err(Error::nothing(
@@ -173,7 +170,7 @@ fn draw_timeouts(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     }
     let svg = plots::timeouts::draw_svg(&rows, &subject(selection))?;
     let table = Data::with_text("timeouts", TimeoutsRow::frame(&rows)?, text::timeouts::table(&rows));
-    Ok(Drawn { svg, run: None, tables: vec![table], notes: notes(opened.iter().map(|run| &run.listed)) })
+    Ok(Drawn { svg, run: None, tables: vec![table] })
 }
 
 fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
@@ -182,7 +179,6 @@ fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn>
         ..Needs::new(&[Need::Rates, Need::Latency, Need::Summary])
     };
     let analysis = Analysis::load(selection, &needs, messages)?;
-    let notes = notes(analysis.listed());
     let runs = PlottedRun::all(&analysis, |results| results.latency.to_vec());
     let summaries: Vec<Vec<_>> =
         analysis.selected().map(|run| run.summary_rows().filter(|row| row.is_of_mix()).cloned().collect()).collect();
@@ -199,12 +195,11 @@ fn draw_latency(selection: &Selection, messages: &mut Messages) -> Result<Drawn>
             text::summary::table(&SummaryRow::frame(&phases)?, false)?,
         ),
     ];
-    Ok(Drawn { svg, run: None, tables, notes })
+    Ok(Drawn { svg, run: None, tables })
 }
 
 fn draw_cdf(selection: &Selection, scale: Scale, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Rates, Need::Cdf]), messages)?;
-    let notes = notes(analysis.listed());
     let runs = PlottedRun::all(&analysis, |results| DataFrame::clone(&results.cdf));
     let references: Vec<_> =
         analysis.selected().map(|run| reference_cdf(&analysis, run)).collect::<PolarsResult<_>>()?;
@@ -221,34 +216,28 @@ fn draw_cdf(selection: &Selection, scale: Scale, messages: &mut Messages) -> Res
     if !baselines.is_empty() {
         tables.push(Data::new("baselines", all(baselines)?));
     }
-    Ok(Drawn { svg, run: None, tables, notes })
-}
-
-/// Returns the notes for a picture of effects.
-fn effect_notes(analysis: &Analysis) -> Vec<Message> {
-    delta::notes(analysis).into_iter().map(Message::from).chain(notes(analysis.listed())).collect()
+    Ok(Drawn { svg, run: None, tables })
 }
 
 fn draw_delta(selection: &Selection, grouping: &Grouping, messages: &mut Messages) -> Result<Drawn> {
     let (analysis, opened) = grouped::load_effects(selection, grouping, messages)?;
-    let labels = delta::by_label(&analysis)?;
-    let runs = delta::by_run(&analysis)?;
+    let labels = delta::by_label(&analysis);
+    let runs = delta::by_run(&analysis);
     let grouping_notes = grouped::notes(grouping, &opened, labels.is_empty(), true);
     if labels.is_empty() && grouping.condition.is_some() {
         return Err(Error::nothing(format!("nothing to plot: {}", grouping_notes.join("; "))));
     }
     plots::grouped::check_line_count(delta::group_count(&labels), &grouping.key_columns(&[]))?;
-    let notes = effect_notes(&analysis).into_iter().chain(grouping_notes.into_iter().map(Message::from)).collect();
+    messages.note_all(grouping_notes);
     let svg = plots::delta::draw_svg(&labels, &runs, &(groups::condition_clause(grouping) + &subject(selection)))?;
     let text = text::delta::by_label(&labels, false)?;
     let labels = Data::with_text("labels", delta::frame_by_label(&labels)?, text);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
-    Ok(Drawn { svg, run: None, tables: vec![labels, runs], notes })
+    Ok(Drawn { svg, run: None, tables: vec![labels, runs] })
 }
 
 fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
-    let notes = effect_notes(&analysis);
+    let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
     let metrics = metrics_of_data(&severity::USUAL, &severity::USUAL);
     let mut points = severity::rows(&analysis, &metrics)?;
     if points.is_empty() {
@@ -259,17 +248,17 @@ fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     let all_crossings = CrossingRow::frame(&found)?;
     points.retain(|row| severity::USUAL.contains(&row.curve.metric));
     found.retain(|row| severity::USUAL.contains(&row.curve.metric));
-    let runs = delta::by_run(&analysis)?;
+    let runs = delta::by_run(&analysis);
     let svg = plots::severity::draw_svg(&points, &found, &runs, &subject(selection))?;
     let points = Data::with_text("points", all_points, text::severity::table(&points, false)?);
     let found = Data::with_text("crossings", all_crossings, text::severity::crossings(&found, false)?);
     let runs = Data::new("runs", delta::frame_by_run(&runs)?);
-    Ok(Drawn { svg, run: None, tables: vec![points, found, runs], notes })
+    Ok(Drawn { svg, run: None, tables: vec![points, found, runs] })
 }
 
 fn draw_settings(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::Summary, Need::Resources, Need::Settings]), messages)?;
-    let trend = trends::by_setting(&trends::experiments(&analysis)?).ok_or_else(|| {
+    let trend = trends::by_setting(&trends::experiments(&analysis)).ok_or_else(|| {
         Error::nothing(
             OptionName::Kind
                 + " settings needs runs without a fault under at least two labels\n\
@@ -278,40 +267,38 @@ fn draw_settings(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     })?;
     let svg = plots::trends::draw_svg(&trend, &subject(selection))?;
     let table = Data::new("labels", SettingRow::frame(&SettingRow::from_trend(&trend))?);
-    Ok(Drawn { svg, run: None, tables: vec![table], notes: notes(analysis.listed()) })
+    Ok(Drawn { svg, run: None, tables: vec![table] })
 }
 
 fn draw_placement(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
-    let analysis = Analysis::load(selection, &Needs::new(Need::EFFECTS), messages)?;
-    let notes = effect_notes(&analysis);
-    messages.note_all(placement::notes(&analysis));
+    let analysis = load_ratios(selection, &Needs::new(Need::EFFECTS), messages)?;
+    messages.warn_all(placement::warnings(&analysis));
     let rows = placement::rows(&analysis)?;
     if rows.is_empty() {
         return Err(Error::nothing(NO_PLACEMENT));
     }
     let svg = plots::placement::draw_svg(&rows, &subject(selection))?;
     let table = Data::with_text("placements", PlacementRow::frame(&rows)?, text::placement::table(&rows, false)?);
-    let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&analysis)?)?);
-    Ok(Drawn { svg, run: None, tables: vec![table, runs], notes })
+    let runs = Data::new("runs", delta::frame_by_run(&delta::by_run(&analysis))?);
+    Ok(Drawn { svg, run: None, tables: vec![table, runs] })
 }
 
 fn draw_phases(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
     let analysis = Analysis::load(selection, &Needs::new(&[Need::References, Need::Summary]), messages)?;
-    let labels = levels::by_label(&analysis)?;
+    let labels = levels::by_label(&analysis);
     let runs = levels::by_run(&analysis);
     let svg = plots::phases::draw_svg(&labels, &runs, &subject(selection))?;
     let labels: Vec<LevelRow> = labels.into_iter().flat_map(|label| label.rows).collect();
     let labels = LevelRow::frame(&labels)?;
     let text = text::levels::table(&labels)?;
     let tables = vec![Data::with_text("labels", labels, text), Data::new("runs", RunLevelRow::frame(&runs)?)];
-    Ok(Drawn { svg, run: None, tables, notes: notes(analysis.listed()) })
+    Ok(Drawn { svg, run: None, tables })
 }
 
 fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn> {
     let rule = Rule::default();
     let analysis =
         Analysis::load(selection, &Needs::new(&[Need::Rates, Need::Recovery, Need::RecoveryCurve]), messages)?;
-    let mut notes = notes(analysis.listed());
     let mut runs = PlottedRun::all(&analysis, |results| (results.recovery_curve.to_vec(), results.recovery.to_vec()));
     for (plotted, run) in runs.iter_mut().zip(analysis.selected()) {
         plotted.window_s = run.compared_info().phases.window().map(|window| window.seconds());
@@ -329,14 +316,14 @@ fn draw_recovery(selection: &Selection, messages: &mut Messages) -> Result<Drawn
         }
         left_out => {
             let runs = counted(left_out, "run");
-            notes.push(format!("skipped {runs}: the recovery plot needs data before and after the fault").into());
+            messages.warn(format!("skipped {runs}: the recovery plot needs data before and after the fault"));
         }
     }
     let svg = plots::recovery::draw_svg(&runs, &rule, &subject(selection))?;
     let (curves, recovery): (Vec<Vec<CurveRow>>, Vec<Vec<RecoveryRow>>) = runs.into_iter().map(|run| run.table).unzip();
     let (curves, recovery) = (CurveRow::frame(&curves.concat())?, RecoveryRow::frame(&recovery.concat())?);
     let tables = vec![Data::new("curves", curves), Data::new("recovery", recovery)];
-    Ok(Drawn { svg, run: None, tables, notes })
+    Ok(Drawn { svg, run: None, tables })
 }
 
 /// Draws one picture a run: lines of three members of three repeats in one panel could not be read.
@@ -347,7 +334,7 @@ fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Dr
         bin_ns: |_, runs| latency_bin_ns(runs.iter()),
         ..Needs::new(&[Need::Rates, Need::Throughput, Need::Members])
     };
-    let analysis = Analysis::from_runs(&runs, selection, &needs, messages)?;
+    let analysis = Analysis::from_runs(&runs, &needs, messages)?;
     let mut runs: Vec<_> = analysis.selected().map(|run| (run, &*run.results.members)).collect();
     runs.sort_by_key(|(run, _)| run.name());
     map(&runs, messages, |(run, sampled)| {
@@ -361,6 +348,6 @@ fn draw_members(selection: &Selection, messages: &mut Messages) -> Result<Vec<Dr
             Data::new("throughput", ThroughputRow::frame(&plotted.table)?),
             Data::new("latency", LatencyRow::frame(&sampled.latency)?),
         ];
-        Ok(Drawn { svg, run: Some(plotted.run), tables, notes: Vec::new() })
+        Drawn::for_run(&run.listed, svg, tables)
     })
 }

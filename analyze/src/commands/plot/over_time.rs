@@ -8,7 +8,6 @@ use polars::prelude::{Column, DataFrame};
 use run_folder::spec::Pacing;
 
 use super::kinds::longest_ns;
-use super::notes;
 use super::{Data, Drawn, subject};
 use crate::conclusions::observed::find_split;
 use crate::load::CapacityRuns;
@@ -31,9 +30,8 @@ pub(super) fn draw(selection: &Selection, is_default: bool, messages: &mut Messa
         ..Needs::new(&[Need::Rates, Need::Throughput])
     };
     needs.parts.extend(has_fixed_rate.then_some(Need::Latency));
-    needs.parts.extend([Need::References, Need::ClientGroups].into_iter().filter(|_| is_default));
-    let analysis = Analysis::from_runs(&opened, selection, &needs, messages)?;
-    let notes = notes(analysis.listed());
+    needs.parts.extend([Need::References, Need::ClientGroups, Need::Summary].into_iter().filter(|_| is_default));
+    let analysis = Analysis::from_runs(&opened, &needs, messages)?;
     let runs = PlottedRun::all(&analysis, |results| results.throughput.to_vec());
 
     let across = plots::combine_repeats(&runs, throughput::across);
@@ -42,10 +40,10 @@ pub(super) fn draw(selection: &Selection, is_default: bool, messages: &mut Messa
         Data::new("seconds", ThroughputRow::frame(&seconds)?),
         Data::new("labels", throughput::RepeatsRow::frame(&across.concat())?),
     ];
-    let splits = if is_default { find_splits(&analysis)? } else { HashMap::new() };
+    let splits = if is_default { find_splits(&analysis) } else { HashMap::new() };
     if !has_fixed_rate && splits.is_empty() {
         let svg = plots::throughput::draw_svg(&runs, &across, &subject(selection))?;
-        return Ok(Drawn { svg, run: None, tables, notes });
+        return Ok(Drawn { svg, run: None, tables });
     }
     let bin_ns = fixed_rate::bin_ns(longest_ns(opened.iter()));
     let series = map(&Vec::from_iter(analysis.selected()), messages, |run| {
@@ -56,18 +54,18 @@ pub(super) fn draw(selection: &Selection, is_default: bool, messages: &mut Messa
     if !splits.is_empty() {
         tables.push(Data::new("split", split_frame(series.iter().filter_map(|run| run.table.split.as_ref()))?));
     }
-    Ok(Drawn { svg: fixed_rate::draw_svg(&series, &subject(selection))?, run: None, tables, notes })
+    Ok(Drawn { svg: fixed_rate::draw_svg(&series, &subject(selection))?, run: None, tables })
 }
 
 /// Returns the split of each run that has one, with the run's index among its repeats.
-fn find_splits(analysis: &Analysis) -> Result<HashMap<&str, (Arc<Split>, usize)>> {
+fn find_splits(analysis: &Analysis) -> HashMap<&str, (Arc<Split>, usize)> {
     let mut splits = HashMap::new();
-    for runs in analysis.repeats(Pooling::Label)? {
-        if let Some(split) = find_split(analysis, &runs, |_| None).map(Arc::new) {
+    for runs in analysis.repeats(Pooling::Repeats) {
+        if let Some(split) = find_split(analysis, &runs).map(Arc::new) {
             splits.extend(runs.iter().enumerate().map(|(repeat, run)| (run.name(), (split.clone(), repeat))));
         }
     }
-    Ok(splits)
+    splits
 }
 
 /// Reads the operations again for whatever the model lacks, because a split is known only once all repeats are loaded.

@@ -3,10 +3,11 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use findings::design::{ExperimentName, with_details};
 use findings::text::fault::{describe_faults, idle_caveat};
 use findings::text::{self, Subject, interference};
 use findings::variants::{Variant, count_pairs};
-use findings::{Answer, Finding, HeldBack, MARGIN, Observations, Quantity, Reference};
+use findings::{Answer, Finding, HeldBack, MARGIN, Observations, Reference};
 use polars::prelude::*;
 use run_folder::Manifest;
 use run_folder::in_words::imitation_caveat;
@@ -16,7 +17,7 @@ use run_folder::phases::Phase;
 
 use super::clients_in_words;
 use super::columns::{EffectColumns, is_beyond_noise, lost_p};
-use crate::conclusions::observed::{find_split, observe, observe_before, observe_requests};
+use crate::conclusions::observed::{find_split, noise, observe, observe_before, observe_requests};
 use crate::conclusions::variants::{benchmark, observe_variant};
 use crate::effects::delta::{self, Compared, DeltaRow, IntervalKind};
 use crate::load::Factors;
@@ -25,7 +26,6 @@ use crate::numbers::counted;
 use crate::tables::causes::{CausesRow, Judgement};
 use crate::tables::metric::Metric;
 use crate::tables::recovery::{Pooled, RecoveryRow, pooled};
-use crate::tables::summary::main_kind_of;
 use crate::tables::table_row::{TableRow, table_row};
 
 table_row! {
@@ -87,6 +87,7 @@ table_row! {
         disturbed: Option<u64>, "count", "runs during which other programs loaded the machine; null if there is none and some run was not measured";
         watch_delay_s: Option<f64>, "s",
             "longest time from sending a write until a watcher received it; null without watchers";
+        experiment: ExperimentName;
     }
 }
 
@@ -111,11 +112,13 @@ impl Verdict {
         self.row.headline.as_deref().unwrap_or_default()
     }
 
-    /// Returns the run, or the label with the number of its runs.
+    /// Returns the run, or the experiment with the number of its runs.
     pub fn title(&self) -> String {
-        let VerdictRow { run, label, runs, leader_changes, .. } = &self.row;
+        let VerdictRow { run, experiment, runs, leader_changes, .. } = &self.row;
         let changed = if *leader_changes > 0 { ", leader changed" } else { "" };
-        run.clone().unwrap_or_else(|| format!("{label} ({}{changed})", counted(*runs as usize, "run")))
+        let details =
+            Vec::from_iter(experiment.details().into_iter().chain([counted(*runs as usize, "run") + changed]));
+        run.clone().unwrap_or_else(|| with_details(&experiment.label, &details))
     }
 
     /// Returns the worst harm. Being slower than another experiment is none.
@@ -131,15 +134,15 @@ impl Verdict {
 }
 
 /// Returns the verdict on each group of [`Analysis::repeats`].
-pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<Verdict>> {
-    let groups = analysis.repeats(pooling)?.into_iter().zip(delta::by_repeats(analysis, pooling)?);
+pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> Vec<Verdict> {
+    let groups = analysis.repeats(pooling).into_iter().zip(delta::by_repeats(analysis, pooling));
     let mut benchmarks = BTreeMap::new();
     for sweep in BTreeSet::from_iter(analysis.selected().map(|run| run.factors.sweep.as_deref())) {
-        benchmarks.insert(sweep, if pooling == Pooling::Run { Vec::new() } else { benchmark(analysis, sweep)? });
+        benchmarks.insert(sweep, if pooling == Pooling::Run { Vec::new() } else { benchmark(analysis, sweep) });
     }
     let verdicts = groups
         .map(|(runs, delta)| verdict(analysis, &runs, &delta, pooling, &benchmarks[&runs[0].factors.sweep.as_deref()]));
-    Ok(verdicts.collect())
+    verdicts.collect()
 }
 
 /// Returns verdicts as a frame; those of labels have no columns for a single run.
@@ -148,7 +151,7 @@ pub fn frame(verdicts: &[Verdict], is_by_run: bool) -> PolarsResult<DataFrame> {
     Ok(if is_by_run { frame } else { frame.drop_many(["run", "repeat"]) })
 }
 
-fn assess(analysis: &Analysis, group: &[&RunAnalysis], effects: Option<&DeltaRow>) -> Vec<Finding> {
+fn assess(analysis: &Analysis, group: &[&RunAnalysis]) -> Vec<Finding> {
     let runs: Vec<_> = group.iter().map(|run| observe(run, Phase::During)).collect();
     let before: Vec<_> = group.iter().map(|run| observe_before(run)).collect();
     let reference = if before.iter().any(Option::is_some) {
@@ -160,18 +163,7 @@ fn assess(analysis: &Analysis, group: &[&RunAnalysis], effects: Option<&DeltaRow
             &group.iter().map(|run| Observations::pool(&observe_baselines(analysis, run))).collect::<Vec<_>>(),
         )
     };
-    findings::assess(&runs, reference, |quantity| noise(effects, quantity))
-}
-
-fn noise(effects: Option<&DeltaRow>, quantity: Quantity) -> Option<f64> {
-    let metric = match quantity {
-        Quantity::Throughput => Metric::Throughput,
-        Quantity::Median => Metric::P50,
-        Quantity::P90 => Metric::P90,
-        Quantity::P99 => Metric::P99,
-        _ => return None,
-    };
-    effects?.effect(metric).noise
+    findings::assess(&runs, reference, |quantity| noise(analysis, group[0], quantity))
 }
 
 /// Whether runs are judged as a whole. Outside of sweeps, the thirds of a run without a fault are all that can be compared.
@@ -188,21 +180,15 @@ struct Statement {
 }
 
 impl Statement {
-    fn new(
-        analysis: &Analysis,
-        group: &[&RunAnalysis],
-        effects: Option<&DeltaRow>,
-        kind: &str,
-        is_complete: bool,
-    ) -> Self {
+    fn new(analysis: &Analysis, group: &[&RunAnalysis], kind: &str, is_complete: bool) -> Self {
         let first = group[0];
         let mut findings = if is_judged_whole(first) {
             let runs = Vec::from_iter(group.iter().map(|run| observe(run, Phase::All)));
             findings::assess(&runs, Reference::Independent(&[]), |_| None)
         } else {
-            assess(analysis, group, effects)
+            assess(analysis, group)
         };
-        if let Some(split) = find_split(analysis, group, |quantity| noise(effects, quantity)) {
+        if let Some(split) = find_split(analysis, group) {
             findings = split.add_to(findings);
         }
         if !is_complete {
@@ -324,7 +310,7 @@ fn verdict(
     benchmark: &[Variant],
 ) -> Verdict {
     let first = group[0];
-    let kind = main_kind_of(group.iter().map(|run| run.results.summary.main_kind())).to_owned();
+    let kind = first.main_kind().to_owned();
     let causes: Vec<&CausesRow> = group.iter().flat_map(|run| run.results.causes.iter()).collect();
     let recovery: Vec<&RecoveryRow> = group.iter().filter_map(|run| run.results.recovery.last()).collect();
     let recovery = (!recovery.is_empty()).then(|| pooled(&recovery));
@@ -332,16 +318,16 @@ fn verdict(
     let effects = delta.iter().find(|row| row.kind == kind && row.compared != Compared::AfterBefore);
     let effects = effects.filter(|_| !first.is_benchmark());
     let gaps = analysis.describe_gaps(group, pooling);
-    let mut statement = Statement::new(analysis, group, effects, &kind, gaps.is_none());
+    let mut statement = Statement::new(analysis, group, &kind, gaps.is_none());
     if first.is_benchmark() {
-        statement.compare_with_first(&observe_variant(first.factors.label.clone(), group, analysis), benchmark);
+        statement.compare_with_first(&observe_variant(first.experiment.within_sweep(), group, analysis), benchmark);
     }
     let Statement { findings, mut headline, mut lines, against } = statement;
     lines.extend(circumstances(group, effects.is_some()));
     if let Some(caveat) = group.iter().find_map(|run| idle_caveat(&run.listed.faults)) {
         headline = format!("{headline} {caveat}");
     }
-    if let Some(held) = HeldBack::sum(group.iter().filter_map(|run| *run.results.held_back)) {
+    if let Some(held) = HeldBack::sum(group.iter().filter_map(|run| run.listed.held_back)) {
         headline = format!("{headline} {}.", text::capitalized(&held.to_string()));
     }
     if let Some(gaps) = gaps {
@@ -369,6 +355,7 @@ fn verdict(
         run: (pooling == Pooling::Run).then(|| first.name().to_owned()),
         label: first.factors.label.clone(),
         factors: first.factors.clone(),
+        experiment: first.experiment.clone(),
         sentence: if lines.is_empty() {
             headline.clone()
         } else {

@@ -50,17 +50,17 @@ table_row! {
 /// each label.
 pub fn by_sweep(labels: &[Verdict], analysis: &Analysis) -> PolarsResult<Vec<SweepVerdictRow>> {
     let keys = keys!(labels, |verdict| { "sweep" => verdict.row.factors.sweep.as_deref() })?;
-    group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, analysis)).collect()
+    Ok(group_items(&Vec::from_iter(labels), &keys)?.iter().map(|labels| row(labels, analysis)).collect())
 }
 
-fn row(all: &[&Verdict], analysis: &Analysis) -> PolarsResult<SweepVerdictRow> {
+fn row(all: &[&Verdict], analysis: &Analysis) -> SweepVerdictRow {
     let sweep = &all[0].row.factors.sweep;
     let [experiments, controls] = [Role::Experiment, Role::Control]
         .map(|role| Vec::from_iter(all.iter().copied().filter(|verdict| verdict.row.factors.role == role)));
     let has_other_controls =
         analysis.runs().iter().any(|run| run.factors.sweep == *sweep && run.factors.role == Role::Control);
     // Experiments without a fault are compared with each other. That does not excuse failures or elections in them.
-    let benchmark = benchmark_headline(&benchmark(analysis, sweep.as_deref())?);
+    let benchmark = benchmark_headline(&benchmark(analysis, sweep.as_deref()));
     let mut judged = experiments.clone();
     judged.retain(|verdict| benchmark.is_none() || verdict.row.factors.fault.is_some() || verdict.harm().is_some());
     let first = judged.iter().copied().min_by(|a, b| a.cmp_by_harm(b));
@@ -83,7 +83,7 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> PolarsResult<SweepVerdictRow> {
         },
         disturbed_sentence(all),
     ];
-    Ok(SweepVerdictRow {
+    SweepVerdictRow {
         sweep: sweep.clone(),
         sentence: sentences.into_iter().filter(|sentence| !sentence.is_empty()).collect::<Vec<_>>().join(" "),
         labels: total,
@@ -93,7 +93,7 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> PolarsResult<SweepVerdictRow> {
             [row.response_p99, row.response_p50, row.throughput].iter().any(|effect| effect.0.significant == Some(true))
         }),
         not_comparable: total - count(&experiments, |row| row.has_effect.is_some()),
-        worst: worst.map(|row| row.label.clone()),
+        worst: worst.map(|row| row.experiment.within_sweep()),
         worst_response_p99_ratio: worst.and_then(|row| row.response_p99.0.ratio),
         worst_throughput_ratio: worst.and_then(|row| row.throughput.0.ratio),
         controls: count(&controls, |_| true),
@@ -105,12 +105,13 @@ fn row(all: &[&Verdict], analysis: &Analysis) -> PolarsResult<SweepVerdictRow> {
             times.iter().flatten().any(|time| time.seen < time.runs)
         }),
         headline,
-    })
+    }
 }
 
-/// Returns the labels of the wanted verdicts. A label has two verdicts if the leader changed in some of its runs.
-fn labels<'a>(verdicts: &[&'a Verdict], is_wanted: impl Fn(&Verdict) -> bool) -> Vec<&'a str> {
-    let labels = verdicts.iter().filter(|verdict| is_wanted(verdict)).map(|verdict| verdict.row.label.as_str());
+/// Returns the experiments of the wanted verdicts. An experiment has two verdicts if the leader changed in some of its runs.
+fn labels(verdicts: &[&Verdict], is_wanted: impl Fn(&Verdict) -> bool) -> Vec<String> {
+    let labels =
+        verdicts.iter().filter(|verdict| is_wanted(verdict)).map(|verdict| verdict.row.experiment.within_sweep());
     PlIndexSet::from_iter(labels).into_iter().collect()
 }
 
@@ -124,12 +125,16 @@ fn headline(first: Option<&Verdict>, experiments: u64) -> String {
         None => "There are no fault experiments among the selected runs.".to_owned(),
         Some(only) if experiments == 1 => only.headline().to_owned(),
         Some(worst) if worst.harm().is_some() => {
-            format!("The worst of {experiments} experiments is {}. {}", worst.row.label, worst.headline())
+            format!(
+                "The worst of {experiments} experiments is {}. {}",
+                worst.row.experiment.within_sweep(),
+                worst.headline()
+            )
         }
         Some(first) if first.findings.iter().any(Finding::is_suspect) => {
             format!(
                 "None of the {experiments} experiments shows conclusive harm. {}: {}",
-                first.row.label,
+                first.row.experiment.within_sweep(),
                 first.headline()
             )
         }
@@ -143,7 +148,7 @@ fn headline(first: Option<&Verdict>, experiments: u64) -> String {
 /// Says in how many of several experiments harm was found.
 fn tally(experiments: &[&Verdict]) -> String {
     let harmed = labels(experiments, |verdict| verdict.harm().is_some());
-    let others = labels(experiments, |verdict| !harmed.contains(&verdict.row.label.as_str()));
+    let others = labels(experiments, |verdict| !harmed.contains(&verdict.row.experiment.within_sweep()));
     match (harmed.len(), others.len()) {
         (0, _) | (1, 0) => String::new(),
         (2, 0) => "Harm was found in both experiments.".to_owned(),
@@ -169,7 +174,7 @@ fn control_sentence(controls: &[&Verdict], has_others: bool) -> String {
     match labels(controls, |_| true).len() {
         0 if has_others => "The selection excludes the control runs, which check for false alarms.".to_owned(),
         0 => "There is no control run to check for false alarms.".to_owned(),
-        _ if !harmed.is_empty() => harmed_controls(&harmed),
+        _ if !harmed.is_empty() => harmed_controls(&Vec::from_iter(harmed.iter().map(String::as_str))),
         1 => "No harm was found in the control experiment, whose fault should have no effect.".to_owned(),
         all => format!("No harm was found in the {all} control experiments, whose faults should have no effect."),
     }

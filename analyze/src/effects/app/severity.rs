@@ -41,6 +41,9 @@ table_row! {
         inactive_censored: Option<bool>, "yes/no",
             "whether no copy of the application was active when recording ended, making the inactive times lower bounds";
     }
+    unprinted {
+        family_name: String,
+    }
 }
 
 /// Returns the rows of every fault that was recorded at several values, its baselines first and then from mild to severe.
@@ -53,7 +56,7 @@ pub(crate) fn rows(analysis: &Analysis) -> PolarsResult<Vec<AppSeverityRow>> {
         .filter_map(|run| Some((run, Aim::of(&run.listed)?, run.factors.value?)))
         .collect();
     let keys = keys!(&experiments, |(run, aim, _)| {
-        "cohort" => run.factors.cohort.as_str(),
+        "cohort" => analysis.design().cohort(run.id),
         "faults" => aim.faults.as_str(),
     })?;
     let mut curves = group_items(&experiments, &keys)?;
@@ -86,6 +89,7 @@ fn row(curve: u64, first: &RunAnalysis, aim: &Aim, repeats: &[&RunAnalysis]) -> 
         role: spec.elected().map(|(_, election)| election.role.clone()),
         sweep: first.factors.sweep.clone(),
         family: first.factors.family.clone(),
+        family_name: first.family_name.clone(),
         fault_kind: aim.fault_kind,
         target: aim.target.clone(),
         fault_value,

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use findings::design::flatten_json;
 use serde_json::{Value, json};
 
 use crate::load::Listed;
@@ -118,8 +119,7 @@ fn fields(run: &Listed) -> BTreeMap<String, String> {
         "client_saturated": manifest.generator.as_ref().map(|generator| &generator.client_saturated),
         "warnings": manifest.warnings,
     });
-    let mut fields = BTreeMap::new();
-    flatten("", &whole, &mut fields);
+    let mut fields = flatten_json(&whole);
     // A text that contains the name of its own run is no difference.
     fields.values_mut().for_each(|value| *value = value.replace(&run.run, "<run>"));
     fields
@@ -130,24 +130,4 @@ fn fields(run: &Listed) -> BTreeMap<String, String> {
 fn flags(flags: &[String]) -> Value {
     let named = flags.iter().filter_map(|flag| flag.split_once('=').or(Some((flag, "true"))));
     named.filter(|(name, _)| *name != "--data-dir").map(|(name, value)| (name.to_owned(), Value::from(value))).collect()
-}
-
-/// Adds the leaves of a JSON value, with their names joined by dots; lists are leaves.
-fn flatten(name: &str, value: &Value, into: &mut BTreeMap<String, String>) {
-    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    match value {
-        Value::Object(fields) => {
-            for (field, value) in fields {
-                let name = if name.is_empty() { field.clone() } else { format!("{name}.{field}") };
-                flatten(&name, value, into);
-            }
-        }
-        Value::Null => {}
-        Value::Array(values) => {
-            into.insert(name.to_owned(), values.iter().map(text).collect::<Vec<_>>().join("; "));
-        }
-        leaf => {
-            into.insert(name.to_owned(), text(leaf));
-        }
-    }
 }

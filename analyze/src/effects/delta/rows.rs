@@ -2,19 +2,20 @@
 
 use std::collections::BTreeSet;
 
+use findings::design::{ExperimentName, group};
 use findings::{Contrast, Estimate, Scale};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use stats::intervals::holm;
 
 use super::{Compared, IntervalKind, METRICS};
-use crate::effects::comparison::{Bounds, Repeats};
-use crate::effects::noise::{Noise, is_within};
+use crate::effects::comparison::{Bounds, Repeats, is_within};
 use crate::model::{Analysis, Pooling};
+use crate::numbers::counted;
 use crate::tables::metric::Metric;
 use crate::tables::stack;
-use crate::tables::summary::{Group, SummaryRow, main_kind_of};
-use crate::tables::table_row::{Cells, TableRow, table_row};
+use crate::tables::summary::{Group, SummaryRow};
+use crate::tables::table_row::{TableRow, table_row};
 
 const SIGNIFICANT: f64 = 0.05;
 
@@ -45,9 +46,27 @@ table_row! {
         interval: Option<IntervalKind>, "text", "confidence interval type, if any: between-run or within-run";
         ok: u64, "count", "acknowledged operations during (or after) the fault";
         ok_reference: Option<u64>, "count", "acknowledged operations before the fault, or in the baselines";
-        shifted: ShiftedOperations;
         ..effects: [Effect; "{metric}" in METRICS];
         ..bounds: Bounds;
+        ..experiment: ExperimentName;
+        ..pool: PoolColumns;
+    }
+    unprinted {
+        /// Whether it covers all requests of its runs. Only such rows are tested, printed as text and plotted.
+        is_total: bool,
+        /// The cohort of its runs.
+        cohort: u64,
+        /// See `shifted_operations`.
+        shifted: u64,
+    }
+}
+
+table_row! {
+    /// What a row's numbers are pooled and tested over.
+    pub struct PoolColumns {
+        not_ok_share_min: Option<f64>, "share", "lowest not_ok_share of any repeat";
+        not_ok_share_max: Option<f64>, "share", "highest not_ok_share of any repeat";
+        holm_tests: Option<u64>, "count", "number of selected comparisons that Holm's correction covers; null without a test";
     }
 }
 
@@ -76,7 +95,7 @@ table_row! {
         within_noise as "{metric}_within_noise": Option<bool>, "yes/no", "whether the ratio is within normal variation";
         p as "{metric}_p": Option<f64>, "share", "two-sided p value of a t test of the ratio over the repeats";
         p_holm as "{metric}_p_holm": Option<f64>, "share",
-            "p value after Holm's correction over the sweep's experiments";
+            "p value after Holm's correction over the selected experiments of the sweep";
         significant as "{metric}_significant": Option<bool>, "yes/no",
             "whether the corrected p value is below 0.05 and the ratio exceeds normal variation";
         estimate: Option<Estimate>;
@@ -102,24 +121,17 @@ impl DeltaRow {
     }
 }
 
-/// The operations that count for a phase's throughput or not, depending on exactly where it ends: two in each run, and
+/// Counts the operations that count for a phase's throughput or not, depending on exactly where it ends: two in each run, and
 /// those in flight unless they are a backlog.
-#[derive(Debug, Clone, Copy, Default, PartialEq)]
-pub struct ShiftedOperations(u64);
-
-impl Cells for ShiftedOperations {}
-
-impl ShiftedOperations {
-    fn new(repeats: &Repeats<'_>) -> Self {
-        let rows = repeats.0.iter().map(|repeat| repeat.changed);
-        Self(rows.map(|row| 2 + row.in_flight.filter(|_| row.backlog.is_none()).unwrap_or(0)).sum())
-    }
+fn shifted_operations(repeats: &Repeats<'_>) -> u64 {
+    let rows = repeats.0.iter().map(|repeat| repeat.changed);
+    rows.map(|row| 2 + row.in_flight.filter(|_| row.backlog.is_none()).unwrap_or(0)).sum()
 }
 
 /// Compares each selected run, one row for each run, kind and comparison. A baseline's middle third is compared with its
 /// first, and the baseline with the other ones.
-pub fn by_run(analysis: &Analysis) -> PolarsResult<Vec<DeltaRow>> {
-    Ok(by_repeats(analysis, Pooling::Run)?.concat())
+pub fn by_run(analysis: &Analysis) -> Vec<DeltaRow> {
+    by_repeats(analysis, Pooling::Run).concat()
 }
 
 /// Pools the selected runs by label, one row for each label, kind and comparison. Runs with a leader change have their own
@@ -127,15 +139,14 @@ pub fn by_run(analysis: &Analysis) -> PolarsResult<Vec<DeltaRow>> {
 ///
 /// Ratios are null where one run has no ratio, or where some but not all ratios are 0: a geometric mean with a zero
 /// would be 0, although only one run lost everything. Times are those of the runs that acknowledged something.
-pub fn by_label(analysis: &Analysis) -> PolarsResult<Vec<DeltaRow>> {
-    Ok(by_repeats(analysis, Pooling::Label)?.concat())
+pub fn by_label(analysis: &Analysis) -> Vec<DeltaRow> {
+    by_repeats(analysis, Pooling::Repeats).concat()
 }
 
 /// Returns the rows of each group of [`Analysis::repeats`].
-pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<Vec<DeltaRow>>> {
-    let noise = Noise::new(analysis);
+pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> Vec<Vec<DeltaRow>> {
     let mut rows = Vec::new();
-    for runs in analysis.repeats(pooling)? {
+    for runs in analysis.repeats(pooling) {
         let mut repeats = Repeats::from_runs(analysis, &runs);
         if pooling == Pooling::Run {
             // A run lists its groups as its summary does.
@@ -143,10 +154,10 @@ pub fn by_repeats(analysis: &Analysis, pooling: Pooling) -> PolarsResult<Vec<Vec
                 runs[0].summaries().position(|summary| summary.group.name == repeats.first().group.name)
             });
         }
-        rows.push(repeats.iter().map(|repeats| row(repeats, pooling, &noise)).collect());
+        rows.push(repeats.iter().map(|repeats| row(repeats, pooling, analysis)).collect());
     }
     mark_significant(&mut rows);
-    Ok(rows)
+    rows
 }
 
 /// Returns the rows of [`by_run`] as a frame.
@@ -171,19 +182,27 @@ fn with_keys(mut frame: DataFrame, rows: &[DeltaRow]) -> PolarsResult<DataFrame>
     Ok(frame)
 }
 
+/// Says how many tests the correction of these rows covers, if any were tested.
+pub fn describe_correction(rows: &[DeltaRow]) -> Option<String> {
+    let counts = BTreeSet::from_iter(rows.iter().filter_map(|row| row.pool.holm_tests));
+    let fewest = counts.first().filter(|_| counts.len() > 1).map_or(String::new(), |fewest| format!("{fewest} to "));
+    Some(format!("Holm's correction over {fewest}{}", counted(*counts.last()? as usize, "selected comparison")))
+}
+
 /// Returns the number of different groups in these rows.
 pub fn group_count(rows: &[DeltaRow]) -> usize {
     rows.iter().map(|row| &row.group.name).collect::<BTreeSet<_>>().len()
 }
 
-fn row<'a>(repeats: &Repeats<'a>, pooling: Pooling, noise: &Noise<'a>) -> DeltaRow {
+fn row(repeats: &Repeats<'_>, pooling: Pooling, analysis: &Analysis) -> DeltaRow {
     let first = repeats.first();
     let factors = &first.run.factors;
     let references = repeats.references();
     let is_repeated = repeats.0.len() > 1 && references.len() > 1;
     let interval = if is_repeated { IntervalKind::BetweenRun } else { IntervalKind::WithinRun };
     let interval = (!first.is_among_baselines()).then_some(interval);
-    let effects = METRICS.map(|metric| effect(repeats, metric, interval, noise));
+    let effects = METRICS.map(|metric| effect(repeats, metric, interval, analysis));
+    let not_ok_shares = repeats.0.iter().filter_map(|repeat| repeat.changed.value(Metric::NotOkShare));
     DeltaRow {
         run: (pooling == Pooling::Run).then(|| first.run.name().to_owned()),
         label: factors.label.clone(),
@@ -207,11 +226,19 @@ fn row<'a>(repeats: &Repeats<'a>, pooling: Pooling, noise: &Noise<'a>) -> DeltaR
         ok_reference: references.iter().map(|row| row.ok).reduce(|a, b| a + b),
         effects,
         bounds: Bounds::new(repeats),
-        shifted: ShiftedOperations::new(repeats),
+        experiment: first.run.experiment.clone(),
+        pool: PoolColumns {
+            not_ok_share_min: not_ok_shares.clone().reduce(f64::min),
+            not_ok_share_max: not_ok_shares.reduce(f64::max),
+            holm_tests: None,
+        },
+        is_total: first.is_total(),
+        cohort: analysis.design().cohort(first.run.id),
+        shifted: shifted_operations(repeats),
     }
 }
 
-fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, interval: Option<IntervalKind>, noise: &Noise<'a>) -> Effect {
+fn effect(repeats: &Repeats<'_>, metric: Metric, interval: Option<IntervalKind>, analysis: &Analysis) -> Effect {
     // A run that acknowledged nothing has no times, and does not contribute to them.
     let measured = repeats.filter(|repeat| !metric.is_latency() || repeat.ratio(metric).is_some());
     let contrasts = [Scale::Linear, Scale::Logarithm].map(|scale| measured.contrast(metric, scale));
@@ -224,7 +251,7 @@ fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, interval: Option<IntervalKi
         linear.as_ref().and_then(Contrast::interval).filter(|_| !is_at_least).unzip();
     let (ratio_low, ratio_high) = estimate.filter(|_| logarithm.is_some()).and_then(Estimate::closed_interval).unzip();
     let ratio = estimate.map(|estimate| estimate.value);
-    let noise = noise.floor(repeats.first(), metric);
+    let noise = repeats.first().noise(analysis, metric);
     let changed: Vec<&SummaryRow> = repeats.0.iter().map(|repeat| repeat.changed).collect();
     Effect {
         value: metric.pool(&changed),
@@ -249,16 +276,18 @@ fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, interval: Option<IntervalKi
     }
 }
 
-/// Corrects the p values of each metric and sweep, for experiments and the main kind of operation.
+/// Corrects the p values of each metric. The tests of a sweep are one family; outside of sweeps, those of a cohort.
 fn mark_significant(groups: &mut [Vec<DeltaRow>]) {
-    let main = main_kind_of(groups.iter().flatten().map(|row| row.kind.as_str())).to_owned();
-    let mut tested: Vec<&mut DeltaRow> =
-        groups.iter_mut().flatten().filter(|row| row.role == Role::Experiment && row.kind == main).collect();
-    for sweep in tested.chunk_by_mut(|a, b| a.sweep == b.sweep) {
+    let tested = groups.iter_mut().flatten().filter(|row| row.role == Role::Experiment && row.is_total);
+    for mut family in group(tested, |a, b| a.sweep == b.sweep && (a.sweep.is_some() || a.cohort == b.cohort)) {
+        let with_test =
+            Vec::from_iter(family.iter_mut().filter(|row| row.effects.iter().any(|effect| effect.p.is_some())));
+        let tests = with_test.len() as u64;
+        with_test.into_iter().for_each(|row| row.pool.holm_tests = Some(tests));
         for (index, metric) in METRICS.into_iter().enumerate() {
-            let p: Vec<Option<f64>> = sweep.iter().map(|row| row.effects[index].p).collect();
-            for (row, p) in sweep.iter_mut().zip(holm(&p)) {
-                let shifted_share = row.shifted.0 as f64 / row.ok.max(row.ok_reference.unwrap_or(0)) as f64;
+            let p: Vec<Option<f64>> = family.iter().map(|row| row.effects[index].p).collect();
+            for (row, p) in family.iter_mut().zip(holm(&p)) {
+                let shifted_share = row.shifted as f64 / row.ok.max(row.ok_reference.unwrap_or(0)) as f64;
                 let floor = if metric == Metric::Throughput {
                     findings::NOISE_FLOOR_MIN.max(1.0 / (1.0 - shifted_share.min(0.5)))
                 } else {

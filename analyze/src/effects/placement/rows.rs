@@ -1,14 +1,15 @@
 //! The rows of the table: one for each placement, kind of operation and comparison.
 
 use clap::ValueEnum;
+use findings::design::with_details;
 use findings::{Estimate, Scale};
 use polars::prelude::*;
 use run_folder::manifest::Role;
 use run_folder::spec::{Attachment, ClientPlace, Direction, Peer, Scope, Target};
 
-use super::{Clients, Group, METRICS, groups, healthy_groups};
+use super::{Clients, Group, METRICS, groups, healthy_group};
+use crate::effects::comparison::is_within;
 use crate::effects::comparison::{Bounds, Compared, IntervalKind, Repeats};
-use crate::effects::noise::{Noise, is_within};
 use crate::model::Analysis;
 use crate::tables::metric::Metric;
 use crate::tables::table_row::{cells_by, table_row};
@@ -58,6 +59,12 @@ table_row! {
             "share of unacknowledged operations before the fault, or in the baselines";
         ..effects: [PlacedEffect; "{metric}" in METRICS];
         ..bounds: Bounds;
+    }
+    unprinted {
+        /// The fault, with what tells the runs from others with that fault.
+        title: String,
+        /// Whether it covers all requests of its runs.
+        is_total: bool,
     }
 }
 
@@ -135,13 +142,12 @@ impl PlacedEffect {
 /// Returns the effect on clients, in reading order.
 pub fn rows(analysis: &Analysis) -> PolarsResult<Vec<PlacementRow>> {
     let groups = groups(analysis)?;
-    let noise = Noise::new(analysis);
-    Ok(groups.iter().zip(healthy_groups(&groups)?).map(|(group, healthy)| row(group, &healthy, &noise)).collect())
+    Ok(groups.iter().map(|group| row(group, healthy_group(group, &groups), analysis)).collect())
 }
 
-fn row<'a>(group: &Group<'a>, healthy: &[&Group<'_>], noise: &Noise<'a>) -> PlacementRow {
-    let placed = placed(group, noise);
-    let Some(&healthy) = healthy.first().filter(|_| group.is_steady_at(Clients::Slow)) else {
+fn row(group: &Group<'_>, healthy: Option<&Group<'_>>, analysis: &Analysis) -> PlacementRow {
+    let placed = placed(group, analysis);
+    let Some(healthy) = healthy.filter(|_| group.is_steady_at(Clients::Slow)) else {
         let times_healthy = [TimesHealthy::default(); METRICS.len()];
         return PlacementRow { placed, healthy_attachment: None, times_healthy_interval: None, times_healthy };
     };
@@ -165,7 +171,7 @@ fn row<'a>(group: &Group<'a>, healthy: &[&Group<'_>], noise: &Noise<'a>) -> Plac
     }
 }
 
-fn placed<'a>(group: &Group<'a>, noise: &Noise<'a>) -> Placed {
+fn placed(group: &Group<'_>, analysis: &Analysis) -> Placed {
     let repeats = &group.repeats;
     let first = repeats.first();
     let fault = &group.placement.fault;
@@ -196,15 +202,17 @@ fn placed<'a>(group: &Group<'a>, noise: &Noise<'a>) -> Placed {
         ok: repeats.0.iter().map(|run| run.changed.ok).sum(),
         not_ok_share,
         not_ok_share_reference,
-        effects: METRICS.map(|metric| effect(repeats, metric, noise)),
+        effects: METRICS.map(|metric| effect(repeats, metric, analysis)),
         bounds: Bounds::new(repeats),
+        title: with_details(&fault.in_words(), &group.differences),
+        is_total: first.is_total(),
     }
 }
 
-fn effect<'a>(repeats: &Repeats<'a>, metric: Metric, noise: &Noise<'a>) -> PlacedEffect {
+fn effect(repeats: &Repeats<'_>, metric: Metric, analysis: &Analysis) -> PlacedEffect {
     let estimate = repeats.estimate(metric).filter(|ratio| ratio.value > 0.0);
     let (ratio_low, ratio_high) = estimate.and_then(Estimate::closed_interval).unzip();
-    let noise = noise.floor(repeats.first(), metric);
+    let noise = repeats.first().noise(analysis, metric);
     PlacedEffect {
         value: repeats.mean(Scale::Logarithm, |run| run.changed.value(metric)),
         reference: repeats.mean(Scale::Logarithm, |run| run.reference(metric)),

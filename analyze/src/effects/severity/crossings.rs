@@ -82,6 +82,7 @@ table_row! {
              already reach the loss threshold";
         leader_changed: Vec<String>, "text",
             "fault strengths at which runs with a leader change were excluded, if any";
+        title as "curve": String, "text", "the family, followed by what differs if it has several curves";
     }
 }
 
@@ -214,6 +215,7 @@ fn row(curve: &Curve, percent: f64) -> CrossingRow {
         Some(format!("{}{because}", curve.points[at].value))
     });
     CrossingRow {
+        title: curve.name.title.clone(),
         curve: curve.name.clone(),
         threshold_percent: percent,
         threshold_ratio: ratio(curve.name.metric, threshold),
@@ -248,6 +250,8 @@ mod tests {
 
     fn curve(points: Vec<Point>, fault_kind: &'static str) -> Curve {
         let name = CurveName {
+            title: String::new(),
+            is_total: true,
             sweep: None,
             family: "delay#_mid".to_owned(),
             target: "leader".to_owned(),

@@ -21,6 +21,12 @@ table_row! {
         metric: Metric, "text", "metric, such as response_due_p99_ms";
         fault_unit: &'static str, "text", "unit of the fault strength: ms, percent or mbit_per_s";
     }
+    unprinted {
+        /// The family, with what tells the curve from others of that family.
+        title: String,
+        /// Whether it covers all requests of its runs.
+        is_total: bool,
+    }
 }
 
 table_row! {

@@ -85,8 +85,7 @@ pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) 
         sweep: None,
         repeat: None,
         block: None,
-        cohort: "a".to_owned(),
-        condition: run.to_owned(),
+        condition: crate::load::test_condition(),
     };
     let scene = Scene {
         facts: &facts,
@@ -102,7 +101,7 @@ pub(crate) fn seen(run: &str, fault: Option<&str>, rows: &[Row], is_full: bool) 
         .expect("a run")
         .manifest()
         .expect("a manifest");
-    let listed = Listed { run: run.to_owned(), label: run.to_owned(), manifest, faults: Vec::new() };
+    let listed = Listed { run: run.to_owned(), label: run.to_owned(), manifest, faults: Vec::new(), held_back: None };
     let mut run = RunAnalysis::new(listed, factors, facts);
     run.results.causes = rows.into();
     run

@@ -206,8 +206,8 @@ fn curve_title(row: &AppSeverityRow, curves: &[Curve<'_>]) -> String {
     let alike: Vec<&AppSeverityRow> = others
         .filter(|other| (&other.app, other.fault_kind, &other.target) == (&row.app, row.fault_kind, &row.target))
         .collect();
-    if alike.iter().any(|other| other.family != row.family) {
-        title += &format!(", {}", row.family);
+    if alike.iter().any(|other| other.family_name != row.family_name) {
+        title += &format!(", {}", row.family_name);
     }
     if alike.iter().any(|other| other.sweep != row.sweep) {
         title += &format!(", {}", row.sweep.as_deref().unwrap_or("no sweep"));

@@ -8,7 +8,7 @@ use crate::plots::canvas::{Anchor, BLUE, Canvas, FAULT_EDGE, Font, INK, LineStyl
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::{Panel, TICK, join_notes};
 use crate::plots::sections::{PanelTitle, Sections, Shape, left_of};
-use crate::plots::{DAGGER, DAGGER_NOTE, Group, baseline_of, by_label, counted_runs, counts, is_pooled, steady};
+use crate::plots::{DAGGER, DAGGER_NOTE, Group, backgrounds, by_experiment, counted_runs, counts, is_pooled, steady};
 use crate::tables::latency::{self, LatencyRow, RepeatsRow};
 use crate::tables::repeats::Repeats;
 
@@ -16,14 +16,14 @@ use crate::tables::repeats::Repeats;
 const QUANTILES: [(&str, LineStyle); 2] = [("p99", (VERMILLION, Stroke::Dashed)), ("p50", (BLUE, Stroke::Solid))];
 
 pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: Heading) -> Result<String> {
-    let groups = by_label(runs);
+    let groups = by_experiment(runs);
     let curves: Vec<Vec<Curves>> = groups.iter().zip(across).map(of_label).collect();
     let end_s = runs.iter().map(|run| run.end_s).fold(1e-3, f64::max);
     let (lowest, highest) = extent(curves.iter().flatten().flat_map(Curves::logs)).unwrap_or((0.0, 1.0));
     let room = 0.04 * (highest - lowest).max(0.5);
     let (x, y) = ((0.0, end_s), (lowest - room, highest + room));
     let y_ticks = log_ticks(y);
-    let baselines: Vec<Option<usize>> = (0..groups.len()).map(|at| baseline_of(&groups, at)).collect();
+    let baselines = backgrounds(&groups);
     for (name, style) in QUANTILES.into_iter().rev() {
         heading = heading.key(Swatch::Line(style, 1.8), name);
     }
@@ -59,7 +59,7 @@ pub(super) fn draw_svg(runs: &[Run], across: &[Vec<RepeatsRow>], mut heading: He
 /// What is drawn of a label: its runs together where there are enough of them in which the leader did not change, else
 /// each.
 fn of_label(((_, group), across): (&Group<'_, Vec<LatencyRow>>, &Vec<RepeatsRow>)) -> Vec<Curves> {
-    let of_run = |run: &Run| Curves::new(&latency::across("", false, &[&run.table]), &[run]);
+    let of_run = |run: &Run| Curves::new(&latency::across(&Default::default(), false, &[&run.table]), &[run]);
     let own = match is_pooled(group) {
         true => vec![Curves::new(across, &steady(group).collect::<Vec<_>>())],
         false => steady(group).map(of_run).collect(),

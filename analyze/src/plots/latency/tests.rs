@@ -38,8 +38,7 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         sweep: None,
         repeat: None,
         block: None,
-        cohort: String::new(),
-        condition: String::new(),
+        condition: crate::load::test_condition(),
     };
     let run = PlottedRun {
         run: facts.run.clone(),
@@ -51,7 +50,8 @@ fn one_slow() -> (Run, Vec<SummaryRow>) {
         end_s: 60.0,
         deadline_ms: 5000.0,
         leader_changes: Vec::new(),
-        is_baseline: false,
+        baseline: None,
+        experiment: Default::default(),
         backlog: None,
         reelections_s: Vec::new(),
         rates: throughput::by_phase(&operations, &facts).expect("rates"),

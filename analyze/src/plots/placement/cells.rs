@@ -9,7 +9,6 @@ use crate::effects::placement::{Placed, PlacementRow};
 use crate::numbers::ratio_in_words;
 use crate::plots::{DAGGER, distinct, group_by_key};
 use crate::tables::metric::Metric;
-use crate::tables::summary::main_kind_of;
 
 /// Metrics that have a panel each, and their names.
 pub(super) const METRICS: [(Metric, &str); 2] = [(Metric::P50, "p50"), (Metric::P99, "p99")];
@@ -85,11 +84,10 @@ pub(super) fn interval(cell: &Placed, metric: Metric) -> String {
 /// workloads, each but the first is put into another grid; runs in which the leader changed are shown where there are
 /// no others.
 pub(super) fn grids(placements: &[PlacementRow]) -> Vec<Grid<'_>> {
-    let main = main_kind_of(placements.iter().map(|row| row.placed.kind.as_str()));
     let all = || placements.iter().map(|row| &row.placed);
     let has_sweeps = all().any(|row| row.sweep != placements[0].placed.sweep);
     let has_places = all().any(|row| row.client_at != placements[0].placed.client_at);
-    let shown = all().filter(|row| row.kind == main && row.role == Role::Experiment);
+    let shown = all().filter(|row| row.is_total && row.role == Role::Experiment);
     let mut cells: Vec<(String, &Placed)> = shown.map(|row| (heading(row, has_sweeps, has_places), row)).collect();
     let place = |(heading, row): &(String, &Placed)| {
         (heading.clone(), row.target.clone(), traffic(row), row.attachment.clone())
@@ -113,7 +111,7 @@ fn heading(row: &Placed, has_sweeps: bool, has_places: bool) -> String {
         Compared::DuringBaseline => "whole run vs. baselines",
         Compared::DuringBefore | Compared::AfterBefore => "during vs. before the fault",
     };
-    let mut heading = format!("{}: {against}", row.fault);
+    let mut heading = format!("{}: {against}", row.title);
     if has_places {
         heading += &format!("; clients connect from {}", row.client_at);
     }

@@ -8,7 +8,6 @@ use crate::effects::severity::crossings::CrossingRow;
 use crate::effects::severity::{CurveName, SeverityRow};
 use crate::plots::canvas::SERIES;
 use crate::plots::counted;
-use crate::tables::summary::main_kind_of;
 
 /// All curves of one sort of fault and one metric.
 pub(super) struct Plotted<'a> {
@@ -65,8 +64,7 @@ pub(super) fn panels<'a>(
     crossings: &'a [CrossingRow],
     runs: &[DeltaRow],
 ) -> Vec<Plotted<'a>> {
-    let main = main_kind_of(severity.iter().map(|row| row.curve.kind.as_str()));
-    let rows: Vec<&SeverityRow> = severity.iter().filter(|row| row.curve.kind == main).collect();
+    let rows: Vec<&SeverityRow> = severity.iter().filter(|row| row.curve.is_total).collect();
     let groups: Vec<&[&SeverityRow]> = rows.chunk_by(|a, b| a.curve == b.curve).collect();
     let names = names(&groups.iter().map(|group| &group[0].curve).collect::<Vec<_>>());
     let mut panels: Vec<Plotted<'_>> = Vec::new();
@@ -117,10 +115,10 @@ fn names(curves: &[&CurveName]) -> Vec<(String, usize)> {
         let place = |of: &CurveName| (of.target.clone(), of.fault_kind, of.compared, of.metric);
         let rivals = || curves.iter().filter(|other| place(other) == place(curve) && *other != curve);
         let mut base = curve.target.clone();
-        if rivals().any(|other| other.family != curve.family) {
-            base = curve.family.clone();
+        if rivals().any(|other| other.title != curve.title) {
+            base = curve.title.clone();
         }
-        if rivals().any(|other| other.family == curve.family) {
+        if rivals().any(|other| other.title == curve.title) {
             base += &format!(" {}", curve.sweep.as_deref().unwrap_or_default());
         }
         let window = if curve.compared == Compared::DuringBaseline { "full" } else { "mid" };

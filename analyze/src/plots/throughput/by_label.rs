@@ -1,5 +1,7 @@
 //! Draws throughput over time with a panel for each label, the baselines in grey behind it.
 
+use findings::design::ExperimentName;
+
 use super::{Line, Repeated, Run, X_TITLE, Y_TITLE, counts, ranges, rates, repeat_keys};
 use crate::Result;
 use crate::plots::axis::linear_ticks;
@@ -7,15 +9,15 @@ use crate::plots::canvas::{Anchor, Canvas, FAULT_EDGE, INK, SERIES, Stroke, VERM
 use crate::plots::heading::{Heading, Swatch};
 use crate::plots::panels::{Panel, TICK, join_notes};
 use crate::plots::sections::{PanelTitle, Sections, Shape, left_of};
-use crate::plots::{DAGGER, DAGGER_NOTE, baseline_of, by_label, counted_runs, is_pooled};
+use crate::plots::{DAGGER, DAGGER_NOTE, backgrounds, by_experiment, counted_runs, is_pooled};
 
 pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], heading: Heading) -> Result<String> {
-    let groups = by_label(runs);
+    let groups = by_experiment(runs);
     let (x, y) = ranges(lines);
     let y_ticks = linear_ticks(y, 4);
     let titles: Vec<_> = groups.iter().map(|(_, group)| PanelTitle::new(group)).collect();
     // What the baselines show stands behind every label.
-    let baselines: Vec<Option<usize>> = (0..groups.len()).map(|at| baseline_of(&groups, at)).collect();
+    let baselines = backgrounds(&groups);
     let has_failures = lines.iter().any(|line| !line.not_ok.is_empty());
     let heading = repeat_keys(heading, groups.iter().any(|(_, group)| is_pooled(group)))
         .key_if(baselines.iter().any(Option::is_some), Swatch::Line((FAULT_EDGE, Stroke::Solid), 1.2), "baseline")
@@ -33,8 +35,8 @@ pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], headin
             panel.shade(canvas, window, 1.0)?;
         }
         panel.axes(canvas, &linear_ticks(x, 6), &y_ticks, labelled)?;
-        let of = |label: &str| -> Vec<(&Run, &Line)> {
-            runs.iter().zip(lines).filter(|(run, _)| run.label() == label).collect()
+        let of = |label: &ExperimentName| -> Vec<(&Run, &Line)> {
+            runs.iter().zip(lines).filter(|(run, _)| run.experiment == *label).collect()
         };
         let pooled = |at: usize| across.get(at).filter(|_| is_pooled(&groups[at].1));
         if let Some(baseline) = baselines[at] {
@@ -63,7 +65,7 @@ pub(super) fn draw_svg(runs: &[Run], lines: &[Line], across: &[Repeated], headin
         }
         let hints = match pooled {
             Some(across) => rates("median of runs", &across.middle),
-            None => own.iter().flat_map(|(run, line)| rates(run.label(), &line.points)).collect(),
+            None => own.iter().flat_map(|(run, line)| rates(&run.experiment.to_string(), &line.points)).collect(),
         };
         panel.hints(canvas, hints);
         not_acknowledged(canvas, panel, own.iter().map(|(_, line)| *line))?;

@@ -10,7 +10,7 @@ use crate::report::figures::Numbers;
 use crate::{Result, plots, text};
 
 pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
-    let rows = app::by_repeats(&part.analysis, Pooling::Label)?;
+    let rows = app::by_repeats(&part.analysis, Pooling::Repeats);
     if rows.is_empty() {
         return Ok(None);
     }

@@ -6,19 +6,20 @@ use run_folder::shell::quoted;
 use super::folded;
 use crate::report::{Report, Section, glossary, methods};
 
-/// What was left out, and why.
+/// Every warning, note and error of the command.
 pub(in crate::report) fn left_out(report: &Report) -> Option<Section> {
-    if report.left_out.is_empty() && report.unreadable.is_empty() {
+    let lines = [&report.warnings[..], &report.notes].concat();
+    if lines.is_empty() && report.unreadable.is_empty() {
         return None;
     }
     let content = html! {
-        @if !report.left_out.is_empty() { ul { @for line in &report.left_out { li { (line) } } } }
+        @if !lines.is_empty() { ul { @for line in &lines { li { (line) } } } }
         @if !report.unreadable.is_empty() {
             p { "These runs could not be read:" }
             ul { @for line in &report.unreadable { li { (line) } } }
         }
     };
-    Some(Section { anchor: "left-out", title: "Skipped runs and notes", content })
+    Some(Section { anchor: "left-out", title: "Warnings and notes", content })
 }
 
 /// How the numbers are computed, the glossary, and how to reproduce the results.

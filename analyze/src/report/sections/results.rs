@@ -17,7 +17,7 @@ use crate::report::Part;
 use crate::report::figures::Numbers;
 use crate::tables::detection::DetectionRow;
 use crate::tables::recovery::Rule;
-use crate::tables::{latency, runs, throughput};
+use crate::tables::{latency, throughput};
 use crate::{Result, plots, text};
 
 pub(super) fn verdicts(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
@@ -63,7 +63,6 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
         }));
     }
     let table = text::delta::by_label(labels, false)?;
-    let distortions = runs::distortion_notes(part.analysis.listed());
     let svg = plots::delta::draw_svg(labels, &part.tables.effects_by_run, &part.subject())?;
     Ok(Some(html! {
         p {
@@ -71,7 +70,7 @@ pub(super) fn effects(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
              the whole run, the baseline runs are the reference."
         }
         (numbers.figure(&svg, "Latency and throughput relative to no fault; grey bands show normal variation."))
-        @for note in part.tables.notes.iter().chain(&distortions) { p .aside { (note) } }
+        @for note in &part.tables.notes { p .aside { (note) } }
         details { summary { "Table of ratios" } (numbers.table(&table, "Latency and throughput with each fault, relative to no fault, with repeats pooled.")) }
     }))
 }
@@ -205,7 +204,7 @@ pub(super) fn levels(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> {
     }
 
     let svg =
-        plots::phases::draw_svg(&levels::by_label(&part.analysis)?, &levels::by_run(&part.analysis), &part.subject())?;
+        plots::phases::draw_svg(&levels::by_label(&part.analysis), &levels::by_run(&part.analysis), &part.subject())?;
     let table = text::delta::by_run(by_run, false)?;
     Ok(Some(html! {
         (numbers.figure(&svg, "Response time before, during and after the fault."))

@@ -9,6 +9,7 @@ use run_folder::phases::Phase;
 use crate::Result;
 use crate::conclusions::verdict::Verdict;
 use crate::conclusions::{trends, variants};
+use crate::load::warnings;
 use crate::model::RunAnalysis;
 use crate::numbers::{counted, grouped};
 use crate::output::text::TextTable;
@@ -16,7 +17,7 @@ use crate::plots::trends::{BY_SETTING, BY_STRENGTH, CURVES_MAX, curves, draw_ove
 use crate::plots::{self, PlottedRun};
 use crate::report::Part;
 use crate::report::figures::Numbers;
-use crate::tables::{runs, seconds};
+use crate::tables::seconds;
 
 /// Widths of the plot on laptops and on phones.
 const WIDTHS: [f64; 2] = [760.0, 350.0];
@@ -27,7 +28,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let tables = &part.tables;
     let verdicts = part.ranked_verdicts();
     let Some(first) = verdicts.first() else { return Ok(None) };
-    let experiments = trends::experiments(&part.analysis)?;
+    let experiments = trends::experiments(&part.analysis);
     let variants = tables.variants.first().filter(|_| first.row.factors.fault.is_some());
     let headline = match (variants, tables.verdict.first()) {
         (Some(experiment), _) if tables.variants.len() > 1 => {
@@ -44,7 +45,7 @@ pub(super) fn section(part: &Part, numbers: &Numbers) -> Result<Option<Markup>> 
     let overviews = overview::tables(&Vec::from_iter(experiments.into_iter().map(|(experiment, _)| experiment)));
     Ok(Some(html! {
         p .answer { (headline) }
-        @for note in runs::distortion_notes(part.analysis.listed()) { p .aside { "Note: " (note) "." } }
+        @for warning in warnings::about_runs(part.analysis.listed()) { p .aside { "Warning: " (warning) "." } }
         @if let Some((svgs, caption)) = plot { (numbers.responsive_figure(&svgs, &caption)) }
         @for overview in &overviews { (numbers.table(&table(overview), &format!("{}.", overview.caption))) }
         @for sweep in &tables.verdict { p { (sweep.sentence.strip_prefix(&sweep.headline).unwrap_or(&sweep.sentence)) } }
@@ -65,8 +66,10 @@ fn plot_trends(
         let caption = "Runs without a fault, by the setting that differs. Small dots are single runs.";
         (Vec::from_iter(trends::by_setting(experiments)), &BY_SETTING[..], caption)
     };
-    let has_first =
-        trends.iter().flat_map(|trend| &trend.points).any(|point| point.experiment.label == first.row.label);
+    let has_first = trends
+        .iter()
+        .flat_map(|trend| &trend.points)
+        .any(|point| point.experiment.label == first.row.experiment.to_string());
     let is_about_others = first.harm().is_some_and(|harm| harm.quantity.is_app())
         || (first.row.factors.fault.is_some() && !part.tables.variants.is_empty());
     if !has_first || is_about_others || curves(&trends).len() > CURVES_MAX {
@@ -138,9 +141,9 @@ fn measured(findings: &[Finding], quantity: Quantity) -> Option<&Finding> {
 
 /// Returns a verdict's label, marked if its runs are apart from others of that label because the leader changed.
 fn name(verdict: &Verdict, all: &[&Verdict]) -> String {
-    let is_split = all.iter().filter(|other| other.row.label == verdict.row.label).count() > 1;
+    let is_split = all.iter().filter(|other| other.row.experiment == verdict.row.experiment).count() > 1;
     let mark = if is_split && verdict.row.leader_changes > 0 { ", leader changed" } else { "" };
-    format!("{}{mark}", verdict.row.label)
+    format!("{}{mark}", verdict.row.experiment)
 }
 
 fn table(overview: &Table) -> TextTable {

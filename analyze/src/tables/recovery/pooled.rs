@@ -1,5 +1,6 @@
 //! Pools the recovery of repeats by label.
 
+use findings::design::ExperimentName;
 use polars::prelude::PolarsResult;
 
 use super::{LabelRecoveryRow, Levels, Pooled, RecoveryRow, RecoveryTime};
@@ -29,6 +30,8 @@ pub fn pooled(runs: &[&RecoveryRow]) -> LabelRecoveryRow {
     };
     let level = |of: fn(&Levels) -> Option<f64>| median(runs.iter().filter_map(|row| of(&row.levels)).collect());
     LabelRecoveryRow {
+        experiment: ExperimentName::new(factors),
+        is_total: runs[0].is_total,
         label: factors.label.clone(),
         family: factors.family.clone(),
         sweep: factors.sweep.clone(),

@@ -1,5 +1,6 @@
 //! The rows of the tables of recovery.
 
+use findings::design::ExperimentName;
 use polars::prelude::Column;
 
 use super::RecoveryTime;
@@ -38,6 +39,10 @@ table_row! {
         why: Option<&'static str>, "text", "why there is no recovery time; per-run rows only";
         clients: ClientTimes;
     }
+    unprinted {
+        /// Whether it covers all requests.
+        is_total: bool,
+    }
 }
 
 /// The recoveries that a verdict rests on: of the latencies, and of throughput if it fell by more than it drifts.
@@ -72,6 +77,11 @@ table_row! {
         levels: Levels;
         longest_gap_most_s: Option<f64>, "s",
             "longest time without an acknowledged write in any repeat; per-label rows only";
+        experiment: ExperimentName;
+    }
+    unprinted {
+        /// Whether it covers all requests.
+        is_total: bool,
     }
 }
 

@@ -23,11 +23,14 @@ pub fn rows(
 ) -> PolarsResult<Vec<RecoveryRow>> {
     let caught_up = members::caught_up(context.leadership, facts, rule);
     let slowest = caught_up.filter(|(time, _)| time.s() != Some(0.0)).and_then(|(_, member)| facts.members.get(member));
+    let kinds = kinds(operations, context.kinds)?;
+    let total = kinds.last().map(|(kind, _)| kind.clone());
     let row = |(kind, taken): (String, Taken)| {
         let mut row = RecoveryRow {
             run: facts.run.clone(),
             label: context.factors.label.clone(),
             factors: context.factors.clone(),
+            is_total: total.as_ref() == Some(&kind),
             kind,
             leader_changes: context.leader_changes as u64,
             dipped: None,
@@ -53,7 +56,7 @@ pub fn rows(
         row.member_caught_up = row.levels.observed_s.and(caught_up).map(|(time, _)| time);
         row
     };
-    Ok(kinds(operations, context.kinds)?.into_iter().map(row).collect())
+    Ok(kinds.into_iter().map(row).collect())
 }
 
 /// Throughput after the beginning of a fault.

@@ -72,8 +72,7 @@ fn factors() -> Factors {
         sweep: None,
         repeat: None,
         block: None,
-        cohort: "a".to_owned(),
-        condition: "a".to_owned(),
+        condition: crate::load::test_condition(),
     }
 }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, SecondsFormat};
+use findings::text::interference;
 use itertools::Itertools;
 use recorder_cluster::transport::client::TOO_LARGE_MESSAGES;
 use recorder_system::error::{Error, Result};
@@ -248,7 +249,8 @@ fn warnings(measured: &[Measured], notes: Vec<String>) -> Vec<String> {
 /// Returns warnings about a kind that its numbers do not show.
 fn warnings_of(measured: &Measured) -> Vec<String> {
     let (kind, results) = (measured.kind.as_str(), &measured.results);
-    let mut warnings = Vec::new();
+    let load = interference::describe(&measured.manifest);
+    let mut warnings = Vec::from_iter(load.map(|load| format!("{kind}: results may be distorted: {load}")));
     if results.failures > 0 && results.successes > 0 {
         warnings.push(format!(
             "{kind}: {} of {} requests were not acknowledged; they are excluded from latency, but the time spent \

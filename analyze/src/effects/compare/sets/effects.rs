@@ -3,24 +3,17 @@
 use std::collections::BTreeSet;
 
 use findings::{Against, Contrast, Scale};
-use polars::prelude::*;
-use run_folder::manifest::Role;
 use run_folder::phases::Phase;
 use stats::intervals::Bounded;
 
-use crate::effects::comparison::{Compared, Repeats};
-use crate::effects::noise::Noise;
-use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::effects::compare::pairing::Arm;
+use crate::effects::comparison::Repeats;
+use crate::model::{Analysis, RunAnalysis};
 use crate::tables::metric::Metric;
 
-/// What effects of one set have in common when their runs are repeats.
+/// Which effect of an experiment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Key {
-    pub(super) label: String,
-    /// Workload, cluster and fault: see [`crate::load::Factors::condition_anywhere`].
-    pub(super) condition: String,
-    /// Runs in which the leader changed are never pooled with others.
-    pub(super) has_changed: bool,
     pub(super) kind: String,
     pub(super) compared: &'static str,
     pub(super) metric: Metric,
@@ -31,8 +24,6 @@ pub(super) struct Key {
 pub(super) struct Effects {
     pub(super) key: Key,
     pub(super) is_lower_bound: bool,
-    pub(super) family: String,
-    pub(super) value: Option<f64>,
     pub(super) sweeps: BTreeSet<String>,
     pub(super) leader_changes: u64,
     pub(super) runs: usize,
@@ -40,37 +31,29 @@ pub(super) struct Effects {
     pub(super) lost: usize,
     /// Over the other runs.
     contrast: Option<Contrast>,
+    /// The change from the references, in the metric's unit.
+    pub(super) added: Option<Contrast>,
     pub(super) noise: Option<f64>,
 }
 
 impl Effects {
     /// Describes runs, without their effect yet; `None` without runs.
     fn new(runs: &[&RunAnalysis], kind: &str, compared: &'static str, metric: Metric) -> Option<Self> {
-        let factors = &runs.first()?.factors;
-        let key = Key {
-            label: factors.label.clone(),
-            condition: factors.condition_anywhere(),
-            has_changed: runs[0].has_leader_change(),
-            kind: kind.to_owned(),
-            compared,
-            metric,
-        };
-        Some(Self {
-            key,
+        (!runs.is_empty()).then(|| Self {
+            key: Key { kind: kind.to_owned(), compared, metric },
             is_lower_bound: false,
-            family: factors.family.clone(),
-            value: factors.value,
             sweeps: runs.iter().filter_map(|run| run.factors.sweep.clone()).collect(),
             leader_changes: runs.iter().map(|run| run.leader_changes.len() as u64).sum(),
             runs: runs.len(),
             lost: 0,
             contrast: None,
+            added: None,
             noise: None,
         })
     }
 
     /// Pools the ratios of runs to their references, or the differences of shares.
-    fn from_repeats<'a>(repeats: &Repeats<'a>, metric: Metric, noise: &Noise<'a>) -> Option<Self> {
+    fn from_repeats(repeats: &Repeats<'_>, metric: Metric, analysis: &Analysis) -> Option<Self> {
         let is_ratio = metric.scale() == Scale::Logarithm;
         let measured = repeats
             .filter(|run| is_usable(metric, run.changed.value(metric)) && is_usable(metric, run.reference(metric)));
@@ -80,7 +63,8 @@ impl Effects {
             lost: lost.0.len(),
             is_lower_bound: measured.is_lower_bound(metric),
             contrast: measured.contrast(metric, metric.scale()),
-            noise: repeats.0.iter().filter_map(|run| noise.floor(run, metric)).reduce(f64::max).filter(|_| is_ratio),
+            added: measured.contrast(metric, Scale::Linear).filter(|_| lost.0.is_empty()),
+            noise: repeats.0.iter().filter_map(|run| run.noise(analysis, metric)).reduce(f64::max).filter(|_| is_ratio),
             ..Self::new(&runs, repeats.first().kind(), repeats.first().compared.as_str(), metric)?
         })
     }
@@ -130,45 +114,16 @@ fn is_usable(metric: Metric, value: Option<f64>) -> bool {
     value.is_some_and(|value| value > 0.0 || metric.scale() == Scale::Linear)
 }
 
-/// Returns the effects of a set: ratios for runs with a fault (differences for shares), values for runs without one. If
-/// every run of the `other` set has a fault, only the ratio between the thirds of an experiment can be compared with it.
-pub(super) fn effects(analysis: &Analysis, other: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Effects>> {
-    let noise = Noise::new(analysis);
-    let has_counterpart = other.selected().any(|run| run.factors.fault.is_none());
-    let (baselines, others): (Vec<_>, Vec<_>) =
-        analysis.repeats(Pooling::AcrossSweeps)?.into_iter().partition(|runs| {
-            runs[0].factors.role == Role::Baseline || (runs[0].factors.fault.is_none() && has_counterpart)
-        });
-    let mut effects = Vec::new();
-    for repeats in others.iter().flat_map(|runs| Repeats::from_runs(analysis, runs)) {
-        effects.extend(metrics.iter().filter_map(|&metric| Effects::from_repeats(&repeats, metric, &noise)));
-    }
-    effects.extend(baselines.iter().flat_map(|runs| levels(runs, Phase::All, metrics)));
-    Ok(effects)
+/// Returns the ratios of runs to their references, and the differences of shares.
+pub(super) fn ratios(Arm { analysis, runs, .. }: &Arm<'_>, metrics: &[Metric]) -> Vec<Effects> {
+    Repeats::from_runs(analysis, runs)
+        .iter()
+        .flat_map(|repeats| metrics.iter().filter_map(|&metric| Effects::from_repeats(repeats, metric, analysis)))
+        .collect()
 }
 
-/// Adds the values of full runs for which this or the other set has no ratio.
-pub(super) fn levels_where_needed(
-    analysis: &Analysis,
-    effects: &mut Vec<Effects>,
-    other: &[Effects],
-    metrics: &[Metric],
-) -> PolarsResult<()> {
-    for runs in analysis.repeats(Pooling::AcrossSweeps)? {
-        let RunAnalysis { factors, results, .. } = runs[0];
-        let have_ratios = [&effects[..], other].iter().all(|set| {
-            set.iter().any(|Effects { key, .. }| {
-                key.label == factors.label && key.compared == Compared::DuringBaseline.as_str()
-            })
-        });
-        if factors.fault.is_some() && results.summary.total(Phase::Before).is_none() && !have_ratios {
-            effects.extend(levels(&runs, Phase::During, metrics));
-        }
-    }
-    Ok(())
-}
-
-fn levels(runs: &[&RunAnalysis], phase: Phase, metrics: &[Metric]) -> Vec<Effects> {
+/// Returns the values of runs in a phase.
+pub(super) fn levels(Arm { runs, .. }: &Arm<'_>, phase: Phase, metrics: &[Metric]) -> Vec<Effects> {
     let kinds: BTreeSet<&str> =
         runs.iter().flat_map(|run| &run.results.summary.rows).map(|row| row.kind.as_str()).collect();
     kinds

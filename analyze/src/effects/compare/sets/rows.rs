@@ -1,6 +1,7 @@
 //! Compares one effect of set B with the same effect of set A.
 
 use super::effects::Effects;
+use crate::effects::compare::pairing::Arm;
 use crate::effects::compare::{CompareRow, Verdict};
 use crate::effects::delta::IntervalKind;
 use findings::Scale;
@@ -10,7 +11,7 @@ use stats::intervals::Bounded;
 const SHARE_MARGIN: f64 = 0.01;
 
 /// Returns the comparison of an effect in two sets with these names; `margin` is the one for factors.
-pub(super) fn row((a, b): (&Effects, &Effects), names: (&str, &str), margin: f64) -> CompareRow {
+pub(super) fn row([a, b]: &[Effects; 2], arms: [&Arm<'_>; 2], names: [&str; 2], margin: f64) -> CompareRow {
     let is_share = a.key.metric.scale() == Scale::Linear;
     let sweeps = |of: &Effects| {
         let listed = of.sweeps.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
@@ -20,10 +21,13 @@ pub(super) fn row((a, b): (&Effects, &Effects), names: (&str, &str), margin: f64
     let (effect_b_low, effect_b_high) = b.interval().unzip();
     let both = a.effect().zip(b.effect());
     let mut row = CompareRow {
-        a: names.0.to_owned(),
-        b: names.1.to_owned(),
-        label_a: Some(a.key.label.clone()),
-        label_b: Some(b.key.label.clone()),
+        a: names[0].to_owned(),
+        b: names[1].to_owned(),
+        label_a: Some(arms[0].factors().label.clone()),
+        label_b: Some(arms[1].factors().label.clone()),
+        experiment_a: Some(arms[0].name.clone()),
+        experiment_b: Some(arms[1].name.clone()),
+        is_total: arms.iter().any(|arm| arm.runs[0].main_kind() == a.key.kind),
         sweeps_a: sweeps(a),
         sweeps_b: sweeps(b),
         kind: a.key.kind.clone(),
@@ -62,7 +66,9 @@ pub(super) fn row((a, b): (&Effects, &Effects), names: (&str, &str), margin: f64
         (row.difference_low, row.difference_high) = difference_interval.unzip();
     }
     (row.verdict, row.because) = verdict((a, b), &row);
-    row.with_bounds([a.is_lower_bound, b.is_lower_bound])
+    row.with_added_times([a.added.as_ref(), b.added.as_ref()])
+        .with_chance(arms.map(|arm| &arm.factors().condition.faults[..]))
+        .with_bounds([a.is_lower_bound, b.is_lower_bound])
 }
 
 /// Returns the verdict, and the reason where the interval does not explain it.

@@ -1,16 +1,17 @@
 //! Computes the effects of a sweep's experiments over their repeats, with their 95 % intervals.
 //!
-//! They are those of `analyze delta`: both use the summaries and contrasts of [`findings`].
+//! They are those of `analyze delta`: both use the design, summaries and contrasts of [`findings`].
 
-use std::collections::BTreeMap;
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use findings::recording::{RunSummary, has_leader_change};
+use findings::design::{Design, Pooling, RunFacts};
+use findings::recording::{RunSummary, read_facts};
 use findings::{Against, Contrast, Estimate, Scale};
 use recorder_system::error::Error;
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
-use run_folder::spec::{ClusterSpec, WorkloadSpec};
 use run_folder::{Label, RunFolder, SweepManifest};
 use stats::intervals::Bounded;
 
@@ -36,23 +37,17 @@ impl EffectsReader {
     /// Returns the effects over all finished runs.
     pub(super) fn read(&mut self, sweep: &SweepManifest, results: &Path) -> Effects {
         let names = sweep.runs.iter().filter(|run| run.role != Role::Capacity).filter_map(|run| run.finished());
-        for name in names {
+        for name in names.clone() {
             if !self.runs.contains_key(name) {
                 let read = RunResult::read(&results.join(name), self.measure);
                 self.runs.insert(name.to_owned(), read.inspect_err(terminal::error).ok());
             }
         }
-        let (mut experiments, mut baselines) = (BTreeMap::<&Label, Vec<&RunResult>>::new(), Vec::new());
-        for run in &sweep.runs {
-            let result = run.finished().and_then(|name| self.runs.get(name)?.as_ref());
-            match run.role {
-                Role::Experiment => experiments.entry(&run.spec.label).or_default().extend(result),
-                Role::Baseline => baselines.extend(result.filter(|run| !run.leader_changed)),
-                Role::Control | Role::Capacity => {}
-            }
-        }
-        let effect = |runs: Vec<&RunResult>| effect(&runs, &baselines);
-        experiments.into_iter().map(|(label, runs)| (label.clone(), effect(runs))).collect()
+        let runs = Vec::from_iter(names.filter_map(|name| self.runs.get(name)?.as_ref()));
+        let design = Design::new(runs.iter().map(|run| run.facts.clone()).collect());
+        let experiments = sweep.runs.iter().filter(|run| run.role == Role::Experiment);
+        let labels = BTreeSet::from_iter(experiments.map(|run| &run.spec.label));
+        labels.into_iter().map(|label| (label.clone(), effect(label.as_str(), &runs, &design))).collect()
     }
 }
 
@@ -63,16 +58,14 @@ fn estimate(run: &RunSummary, phase: Phase, measure: Measure) -> Option<Estimate
     }
 }
 
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone)]
 struct RunResult {
     /// Before the fault; absent if it lasted from the start.
     before: Option<Estimate>,
     during: Option<Estimate>,
     /// Of the whole run; only without a fault.
     all: Option<Estimate>,
-    leader_changed: bool,
-    /// As [`run_folder::Manifest::comparable`].
-    comparable: (WorkloadSpec, ClusterSpec, String, Option<String>),
+    facts: RunFacts,
 }
 
 impl RunResult {
@@ -81,33 +74,29 @@ impl RunResult {
         let manifest = folder.manifest()?;
         let run = RunSummary::read(&folder, &manifest)?;
         let level = |phase| estimate(&run, phase, measure);
-        let (workload, cluster, etcd_version, congestion_control) = manifest.comparable();
         Ok(Self {
             before: level(Phase::Before),
             during: level(Phase::During),
             all: level(Phase::All),
-            leader_changed: has_leader_change(&folder, &manifest)?,
-            comparable: (workload, cluster.clone(), etcd_version.to_owned(), congestion_control),
+            facts: read_facts(&folder, &manifest)?,
         })
     }
 }
 
 /// Returns the effect over the repeats of an experiment. Repeats in which the leader changed have an effect of their own;
 /// that of the larger group is returned.
-fn effect(runs: &[&RunResult], baselines: &[&RunResult]) -> Result<Contrast, &'static str> {
-    let (with_change, without): (Vec<&RunResult>, Vec<_>) = runs.iter().partition(|run| run.leader_changed);
-    let runs = if with_change.len() > without.len() { with_change } else { without };
-    let [first, _, ..] = runs[..] else { return Err("fewer than two of its runs have finished") };
-    let during: Option<Vec<Estimate>> = runs.iter().map(|run| run.during).collect();
+fn effect(label: &str, runs: &[&RunResult], design: &Design) -> Result<Contrast, &'static str> {
+    let groups =
+        design.groups(Pooling::Repeats).into_iter().filter(|group| runs[group[0]].facts.factors.label == label);
+    let repeats = groups.min_by_key(|group| Reverse(group.len())).unwrap_or_default();
+    let [first, _, ..] = repeats[..] else { return Err("fewer than two of its runs have finished") };
+    let during: Option<Vec<Estimate>> = repeats.iter().map(|&run| runs[run].during).collect();
     let during = during.ok_or("it has no fault, or the fault is too short to measure")?;
-    let before: Option<Vec<Estimate>> = runs.iter().map(|run| run.before).collect();
+    let before: Option<Vec<Estimate>> = repeats.iter().map(|&run| runs[run].before).collect();
     let is_paired = before.is_some();
-    let reference = before.unwrap_or_else(|| {
-        let matching = baselines.iter().filter(|baseline| baseline.comparable == first.comparable);
-        matching.filter_map(|baseline| baseline.all).collect()
-    });
+    let reference = before.unwrap_or_else(|| design.baselines(first).filter_map(|run| runs[run].all).collect());
     if reference.len() < 2 {
-        return Err("fewer than two comparable baselines (runs without a fault) have finished");
+        return Err("fewer than two comparable baselines (runs without a fault or an election) have finished");
     }
     if during.iter().chain(&reference).any(|run| run.is_lower_bound) {
         return Err("too many requests were not acknowledged, so only a lower bound is known");
@@ -126,6 +115,7 @@ fn effect(runs: &[&RunResult], baselines: &[&RunResult]) -> Result<Contrast, &'s
 
 #[cfg(test)]
 mod tests {
+    use findings::design::Elections;
     use run_folder::synthetic::{self, Shape};
 
     use super::super::tests::contrast;
@@ -143,7 +133,8 @@ mod tests {
     }
 
     fn effect_of(runs: &[RunResult], baselines: &[RunResult]) -> Result<Contrast, &'static str> {
-        effect(&runs.iter().collect::<Vec<_>>(), &baselines.iter().collect::<Vec<_>>())
+        let runs = Vec::from_iter(runs.iter().chain(baselines));
+        effect("slow", &runs, &Design::new(runs.iter().map(|run| run.facts.clone()).collect()))
     }
 
     #[test]
@@ -152,9 +143,11 @@ mod tests {
         let folder = synthetic::write_run(results.path(), &Shape::busy(1_000, 1), Default::default()).unwrap();
         let whole = RunResult::read(folder.dir(), P99).unwrap();
         assert!(whole.all.is_some_and(|all| all.value > 0.0) && whole.before.is_none());
-        let alone = RunResult { before: level(1.0), all: None, leader_changed: false, ..whole.clone() };
+        let mut alone = RunResult { before: level(1.0), all: None, ..whole.clone() };
+        alone.facts.factors.label = "slow".to_owned();
+        alone.facts.factors.role = Role::Experiment;
         let lasting = RunResult { before: None, ..alone.clone() };
-        let baselines: Vec<_> = [1.0, 1.5].map(|value| RunResult { all: level(value), ..lasting.clone() }).into();
+        let baselines: Vec<_> = [1.0, 1.5].map(|value| RunResult { all: level(value), ..whole.clone() }).into();
 
         let during = [2.0, 3.0, 5.0].map(level);
         let logs = [2.0, 3.0, 5.0].map(f64::ln);
@@ -163,7 +156,8 @@ mod tests {
         assert_eq!(against, Ok(contrast(&[&logs, &[0.0, 1.5_f64.ln()]]).unwrap()));
 
         // Runs in which the leader changed stand for themselves, and count if they are the most.
-        let changed = RunResult { leader_changed: true, ..alone.clone() };
+        let mut changed = alone.clone();
+        changed.facts.elections = Elections::NewLeader;
         let few = [runs(&alone, &during), runs(&changed, &during[..2])].concat();
         assert_eq!(effect_of(&few, &[]), Ok(contrast(&[&logs]).unwrap()));
         let most = [runs(&alone, &during[..2]), runs(&changed, &during)].concat();

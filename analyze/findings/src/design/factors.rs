@@ -1,12 +1,83 @@
-//! Extracts the factors of a run that tables and plots group, order and compare runs by.
+//! Extracts from a manifest what runs are grouped, ordered and compared by.
 
 use std::cmp::Ordering;
+use std::sync::Arc;
 
-use findings::overview::reading_order;
 use run_folder::Manifest;
 use run_folder::manifest::{Role, Status};
-use run_folder::spec::{FaultSpec, RunSpec};
+use run_folder::spec::{Backend, ClusterSpec, FaultSpec, RunSpec, WorkloadSpec};
 use serde_json::json;
+
+use crate::overview::reading_order;
+
+/// Everything about a run, apart from its faults, that must be equal in the runs that it is compared with.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Setup {
+    /// Clients at the fault's target count as clients at that member, so that runs without a fault can match them.
+    pub workload: WorkloadSpec,
+    /// The kind of cluster.
+    pub cluster: ClusterSpec,
+    /// As the members reported it.
+    pub etcd_version: String,
+    /// As measured.
+    pub congestion_control: Option<String>,
+    /// Identifies an external or imported cluster. Empty if the recorder started the members, or if they are unknown.
+    pub external_members: Vec<ExternalMember>,
+}
+
+/// Neither field identifies a member alone: clusters from one template have equal ids, and tunnels equal addresses.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct ExternalMember {
+    pub(super) address: String,
+    /// Absent if the address leads to several members.
+    pub(super) id: Option<String>,
+}
+
+impl Setup {
+    fn new(manifest: &Manifest) -> Self {
+        let Manifest { spec, cluster, .. } = manifest;
+        // Each machine of a sweep in parts has measured its own capacity.
+        let is_part = manifest.sweep.as_ref().is_some_and(|place| place.part.is_some());
+        let workload = if is_part { spec.as_planned().workload } else { spec.workload.clone() };
+        let mut external_members = Vec::new();
+        if spec.cluster.backend == Backend::Endpoints || manifest.imported.is_some() {
+            external_members.extend(cluster.members.iter().enumerate().map(|(index, member)| ExternalMember {
+                address: member.client_url.rsplit("://").next().unwrap_or_default().trim_end_matches('/').to_owned(),
+                id: (!cluster.shared_endpoints.contains(&index)).then(|| member.id.clone()),
+            }));
+            external_members.sort();
+        }
+        Self {
+            workload: WorkloadSpec { attachment: spec.attachment_without_fault(), ..workload },
+            cluster: spec.cluster.clone(),
+            etcd_version: cluster.etcd_version.clone(),
+            // The runs that complete an older sweep measured it, but belong with its runs that did not.
+            congestion_control: spec.cluster.congestion_control.and_then(|_| manifest.congestion_control()),
+            external_members,
+        }
+    }
+}
+
+/// What repeats have in common, apart from their label and sweep.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Condition {
+    /// The workload and the cluster.
+    pub setup: Setup,
+    /// The main fault first.
+    pub faults: Vec<FaultSpec>,
+}
+
+impl Condition {
+    /// An arbitrary order that does not depend on when runs were recorded.
+    pub fn order(&self, other: &Self) -> Ordering {
+        if self == other { Ordering::Equal } else { self.sort_key().cmp(&other.sort_key()) }
+    }
+
+    fn sort_key(&self) -> (String, &[ExternalMember]) {
+        let Setup { workload, cluster, etcd_version, congestion_control, external_members } = &self.setup;
+        (json!([workload, cluster, etcd_version, congestion_control, self.faults]).to_string(), external_members)
+    }
+}
 
 /// The factors of a run.
 #[derive(Debug, Clone, PartialEq)]
@@ -35,30 +106,17 @@ pub struct Factors {
     /// The repeat and the machine, in a sweep whose parts were made separately: only baselines of the same block are
     /// references, because machines differ.
     pub block: Option<(u32, String)>,
-    /// Runs are comparable if they share a sweep (or have none), workload, cluster, etcd version and congestion control.
-    /// Clients at the fault's target count as clients at that member, so that runs without a fault can match them.
-    pub cohort: String,
-    /// Comparable runs with the same label and faults are repeats of each other.
-    pub condition: String,
+    /// Its setup and faults.
+    pub condition: Arc<Condition>,
 }
 
-/// What a run has in common with the baselines that it is compared with: cohort and block.
-pub type Comparable<'a> = (&'a str, Option<&'a (u32, String)>);
-
 impl Factors {
-    /// Derives the factors from a run's label and manifest.
-    pub fn of(label: &str, manifest: &Manifest) -> Self {
+    /// Reads the factors from a manifest.
+    pub fn new(manifest: &Manifest) -> Self {
         let spec = &manifest.spec;
+        let label = spec.label.as_str();
         let place = manifest.sweep.as_ref();
-        let sweep = place.map(|place| place.sweep.clone());
-        let (mut workload, cluster, etcd_version, congestion_control) = manifest.comparable();
-        if place.is_some_and(|place| place.part.is_some()) {
-            // Each machine has measured a capacity of its own.
-            let planned = spec.as_planned().workload;
-            (workload.rate_per_s, workload.load) = (planned.rate_per_s, planned.load);
-        }
         let is_known = manifest.knows("spec.fault");
-        let cohort = json!([sweep, workload, cluster, etcd_version, congestion_control]);
         Self {
             label: label.to_owned(),
             family: family(label, spec.fault.as_ref()),
@@ -75,55 +133,29 @@ impl Factors {
             is_failed: matches!(manifest.status, Status::Failed { .. }),
             repeat: place.map(|place| place.repeat),
             block: place.filter(|place| place.part.is_some()).map(|place| (place.repeat, manifest.host.id.clone())),
-            // Only runs with several faults have this part.
-            condition: match spec.also.as_slice() {
-                [] => json!([cohort, label, spec.fault]),
-                also => json!([cohort, label, spec.fault, also]),
-            }
-            .to_string(),
-            cohort: cohort.to_string(),
-            sweep,
+            condition: Arc::new(Condition { setup: Setup::new(manifest), faults: spec.faults().cloned().collect() }),
+            sweep: place.map(|place| place.sweep.clone()),
         }
     }
 
-    /// Returns what the run has in common with its baselines.
-    pub fn comparable(&self) -> Comparable<'_> {
-        (&self.cohort, self.block.as_ref())
+    /// Whether both runs are of one cohort.
+    pub fn is_comparable(&self, other: &Self) -> bool {
+        self.sweep == other.sweep && self.condition.setup == other.condition.setup
     }
 
-    /// Returns [`Self::condition`] without the sweep's id, which is equal for equivalent runs of two sweeps.
-    pub fn condition_anywhere(&self) -> String {
-        without(&self.condition, "/0/0")
+    /// Whether both runs are of one experiment.
+    pub fn is_repeat(&self, other: &Self) -> bool {
+        self.sweep == other.sweep && self.is_equivalent(other)
     }
 
-    /// Returns [`Self::cohort`] without the members that clients use, which is equal for runs that differ only in
-    /// these.
-    pub fn cohort_anywhere_attached(&self) -> String {
-        without(&self.cohort, "/1/attachment")
+    /// Whether both runs would be of one experiment if they were of one sweep.
+    pub(super) fn is_equivalent(&self, other: &Self) -> bool {
+        self.label == other.label && self.condition == other.condition
     }
 
-    /// Returns what runs have in common that differ in nothing but etcd: sweep, workload, size and conditions of the cluster, and faults.
-    pub fn without_etcd(manifest: &Manifest) -> String {
-        let mut spec = manifest.spec.as_planned();
-        // A repeated run has the mechanism that `auto` stood for.
-        spec.fault.iter_mut().chain(&mut spec.also).for_each(|fault| fault.mechanism = None);
-        let sweep = manifest.sweep.as_ref().map(|place| &place.sweep);
-        json!([
-            sweep,
-            spec.workload,
-            spec.cluster.backend,
-            spec.cluster.nodes,
-            spec.cluster.conditions,
-            manifest.comparable().3,
-            spec.fault,
-            spec.also
-        ])
-        .to_string()
-    }
-
-    /// Whether the run should show no effect: it is complete, and has no fault or a null fault.
-    pub fn is_null(&self) -> bool {
-        !self.is_failed && !self.has_real_fault
+    /// Whether other runs are judged against this one, unless its samples show an election.
+    pub fn is_reference(&self) -> bool {
+        !self.is_failed && !self.has_real_fault && self.role != Role::Capacity
     }
 
     /// Order for reading: experiments, controls, baselines; families by name, and within a family by the fault's value.
@@ -132,28 +164,16 @@ impl Factors {
     }
 
     /// As [`Self::reading_order`], which keeps each sweep together, but regardless of the sweep.
-    pub(crate) fn order_across_sweeps(&self, other: &Self) -> Ordering {
-        let rank = |role: Role| match role {
-            Role::Experiment => 0,
-            Role::Control => 1,
-            Role::Baseline => 2,
-            Role::Capacity => 3,
-        };
-        let value = |factors: &Self| factors.value.unwrap_or(0.0);
-        rank(self.role)
-            .cmp(&rank(other.role))
+    pub fn order_across_sweeps(&self, other: &Self) -> Ordering {
+        const ROLES: [Role; 4] = [Role::Experiment, Role::Control, Role::Baseline, Role::Capacity];
+        let [rank, other_rank] = [self, other].map(|run| ROLES.iter().position(|role| *role == run.role));
+        rank.cmp(&other_rank)
             .then_with(|| reading_order(&self.family, &other.family))
-            .then_with(|| value(self).total_cmp(&value(other)))
+            .then_with(|| self.value.unwrap_or(0.0).total_cmp(&other.value.unwrap_or(0.0)))
             .then_with(|| reading_order(&self.label, &other.label))
-            .then_with(|| self.condition.cmp(&other.condition))
+            .then_with(|| self.sweep.cmp(&other.sweep))
+            .then_with(|| self.condition.order(&other.condition))
     }
-}
-
-/// Returns a JSON text without the value at this path.
-fn without(json: &str, path: &str) -> String {
-    let Ok(mut parts) = serde_json::from_str::<serde_json::Value>(json) else { return json.to_owned() };
-    parts.pointer_mut(path).map(serde_json::Value::take);
-    parts.to_string()
 }
 
 /// Returns the version with what the run asks of etcd, as in `3.7.4 election-timeout=5000`.

@@ -1,21 +1,22 @@
-//! Notes about the references of effects.
+//! Warnings about the references of effects.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use findings::design::group;
 use run_folder::phases::Phase;
 
 use crate::effects::comparison::comparisons;
-use crate::model::Analysis;
+use crate::model::{Analysis, RunAnalysis};
 use crate::numbers::ratio_in_words;
 use crate::tables::metric::Metric;
 use crate::tables::summary::SummaryRow;
 
-/// Says how much machines differ, which runs lack a baseline, and which baselines are not used.
-pub fn notes(analysis: &Analysis) -> Vec<String> {
-    let mut notes = Vec::from_iter(machines_note(analysis));
+/// Says how much machines differ, and which runs have nothing to be compared with.
+pub fn warnings(analysis: &Analysis) -> Vec<String> {
+    let mut warnings = Vec::from_iter(machines_note(analysis));
     let mut has_unmatched_groups = false;
     let mut without_baseline = Vec::new();
-    let mut without_fault = Vec::new();
+    let mut without_phases = Vec::new();
     for run in analysis.selected().filter(|run| run.summaries().next().is_some()) {
         let comparisons = comparisons(analysis, run);
         match comparisons.iter().find(|comparison| comparison.references.is_empty()) {
@@ -23,45 +24,45 @@ pub fn notes(analysis: &Analysis) -> Vec<String> {
                 has_unmatched_groups = true
             }
             Some(_) => without_baseline.push(run.name()),
-            None if comparisons.is_empty() => without_fault.push(run.name()),
+            None if comparisons.is_empty() => without_phases.push(run),
             None => {}
         }
     }
     if has_unmatched_groups {
-        notes.push("a --by group has no ratios if the baseline runs have no operations in that group".to_owned());
+        warnings.push("a --by group has no ratios if the baseline runs have no operations in that group".to_owned());
     }
     if let [first, others @ ..] = &without_baseline[..] {
         let others = if others.is_empty() { String::new() } else { format!(" and {} more", others.len()) };
-        notes.push(format!(
+        warnings.push(format!(
             "no baseline for {first}{others}; record a run without a fault, with the same workload and cluster, in \
              the same sweep (or the same results folder, if there is no sweep)"
         ));
     }
-    if !without_fault.is_empty() {
-        notes.push(format!("nothing to compare in {}: no fault was injected", without_fault.join(", ")));
+    for runs in group(without_phases, |a, b| why_without_phases(a) == why_without_phases(b)) {
+        let names = Vec::from_iter(runs.iter().map(|run| run.name())).join(", ");
+        warnings.push(format!("nothing to compare in {names}: {}", why_without_phases(runs[0])));
     }
-    let baselines = analysis.runs().iter().filter(|run| run.factors.fault.is_none());
-    match baselines.clone().filter(|run| run.has_leader_change()).count() {
-        0 => {}
-        1 => notes.push("ignored 1 baseline in which the leader changed".to_owned()),
-        count => notes.push(format!("ignored {count} baselines in which the leader changed")),
+    warnings
+}
+
+fn why_without_phases(run: &RunAnalysis) -> &'static str {
+    if run.info.phases.window().is_some() {
+        "no operation was due during the fault"
+    } else if run.listed.manifest.imported.is_some() && run.factors.fault.is_some() {
+        "the time of the fault is unknown; to set it, delete the imported run and repeat `analyze import` with --inject-at"
+    } else {
+        "no fault was injected"
     }
-    match baselines.filter(|run| run.factors.is_failed).count() {
-        0 => {}
-        1 => notes.push("ignored 1 failed baseline".to_owned()),
-        count => notes.push(format!("ignored {count} failed baselines")),
-    }
-    notes
 }
 
 /// Gives the largest factors between the baselines of the machines that recorded the parts of a sweep.
 fn machines_note(analysis: &Analysis) -> Option<String> {
     // By cohort and group, and then by machine.
-    let mut baselines: BTreeMap<(&str, &str), BTreeMap<&str, Vec<&SummaryRow>>> = BTreeMap::new();
-    for run in analysis.runs().iter().filter(|run| run.is_baseline()) {
+    let mut baselines: BTreeMap<(u64, &str), BTreeMap<&str, Vec<&SummaryRow>>> = BTreeMap::new();
+    for run in analysis.runs().iter().filter(|run| analysis.design().is_baseline(run.id)) {
         let Some((_, machine)) = &run.factors.block else { continue };
         for summary in run.summaries() {
-            let machines = baselines.entry((&run.factors.cohort, &summary.group.name)).or_default();
+            let machines = baselines.entry((analysis.design().cohort(run.id), &summary.group.name)).or_default();
             machines.entry(machine).or_default().extend(summary.total(Phase::All));
         }
     }

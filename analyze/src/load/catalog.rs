@@ -1,0 +1,202 @@
+//! Lists the recordings in a results folder. A run is identified by its manifest, so renaming or copying its folder
+//! changes no result. Whatever else looks like a run is listed with the reason why it is not read.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashMap};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+
+use findings::design::Factors;
+use run_folder::folder::MANIFEST;
+use run_folder::{Manifest, RunFolder, Status};
+
+use super::{each, parts};
+use crate::Result;
+use crate::import::Source;
+
+/// The contents of a results folder.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Catalog {
+    /// The results folder.
+    pub(crate) dir: PathBuf,
+    /// Each recording once, in order of time.
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) skipped: Vec<SkippedFolder>,
+    /// Whether it lists only one run, which the user named.
+    pub(crate) is_single_run: bool,
+}
+
+/// A run in any state.
+#[derive(Debug, Clone)]
+pub struct Entry {
+    /// Its folder and name.
+    pub folder: RunFolder,
+    /// `None` if it cannot be read.
+    pub manifest: Option<Arc<Manifest>>,
+    /// Whether another recording of its part of a sweep counts instead.
+    pub(super) is_superseded: bool,
+}
+
+/// A folder that looks like a run, but is not read.
+#[derive(Debug, Clone)]
+pub(crate) struct SkippedFolder {
+    pub(super) dir: PathBuf,
+    /// `None` if neither a manifest nor the folder's name identifies the run.
+    pub(super) entry: Option<Entry>,
+    pub(super) reason: SkipReason,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum SkipReason {
+    /// It has the same recording as the run with this name.
+    CopyOf(String),
+    /// It is in a subfolder, which may be an archive.
+    InSubfolder,
+    /// A different recording has the same time and label.
+    NameTaken,
+    /// It has the files of the older scripts, which were not imported into this results folder.
+    NotImported(PathBuf),
+    NoManifest,
+}
+
+impl Entry {
+    /// Reads the manifest in a folder; `None` if neither that nor the folder's name identifies a run.
+    pub(crate) fn read(dir: &Path) -> Option<Self> {
+        let manifest = Manifest::read(&dir.join(MANIFEST)).ok().map(Arc::new);
+        let folder = match &manifest {
+            Some(manifest) => RunFolder::from_manifest(dir, manifest),
+            None => RunFolder::from_name(dir)?,
+        };
+        Some(Self { folder, manifest, is_superseded: false })
+    }
+
+    /// Returns the manifest, or why it cannot be read.
+    pub(super) fn try_manifest(&self) -> run_folder::Result<Manifest> {
+        self.manifest.as_deref().cloned().map_or_else(|| self.folder.manifest(), Ok)
+    }
+
+    pub(crate) fn label(&self) -> &str {
+        self.folder.label().as_str()
+    }
+
+    pub(super) fn factors(&self) -> Option<Factors> {
+        self.manifest.as_deref().map(Factors::new)
+    }
+
+    pub(super) fn sweep(&self) -> Option<&str> {
+        Some(&self.manifest.as_ref()?.sweep.as_ref()?.sweep)
+    }
+
+    pub(super) fn is_renamed(&self) -> bool {
+        !self.folder.dir().ends_with(self.folder.name())
+    }
+
+    /// A copy that was made during the recording has an earlier manifest.
+    fn is_copy_of(&self, original: &Self) -> bool {
+        self.manifest.as_ref().zip(original.manifest.as_ref()).is_some_and(|(copy, manifest)| {
+            if copy.status == Status::Running {
+                copy.spec == manifest.spec && self.folder.stamp() == original.folder.stamp()
+            } else {
+                copy.clock == manifest.clock && copy == manifest
+            }
+        })
+    }
+}
+
+impl Catalog {
+    /// Lists a results folder, or the single run that `dir` is.
+    pub(crate) fn read(dir: &Path) -> Result<Self> {
+        if dir.join(MANIFEST).exists() && looks_like_run(dir) {
+            let run = RunFolder::open(dir)?;
+            let entries = Vec::from_iter(Entry::read(run.dir()));
+            let dir = run.dir().parent().unwrap_or(dir).to_owned();
+            return Ok(Self { dir, entries, skipped: Vec::new(), is_single_run: true });
+        }
+        let mut candidates = subfolders(dir).map_err(run_folder::Error::io(dir, "cannot read the results folder"))?;
+        let nested = Vec::from_iter(
+            candidates.iter().filter(|path| !path.ends_with("sweeps")).flat_map(|path| subfolders(path)),
+        );
+        candidates.extend(nested.into_iter().flatten());
+        candidates.retain(|path| looks_like_run(path));
+        let candidates = each(&candidates, |path| Ok((path.clone(), Entry::read(path))));
+        Ok(Self::from_candidates(dir, candidates.into_iter().collect::<Result<_>>()?))
+    }
+
+    fn from_candidates(dir: &Path, mut candidates: Vec<(PathBuf, Option<Entry>)>) -> Self {
+        // Originals come before their copies, and imported runs before their sources.
+        candidates.sort_by_cached_key(|(path, entry)| {
+            let lacks_manifest = entry.as_ref().is_none_or(|entry| entry.manifest.is_none());
+            (path.parent() != Some(dir), lacks_manifest, entry.as_ref().map(Entry::is_renamed), path.clone())
+        });
+        let mut by_name: BTreeMap<String, Entry> = BTreeMap::new();
+        let mut by_seed: HashMap<Option<u64>, Vec<Entry>> = HashMap::new();
+        let mut skipped = Vec::new();
+        for (path, entry) in candidates {
+            let manifest = entry.as_ref().and_then(|entry| entry.manifest.as_ref());
+            let same_seed = by_seed.entry(manifest.map(|manifest| manifest.spec.seed)).or_default();
+            let original = entry.as_ref().and_then(|entry| same_seed.iter().find(|other| entry.is_copy_of(other)));
+            let is_older = manifest.is_none() && has_only_older_files(&path);
+            let reason = match (&entry, original) {
+                _ if is_older && is_imported(&path, by_name.values()) => continue,
+                _ if is_older => SkipReason::NotImported(dir.to_owned()),
+                (_, Some(original)) => SkipReason::CopyOf(original.folder.name()),
+                _ if path.parent() != Some(dir) => SkipReason::InSubfolder,
+                (None, _) => SkipReason::NoManifest,
+                (Some(entry), _) if by_name.contains_key(&entry.folder.name()) => SkipReason::NameTaken,
+                (Some(entry), _) => {
+                    same_seed.push(entry.clone());
+                    by_name.insert(entry.folder.name(), entry.clone());
+                    continue;
+                }
+            };
+            skipped.push(SkippedFolder { dir: path, entry, reason });
+        }
+        let mut entries = Vec::from_iter(by_name.into_values());
+        parts::mark_superseded(&mut entries);
+        Self { dir: dir.to_owned(), entries, skipped, is_single_run: false }
+    }
+
+    /// Returns the catalog of the results folder, even if the user named a single run in it.
+    pub(crate) fn whole_folder(&self) -> Result<Cow<'_, Self>> {
+        if self.is_single_run { Self::read(&self.dir).map(Cow::Owned) } else { Ok(Cow::Borrowed(self)) }
+    }
+
+    /// Returns the run with this name.
+    pub(crate) fn get(&self, name: &str) -> Option<&RunFolder> {
+        self.entries.iter().map(|entry| &entry.folder).find(|folder| folder.name() == name)
+    }
+}
+
+/// Omits hidden folders, in which the recorder and other programs keep temporary files.
+fn subfolders(dir: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut folders = Vec::new();
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
+        if !is_hidden && !entry.file_type()?.is_file() && entry.path().is_dir() {
+            folders.push(entry.path());
+        }
+    }
+    Ok(folders)
+}
+
+/// A manifest alone is no sign of a run, because other programs use its file name too.
+fn looks_like_run(dir: &Path) -> bool {
+    const SIGNS: [&str; 4] = ["faults.parquet", "operations.journal", "latency.log", "latencies_ms.log"];
+    RunFolder::from_name(dir).is_some() || SIGNS.iter().any(|file| dir.join(file).exists())
+}
+
+fn has_only_older_files(dir: &Path) -> bool {
+    RunFolder::RECORDED.iter().all(|file| !dir.join(file).exists())
+        && Source::of(dir).is_ok_and(|sources| !sources.is_empty())
+}
+
+fn is_imported<'a>(dir: &Path, entries: impl Iterator<Item = &'a Entry>) -> bool {
+    let checksums =
+        Vec::from_iter(entries.filter_map(|entry| Some(&entry.manifest.as_ref()?.imported.as_ref()?.sha256)));
+    !checksums.is_empty()
+        && Source::of(dir).is_ok_and(|sources| {
+            sources.iter().all(|source| source.sha256().is_ok_and(|sum| checksums.contains(&&sum)))
+        })
+}

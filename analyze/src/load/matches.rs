@@ -1,0 +1,198 @@
+//! Applies a selection to the catalog of its folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem::discriminant;
+use std::path::Path;
+
+use findings::design::group;
+use findings::text::enumerate;
+use run_folder::shell::quoted;
+use run_folder::{RunFolder, Status, SweepManifest};
+
+use super::catalog::{Catalog, Entry, SkipReason, SkippedFolder};
+use super::{CapacityRuns, Pattern, Run, Selection, SweepChoice, Terms, no_match, open};
+use crate::{Error, Message, Messages, OptionName, Result, bundle};
+
+/// The runs that a selection matches, in any state.
+#[derive(Debug, Clone)]
+pub struct Matches {
+    /// In order of time.
+    pub entries: Vec<Entry>,
+    pub(crate) selection: Selection,
+    /// The id of the selected sweep.
+    pub(super) sweep: Option<String>,
+    pub(crate) catalog: Catalog,
+}
+
+/// Finds the selected runs. It is an error if the folder or the sweep has none, or if a pattern matches none of them.
+pub fn find(selection: &Selection) -> Result<Matches> {
+    let dir = &selection.dir;
+    if !dir.exists() {
+        let hint = "specify the folder that `recorder` wrote to, or a file created by `analyze bundle`";
+        return Err(Error::nothing(OptionName::Dir + format!(" {}: no such folder\nhint: {hint}", dir.display())));
+    }
+    let catalog = Catalog::read(&bundle::results(dir)?)?;
+    if catalog.entries.is_empty() {
+        let hint = describe_skipped(&catalog.skipped).into_iter().next();
+        let hint = hint.unwrap_or("record one with `recorder slow-follower`, or specify another folder".into());
+        return Err(Error::nothing(OptionName::Dir + format!(" {}: no runs found\nhint: ", dir.display()) + hint));
+    }
+    let sweep = selection.sweep.as_ref().map(|choice| resolve_sweep(&catalog, choice, dir)).transpose()?;
+    let mut matches = Matches { entries: Vec::new(), selection: selection.clone(), sweep, catalog };
+    selection.patterns.iter().try_for_each(|pattern| matches.check_pattern(pattern))?;
+    matches.entries = matches.catalog.entries.iter().filter(|entry| matches.is_selected(entry)).cloned().collect();
+    Ok(matches)
+}
+
+/// Returns the id of the sweep that began last, even if none of its runs is there.
+pub(crate) fn latest_sweep(catalog: &Catalog) -> Result<Option<String>> {
+    let mut starts_ns = BTreeMap::new();
+    for manifest in catalog.entries.iter().filter_map(|entry| entry.manifest.as_ref()) {
+        if let Some(place) = &manifest.sweep {
+            starts_ns.entry(place.sweep.clone()).or_insert(manifest.clock.origin_unix_ns);
+        }
+    }
+    for id in SweepManifest::ids(&catalog.dir)?.into_iter().filter(|_| !catalog.is_single_run) {
+        match SweepManifest::read(&catalog.dir, &id) {
+            Ok(plan) => starts_ns.extend([(id, plan.started_unix_ns)]),
+            Err(_) if starts_ns.contains_key(&id) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(starts_ns.into_iter().max_by_key(|(_, start_ns)| *start_ns).map(|(id, _)| id))
+}
+
+fn resolve_sweep(catalog: &Catalog, choice: &SweepChoice, dir: &Path) -> Result<String> {
+    let recorded = BTreeSet::from_iter(catalog.entries.iter().filter_map(Entry::sweep));
+    let (value, id) = match choice {
+        SweepChoice::Latest => ("latest", latest_sweep(catalog)?),
+        SweepChoice::Id(id) => (id.as_str(), Some(id.clone())),
+    };
+    let problem = match id {
+        Some(id) if recorded.contains(id.as_str()) => return Ok(id),
+        Some(id) if id != value => format!("sweep {id} has no runs"),
+        _ => "no such sweep among the runs".to_owned(),
+    };
+    let hint = if recorded.is_empty() {
+        Message::from("none of these runs belongs to a sweep, so omit ") + OptionName::Sweep
+    } else {
+        format!("available sweeps: {}", Vec::from_iter(recorded).join(", ")).into()
+    };
+    Err(Error::nothing(OptionName::Sweep + format!(" {value}: {problem} in {}\nhint: ", dir.display()) + hint))
+}
+
+/// A renamed run also matches by the label in its folder's name.
+fn matches_label(pattern: &Pattern, entry: &Entry) -> bool {
+    pattern.matches(entry.label())
+        || RunFolder::from_name(entry.folder.dir()).is_some_and(|folder| pattern.matches(folder.label().as_str()))
+}
+
+impl Matches {
+    /// A run with an unreadable manifest may belong to any sweep.
+    pub(super) fn is_in_sweep(&self, entry: &Entry) -> bool {
+        self.sweep.is_none() || entry.manifest.is_none() || entry.sweep() == self.sweep.as_deref()
+    }
+
+    pub(super) fn has_label(&self, entry: &Entry) -> bool {
+        let patterns = &self.selection.patterns;
+        patterns.is_empty() || patterns.iter().any(|pattern| matches_label(pattern, entry))
+    }
+
+    pub(super) fn is_selected(&self, entry: &Entry) -> bool {
+        let names = &self.selection.names;
+        self.is_in_sweep(entry) && self.has_label(entry) && (names.is_empty() || names.contains(&entry.folder.name()))
+    }
+
+    fn check_pattern(&self, pattern: &Pattern) -> Result<()> {
+        let entries = &self.catalog.entries;
+        let matching = Vec::from_iter(entries.iter().filter(|entry| matches_label(pattern, entry)));
+        if matching.iter().any(|entry| self.is_in_sweep(entry)) {
+            return Ok(());
+        }
+        let skipped =
+            self.skipped().filter(|folder| folder.entry.as_ref().is_some_and(|entry| matches_label(pattern, entry)));
+        let hint = match (matching.last().map(|entry| entry.sweep()), describe_skipped(skipped).pop()) {
+            (_, Some(skipped)) => skipped,
+            (Some(Some(sweep)), _) => {
+                Message::from(format!("it matches in sweep {sweep}; select that with ")) + OptionName::Sweep
+            }
+            (Some(None), _) => Message::from("it matches runs outside of sweeps; omit ") + OptionName::Sweep,
+            (None, _) => {
+                let labels = entries.iter().filter(|entry| self.is_in_sweep(entry)).map(Entry::label).collect();
+                return Err(no_match(OptionName::Pattern.into(), pattern, labels, &self.selection.dir));
+            }
+        };
+        let scope = self.sweep.as_ref().map_or(self.selection.dir.display().to_string(), |id| format!("sweep {id}"));
+        Err(Error::nothing(
+            OptionName::Pattern + format!(" {:?} matches no label in {scope}\nhint: ", pattern.as_str()) + hint,
+        ))
+    }
+
+    /// Returns the skipped folders that may have a selected sweep and label.
+    fn skipped(&self) -> impl Iterator<Item = &SkippedFolder> {
+        self.catalog.skipped.iter().filter(|folder| {
+            (self.sweep.is_none() || !matches!(folder.reason, SkipReason::NotImported(_)))
+                && folder.entry.as_ref().is_none_or(|entry| self.is_in_sweep(entry) && self.has_label(entry))
+        })
+    }
+
+    /// Names the folders that are not read, and those that are read under another name.
+    pub fn report_folders(&self, messages: &mut Messages) {
+        messages.warn_all(describe_skipped(self.skipped()));
+        for Entry { folder, .. } in self.entries.iter().filter(|entry| entry.is_renamed()) {
+            messages.note(format!("the folder {} holds the run {}", folder_name(folder.dir()), folder.name()));
+        }
+    }
+
+    /// Opens the other baselines and controls of these runs' cohorts, whether or not the selection matches them.
+    pub(crate) fn open_references(&self, runs: &[Run], messages: &mut Messages) -> Result<Vec<Run>> {
+        let catalog = self.catalog.whole_folder()?;
+        let cohorts = group(runs, |a, b| a.factors.is_comparable(&b.factors));
+        let references = catalog.entries.iter().filter(|entry| {
+            let Some((manifest, factors)) = entry.manifest.as_deref().zip(entry.factors()) else { return false };
+            let cohort =
+                cohorts.iter().find(|cohort| factors.is_reference() && cohort[0].factors.is_comparable(&factors));
+            manifest.status == Status::Finished
+                && cohort.is_some_and(|runs| runs.iter().all(|run| run.listed.manifest != *manifest))
+        });
+        let of_kind = self.selection.of_kind;
+        let terms = Terms { include_failed: false, capacity: CapacityRuns::LeaveOut, must_be_whole: true, of_kind };
+        Ok(open(&Vec::from_iter(references.cloned()), terms, messages))
+    }
+}
+
+/// Returns one warning, with the next step, for the folders that share a reason and a parent.
+pub(super) fn describe_skipped<'a>(folders: impl IntoIterator<Item = &'a SkippedFolder>) -> Vec<Message> {
+    let groups =
+        group(folders, |a, b| discriminant(&a.reason) == discriminant(&b.reason) && a.dir.parent() == b.dir.parent());
+    let warnings = groups.into_iter().map(|folders| {
+        let parent = quoted(&folders[0].dir.parent().unwrap_or(Path::new(".")).to_string_lossy());
+        let reason = match &folders[0].reason {
+            SkipReason::CopyOf(original) if folders.len() == 1 => {
+                format!("a copy of {original}, which counts once").into()
+            }
+            SkipReason::CopyOf(_) => format!("copies of other runs, in {parent}; each recording counts once").into(),
+            SkipReason::InSubfolder => {
+                Message::from(format!("in the subfolder {parent}; pass that to "))
+                    + OptionName::Dir
+                    + ", or move the runs up or away"
+            }
+            SkipReason::NameTaken => {
+                "a different run has the same time and label; change the time in the folder's name".into()
+            }
+            SkipReason::NotImported(results) => format!(
+                "written by the older scripts; run `analyze import {parent} --dir {}`",
+                quoted(&results.to_string_lossy())
+            )
+            .into(),
+            SkipReason::NoManifest => "no readable manifest.json; restore it, or move the folder away".into(),
+        };
+        let names = Vec::from_iter(folders.iter().map(|folder| folder_name(&folder.dir)));
+        Message::from(format!("{}: left out: ", enumerate(&names, 3))) + reason
+    });
+    warnings.collect()
+}
+
+fn folder_name(dir: &Path) -> String {
+    quoted(&dir.file_name().unwrap_or_default().to_string_lossy().replace(char::is_control, "?"))
+}

@@ -1,0 +1,53 @@
+//! The warnings that follow from the recordings themselves, whichever command reads them.
+
+use findings::HeldBack;
+use findings::design::group;
+use findings::text::fault::idle_caveat;
+use findings::text::{enumerate, interference};
+
+use super::{Listed, imported, parts};
+use crate::numbers::counted;
+
+/// Returns what a reader of any number from these runs must know.
+pub(crate) fn about_runs<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
+    let mut runs = Vec::from_iter(runs);
+    runs.sort_by_key(|run| &run.run);
+    let warnings = [
+        distortion(&runs, |run| run.manifest.generator.as_ref()?.client_saturated.clone()),
+        distortion(&runs, |run| interference::describe(&run.manifest)),
+        distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
+        imported::note(runs.iter().copied()),
+        unsampled(&runs),
+        different_machines(&runs),
+    ];
+    let idle_faults = runs.iter().filter_map(|run| Some(format!("{}: {}", run.run, idle_caveat(&run.faults)?)));
+    warnings.into_iter().flatten().chain(idle_faults).chain(parts::other_etcds(runs.iter().copied())).collect()
+}
+
+/// Describes the first run that has a cause of distortion, and names the others.
+fn distortion(runs: &[&Listed], cause: fn(&Listed) -> Option<String>) -> Option<String> {
+    let mut distorted = runs.iter().filter_map(|run| Some((&run.run, cause(run)?)));
+    let (run, cause) = distorted.next()?;
+    let others = Vec::from_iter(distorted.map(|(run, _)| run));
+    let others = if others.is_empty() { String::new() } else { format!(" (also affected: {})", enumerate(&others, 2)) };
+    Some(format!("results may be distorted in {run}: {cause}{others}"))
+}
+
+fn unsampled(runs: &[&Listed]) -> Option<String> {
+    let count = runs.iter().filter(|run| run.manifest.spec.workload.sample_interval().is_none()).count();
+    let consequence = "elections, disks and logs were not measured, even if a column shows 0";
+    (count > 0).then(|| format!("metrics collection was off in {}: {consequence}", counted(count, "run")))
+}
+
+pub(crate) fn different_machines(runs: &[&Listed]) -> Option<String> {
+    let hosts = runs.iter().filter(|run| run.manifest.imported.is_none()).map(|run| &run.manifest.host);
+    let machines =
+        group(hosts.map(|host| format!("{}, kernel {}, {} cores", host.cpu, host.kernel, host.cores)), String::eq);
+    let counts = Vec::from_iter(machines.iter().map(|runs| format!("{} in {}", runs[0], counted(runs.len(), "run"))));
+    (counts.len() > 1).then(|| {
+        format!(
+            "the runs were recorded on different machines, which alone can cause differences: {}",
+            counts.join("; ")
+        )
+    })
+}
