@@ -80,7 +80,7 @@ Exit codes:
   4  gate: a rule does not hold; check: a guarantee is violated
   5  gate, check: nothing failed, but some results could not be decided
 
-Data goes to standard output, everything else to standard error.";
+Data goes to standard output, everything else to standard error. Text and plots also carry the warnings.";
 
 /// Returns the text below the options of a command that has more to explain.
 fn with_exit_codes(help: &str) -> String {

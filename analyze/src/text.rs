@@ -27,3 +27,8 @@ pub(crate) mod verdict;
 fn describe_totals<'a>(kinds: impl Iterator<Item = &'a str>) -> String {
     format!("kind of operation: {}", kinds.reduce(|a, b| if a == b { a } else { "all" }).unwrap_or_default())
 }
+
+/// Returns what follows a name in a text that has several sweeps.
+fn sweep_suffix(sweep: Option<&str>, has_several: bool) -> String {
+    sweep.filter(|_| has_several).map_or(String::new(), |sweep| format!(" (sweep {sweep})"))
+}

@@ -114,9 +114,10 @@ fn unfinished_and_failed_runs_are_left_out_and_named_by_every_command() {
         // A gate does not pass for runs that are not there.
         assert_code(command, &finished, if command.starts_with("gate") { &[5] } else { &[0] });
         for (run, reason) in [(&killed, "unfinished"), (&failed, "failed: fault not confirmed")] {
-            let note = format!("note: {}: left out: {reason}", run.name());
+            let note = format!("warning: {}: left out: {reason}", run.name());
             assert!(finished.stderr.contains(&note), "{command}: no {note:?} in {}", finished.stderr);
-            let is_row = finished.stdout.contains(&run.name()) && !command.starts_with("gate");
+            let rows = finished.stdout.split("\nwarning: ").next().unwrap();
+            let is_row = rows.contains(&run.name()) && !command.starts_with("gate");
             assert!(!is_row, "{command}: {}", finished.stdout);
         }
     }

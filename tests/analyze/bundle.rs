@@ -10,6 +10,8 @@ use serde_json::Value;
 #[test]
 fn recorded_sweeps_give_the_same_tables_from_a_bundle() {
     let place = Workplace::with_runs(SWEEPS, &["baseline", "delay20_full", "delay20_mid"]);
+    // None of its runs is here, so the bundle will not have it.
+    std::fs::remove_file(place.results().join("sweeps/20261224_021158_placement.json")).unwrap();
     let bundled = run(&mut place.analyze("bundle --no-report -o paper.tar.zst")).expect_code(0);
     assert_eq!(bundled.stdout, "paper.tar.zst\n");
     // Two sweeps with two baselines for each of three repeats, and three runs of two labels.

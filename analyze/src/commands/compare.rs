@@ -47,7 +47,7 @@ The verdict depends on the 95 % interval of B/A, and does not affect the exit co
   differ       the interval is entirely outside that range
   cannot tell  neither
 A lower bound (>=) never agrees, and differs only from an exact effect below it. Latencies do not differ if the fault \
-added the same time on both sides (`added`). Under random packet loss, a single run never differs from runs with the \
+added the same time on both sides. Under random packet loss, a single run never differs from runs with the \
 same fault, and from those with another fault only beyond a factor of 10.
 
 For two runs, the margin is widened if necessary to cover the normal variation of either. The intervals come from a block bootstrap \

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use findings::Quantity;
+use findings::design::ExperimentName;
 use findings::overview::{Experiment, RunLevels, reading_order};
 use run_folder::manifest::Role;
 use run_folder::phases::Phase;
@@ -12,6 +13,7 @@ use super::observed::levels;
 use crate::effects::severity::Aim;
 use crate::model::{Analysis, Pooling, RunAnalysis};
 use crate::sql::factors::Setting;
+use crate::tables::factors::ExperimentColumns;
 use crate::tables::table_row::table_row;
 
 /// Experiments with one x axis.
@@ -34,6 +36,8 @@ pub struct Point {
     pub value: String,
     /// The same as a number, if it is one.
     pub number: Option<f64>,
+    /// Its name.
+    pub name: ExperimentName,
     /// Its runs.
     pub experiment: Experiment,
 }
@@ -86,7 +90,13 @@ pub fn by_strength(experiments: &[(Experiment, &RunAnalysis)]) -> Vec<Trend> {
                     && (!other.factors.is_comparable(&run.factors) || other_aim.faults != aim.faults)
             });
             let curve = if is_ambiguous { run.family_name.clone() } else { curve };
-            Point { curve, value: strength.to_string(), number: Some(*strength), experiment: (*experiment).clone() }
+            Point {
+                curve,
+                value: strength.to_string(),
+                number: Some(*strength),
+                name: run.experiment.clone(),
+                experiment: (*experiment).clone(),
+            }
         });
         Trend::new(kind.to_owned(), SeverityScale::of_kind(kind).map(|scale| scale.unit), points.collect())
     });
@@ -107,9 +117,11 @@ pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
     }
     let label_count = Some(count_labels(chosen.iter().copied())).filter(|count| *count > 1)?;
     let rows = Vec::from_iter(chosen.iter().map(|(_, run)| &run.results.settings[..]));
-    let varied = (0..rows[0].len())
-        .rev()
-        .max_by_key(|&column| (count_values(&rows, &[column]), rows[0][column].number.is_some()))?;
+    let varied = (0..rows[0].len()).rev().max_by_key(|&column| {
+        let Setting { name, number, .. } = &rows[0][column];
+        let values = count_values(&rows, &[column]);
+        (values > 1 && *name != "sweep", values, number.is_some())
+    })?;
     // A setting that follows from the varied one, as the kind of watcher does from their number, distinguishes nothing.
     let mut columns = vec![varied];
     for column in 0..rows[0].len() {
@@ -118,14 +130,15 @@ pub fn by_setting(experiments: &[(Experiment, &RunAnalysis)]) -> Option<Trend> {
         }
     }
     let is_explained = count_values(&rows, &columns) >= label_count;
-    let points = chosen.iter().zip(&rows).map(|((experiment, _), settings)| {
+    let points = chosen.iter().zip(&rows).map(|((experiment, run), settings)| {
+        let name = run.experiment.clone();
         let experiment = experiment.clone();
         if !is_explained {
-            return Point { curve: String::new(), value: experiment.label.clone(), number: None, experiment };
+            return Point { curve: String::new(), value: experiment.label.clone(), number: None, name, experiment };
         }
         let others = columns[1..].iter().map(|&column| format!("{} {}", settings[column].name, settings[column].text));
         let Setting { text, number, .. } = &settings[varied];
-        Point { curve: Vec::from_iter(others).join(", "), value: text.clone(), number: *number, experiment }
+        Point { curve: Vec::from_iter(others).join(", "), value: text.clone(), number: *number, name, experiment }
     });
     Some(Trend::new(if is_explained { rows[0][varied].name } else { "label" }.to_owned(), None, points.collect()))
 }
@@ -142,7 +155,7 @@ fn count_values(rows: &[&[Setting]], columns: &[usize]) -> usize {
 table_row! {
     /// The runs of a label without a fault.
     pub struct SettingRow {
-        label: String, "text", "the runs' label, followed by what differs if it is not unique";
+        label: String, "text", "the runs' label";
         setting: String, "text", "the setting on the x axis: a column of the factors table";
         value: String, "text", "its value";
         curve: String, "text", "the other settings that differ; empty if there are none";
@@ -154,19 +167,21 @@ table_row! {
         response_p99_ms: Option<f64>, "ms", "p99 response time, likewise";
         cpu_cores: Option<f64>, "cores", "CPU time per second of all members together; null unless all reported it";
         memory_peak_mib: Option<f64>, "MiB", "largest resident memory of any member; null unless all reported it";
+        experiment: ExperimentColumns;
     }
 }
 
 impl SettingRow {
     /// Returns a row for each point.
     pub fn from_trend(trend: &Trend) -> Vec<Self> {
-        let rows = trend.points.iter().map(|Point { curve, value, experiment, .. }| {
+        let rows = trend.points.iter().map(|Point { curve, value, name, experiment, .. }| {
             use Quantity::{Cpu, Failed, Median, P99, PeakMemory, Throughput};
             let [ops_per_s, not_ok_share, response_p50_ms, response_p99_ms, cpu_cores, memory_peak_mib] =
                 [Throughput, Failed, Median, P99, Cpu, PeakMemory]
                     .map(|quantity| Some(experiment.level(Phase::During, quantity)?.value));
             Self {
-                label: experiment.label.clone(),
+                label: name.label.clone(),
+                experiment: name.into(),
                 setting: trend.varied.clone(),
                 value: value.clone(),
                 curve: curve.clone(),

@@ -228,6 +228,9 @@ impl<'a> Inventory<'a> {
                 Message::from(format!("its plan was recorded again as {}; select that with ", newest.id))
                     + OptionName::Sweep
             }
+            _ if self.numbers.iter().all(|(sweep, _)| *sweep != plan.id) => {
+                format!("use `recorder sweep PLAN --resume` to complete it, or delete sweeps/{}.json", plan.id).into()
+            }
             _ => "use `recorder sweep PLAN --resume` to complete it".into(),
         }
     }

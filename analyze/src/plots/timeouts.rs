@@ -89,7 +89,7 @@ fn lines(rows: &[TimeoutsRow]) -> Vec<Line<'_>> {
     let mut lines = Vec::new();
     for ((sweep, fault, setting, heartbeat_ms), rows) in groups {
         let mut name = format!("heartbeat {heartbeat_ms} ms");
-        if let Some(difference) = setting.as_ref().or((!is_one_fault).then_some(fault)) {
+        for difference in (!is_one_fault).then_some(fault).into_iter().chain(setting) {
             name += &format!(", {difference}");
         }
         if !is_one_sweep {

@@ -244,9 +244,8 @@ pub struct Setting {
 
 /// Returns the factors that describe how a run was made, without those that only identify it.
 pub(crate) fn settings(run: &Run) -> Vec<Setting> {
-    let factors = FACTORS
-        .iter()
-        .filter(|factor| !["run", "label", "family", "sweep", "repeat", "experiment"].contains(&factor.name));
+    let factors =
+        FACTORS.iter().filter(|factor| !["run", "label", "family", "repeat", "experiment"].contains(&factor.name));
     let settings = factors.map(|factor| {
         let value = factor.value(run);
         // A run without leases has 0 of them.

@@ -1,7 +1,7 @@
 //! Shows how clusters with different timeouts of etcd took disturbances: how often they lost their leader although no
 //! member died, and how long writes waited when the leader did die.
 
-use findings::design::{Condition, Factors, describe_differences};
+use findings::design::{Condition, Factors, describe_differences, group};
 use polars::prelude::*;
 use run_folder::Manifest;
 use run_folder::disturbances::{Disturbances, Resilience};
@@ -42,7 +42,7 @@ table_row! {
         failover_low_s: Option<f64>, "s",
             "lower 95 % confidence limit of failover_s; null with fewer than six failovers";
         failover_high_s: Option<f64>, "s", "upper 95 % confidence limit of failover_s";
-        setting: Option<String>, "text", "what else differs between runs outside of sweeps, if anything";
+        setting: Vec<String>, "text", "what else differs between runs outside of sweeps, if anything";
     }
 }
 
@@ -54,8 +54,10 @@ pub struct TimeoutsOfRun {
     election_ms: u64,
     heartbeat_ms: u64,
     resilience: Resilience,
-    /// Without etcd's flags. Absent in a sweep, where faults and durations follow from the timeouts.
-    condition: Option<Condition>,
+    /// Without etcd's flags.
+    condition: Condition,
+    /// From other runs with its fault. Empty in a sweep, where durations follow from the timeouts.
+    differences: Vec<String>,
 }
 
 impl TimeoutsOfRun {
@@ -76,7 +78,8 @@ impl TimeoutsOfRun {
         let mut condition = Condition::clone(&Factors::new(manifest).condition);
         condition.setup.cluster.etcd = Default::default();
         Ok(Some(Self {
-            condition: manifest.sweep.is_none().then_some(condition),
+            condition,
+            differences: Vec::new(),
             sweep: manifest.sweep.as_ref().map(|place| place.sweep.clone()),
             fault: manifest.spec.faults_in_words().unwrap_or_default(),
             // Without the flags, a member has etcd's defaults.
@@ -92,14 +95,13 @@ fn flag(manifest: &Manifest, name: &str) -> Option<u64> {
 }
 
 /// Returns a row for each pair of timeouts, the shortest election timeout first.
-pub fn rows(runs: Vec<TimeoutsOfRun>) -> PolarsResult<Vec<TimeoutsRow>> {
-    let mut differences = describe_differences(runs.iter().flat_map(|run| &run.condition)).into_iter();
-    let runs = Vec::from_iter(runs.iter().map(|run| {
-        let setting = run.condition.as_ref().and_then(|_| differences.next()).filter(|settings| !settings.is_empty());
-        (run, setting.map(|settings| settings.join(", ")))
-    }));
-    let keys = keys!(&runs, |(run, setting)| {
-        "setting" => setting.as_deref(),
+pub fn rows(mut runs: Vec<TimeoutsOfRun>) -> PolarsResult<Vec<TimeoutsRow>> {
+    for rivals in group(runs.iter_mut().filter(|run| run.sweep.is_none()), |a, b| a.fault == b.fault) {
+        let differences = describe_differences(rivals.iter().map(|run| &run.condition));
+        rivals.into_iter().zip(differences).for_each(|(run, differences)| run.differences = differences);
+    }
+    let keys = keys!(&runs, |run| {
+        "setting" => run.differences.join(", "),
         "sweep" => run.sweep.as_deref(),
         "fault" => run.fault.as_str(),
         "election_ms" => run.election_ms,
@@ -113,15 +115,14 @@ pub fn rows(runs: Vec<TimeoutsOfRun>) -> PolarsResult<Vec<TimeoutsRow>> {
     Ok(rows)
 }
 
-fn row(runs: Vec<(&TimeoutsOfRun, Option<String>)>) -> TimeoutsRow {
-    let (runs, mut settings): (Vec<_>, Vec<_>) = runs.into_iter().unzip();
+fn row(runs: Vec<TimeoutsOfRun>) -> TimeoutsRow {
     let sum = |of: fn(&Resilience) -> u64| runs.iter().map(|run| of(&run.resilience)).sum::<u64>();
     let (disturbed, needless) = (sum(|run| run.disturbed), sum(|run| run.needless));
     let waits = runs.iter().flat_map(|run| &run.resilience.failovers_ns);
     let failover = Bounded::median(&mut waits.flatten().map(|&wait_ns| seconds(wait_ns)).collect::<Vec<_>>());
     let interval = failover.and_then(|failover| failover.interval);
     TimeoutsRow {
-        setting: settings.swap_remove(0),
+        setting: runs[0].differences.clone(),
         sweep: runs[0].sweep.clone(),
         fault: runs[0].fault.clone(),
         election_timeout_ms: runs[0].election_ms,
@@ -146,7 +147,8 @@ mod tests {
     fn runs_with_the_same_timeouts_are_one_row() {
         let run = |election_ms, needless| TimeoutsOfRun {
             sweep: None,
-            condition: None,
+            condition: Condition::clone(&crate::load::test_condition()),
+            differences: Vec::new(),
             fault: "pause and kill".to_owned(),
             election_ms,
             heartbeat_ms: 100,

@@ -12,7 +12,7 @@ use crate::output::text::{TextTable, or_missing};
 pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     let rows: Vec<(&Experiment, &EtcdRow)> =
         experiments.iter().flat_map(|experiment| experiment.rows.iter().map(move |row| (experiment, row))).collect();
-    let mut text = TextTable::of_groups(&rows, |(experiment, _)| experiment.name())
+    let mut text = TextTable::of_groups(&rows, |(experiment, _)| title(experiment, experiments))
         .text("etcd", |(_, row)| row.etcd.clone())
         .count("runs", |(_, row)| Some(row.runs))
         .right("new leader", |(_, row)| format!("{} of {}", row.runs_with_election, row.runs));
@@ -47,7 +47,7 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     }
     let mut text = text.table();
     for experiment in experiments {
-        let name = if experiments.len() > 1 { format!("{}: ", experiment.name()) } else { String::new() };
+        let name = if experiments.len() > 1 { format!("{}: ", title(experiment, experiments)) } else { String::new() };
         text.lead(&format!("{name}{}", experiment.headline()));
         text.lead("");
     }
@@ -74,4 +74,9 @@ pub(crate) fn table(experiments: &[Experiment]) -> TextTable {
     let known_faults: PlIndexSet<_> = experiments.iter().flat_map(|experiment| &experiment.known_faults).collect();
     known_faults.iter().for_each(|fault| text.note(&format!("known issue in {fault}")));
     text
+}
+
+fn title(experiment: &Experiment, all: &[Experiment]) -> String {
+    let is_ambiguous = all.iter().filter(|other| other.name() == experiment.name()).count() > 1;
+    experiment.name() + &super::sweep_suffix(experiment.rows[0].sweep.as_deref(), is_ambiguous)
 }

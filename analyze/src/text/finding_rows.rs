@@ -5,9 +5,10 @@ use crate::output::text::TextTable;
 
 /// Returns the printed table.
 pub(crate) fn table(rows: &[FindingRow]) -> TextTable {
-    let text = TextTable::of_groups(rows, |row| match &row.against {
-        Some(other) => format!("{} against {other}", row.subject),
-        None => row.subject.clone(),
+    let has_sweeps = rows.iter().any(|row| row.sweep != rows[0].sweep);
+    let text = TextTable::of_groups(rows, |row| {
+        let against = row.against.as_ref().map_or(String::new(), |other| format!(" against {other}"));
+        format!("{}{against}{}", row.subject, super::sweep_suffix(row.sweep.as_deref(), has_sweeps))
     });
     text.text("quantity", |row| row.quantity.to_owned())
         .text("answer", |row| row.answer.to_owned())

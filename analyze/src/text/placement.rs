@@ -79,7 +79,11 @@ fn notes(text: &mut TextTable, rows: &[&Placed]) {
 /// each fault, target and traffic with both, of experiments and all operations. Empty without such a comparison.
 pub fn sentences(placements: &[PlacementRow]) -> Vec<String> {
     let is_asked = |row: &&PlacementRow| row.placed.is_total && row.placed.role == Role::Experiment;
-    placements.iter().filter(is_asked).filter_map(PlacementRow::sentence).collect()
+    let sentences = Vec::from_iter(
+        placements.iter().filter(is_asked).filter_map(|row| Some((row.sentence()?, row.placed.sweep.as_deref()))),
+    );
+    let has_sweeps = sentences.iter().any(|(_, sweep)| *sweep != sentences[0].1);
+    sentences.into_iter().map(|(sentence, sweep)| sentence + &super::sweep_suffix(sweep, has_sweeps)).collect()
 }
 
 impl Placed {

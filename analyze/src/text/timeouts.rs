@@ -1,5 +1,7 @@
 //! Prints the table of etcd's timeouts.
 
+use findings::design::with_details;
+
 use crate::output::text::{MISSING, TextTable};
 use crate::tables::timeouts::TimeoutsRow;
 
@@ -7,8 +9,8 @@ use crate::tables::timeouts::TimeoutsRow;
 pub(crate) fn table(rows: &[TimeoutsRow]) -> TextTable {
     let percent = |share: f64| format!("{:.0}", 100.0 * share);
     let wait = |wait_s: Option<f64>| wait_s.map_or(MISSING.to_owned(), |wait_s| format!("{wait_s:.2}"));
-    let mut text = TextTable::of_groups(rows, |row| row.sweep.clone().or(row.setting.clone()).unwrap_or_default())
-        .text("fault", |row| row.fault.clone())
+    let mut text = TextTable::of_groups(rows, |row| row.sweep.clone().unwrap_or_default())
+        .text("fault", |row| with_details(&row.fault, &row.setting))
         .right("election, ms", |row| row.election_timeout_ms.to_string())
         .right("heartbeat, ms", |row| row.heartbeat_interval_ms.to_string())
         .right("disturbed", |row| row.disturbed.to_string())

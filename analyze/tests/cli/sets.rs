@@ -179,7 +179,12 @@ fn elections_on_one_side_give_findings_and_manifests_but_no_effects() {
         }
     }
     let (code, out, err) = analyze_in(results.path(), &["compare", "delay20_mid", "delay5_mid"]);
-    assert_eq!((code, err.as_str()), (0, ""));
+    assert_eq!(code, 0);
+    assert!(
+        err.lines().count() == 2
+            && err.lines().all(|warning| warning.contains("not compared") && out.contains(warning)),
+        "{err}"
+    );
     assert_snapshot!("elections_on_one_side", out);
 
     let picture = results.path().join("picture.svg");

@@ -12,7 +12,7 @@ use run_folder::{FaultEvent, Manifest, Part, RunFolder};
 use crate::Picture;
 use crate::planted::{
     MS, analyze, analyze_in, delays, plant, plant_faults, plant_steady_leader, plant_sweep, put, refusal, small_sweep,
-    sweep,
+    sweep, without_plan_note,
 };
 
 pub(crate) const SWEEP: &str = "20270115_080000_slow";
@@ -76,7 +76,7 @@ fn effects_of_a_sweep_with_baselines_that_the_pattern_leaves_out() {
     let results = tempfile::tempdir().expect("a folder");
     sweep(results.path(), SWEEP, 2, 0);
     let (code, out, err) = analyze_in(results.path(), &["delta", "--pattern", "delay*"]);
-    assert_eq!((code, err.as_str()), (0, ""));
+    assert_eq!((code, without_plan_note(&err).as_str()), (0, ""));
     assert!(out.lines().all(|line| line.chars().count() <= 120), "{out}");
     assert_snapshot!("delta", out);
 
@@ -221,7 +221,7 @@ fn runs_that_measure_the_capacity_are_left_out_unless_named() {
     assert_eq!(code, 0);
     assert!(!out.contains("delay5_mid") && err.contains("left out 1 capacity"), "{err}");
     let (_, out, err) = analyze_in(results.path(), &["delta", "--format", "csv", "--pattern", "delay5_mid"]);
-    assert!(out.contains("delay5_mid") && err.is_empty(), "{err}");
+    assert!(out.contains("delay5_mid") && without_plan_note(&err).is_empty(), "{err}");
     let (_, out, _) = analyze_in(results.path(), &["summary", "--format", "csv"]);
     assert!(out.contains("delay5_mid"), "a summary has every run");
 }
@@ -265,7 +265,7 @@ fn pictures_of_a_whole_sweep() {
     sweep(results.path(), SWEEP, 3, 0);
     let draw = |kind: &str, pattern: &str| {
         let (code, out, err) = analyze_in(results.path(), &["plot", "--kind", kind, "--pattern", pattern]);
-        assert_eq!((code, err.as_str()), (0, ""), "{kind}");
+        assert_eq!((code, without_plan_note(&err).as_str()), (0, ""), "{kind}");
         Picture::read(Path::new(out.trim_end()))
     };
     for kind in ["throughput", "latency", "cdf"] {
@@ -311,7 +311,7 @@ fn a_run_and_the_one_that_it_repeats() {
         manifest.warnings = vec!["a sentence that is too long to stand in a column of a table".to_owned()];
     });
     let (code, out, err) = analyze_in(results.path(), &["compare", &repeats[1].name()]);
-    assert!(code == 0 && err.starts_with("note: the runs were recorded on different machines"), "{err}");
+    assert!(code == 0 && err.starts_with("warning: the runs were recorded on different machines"), "{err}");
     assert!(out.starts_with("No difference was found between A and B"), "{out}");
     let mut lines = out.lines().skip_while(|line| !line.starts_with("A: "));
     assert_eq!(lines.next(), Some(format!("A: {}", repeats[0].name()).as_str()));

@@ -1,5 +1,7 @@
 //! Comparison of two runs with known rows.
 
+use std::sync::Arc;
+
 use analyze::effects::compare::{CompareRow, compare_runs};
 use analyze::load::RunInfo;
 use analyze::model::{Ratio, RunAnalysis};
@@ -8,6 +10,7 @@ use analyze::text::compare::overall;
 use findings::design::RatioTo;
 use run_folder::FaultEvent;
 use run_folder::phases::Phases;
+use run_folder::spec::{Effect, FaultSpec, Target};
 
 use super::coverage::measured;
 use super::{MS, Row, S, facts, operations, summarise};
@@ -102,4 +105,37 @@ fn too_short_or_too_different_to_tell() {
     let rows = compare(&side("a", 20, 220, true), &side("b", 20, 0, false), |_| None);
     assert!(rows.is_empty());
     insta::assert_snapshot!(overall(&rows), @"cannot tell: the runs have no comparable phase");
+}
+
+#[test]
+fn closed_loops_do_not_differ_if_a_delay_added_the_same_time() {
+    fn closed_loop(healthy_ms: i64, added_ms: i64) -> RunAnalysis {
+        let mut rows: Vec<Row> = Vec::new();
+        let mut now_ms = 0;
+        while now_ms < 30_000 {
+            let end_ms = now_ms + healthy_ms + if (10_000..20_000).contains(&now_ms) { added_ms } else { 0 };
+            rows.push(("put", now_ms, Some(now_ms), end_ms, "ok", 0));
+            now_ms = end_ms;
+        }
+        analyze_rows(&rows, side("closed", 1, 1, true).info)
+    }
+    for (added_ms, expected) in [(40, ["cannot tell", "agree"]), (200, ["differ", "differ"])] {
+        let rows = compare(&closed_loop(2, 40), &closed_loop(4, added_ms), |_| None);
+        assert_eq!([&rows[0], &rows[1]].map(|row| row.verdict.as_str()), expected);
+    }
+}
+
+#[test]
+fn single_runs_under_loss_differ_only_if_fault_and_effect_are_far_apart() {
+    for (loss_b, during_b_ms, expected) in
+        [(20.0, 400, "cannot tell"), (30.0, 100, "cannot tell"), (30.0, 400, "differ")]
+    {
+        let [a, b] = [(20.0, 20), (loss_b, during_b_ms)].map(|(loss_percent, during_ms)| {
+            let mut run = side("loss", 10, during_ms, true);
+            let fault = FaultSpec::new(Effect::Loss { loss_percent }, Target::Follower);
+            Arc::make_mut(&mut run.factors.condition).faults = vec![fault];
+            run
+        });
+        assert_eq!(compare(&a, &b, |_| None)[1].verdict.as_str(), expected);
+    }
 }

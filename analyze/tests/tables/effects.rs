@@ -152,7 +152,7 @@ fn a_full_run_is_compared_with_the_geometric_mean_of_its_own_baselines() {
     assert_eq!((cell("baselines"), cell("ok_reference")), (Some(2.0), Some(300.0)));
     let notes = model(&all(&hidden)).reference_warnings();
     assert_eq!(notes.len(), 1, "{notes:?}");
-    insta::assert_snapshot!(notes[0], @"ignored 1 baseline in which the leader changed");
+    insta::assert_snapshot!(notes[0], @"ignored 1 baseline with an election: 6_baseline");
 }
 
 #[test]

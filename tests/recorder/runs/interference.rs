@@ -53,6 +53,16 @@ mod busy {
     }
 
     #[test]
+    fn bench_warns_of_other_programs() {
+        let place = Workplace::new();
+        let mut command = place.recorder("bench --json --rate 20 --warm-up 0 --duration 1.5");
+        let finished = with_busy_cpus(|| run(&mut command)).expect_code(0);
+        for output in [&finished.stdout, &finished.stderr] {
+            assert!(output.contains("results may be distorted: other programs used "), "{output}");
+        }
+    }
+
+    #[test]
     fn sweep_on_a_busy_machine_warns_and_repeats_nothing() {
         let place = place_with_plan(4);
         let mut command = place.recorder("sweep plan.toml");

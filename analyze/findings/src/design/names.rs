@@ -123,11 +123,14 @@ fn setup_settings(setup: &Setup) -> Settings {
     let member = setup.external_members.first();
     let mut mix = flatten_json(&json!(setup.workload.mix));
     mix.retain(|_, weight| weight != "0");
+    let etcd_settings = setup.cluster.etcd.settings();
     let in_order = [
         json!({ "cluster": member.map(|member| member.address.as_str()) }),
         json!({ "mix": Vec::from_iter(mix.iter().map(|(kind, weight)| format!("{kind}={weight}"))).join(",") }),
         json!({ "rate": setup.workload.rate_per_s.map(|rate| format!("{rate:.0}/s")) }),
         json!({ "app": setup.workload.app.as_ref().map(|app| &app.name), "etcd": setup.etcd_version }),
+        json!({ "with": if etcd_settings.is_empty() { "etcd's defaults" } else { &etcd_settings } }),
+        json!(BTreeMap::from_iter(setup.cluster.conditions.options())),
         json!(setup.cluster),
         json!(setup.workload),
         json!({ "member": member.map(|member| &member.id), "tcp": setup.congestion_control }),

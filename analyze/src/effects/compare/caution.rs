@@ -6,14 +6,18 @@ use findings::{Contrast, Unit};
 use run_folder::spec::FaultSpec;
 
 use super::{CompareRow, Verdict};
+use crate::tables::metric::Metric;
 
 impl CompareRow {
     /// A delay adds the same time on any machine, so its ratio mostly shows how fast the cluster is without it. `added`
     /// is the change of the metric in A and in B.
     pub(super) fn with_added_times(self, added: [Option<&Contrast>; 2]) -> Self {
         let [Some(a), Some(b)] = added else { return self };
-        let is_similar = (b.difference / a.difference).ln().abs() <= self.margin.ln() && a.difference > 0.0;
-        if !self.metric.is_latency() || self.verdict == Verdict::Agree || !is_similar {
+        if self.metric == Metric::Throughput {
+            return self.with_added_time_per_operation([a.difference, b.difference]);
+        }
+        if !self.metric.is_latency() || self.verdict == Verdict::Agree || !self.are_similar(a.difference, b.difference)
+        {
             return self;
         }
         let intervals = a.interval().zip(b.interval()).filter(|(a, b)| a.0 > 0.0 && b.0 > 0.0);
@@ -22,7 +26,23 @@ impl CompareRow {
             return self;
         }
         let [a, b] = [a, b].map(|added| numbers::value(Unit::Ms, added.difference));
-        Self { verdict, because: Some(format!("added {a} and {b}")), ..self }
+        Self { verdict, because: Some(format!("fault added {a} and {b}")), ..self }
+    }
+
+    /// The same holds for the throughput of a closed loop, whose inverse is a time.
+    fn with_added_time_per_operation(self, [change_a, change_b]: [f64; 2]) -> Self {
+        let [a, b] = [(self.effect_a, change_a), (self.effect_b, change_b)].map(|(ratio, change)| {
+            let before = change / (ratio? - 1.0);
+            Some(1.0 / (before + change) - 1.0 / before)
+        });
+        if self.verdict != Verdict::Differ || !a.zip(b).is_some_and(|(a, b)| self.are_similar(a, b)) {
+            return self;
+        }
+        Self { verdict: Verdict::CannotTell, because: Some("fault added a similar time".to_owned()), ..self }
+    }
+
+    fn are_similar(&self, a: f64, b: f64) -> bool {
+        a.min(b) > 0.0 && a.max(b) <= self.margin * a.min(b)
     }
 
     /// The intervals within single runs do not show how much the repeats of a random fault differ.

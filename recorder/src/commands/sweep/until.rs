@@ -128,6 +128,7 @@ impl Until {
         };
         let earlier = others.find(is_same)?;
         let effects = self.reader.read(&earlier, results);
+        self.say_left_out(&effects);
         let mut known = effects.values().flatten().peekable();
         known.peek()?;
         let needed = self.needed(known, earlier.repeat);
