@@ -77,7 +77,13 @@ impl Analysis {
         if !needs.has(Need::References) {
             return Ok(Self::new(runs, missing));
         }
-        let references = matches.open_references(selected, messages)?;
+        let whole_folder = matches.in_whole_folder()?;
+        if matches.catalog.is_single_run {
+            // Of the folder's other runs, only missing baselines matter.
+            let others = whole_folder.find_missing(&mut Messages::default())?;
+            missing.extend(others.into_iter().map(|run| MissingRun { is_selected: false, ..run }));
+        }
+        let references = whole_folder.open_references(selected, messages)?;
         runs.extend(select::map_readable(&references, messages, |run| read::read_reference(run, needs))?);
         let analysis = Self::new(runs, missing);
         messages.warn_all(analysis.reference_warnings());
@@ -103,7 +109,9 @@ impl Analysis {
 
     /// Returns the warnings about references that are not selected, and about baselines that are not used.
     pub fn reference_warnings(&self) -> Vec<String> {
-        let mut warnings = warnings::about_runs(self.runs.iter().filter(|run| !run.is_selected).map(|run| &run.listed));
+        let mut warnings =
+            warnings::about_each_run(self.runs.iter().filter(|run| !run.is_selected).map(|run| &run.listed));
+        // If the selected runs differ, opening them has warned already.
         if warnings::different_machines(&Vec::from_iter(self.listed())).is_none() {
             warnings.extend(warnings::different_machines(&Vec::from_iter(self.runs.iter().map(|run| &run.listed))));
         }
@@ -114,11 +122,9 @@ impl Analysis {
             let names = enumerate(&Vec::from_iter(runs.iter().map(|run| run.name())), 2);
             warnings.push(format!("ignored {} {reason}: {names}", counted(runs.len(), "baseline")));
         }
-        let missing = Vec::from_iter(self.missing.iter().filter(|missing| {
-            let is_needed =
-                self.selected().any(|run| run.factors.sweep == missing.sweep && run.ratio_to() == RatioTo::Baselines);
-            missing.role == Role::Baseline && !missing.is_selected && is_needed
-        }));
+        let dependent = Vec::from_iter(self.selected().filter(|run| run.ratio_to() == RatioTo::Baselines));
+        let mut missing = Vec::from_iter(self.missing.iter().filter(|missing| !missing.is_selected));
+        missing.retain(|missing| dependent.iter().any(|run| missing.may_be_baseline_of(&run.factors)));
         warnings.extend(
             missing.first().map(|first| format!("{} missing ({})", counted(missing.len(), "baseline"), first.reason)),
         );
@@ -198,7 +204,7 @@ impl Analysis {
         let mut missing = self
             .missing
             .iter()
-            .filter(|missing| missing.is_selected && runs.iter().any(|run| missing.repeats(&run.factors)));
+            .filter(|missing| missing.is_selected && runs.iter().any(|run| missing.may_repeat(&run.factors)));
         let first = missing.next()?;
         Some(format!("{} missing ({})", counted(1 + missing.count(), "repeat"), first.reason))
     }

@@ -101,7 +101,7 @@ impl Selection {
             matches.report_folders(&mut messages);
             let notes = messages.warnings.iter().map(errors::message_text);
             let left_out = messages.errors.iter().map(errors::error_text).chain(notes).collect();
-            // Without valid runs and errors, each folder has a note, in the same order.
+            // Without valid runs and errors, each folder has a warning, in the same order.
             let first_status = matches.entries.first().and_then(|entry| Some(&entry.manifest.as_ref()?.status));
             let class = match (messages.errors.first(), first_status) {
                 (Some(error), _) => errors::class_of(error),

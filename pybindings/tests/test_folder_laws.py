@@ -204,7 +204,7 @@ def test_compare_is_symmetric(cached, rows, root):
 
 
 def move(run, name):
-    (run.parent / name).parent.mkdir(exist_ok=True)
+    (run.parent / name).parent.mkdir(parents=True, exist_ok=True)
     return run.rename(run.parent / name)
 
 
@@ -212,6 +212,7 @@ MISHAPS = {
     "suffix": (4, lambda run: move(run, f"{run.name}_old")),
     "any name": (4, lambda run: move(run, "bad disk")),
     "subfolder": (5, lambda run: move(run, f"archive/{run.name}")),
+    "unpacked bundle": (5, lambda run: move(run, f"bundle/etcd_bench_results/{run.name}")),
     "same name as another": (5, lambda run: move(run, f"{min(run.parent.glob('2*')).name} (2)")),
     "failed": (5, lambda run: edit(run, {"status": {"state": "failed", "reason": "no space"}})),
     "unfinished": (5, lambda run: edit(run, {"status": {"state": "running"}})),
@@ -237,6 +238,46 @@ def test_gate_never_passes_because_a_run_is_left_out(builder, run, tmp_path, mis
     [folder] = set(tmp_path.iterdir()) - before or [runs[1]]
     for command in random.Random(f"{SEED}{mishap}{is_sweep}").sample(TABLES[1:] + PLOTS, 3):
         assert folder.name in run(command, tmp_path).stderr, command
+
+
+def test_gate_does_not_pass_without_a_baseline_that_was_moved(builder, run, tmp_path):
+    [lasting] = builder.add(tmp_path, "lasting", builder.pick("delay1_full"))
+    baseline, _ = builder.add(tmp_path, "baseline", builder.pick("baseline", 2))
+    gate = "gate --pattern lasting --rule 'during.p50 <= 100 * baseline'"
+    assert run(gate, tmp_path).code == 0
+    move(baseline, f"old/{baseline.name}")
+    for folder in [tmp_path, lasting]:
+        assert run(gate, folder).code == 5
+        assert baseline.name in run("delta --pattern lasting", folder).stderr
+
+
+def test_label_of_a_renamed_folder_still_selects_it(builder, run, tmp_path):
+    builder.add(tmp_path, "delay5", builder.pick("delay5_mid"))
+    [slow] = builder.add(tmp_path, "test", builder.pick("delay50_mid"))
+    slow = move(slow, slow.name.replace("test", "delay50"))
+    (tmp_path / "rules.toml").write_text('[[rule]]\nrule = "during.p50 <= 50ms"\nruns = "delay*"')
+    gate = f"gate '{tmp_path / 'rules.toml'}' --pattern 'delay*'"
+    assert [run(command, tmp_path).code for command in [gate, "compare delay5 delay50"]] == [4, 0]
+    edit(slow, {"status": {"state": "running"}})
+    assert run(gate, tmp_path).code == 5
+
+
+@pytest.mark.parametrize("damage", [MISHAPS["unfinished"][1], lambda run: (run / "operations.parquet").unlink()])
+def test_complete_copy_is_preferred(builder, run, tmp_path, damage):
+    [original] = builder.add(tmp_path, "slow", builder.pick("delay5_mid"))
+    shutil.copytree(original, tmp_path / f"{original.name} 2")
+    damage(original)
+    assert run("gate --rule 'p50 <= 1s'", tmp_path).text.startswith("pass: 1 verdict")
+
+
+def test_latest_sweep_in_a_subfolder_is_not_replaced_by_an_older_one(builder, run, tmp_path):
+    builder.join_sweep(builder.add(tmp_path, "slow", builder.pick("delay5_mid")), EARLIER_SWEEP)
+    gate = "gate --sweep latest --rule 'p50 <= 1s'"
+    (tmp_path / "sweeps/19700101_000000_damaged.json").write_text("{")
+    assert run(gate, tmp_path).code == 0
+    builder.join_sweep(builder.add(tmp_path / "new", "slow", builder.pick("delay5_mid")), SWEEP)
+    refused = run(gate, tmp_path)
+    assert refused.code == 3 and "in the subfolder" in refused.stderr
 
 
 def test_incomplete_sweep_gets_advice_that_works(builder, run, tmp_path):
@@ -273,6 +314,7 @@ def test_experiments_are_named_by_what_differs(builder, rows, tmp_path):
     for label, source, changes in [
         ("fault", "delay5_mid", {}),
         ("fault", "delay50_mid", {}),
+        ("host", "delay20_mid", external("a")),
         ("host", "delay5_mid", external("a")),
         ("host", "delay5_mid", external("b")),
         ("rate", "delay5_mid", {"spec.workload.rate_per_s": 100}),
@@ -281,7 +323,8 @@ def test_experiments_are_named_by_what_differs(builder, rows, tmp_path):
         ("tunnel", "delay5_mid", external("a", 5)),
     ]:
         builder.add(tmp_path, label, builder.pick(source), changes)
-    expected = {"fault (delay 5ms)", "fault (delay 50ms)", "host (cluster a0:2379)", "host (cluster b0:2379)"}
+    expected = {"fault (delay 5ms)", "fault (delay 50ms)", "host (delay 20ms)"}
+    expected |= {"host (delay 5ms, cluster a0:2379)", "host (delay 5ms, cluster b0:2379)"}
     expected |= {"rate (rate 100/s)", "rate (rate 300/s)", "tunnel (member 1)", "tunnel (member 5)"}
     for command in ["delta", "verdict", "recovery", "summary --by label", "gate rules.toml", "plot --kind phases"]:
         assert {row["experiment"] for row in rows(command, tmp_path)} == expected, command

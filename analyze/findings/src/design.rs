@@ -4,13 +4,13 @@
 //! The runs of a cohort with the same label and faults are the *repeats* of one *experiment*. Repeats with a leader
 //! change are pooled separately, because an election outweighs most faults.
 //!
-//! A cohort's runs without a real fault and without an election are *quiet*: they show its normal variation. The quiet
-//! runs without any fault are its *baselines*. If a sweep was recorded on several machines, a run is compared only
-//! with the baselines of its own repeat.
+//! A cohort's *references* are its runs without a fault, and its *controls* with a null fault. Those without an election
+//! are *quiet*, and show normal variation. The quiet runs without a fault are its *baselines*. If a sweep was recorded on
+//! several machines, a run is compared only with the baselines of its own repeat.
 //!
 //! # Use
 //!
-//! [`Design`] is the only code that applies these rules, in both programs. It reads no files.
+//! Both programs take these rules from here: [`Factors`] relates two runs, and [`Design`] many. Neither reads files.
 
 mod factors;
 mod names;
@@ -108,7 +108,7 @@ pub enum RatioTo {
 pub struct Design {
     runs: Vec<RunFacts>,
     /// The cohort of each run, as an index into `quiet_runs`.
-    cohorts: Vec<usize>,
+    cohort_ids: Vec<usize>,
     quiet_runs: Vec<Vec<RunId>>,
 }
 
@@ -116,9 +116,9 @@ impl Design {
     /// Relates runs to each other. Each must be a different recording.
     pub fn new(runs: Vec<RunFacts>) -> Self {
         let cohorts = group(0..runs.len(), |&a, &b| runs[a].factors.is_comparable(&runs[b].factors));
-        let mut design = Self { cohorts: vec![0; runs.len()], quiet_runs: Vec::new(), runs };
+        let mut design = Self { cohort_ids: vec![0; runs.len()], quiet_runs: Vec::new(), runs };
         for (cohort, mut members) in cohorts.into_iter().enumerate() {
-            members.iter().for_each(|&run| design.cohorts[run] = cohort);
+            members.iter().for_each(|&run| design.cohort_ids[run] = cohort);
             members.retain(|&run| design.is_quiet(run));
             design.quiet_runs.push(members);
         }
@@ -126,13 +126,13 @@ impl Design {
     }
 
     /// Returns a number that is equal for comparable runs.
-    pub fn cohort(&self, run: RunId) -> u64 {
-        self.cohorts[run] as u64
+    pub fn cohort_id(&self, run: RunId) -> u64 {
+        self.cohort_ids[run] as u64
     }
 
     /// Whether a run shows only normal variation.
     pub fn is_quiet(&self, run: RunId) -> bool {
-        self.factors(run).is_reference() && self.runs[run].elections == Elections::None
+        self.factors(run).can_be_reference() && self.runs[run].elections == Elections::None
     }
 
     /// Whether other runs may be compared with this one.
@@ -142,7 +142,7 @@ impl Design {
 
     /// Returns the other runs that a run is compared with.
     pub fn baselines(&self, run: RunId) -> impl Iterator<Item = RunId> {
-        self.quiet_runs[self.cohorts[run]].iter().copied().filter(move |&other| {
+        self.quiet_runs[self.cohort_ids[run]].iter().copied().filter(move |&other| {
             other != run && self.is_baseline(other) && self.factors(other).block == self.factors(run).block
         })
     }
@@ -153,7 +153,7 @@ impl Design {
         match pooling {
             Pooling::Run => selected.map(|run| vec![run]).collect(),
             Pooling::Experiment => group(selected, |&a, &b| self.factors(a).is_repeat(self.factors(b))),
-            Pooling::AcrossSweeps => group(selected, |&a, &b| self.factors(a).is_equivalent(self.factors(b))),
+            Pooling::AcrossSweeps => group(selected, |&a, &b| self.factors(a).is_repeat_across_sweeps(self.factors(b))),
             Pooling::Repeats => {
                 let parts = self.groups(Pooling::Experiment).into_iter().flat_map(|runs| {
                     let (changed, steady): (Vec<_>, Vec<_>) =
@@ -170,8 +170,12 @@ impl Design {
     ///
     /// `values` looks up the quantity in a run: once, or once for each group of its requests.
     pub fn noise(&self, run: RunId, ratio_to: RatioTo, values: impl Fn(RunId) -> Vec<PhaseValues>) -> Option<f64> {
-        let factors = Some(self.factors(run)).filter(|factors| factors.fault.is_some())?;
-        self.noise_without(run, ratio_to, values, |quiet| self.factors(quiet).is_repeat(factors))
+        let factors = self.factors(run);
+        if factors.fault.is_some() {
+            self.noise_without(run, ratio_to, values, |quiet| self.factors(quiet).is_repeat(factors))
+        } else {
+            None
+        }
     }
 
     /// As [`Self::noise`], for any run, and without the ratios of the runs that the caller excludes.
@@ -182,7 +186,7 @@ impl Design {
         values: impl Fn(RunId) -> Vec<PhaseValues>,
         is_excluded: impl Fn(RunId) -> bool,
     ) -> Option<f64> {
-        let quiet_runs = self.quiet_runs[self.cohorts[run]].iter().copied();
+        let quiet_runs = self.quiet_runs[self.cohort_ids[run]].iter().copied();
         let quiet_values = quiet_runs.flat_map(|quiet| values(quiet).into_iter().map(move |values| (quiet, values)));
         let ratios = match ratio_to {
             RatioTo::Before => quiet_values
@@ -193,7 +197,8 @@ impl Design {
                 .collect(),
             RatioTo::Baselines => self.ratios_to_baselines(&Vec::from_iter(quiet_values)),
         };
-        let counted = ratios.into_iter().filter(|&(quiet, ratio)| ratio.is_normal() && !is_excluded(quiet));
+        let counted =
+            ratios.into_iter().filter(|&(quiet, ratio)| ratio.is_finite() && ratio > 0.0 && !is_excluded(quiet));
         counted.map(|(_, ratio)| ratio.ln().abs().exp().max(NOISE_FLOOR_MIN)).reduce(f64::max)
     }
 
@@ -209,9 +214,10 @@ impl Design {
         let ratios = quiet_values.iter().filter_map(|&(run, values)| {
             let Factors { fault, block, .. } = self.factors(run);
             let value = if fault.is_none() { values.whole } else { values.during.filter(|_| values.before.is_none()) }?;
-            let (sum, count) = totals.get(block)?;
-            let mean = if self.is_baseline(run) { (sum - value.ln()) / (count - 1.0) } else { sum / count };
-            Some((run, value / mean.exp()))
+            let &(sum, count) = totals.get(block)?;
+            // A baseline is left out of its own mean.
+            let (sum, count) = if self.is_baseline(run) { (sum - value.ln(), count - 1.0) } else { (sum, count) };
+            (count > 0.0).then(|| (run, value / (sum / count).exp()))
         });
         ratios.collect()
     }

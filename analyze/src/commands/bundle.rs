@@ -109,7 +109,8 @@ impl Bundle {
         let matches = load::find(&Selection { dir, names, ..self.runs.clone() })?;
         matches.report_folders(messages);
         let found = Vec::from_iter(matches.entries.iter().map(|entry| entry.folder.clone()));
-        let catalog = matches.catalog.whole_folder()?;
+        let matches = matches.in_whole_folder()?;
+        let catalog = &matches.catalog;
         let results = catalog.dir.clone();
         let selection = &Selection { dir: results.clone(), ..self.runs.clone() };
         let include_failed = selection.include_failed;
@@ -136,7 +137,7 @@ impl Bundle {
             left_out.push(format!("report.html: {why}"));
         }
         let mut runs: Vec<_> = opened.iter().map(|run| (run.folder.clone(), Reason::Selected)).collect();
-        let originals = opened.iter().filter_map(|run| original(run, &catalog));
+        let originals = opened.iter().filter_map(|run| original(run, catalog));
         for folder in companions.into_iter().map(|run| run.folder).chain(originals) {
             if !runs.iter().any(|(there, _)| there.name() == folder.name()) {
                 runs.push((folder, Reason::Compared));

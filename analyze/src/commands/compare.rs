@@ -46,8 +46,9 @@ The verdict depends on the 95 % interval of B/A, and does not affect the exit co
   agree        the interval is entirely between 1/margin and margin (see --margin)
   differ       the interval is entirely outside that range
   cannot tell  neither
-A lower bound (>=) never agrees, and differs only from an exact effect below it. Latencies do not differ if the fault \
-added the same time on both sides. Under random packet loss, a single run never differs from runs with the \
+A lower bound (>=) never agrees, and differs only from an exact effect below it. Effects do not differ if the fault \
+added the same time on both sides, and latencies agree if the intervals of these times show it. Under random loss or \
+corruption of packets, a single run never differs from runs with the \
 same fault, and from those with another fault only beyond a factor of 10.
 
 For two runs, the margin is widened if necessary to cover the normal variation of either. The intervals come from a block bootstrap \
@@ -190,6 +191,7 @@ impl Compare {
     }
 
     fn two_runs(&self, pairing: &Pairing<'_>, messages: &mut Messages) -> Result<Answer> {
+        // Two single runs always form a pair, whatever their labels.
         let arms @ [arm_a, arm_b] = &pairing.pairs[0];
         let [a, b] = [arm_a.runs[0], arm_b.runs[0]];
         let mut rows = compare::compare_runs(a, b, self.margin, |ratio| {
@@ -229,7 +231,8 @@ impl Compare {
                  hint: omit --plot to see what differs",
             ));
         }
-        warn_of_left_out(&compared.left_out, messages);
+        // Findings cover all runs of each pair.
+        warn_of_left_out(&if self.findings { pairing.unpaired_names() } else { compared.left_out.clone() }, messages);
         if let Some(path) = &self.plot {
             write_plot(&compared.rows, names.into(), pairing, path, messages)?;
         }

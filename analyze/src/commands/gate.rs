@@ -11,7 +11,7 @@ use crate::columns::DocumentedTable;
 use crate::gate::evaluate::{self, GateRow, Verdict};
 use crate::gate::file;
 use crate::gate::rule::{RULES_MAX, Rule};
-use crate::load::{self, CapacityRuns, Matches, Selection};
+use crate::load::{self, CapacityRuns, Entry, Matches, Selection};
 use crate::model::Analysis;
 use crate::model::select::select;
 use crate::output::{self, Destination, Format};
@@ -205,7 +205,7 @@ impl Gate {
         let runs = select(selection, CapacityRuns::LeaveOut, messages)?;
         let analysis = Analysis::from_runs(&runs, &evaluate::needs(&rules), messages)?;
         check_labels(&rules, &runs.matches, &analysis)?;
-        let mut rows = evaluate::judge(&rules, &analysis);
+        let mut rows = evaluate::judge(&rules, &analysis, &runs.matches.entries);
         // An error sets the exit code, so the reports must not say that all is well.
         if rows.iter().all(|row| row.verdict == Verdict::Pass) {
             rows.extend(messages.errors.iter().map(|error| evaluate::nothing(&rules[0], one_line(&error.to_string()))));
@@ -223,10 +223,10 @@ impl Gate {
 /// leave out runs that the rules name.
 fn check_labels(rules: &[Rule], matches: &Matches, analysis: &Analysis) -> Result<()> {
     let selection = &matches.selection;
-    let mut labels: BTreeSet<String> = analysis.selected().map(|run| run.factors.label.clone()).collect();
-    labels.extend(analysis.missing().iter().filter_map(|run| run.label.clone()));
+    let mut labels: BTreeSet<String> = matches.entries.iter().flat_map(Entry::labels).collect();
+    labels.extend(analysis.missing().iter().flat_map(|run| run.labels.clone()));
     if selection.sweep.is_none() || !selection.patterns.is_empty() {
-        labels.extend(matches.catalog.whole_folder()?.entries.iter().map(|run| run.label().to_string()));
+        labels.extend(matches.in_whole_folder()?.catalog.entries.iter().flat_map(Entry::labels));
     }
     // Rules share the default list of their file, which may be long.
     let mut checked = HashSet::new();

@@ -124,6 +124,7 @@ impl Query for Severity {
         if frame.height() == 0 {
             return Err(Error::nothing(NOTHING));
         }
+        messages.warn_all(severity::describe_skipped(&analysis));
         Ok(Answer::new(frame, text))
     }
 }

@@ -1,6 +1,6 @@
 //! Compares two runs: each effect with an interval and a margin.
 
-mod caution;
+mod adjustments;
 pub mod differences;
 pub mod pairing;
 pub mod sets;
@@ -208,8 +208,8 @@ pub fn compare_runs(
                 ..CompareRow::default()
             };
             rows.push(
-                row.with_added_times(effects.each_ref().map(|effect| effect.added.as_ref()))
-                    .with_chance([a, b].map(|run| &run.factors.condition.faults[..]))
+                row.rejudge_by_added_time(effects.each_ref().map(|effect| effect.added.as_ref()))
+                    .allow_for_random_loss([a, b].map(|run| &run.factors.condition.faults[..]))
                     .with_bounds([effect_a, effect_b].map(|effect| effect.is_some_and(|effect| effect.is_lower_bound))),
             );
         }

@@ -193,7 +193,7 @@ fn groups(analysis: &Analysis) -> PolarsResult<Vec<Group<'_>>> {
         placed.extend(during.map(|row| (row, placement.clone())));
     }
     let keys = keys!(&placed, |(row, placement)| {
-        "cohort" => analysis.design().cohort(row.run.id),
+        "cohort" => analysis.design().cohort_id(row.run.id),
         "placement" => format!("{placement:?}"),
         "role" => row.run.factors.role.as_str(),
         "kind" => row.kind(),

@@ -35,6 +35,14 @@ pub fn metrics() -> impl Iterator<Item = Metric> {
     METRICS.into_iter().filter(|metric| *metric == Metric::Throughput || metric.is_latency())
 }
 
+/// Names the experiments that are on no curve, if there are any.
+pub fn describe_skipped(analysis: &Analysis) -> Option<String> {
+    let skipped = analysis.selected().filter(|run| run.factors.role == Role::Experiment && run.factors.value.is_none());
+    let mut names = Vec::from_iter(skipped.map(|run| run.experiment.to_string()));
+    names.dedup();
+    (!names.is_empty()).then(|| format!("skipped {}: no fault with a strength", findings::text::enumerate(&names, 3)))
+}
+
 /// The fault of a run, and its target.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Aim {
@@ -239,7 +247,7 @@ fn curves(analysis: &Analysis, metrics: &[Metric]) -> PolarsResult<Vec<Curve>> {
 /// Groups the runs whose labels or whose faults differ only in the value, in the order of their first rows.
 fn group_by_curve<'a, 'b>(runs: &'a [OnCurve<'b>], analysis: &Analysis) -> PolarsResult<Vec<Vec<&'a OnCurve<'b>>>> {
     let keys = keys!(runs, |OnCurve { aim, comparison, .. }| {
-        "cohort" => analysis.design().cohort(comparison.run.id),
+        "cohort" => analysis.design().cohort_id(comparison.run.id),
         "target" => aim.target.as_str(),
         "fault_kind" => aim.fault_kind,
         "kind" => comparison.kind(),

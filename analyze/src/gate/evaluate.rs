@@ -13,6 +13,8 @@ mod health;
 mod recovery;
 mod requests;
 
+use std::collections::HashMap;
+
 use findings::HeldBack;
 use findings::text::interference::describe_runs;
 use run_folder::manifest::Role;
@@ -20,6 +22,7 @@ use run_folder::phases::Phase;
 
 use super::rule::{HealthMetric, Limit, Of, Op, Reference, Rule, Source, Unit};
 use crate::effects::delta::IntervalKind;
+use crate::load::Entry;
 use crate::model::{Analysis, Need, Needs, Pooling, RunAnalysis};
 use crate::numbers::number;
 use crate::tables::factors::ExperimentColumns;
@@ -104,11 +107,11 @@ table_row! {
 impl Rule {
     /// Whether the rule applies to a run. Without labels, a rule about the effect of a fault applies to experiments, and
     /// any other rule to every run.
-    fn takes(&self, label: &str, role: Role) -> bool {
+    fn takes(&self, labels: &[String], role: Role) -> bool {
         if self.runs.is_empty() {
             role == Role::Experiment || (role != Role::Capacity && !self.condition.needs_fault())
         } else {
-            self.runs.iter().any(|pattern| pattern.matches(label))
+            self.runs.iter().any(|pattern| pattern.matches_any(labels))
         }
     }
 }
@@ -139,7 +142,8 @@ pub(crate) fn needs(rules: &[Rule]) -> Needs {
 }
 
 /// Applies every rule to the selected runs. A missing run gets "cannot tell", because it may be the one that fails.
-pub(crate) fn judge(rules: &[Rule], analysis: &Analysis) -> Vec<GateRow> {
+pub(crate) fn judge(rules: &[Rule], analysis: &Analysis, entries: &[Entry]) -> Vec<GateRow> {
+    let labels: HashMap<_, _> = entries.iter().map(|entry| (entry.folder.name(), entry.labels())).collect();
     let by_run = analysis.repeats(Pooling::Run);
     let by_label = analysis.repeats(Pooling::Repeats);
     let mut rows = Vec::new();
@@ -148,15 +152,16 @@ pub(crate) fn judge(rules: &[Rule], analysis: &Analysis) -> Vec<GateRow> {
         for group in if rule.of == Of::Run { &by_run } else { &by_label } {
             let factors = &group[0].factors;
             let is_healthy = factors.role == Role::Experiment && factors.fault.is_none();
-            if rule.takes(&factors.label, if is_healthy { Role::Baseline } else { factors.role }) {
+            let role = if is_healthy { Role::Baseline } else { factors.role };
+            if group.iter().any(|run| rule.takes(&labels[run.name()], role)) {
                 rows.push(judge_group(rule, group, analysis));
             }
         }
         let missing = analysis.missing().iter().filter(|run| run.is_selected);
-        for run in missing.filter(|run| run.label.as_ref().is_none_or(|label| rule.takes(label, run.role))) {
+        for run in missing.filter(|run| run.labels.is_empty() || rule.takes(&run.labels, run.role)) {
             rows.push(GateRow {
                 run: run.name.clone(),
-                label: run.label.clone(),
+                label: run.labels.first().cloned(),
                 runs: 1,
                 experiment: ExperimentColumns { sweep: run.sweep.clone(), ..ExperimentColumns::default() },
                 ..nothing(rule, run.reason.clone())
@@ -262,9 +267,7 @@ fn find_gap(rule: &Rule, group: &[&RunAnalysis], analysis: &Analysis) -> Option<
         Limit::Number(_) => {}
         Limit::Relative { to: Reference::Phase(phase), .. } => used.extend(group.iter().map(|&run| (run, phase))),
         Limit::Relative { to: Reference::Baseline, .. } => {
-            let sweep = &group[0].factors.sweep;
-            let mut planned = analysis.missing().iter().filter(|run| sweep.is_some() && run.sweep == *sweep);
-            if let Some(baseline) = planned.find(|run| run.role == Role::Baseline) {
+            if let Some(baseline) = analysis.missing().iter().find(|run| run.may_be_baseline_of(&group[0].factors)) {
                 return Some(format!("a baseline run that the limit depends on is missing ({})", baseline.reason));
             }
             used.extend(analysis.all_baselines(group).into_iter().map(|run| (run, Phase::All)));

@@ -34,7 +34,9 @@ impl Known {
             return Ok(Self::default());
         }
         let imported = |folder: RunFolder| Some((folder.manifest().ok()?.imported?.sha256, folder.name()));
-        Ok(Self(RunFolder::list(results)?.into_iter().filter_map(imported).collect()))
+        let entries = results.read_dir().map_err(run_folder::Error::io(results, "cannot read the results folder"))?;
+        let runs = entries.flatten().flat_map(|entry| RunFolder::open(&entry.path()));
+        Ok(Self(runs.filter_map(imported).collect()))
     }
 }
 

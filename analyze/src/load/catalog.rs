@@ -1,7 +1,6 @@
 //! Lists the recordings in a results folder. A run is identified by its manifest, so renaming or copying its folder
-//! changes no result. Whatever else looks like a run is listed with the reason why it is not read.
+//! changes no number. Whatever else looks like a run is listed with the reason why it is not read.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, HashMap};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use std::{fs, io};
 
 use findings::design::Factors;
 use run_folder::folder::MANIFEST;
-use run_folder::{Manifest, RunFolder, Status};
+use run_folder::{DEFAULT_RESULTS_DIR, Manifest, RunFolder, Status};
 
 use super::{each, parts};
 use crate::Result;
@@ -80,6 +79,12 @@ impl Entry {
         self.folder.label().as_str()
     }
 
+    /// Returns the labels by which patterns select it: the recorded one, and any that its folder was renamed to.
+    pub(crate) fn labels(&self) -> Vec<String> {
+        let by_name = RunFolder::from_name(self.folder.dir());
+        [&self.folder].into_iter().chain(&by_name).map(|folder| folder.label().to_string()).collect()
+    }
+
     pub(super) fn factors(&self) -> Option<Factors> {
         self.manifest.as_deref().map(Factors::new)
     }
@@ -90,6 +95,12 @@ impl Entry {
 
     pub(super) fn is_renamed(&self) -> bool {
         !self.folder.dir().ends_with(self.folder.name())
+    }
+
+    fn is_complete(&self) -> bool {
+        let tables = [self.folder.operations_parquet(), self.folder.samples_parquet(), self.folder.faults_parquet()];
+        self.manifest.as_ref().is_some_and(|run| run.status != Status::Running)
+            && tables.iter().all(|table| table.exists())
     }
 
     /// A copy that was made during the recording has an earlier manifest.
@@ -118,28 +129,41 @@ impl Catalog {
             candidates.iter().filter(|path| !path.ends_with("sweeps")).flat_map(|path| subfolders(path)),
         );
         candidates.extend(nested.into_iter().flatten());
+        // An unpacked bundle has its runs one level further down.
+        let bundled = Vec::from_iter(
+            candidates
+                .iter()
+                .filter(|path| path.ends_with(DEFAULT_RESULTS_DIR) && path.parent() != Some(dir))
+                .flat_map(|path| subfolders(path)),
+        );
+        candidates.extend(bundled.into_iter().flatten());
         candidates.retain(|path| looks_like_run(path));
         let candidates = each(&candidates, |path| Ok((path.clone(), Entry::read(path))));
         Ok(Self::from_candidates(dir, candidates.into_iter().collect::<Result<_>>()?))
     }
 
     fn from_candidates(dir: &Path, mut candidates: Vec<(PathBuf, Option<Entry>)>) -> Self {
-        // Originals come before their copies, and imported runs before their sources.
+        // Complete originals come before their copies, and imported runs before their sources.
         candidates.sort_by_cached_key(|(path, entry)| {
-            let lacks_manifest = entry.as_ref().is_none_or(|entry| entry.manifest.is_none());
-            (path.parent() != Some(dir), lacks_manifest, entry.as_ref().map(Entry::is_renamed), path.clone())
+            let flaws = entry
+                .as_ref()
+                .map_or([true; 3], |entry| [entry.manifest.is_none(), !entry.is_complete(), entry.is_renamed()]);
+            (path.parent() != Some(dir), flaws, path.clone())
         });
         let mut by_name: BTreeMap<String, Entry> = BTreeMap::new();
+        // Copies share a seed, so only these runs need to be compared.
         let mut by_seed: HashMap<Option<u64>, Vec<Entry>> = HashMap::new();
         let mut skipped = Vec::new();
         for (path, entry) in candidates {
             let manifest = entry.as_ref().and_then(|entry| entry.manifest.as_ref());
             let same_seed = by_seed.entry(manifest.map(|manifest| manifest.spec.seed)).or_default();
             let original = entry.as_ref().and_then(|entry| same_seed.iter().find(|other| entry.is_copy_of(other)));
-            let is_older = manifest.is_none() && has_only_older_files(&path);
+            let is_from_scripts = manifest.is_none() && has_only_older_files(&path);
+            if is_from_scripts && is_imported(&path, by_name.values()) {
+                continue;
+            }
             let reason = match (&entry, original) {
-                _ if is_older && is_imported(&path, by_name.values()) => continue,
-                _ if is_older => SkipReason::NotImported(dir.to_owned()),
+                _ if is_from_scripts => SkipReason::NotImported(dir.to_owned()),
                 (_, Some(original)) => SkipReason::CopyOf(original.folder.name()),
                 _ if path.parent() != Some(dir) => SkipReason::InSubfolder,
                 (None, _) => SkipReason::NoManifest,
@@ -157,11 +181,6 @@ impl Catalog {
         Self { dir: dir.to_owned(), entries, skipped, is_single_run: false }
     }
 
-    /// Returns the catalog of the results folder, even if the user named a single run in it.
-    pub(crate) fn whole_folder(&self) -> Result<Cow<'_, Self>> {
-        if self.is_single_run { Self::read(&self.dir).map(Cow::Owned) } else { Ok(Cow::Borrowed(self)) }
-    }
-
     /// Returns the run with this name.
     pub(crate) fn get(&self, name: &str) -> Option<&RunFolder> {
         self.entries.iter().map(|entry| &entry.folder).find(|folder| folder.name() == name)
@@ -174,7 +193,8 @@ fn subfolders(dir: &Path) -> io::Result<Vec<PathBuf>> {
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let is_hidden = entry.file_name().as_encoded_bytes().starts_with(b".");
-        if !is_hidden && !entry.file_type()?.is_file() && entry.path().is_dir() {
+        // A link whose target is gone may have been a run.
+        if !is_hidden && !entry.file_type()?.is_file() && !entry.path().is_file() {
             folders.push(entry.path());
         }
     }

@@ -1,13 +1,15 @@
 //! Applies a selection to the catalog of its folder.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::discriminant;
 use std::path::Path;
 
 use findings::design::group;
 use findings::text::enumerate;
+use run_folder::folder::split_stamp;
 use run_folder::shell::quoted;
-use run_folder::{RunFolder, Status, SweepManifest};
+use run_folder::{Status, SweepManifest};
 
 use super::catalog::{Catalog, Entry, SkipReason, SkippedFolder};
 use super::{CapacityRuns, Pattern, Run, Selection, SweepChoice, Terms, no_match, open};
@@ -33,7 +35,7 @@ pub fn find(selection: &Selection) -> Result<Matches> {
     }
     let catalog = Catalog::read(&bundle::results(dir)?)?;
     if catalog.entries.is_empty() {
-        let hint = describe_skipped(&catalog.skipped).into_iter().next();
+        let hint = describe_skipped(&catalog.skipped).into_iter().reduce(|all, hint| all + "\nhint: " + hint);
         let hint = hint.unwrap_or("record one with `recorder slow-follower`, or specify another folder".into());
         return Err(Error::nothing(OptionName::Dir + format!(" {}: no runs found\nhint: ", dir.display()) + hint));
     }
@@ -47,17 +49,16 @@ pub fn find(selection: &Selection) -> Result<Matches> {
 /// Returns the id of the sweep that began last, even if none of its runs is there.
 pub(crate) fn latest_sweep(catalog: &Catalog) -> Result<Option<String>> {
     let mut starts_ns = BTreeMap::new();
-    for manifest in catalog.entries.iter().filter_map(|entry| entry.manifest.as_ref()) {
+    let skipped = catalog.skipped.iter().flat_map(|folder| &folder.entry);
+    for manifest in catalog.entries.iter().chain(skipped).filter_map(|entry| entry.manifest.as_ref()) {
         if let Some(place) = &manifest.sweep {
             starts_ns.entry(place.sweep.clone()).or_insert(manifest.clock.origin_unix_ns);
         }
     }
     for id in SweepManifest::ids(&catalog.dir)?.into_iter().filter(|_| !catalog.is_single_run) {
-        match SweepManifest::read(&catalog.dir, &id) {
-            Ok(plan) => starts_ns.extend([(id, plan.started_unix_ns)]),
-            Err(_) if starts_ns.contains_key(&id) => {}
-            Err(error) => return Err(error.into()),
-        }
+        let planned_ns = SweepManifest::read(&catalog.dir, &id).ok().map(|plan| plan.started_unix_ns);
+        let start_ns = planned_ns.or(starts_ns.get(&id).copied()).or_else(|| split_stamp(&id)?.0.timestamp_nanos_opt());
+        starts_ns.insert(id, start_ns.unwrap_or(i64::MAX));
     }
     Ok(starts_ns.into_iter().max_by_key(|(_, start_ns)| *start_ns).map(|(id, _)| id))
 }
@@ -68,23 +69,24 @@ fn resolve_sweep(catalog: &Catalog, choice: &SweepChoice, dir: &Path) -> Result<
         SweepChoice::Latest => ("latest", latest_sweep(catalog)?),
         SweepChoice::Id(id) => (id.as_str(), Some(id.clone())),
     };
+    let skipped = catalog
+        .skipped
+        .iter()
+        .filter(|folder| id.is_some() && folder.entry.as_ref().and_then(Entry::sweep) == id.as_deref());
+    let skipped = describe_skipped(skipped).pop();
     let problem = match id {
         Some(id) if recorded.contains(id.as_str()) => return Ok(id),
         Some(id) if id != value => format!("sweep {id} has no runs"),
         _ => "no such sweep among the runs".to_owned(),
     };
-    let hint = if recorded.is_empty() {
+    let hint = if let Some(skipped) = skipped {
+        skipped
+    } else if recorded.is_empty() {
         Message::from("none of these runs belongs to a sweep, so omit ") + OptionName::Sweep
     } else {
         format!("available sweeps: {}", Vec::from_iter(recorded).join(", ")).into()
     };
     Err(Error::nothing(OptionName::Sweep + format!(" {value}: {problem} in {}\nhint: ", dir.display()) + hint))
-}
-
-/// A renamed run also matches by the label in its folder's name.
-fn matches_label(pattern: &Pattern, entry: &Entry) -> bool {
-    pattern.matches(entry.label())
-        || RunFolder::from_name(entry.folder.dir()).is_some_and(|folder| pattern.matches(folder.label().as_str()))
 }
 
 impl Matches {
@@ -93,24 +95,22 @@ impl Matches {
         self.sweep.is_none() || entry.manifest.is_none() || entry.sweep() == self.sweep.as_deref()
     }
 
-    pub(super) fn has_label(&self, entry: &Entry) -> bool {
-        let patterns = &self.selection.patterns;
-        patterns.is_empty() || patterns.iter().any(|pattern| matches_label(pattern, entry))
-    }
-
     pub(super) fn is_selected(&self, entry: &Entry) -> bool {
         let names = &self.selection.names;
-        self.is_in_sweep(entry) && self.has_label(entry) && (names.is_empty() || names.contains(&entry.folder.name()))
+        self.is_in_sweep(entry)
+            && self.selection.has_label(&entry.labels())
+            && (names.is_empty() || names.contains(&entry.folder.name()))
     }
 
     fn check_pattern(&self, pattern: &Pattern) -> Result<()> {
         let entries = &self.catalog.entries;
-        let matching = Vec::from_iter(entries.iter().filter(|entry| matches_label(pattern, entry)));
+        let matching = Vec::from_iter(entries.iter().filter(|entry| pattern.matches_any(&entry.labels())));
         if matching.iter().any(|entry| self.is_in_sweep(entry)) {
             return Ok(());
         }
-        let skipped =
-            self.skipped().filter(|folder| folder.entry.as_ref().is_some_and(|entry| matches_label(pattern, entry)));
+        let skipped = self
+            .skipped()
+            .filter(|folder| folder.entry.as_ref().is_some_and(|entry| pattern.matches_any(&entry.labels())));
         let hint = match (matching.last().map(|entry| entry.sweep()), describe_skipped(skipped).pop()) {
             (_, Some(skipped)) => skipped,
             (Some(Some(sweep)), _) => {
@@ -132,7 +132,10 @@ impl Matches {
     fn skipped(&self) -> impl Iterator<Item = &SkippedFolder> {
         self.catalog.skipped.iter().filter(|folder| {
             (self.sweep.is_none() || !matches!(folder.reason, SkipReason::NotImported(_)))
-                && folder.entry.as_ref().is_none_or(|entry| self.is_in_sweep(entry) && self.has_label(entry))
+                && folder
+                    .entry
+                    .as_ref()
+                    .is_none_or(|entry| self.is_in_sweep(entry) && self.selection.has_label(&entry.labels()))
         })
     }
 
@@ -144,14 +147,21 @@ impl Matches {
         }
     }
 
+    /// If the user named a single run, returns it as a selection from the folder around it, where its references are.
+    pub(crate) fn in_whole_folder(&self) -> Result<Cow<'_, Self>> {
+        if !self.catalog.is_single_run {
+            return Ok(Cow::Borrowed(self));
+        }
+        Ok(Cow::Owned(Self { catalog: Catalog::read(&self.catalog.dir)?, ..self.clone() }))
+    }
+
     /// Opens the other baselines and controls of these runs' cohorts, whether or not the selection matches them.
     pub(crate) fn open_references(&self, runs: &[Run], messages: &mut Messages) -> Result<Vec<Run>> {
-        let catalog = self.catalog.whole_folder()?;
         let cohorts = group(runs, |a, b| a.factors.is_comparable(&b.factors));
-        let references = catalog.entries.iter().filter(|entry| {
+        let references = self.catalog.entries.iter().filter(|entry| {
             let Some((manifest, factors)) = entry.manifest.as_deref().zip(entry.factors()) else { return false };
             let cohort =
-                cohorts.iter().find(|cohort| factors.is_reference() && cohort[0].factors.is_comparable(&factors));
+                cohorts.iter().find(|cohort| factors.can_be_reference() && cohort[0].factors.is_comparable(&factors));
             manifest.status == Status::Finished
                 && cohort.is_some_and(|runs| runs.iter().all(|run| run.listed.manifest != *manifest))
         });

@@ -17,8 +17,8 @@ use crate::{Message, Messages, OptionName, Result};
 pub struct MissingRun {
     /// Its name, if it has a folder.
     pub name: Option<String>,
-    /// `None` if it may have any label.
-    pub label: Option<String>,
+    /// Its label, and any that its folder was renamed to. Empty if it may have any label.
+    pub labels: Vec<String>,
     /// Its sweep.
     pub sweep: Option<String>,
     /// Its purpose; an experiment if that is not known.
@@ -28,20 +28,20 @@ pub struct MissingRun {
     /// Why it is missing, as in `the run is unfinished`.
     pub reason: String,
     /// From its manifest, if it has one.
-    factors: Option<Factors>,
+    pub(crate) factors: Option<Factors>,
 }
 
 impl MissingRun {
     fn new(sweep: Option<&str>, reason: String) -> Self {
         let sweep = sweep.map(str::to_owned);
-        Self { name: None, label: None, sweep, role: Role::Experiment, is_selected: true, reason, factors: None }
+        Self { name: None, labels: Vec::new(), sweep, role: Role::Experiment, is_selected: true, reason, factors: None }
     }
 
     fn from_entry(entry: &Entry, reason: String) -> Self {
         let factors = entry.factors();
         Self {
             name: Some(entry.folder.name()),
-            label: Some(entry.label().to_owned()),
+            labels: entry.labels(),
             role: factors.as_ref().map_or(Role::Experiment, |factors| factors.role),
             // A run that ended early may not have measured its setup.
             factors: factors.filter(|_| entry.manifest.as_ref().is_some_and(|run| run.status == Status::Finished)),
@@ -53,11 +53,17 @@ impl MissingRun {
         Self::from_entry(entry, "the run cannot be read; see the error message".to_owned())
     }
 
+    /// Whether a run with these factors would be compared with it.
+    pub(crate) fn may_be_baseline_of(&self, other: &Factors) -> bool {
+        let is_planned = self.sweep.is_some() && self.sweep == other.sweep;
+        self.role == Role::Baseline && self.factors.as_ref().map_or(is_planned, |factors| factors.is_comparable(other))
+    }
+
     /// Whether it may be a repeat of a run with these factors.
-    pub fn repeats(&self, other: &Factors) -> bool {
+    pub fn may_repeat(&self, other: &Factors) -> bool {
         match &self.factors {
             Some(factors) => factors.is_repeat(other),
-            None => self.sweep == other.sweep && self.label.as_ref().is_none_or(|label| *label == other.label),
+            None => self.sweep == other.sweep && self.labels.first().is_none_or(|label| *label == other.label),
         }
     }
 }
@@ -68,6 +74,7 @@ impl Matches {
         self.is_expected(entry) && self.find_problem(entry).is_none()
     }
 
+    /// Whether the selection wants results from such a run, whatever its state.
     fn is_expected(&self, entry: &Entry) -> bool {
         !entry.is_superseded
             && entry.manifest.as_ref().is_none_or(|manifest| {
@@ -127,8 +134,9 @@ impl<'a> Inventory<'a> {
             matches.catalog.entries.iter().filter(|entry| matches.is_in_sweep(entry) && matches.is_expected(entry));
         let (usable, unusable): (Vec<_>, Vec<_>) = entries.partition(|entry| matches.is_usable(entry));
         let [included, excluded] = [true, false].map(|is_selected| {
-            let entries =
-                usable.iter().filter(|entry| matches.has_label(entry) && matches.is_selected(entry) == is_selected);
+            let entries = usable.iter().filter(|entry| {
+                matches.selection.has_label(&entry.labels()) && matches.is_selected(entry) == is_selected
+            });
             entries.filter_map(|entry| entry.factors()).collect()
         });
         let mut inventory =
@@ -145,8 +153,7 @@ impl<'a> Inventory<'a> {
             let reason = describe_skipped([folder])[0].to_string();
             match &folder.entry {
                 None => inventory.add(MissingRun::new(None, reason)),
-                Some(entry) if matches.is_expected(entry) => {
-                    inventory.register(entry);
+                Some(entry) if matches.is_expected(entry) && inventory.register(entry) => {
                     inventory.add(MissingRun::from_entry(entry, reason));
                 }
                 Some(_) => {}
@@ -166,7 +173,7 @@ impl<'a> Inventory<'a> {
         let Matches { selection, sweep, .. } = self.matches;
         if sweep.is_none() || run.sweep == *sweep {
             let is_named = run.name.as_ref().is_some_and(|name| selection.names.contains(name));
-            let has_label = run.label.as_ref().is_none_or(|label| selection.has_label(label));
+            let has_label = run.labels.is_empty() || selection.has_label(&run.labels);
             self.missing.push(MissingRun { is_selected: has_label && (is_named || self.is_implied(&run)), ..run });
         }
     }
@@ -176,7 +183,7 @@ impl<'a> Inventory<'a> {
     fn is_implied(&self, run: &MissingRun) -> bool {
         self.excluded.is_empty()
             || self.includes_all(|other| other.sweep == run.sweep)
-            || self.includes_all(|other| run.repeats(other))
+            || self.includes_all(|other| run.may_repeat(other))
     }
 
     fn includes_all(&self, is_related: impl Fn(&Factors) -> bool) -> bool {
@@ -205,7 +212,7 @@ impl<'a> Inventory<'a> {
                 && self.matches.selection.of_kind.is_none_or(|kind| run.spec.workload.has(kind));
             if is_expected && !self.numbers.contains(&(id, run.number)) {
                 let absent = MissingRun::new(Some(id), format!("run {} of sweep {id} is missing", run.number));
-                self.add(MissingRun { label: Some(run.spec.label.to_string()), role: run.role, ..absent });
+                self.add(MissingRun { labels: vec![run.spec.label.to_string()], role: run.role, ..absent });
             }
         }
         // Searches and --until plan each run only when the earlier ones are done.
@@ -217,19 +224,20 @@ impl<'a> Inventory<'a> {
             Vec::from_iter(self.missing.iter().filter(|run| run.is_selected && run.sweep.as_deref() == Some(id)));
         if missing.iter().any(|run| run.name.is_none()) {
             let problem = format!("sweep {id} is missing {}; ", counted(missing.len(), "run"));
-            messages.warn(Message::from(problem) + self.advise(&plan));
+            messages.warn(Message::from(problem) + self.next_step(&plan));
         }
     }
 
     /// `--resume` continues only the newest sweep of a plan.
-    fn advise(&self, plan: &SweepManifest) -> Message {
+    fn next_step(&self, plan: &SweepManifest) -> Message {
         match SweepManifest::newest(&self.matches.catalog.dir, &plan.name) {
             Ok(Some(newest)) if newest.id != plan.id && plan.parts.is_none() => {
                 Message::from(format!("its plan was recorded again as {}; select that with ", newest.id))
                     + OptionName::Sweep
             }
             _ if self.numbers.iter().all(|(sweep, _)| *sweep != plan.id) => {
-                format!("use `recorder sweep PLAN --resume` to complete it, or delete sweeps/{}.json", plan.id).into()
+                format!("use `recorder sweep PLAN --resume` to complete it, or move sweeps/{}.json away", plan.id)
+                    .into()
             }
             _ => "use `recorder sweep PLAN --resume` to complete it".into(),
         }

@@ -24,6 +24,11 @@ impl Pattern {
         self.glob.matches(label)
     }
 
+    /// Whether any of a run's labels matches.
+    pub(crate) fn matches_any(&self, labels: &[String]) -> bool {
+        labels.iter().any(|label| self.matches(label))
+    }
+
     /// The pattern as typed.
     pub fn as_str(&self) -> &str {
         &self.text
@@ -52,7 +57,7 @@ pub struct Selection {
     /// Results folder, run folder or bundle to read
     #[arg(long, value_name = "DIR", default_value = run_folder::DEFAULT_RESULTS_DIR)]
     pub dir: PathBuf,
-    /// Names of run folders; empty for all runs.
+    /// Names of runs; empty for all runs.
     #[arg(skip)]
     pub names: BTreeSet<String>,
     /// Select runs by label, such as 'loss*_mid'
@@ -108,9 +113,9 @@ impl Selection {
         options.join(" ")
     }
 
-    /// Whether the patterns select this label.
-    pub(crate) fn has_label(&self, label: &str) -> bool {
-        self.patterns.is_empty() || self.patterns.iter().any(|pattern| pattern.matches(label))
+    /// Whether the patterns select a run with these labels.
+    pub(crate) fn has_label(&self, labels: &[String]) -> bool {
+        self.patterns.is_empty() || self.patterns.iter().any(|pattern| pattern.matches_any(labels))
     }
 
     /// Describes the selected labels; `None` when all are selected.

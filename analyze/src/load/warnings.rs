@@ -10,22 +10,27 @@ use crate::numbers::counted;
 
 /// Returns what a reader of any number from these runs must know.
 pub(crate) fn about_runs<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
+    let runs = Vec::from_iter(runs);
+    about_each_run(runs.iter().copied()).into_iter().chain(different_machines(&runs)).collect()
+}
+
+/// As [`about_runs`], without comparing their machines.
+pub(crate) fn about_each_run<'a>(runs: impl IntoIterator<Item = &'a Listed>) -> Vec<String> {
     let mut runs = Vec::from_iter(runs);
     runs.sort_by_key(|run| &run.run);
     let warnings = [
-        distortion(&runs, |run| run.manifest.generator.as_ref()?.client_saturated.clone()),
-        distortion(&runs, |run| interference::describe(&run.manifest)),
-        distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
+        describe_distortion(&runs, |run| run.manifest.generator.as_ref()?.client_saturated.clone()),
+        describe_distortion(&runs, |run| interference::describe(&run.manifest)),
+        describe_distortion(&runs, |run| run.held_back.as_ref().map(HeldBack::to_string)),
         imported::note(runs.iter().copied()),
-        unsampled(&runs),
-        different_machines(&runs),
+        describe_unsampled(&runs),
     ];
     let idle_faults = runs.iter().filter_map(|run| Some(format!("{}: {}", run.run, idle_caveat(&run.faults)?)));
     warnings.into_iter().flatten().chain(idle_faults).chain(parts::other_etcds(runs.iter().copied())).collect()
 }
 
 /// Describes the first run that has a cause of distortion, and names the others.
-fn distortion(runs: &[&Listed], cause: fn(&Listed) -> Option<String>) -> Option<String> {
+fn describe_distortion(runs: &[&Listed], cause: fn(&Listed) -> Option<String>) -> Option<String> {
     let mut distorted = runs.iter().filter_map(|run| Some((&run.run, cause(run)?)));
     let (run, cause) = distorted.next()?;
     let others = Vec::from_iter(distorted.map(|(run, _)| run));
@@ -33,7 +38,7 @@ fn distortion(runs: &[&Listed], cause: fn(&Listed) -> Option<String>) -> Option<
     Some(format!("results may be distorted in {run}: {cause}{others}"))
 }
 
-fn unsampled(runs: &[&Listed]) -> Option<String> {
+fn describe_unsampled(runs: &[&Listed]) -> Option<String> {
     let count = runs.iter().filter(|run| run.manifest.spec.workload.sample_interval().is_none()).count();
     let consequence = "elections, disks and logs were not measured, even if a column shows 0";
     (count > 0).then(|| format!("metrics collection was off in {}: {consequence}", counted(count, "run")))

@@ -31,7 +31,7 @@ pub(super) fn judge(runs: &mut [RunAnalysis], design: &Design) {
     let mut quiet: BTreeMap<(u64, &str), Quiet<'_>> = BTreeMap::new();
     for run in runs.iter().filter(|run| design.is_quiet(run.id)) {
         for row in run.results.causes.iter() {
-            let known = quiet.entry((design.cohort(run.id), row.metric)).or_default();
+            let known = quiet.entry((design.cohort_id(run.id), row.metric)).or_default();
             let later = [row.during, row.after].into_iter().flatten();
             let ratios = later.filter_map(|later| ratio(later, row.before?));
             known.ratios.extend(ratios.map(|ratio| (run.factors.label.as_str(), ratio)));
@@ -48,7 +48,7 @@ pub(super) fn judge(runs: &mut [RunAnalysis], design: &Design) {
         let has_before = rows.iter().any(|row| row.before.is_some());
         let has_slow_disk = run.listed.manifest.spec.faults().any(|fault| matches!(fault.effect, Effect::Fsync { .. }));
         judged.push(Vec::from_iter(rows.iter().map(|row| {
-            let quiet = quiet.get(&(design.cohort(run.id), row.metric)).unwrap_or(&none);
+            let quiet = quiet.get(&(design.cohort_id(run.id), row.metric)).unwrap_or(&none);
             let is_slowed = has_slow_disk && row.is_faulted == Some(true);
             let healthy = HEALTHY_DISK.iter().find(|(metric, _)| *metric == row.metric && !is_slowed);
             let least = healthy.map_or(row.least, |(_, limit_ms)| *limit_ms);

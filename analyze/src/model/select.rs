@@ -29,7 +29,7 @@ impl Deref for OpenRuns {
     }
 }
 
-/// Opens the selected runs, and warns of whatever qualifies them or is left out. It is an error if no run remains.
+/// Opens the selected runs, and warns of distorted, skipped and missing ones. It is an error if no run remains.
 pub(crate) fn select(selection: &Selection, capacity: CapacityRuns, messages: &mut Messages) -> Result<OpenRuns> {
     open(load::find(selection)?, capacity, messages)
 }

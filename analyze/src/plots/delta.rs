@@ -43,7 +43,7 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) ->
     let heading = Heading::new("Effect of each fault", description, WIDTH);
     let correction = describe_correction(labels).map_or(String::new(), |correction| format!("; {correction}"));
     let heading = add_legend(heading.context(&format!("{}; {subject}{correction}", counted(count, "run"))), &rows);
-    let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max);
+    let names = rows.iter().map(|row| text_width(&row.name, NAME)).fold(60.0, f64::max).min(WIDTH * 0.4);
     let left = MARGIN + names + 12.0;
     let width = (WIDTH - left - MARGIN - 2.0 * PANEL_GAP) / 3.0;
     let top = heading.bottom() + 50.0;
@@ -53,7 +53,9 @@ pub(crate) fn draw_svg(labels: &[DeltaRow], runs: &[DeltaRow], subject: &str) ->
         let middle = f64::midpoint(left, WIDTH - MARGIN);
         canvas.text((middle, bottom + 32.0), Anchor::Middle, AXIS_TITLE, "ratio (1 = no effect)")?;
         for (row, &y) in rows.iter().zip(&places) {
-            canvas.text((left - 12.0, y), Anchor::Right, NAME, &row.name)?;
+            // Long names often differ only at their end, so they shrink instead of being cut.
+            let font = Font { size: NAME.size * (names / text_width(&row.name, NAME)).min(1.0), ..NAME };
+            canvas.text((left - 12.0, y), Anchor::Right, font, &row.name)?;
         }
         for (at, metric) in METRICS.into_iter().enumerate() {
             let from = left + at as f64 * (width + PANEL_GAP);

@@ -48,7 +48,7 @@ const WORDS: &[(&str, &str)] = &[
         "The phases of a run, split at the measured start and end of the fault. If the fault lasts the whole run, \
          there is only a during phase.",
     ),
-    ("label, repeat", "A label names an experiment. Runs with the same label are its repeats."),
+    ("label, repeat", "A label names an experiment. Runs with the same label and settings are its repeats."),
     ("family", "Labels that differ only in fault strength, such as delay10_mid and delay100_mid."),
     ("sweep", "The runs of one plan, recorded in shuffled order."),
     (

@@ -145,16 +145,16 @@ impl Factors {
 
     /// Whether both runs are of one experiment.
     pub fn is_repeat(&self, other: &Self) -> bool {
-        self.sweep == other.sweep && self.is_equivalent(other)
+        self.sweep == other.sweep && self.is_repeat_across_sweeps(other)
     }
 
     /// Whether both runs would be of one experiment if they were of one sweep.
-    pub(super) fn is_equivalent(&self, other: &Self) -> bool {
+    pub(super) fn is_repeat_across_sweeps(&self, other: &Self) -> bool {
         self.label == other.label && self.condition == other.condition
     }
 
     /// Whether other runs are judged against this one, unless its samples show an election.
-    pub fn is_reference(&self) -> bool {
+    pub fn can_be_reference(&self) -> bool {
         !self.is_failed && !self.has_real_fault && self.role != Role::Capacity
     }
 

@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use run_folder::spec::FaultSpec;
 use serde_json::{Value, json};
 
-use super::{Condition, Factors, Setup, group};
+use super::{Condition, Factors, group};
+use crate::text::enumerate;
 
-/// Longer values, such as an application's commands, would not fit into a name.
-const VALUE_CHARS_MAX: usize = 40;
+/// Longer values, such as an application's commands, are cut.
+const VALUE_CHARS_MAX: usize = 60;
 
 /// The name of an experiment, as in `slow (delay 50ms)`. It is unique among the runs that were named together.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -73,75 +75,68 @@ pub fn name_experiments<'a>(runs: impl IntoIterator<Item = &'a Factors>) -> Vec<
 /// Returns for each condition a few settings that tell it from the others, such as `delay 50ms`; none if all are equal.
 pub fn describe_differences<'a>(conditions: impl IntoIterator<Item = &'a Condition>) -> Vec<Vec<String>> {
     let conditions = Vec::from_iter(conditions);
-    let faults = distinguish(&conditions, |a, b| a.faults == b.faults, fault_settings);
-    let setups = distinguish(&conditions, |a, b| a.setup == b.setup, |condition| setup_settings(&condition.setup));
-    faults.into_iter().zip(setups).map(|(faults, setup)| [faults, setup].concat()).collect()
-}
-
-/// The name and the description of each setting, the most telling one first.
-type Settings = Vec<(String, String)>;
-
-/// Describes each condition by the first settings that tell unequal ones apart, or by a number if none do.
-fn distinguish(
-    conditions: &[&Condition],
-    are_equal: fn(&Condition, &Condition) -> bool,
-    list_settings: fn(&Condition) -> Settings,
-) -> Vec<Vec<String>> {
-    let variants = group(0..conditions.len(), |&a, &b| are_equal(conditions[a], conditions[b]));
+    let variants = group(0..conditions.len(), |&a, &b| conditions[a] == conditions[b]);
     let mut by_condition = vec![Vec::new(); conditions.len()];
-    if variants.len() == 1 {
-        return by_condition;
-    }
-    let settings = Vec::from_iter(variants.iter().map(|variant| list_settings(conditions[variant[0]])));
-    let mut descriptions = vec![Vec::new(); variants.len()];
-    for same_name in group(settings.iter().flatten().map(|(name, _)| name), PartialEq::eq) {
-        let mut longer = descriptions.clone();
-        for (description, settings) in longer.iter_mut().zip(&settings) {
-            let setting = settings.iter().find(|(name, _)| name == same_name[0]);
-            description.push(setting.map_or_else(|| format!("no {}", same_name[0]), |(_, text)| text.clone()));
+    if variants.len() > 1 {
+        let settings = Vec::from_iter(variants.iter().map(|variant| list_settings(conditions[variant[0]])));
+        for (index, variant) in variants.iter().enumerate() {
+            let description = single_out(index, &settings);
+            variant.iter().for_each(|&condition| by_condition[condition].clone_from(&description));
         }
-        if BTreeSet::from_iter(&longer).len() > BTreeSet::from_iter(&descriptions).len() {
-            descriptions = longer;
-        }
-    }
-    let is_ambiguous = BTreeSet::from_iter(&descriptions).len() < variants.len();
-    for ((variant, mut description), number) in variants.into_iter().zip(descriptions).zip(1..) {
-        description.extend(is_ambiguous.then(|| format!("variant {number}")));
-        variant.into_iter().for_each(|index| by_condition[index].clone_from(&description));
     }
     by_condition
 }
 
-fn fault_settings(condition: &Condition) -> Settings {
-    let Some(first) = condition.faults.first() else { return Vec::new() };
-    let faults = Vec::from_iter(condition.faults.iter().map(|fault| fault.in_words()));
-    let leading = [("fault", crate::text::enumerate(&faults, 2)), ("target", format!("on {}", first.target))];
-    leading.into_iter().map(|(name, text)| (name.to_owned(), text)).chain(field_settings(&json!(first))).collect()
+/// The description of each setting by its rank and name, the most telling one first.
+type Settings = BTreeMap<(usize, String), String>;
+
+/// Describes a variant by the first settings that rule out all others, and by its number if some remain.
+fn single_out(index: usize, variants: &[Settings]) -> Vec<String> {
+    let mut candidates = Vec::from_iter(variants);
+    let mut description = Vec::new();
+    for key @ (_, name) in BTreeSet::from_iter(variants.iter().flat_map(Settings::keys)) {
+        let own = variants[index].get(key);
+        if candidates.iter().any(|other| other.get(key) != own) {
+            candidates.retain(|other| other.get(key) == own);
+            description.push(own.cloned().unwrap_or_else(|| format!("no {name}")));
+        }
+    }
+    description.extend((candidates.len() > 1).then(|| format!("variant {}", index + 1)));
+    description
 }
 
-fn setup_settings(setup: &Setup) -> Settings {
+fn list_settings(Condition { setup, faults }: &Condition) -> Settings {
+    let fault_names = Vec::from_iter(faults.iter().map(FaultSpec::in_words));
     let member = setup.external_members.first();
     let mut mix = flatten_json(&json!(setup.workload.mix));
     mix.retain(|_, weight| weight != "0");
     let etcd_settings = setup.cluster.etcd.settings();
     let in_order = [
+        json!({ "fault": (!faults.is_empty()).then(|| enumerate(&fault_names, 2)) }),
+        json!({ "on": faults.first().map(|fault| fault.target.to_string()) }),
         json!({ "cluster": member.map(|member| member.address.as_str()) }),
         json!({ "mix": Vec::from_iter(mix.iter().map(|(kind, weight)| format!("{kind}={weight}"))).join(",") }),
         json!({ "rate": setup.workload.rate_per_s.map(|rate| format!("{rate:.0}/s")) }),
         json!({ "app": setup.workload.app.as_ref().map(|app| &app.name), "etcd": setup.etcd_version }),
         json!({ "with": if etcd_settings.is_empty() { "etcd's defaults" } else { &etcd_settings } }),
         json!(BTreeMap::from_iter(setup.cluster.conditions.options())),
+        json!(faults.first()),
         json!(setup.cluster),
         json!(setup.workload),
         json!({ "member": member.map(|member| &member.id), "tcp": setup.congestion_control }),
     ];
-    in_order.iter().flat_map(field_settings).collect()
-}
-
-fn field_settings(fields: &Value) -> Settings {
-    let mut fields = flatten_json(fields);
-    fields.retain(|name, value| name == "cluster" || value.len() <= VALUE_CHARS_MAX);
-    fields.into_iter().map(|(name, value)| (name.clone(), format!("{name} {value}"))).collect()
+    let mut settings = Settings::new();
+    for (rank, fields) in in_order.iter().enumerate() {
+        for (name, value) in flatten_json(fields) {
+            let value = value
+                .char_indices()
+                .nth(VALUE_CHARS_MAX)
+                .map_or(value.clone(), |(end, _)| format!("{}...", &value[..end]));
+            let description = if name == "fault" { value } else { format!("{name} {value}") };
+            settings.insert((rank, name), description);
+        }
+    }
+    settings
 }
 
 /// Returns the leaves of a JSON object as text, with their names joined by dots. Lists are leaves, and nulls are omitted.

@@ -67,7 +67,7 @@ pub(super) fn resolve(
     let labelled = catalog
         .entries
         .iter()
-        .filter(|run| pattern.as_ref().is_some_and(|pattern| pattern.matches(run.label())))
+        .filter(|run| pattern.as_ref().is_some_and(|pattern| pattern.matches_any(&run.labels())))
         .count();
     let all = |dir: &Path| Selection { include_failed, ..Selection::of(dir) };
     let Some(found) = without_labels(typed, &catalog, all)? else {

@@ -243,6 +243,7 @@ fn draw_severity(selection: &Selection, messages: &mut Messages) -> Result<Drawn
     if points.is_empty() {
         return Err(Error::nothing(NO_SEVERITY));
     }
+    messages.warn_all(severity::describe_skipped(&analysis));
     let mut found = crossings::rows(&analysis, &metrics, crossings::USUAL_PERCENT)?;
     let all_points = severity::frame(&points)?;
     let all_crossings = CrossingRow::frame(&found)?;

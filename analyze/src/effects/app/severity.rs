@@ -56,7 +56,7 @@ pub(crate) fn rows(analysis: &Analysis) -> PolarsResult<Vec<AppSeverityRow>> {
         .filter_map(|run| Some((run, Aim::of(&run.listed)?, run.factors.value?)))
         .collect();
     let keys = keys!(&experiments, |(run, aim, _)| {
-        "cohort" => analysis.design().cohort(run.id),
+        "cohort" => analysis.design().cohort_id(run.id),
         "faults" => aim.faults.as_str(),
     })?;
     let mut curves = group_items(&experiments, &keys)?;

@@ -6,6 +6,7 @@ use run_folder::phases::Phase;
 
 use crate::load::Factors;
 use crate::model::{Analysis, Pooling, RunAnalysis};
+use crate::numbers::counted;
 use crate::tables::ALL_KINDS;
 
 /// What two experiments must share to be compared.
@@ -34,16 +35,29 @@ impl MatchBy {
         }
     }
 
-    /// Rates two experiments as counterparts, the best with 0; `None` if they are not.
-    fn distance(self, a: &Factors, b: &Factors) -> Option<u8> {
+    /// Returns what two experiments share besides; `None` if they cannot be counterparts.
+    fn shared(self, a: &Factors, b: &Factors) -> Option<Shared> {
         let is_match = match self {
             Self::Label => a.label == b.label,
             Self::Strength => a.value == b.value,
             Self::OnlyLabel => true,
         };
-        let distance = u8::from(a.condition != b.condition) + u8::from(a.condition.faults != b.condition.faults);
-        is_match.then_some(distance)
+        is_match.then(|| match (a.condition.faults == b.condition.faults, a.condition.setup == b.condition.setup) {
+            (true, true) => Shared::Everything,
+            (true, false) => Shared::Faults,
+            (false, true) => Shared::Setup,
+            (false, false) => Shared::Nothing,
+        })
     }
+}
+
+/// What possible counterparts have in common; the best ones come first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Shared {
+    Everything,
+    Faults,
+    Setup,
+    Nothing,
 }
 
 /// The runs of one experiment on one side, from all of that side's sweeps.
@@ -61,8 +75,7 @@ impl<'a> Arm<'a> {
     fn new(analysis: &'a Analysis, runs: Vec<&'a RunAnalysis>) -> Self {
         let name = match BTreeSet::from_iter(runs.iter().map(|run| &run.factors.sweep)).len() {
             1 => runs[0].experiment.to_string(),
-            2 => format!("{} with 1 more sweep", runs[0].experiment),
-            sweeps => format!("{} with {} more sweeps", runs[0].experiment, sweeps - 1),
+            sweeps => format!("{} with {}", runs[0].experiment, counted(sweeps - 1, "more sweep")),
         };
         Self { analysis, name, runs }
     }
@@ -102,26 +115,31 @@ pub struct Pairing<'a> {
 }
 
 impl<'a> Pairing<'a> {
-    /// Pairs experiments with the same setup and faults first, then those with the same faults, and then the rest.
+    /// Pairs experiments that are each other's only counterpart, those with the most in common first.
     pub fn new(sides: [&'a Analysis; 2]) -> Self {
         let match_by = MatchBy::choose(sides);
         let [mut arms_a, mut arms_b] = sides.map(|side| {
             Vec::from_iter(side.repeats(Pooling::AcrossSweeps).into_iter().map(|runs| Arm::new(side, runs)))
         });
         let mut pairs = Vec::new();
-        for distance in 0..=2 {
+        for least in [Shared::Everything, Shared::Faults, Shared::Setup, Shared::Nothing] {
             for a in &arms_a {
-                if let Some(b) = only_counterpart(a, &arms_b, match_by, distance)
-                    && only_counterpart(b, &arms_a, match_by, distance).is_some()
+                if let Some(b) = only_counterpart(a, &arms_b, match_by, least)
+                    && only_counterpart(b, &arms_a, match_by, least).is_some()
                 {
                     pairs.push([a.clone(), b.clone()]);
                 }
             }
-            arms_a.retain(|arm| pairs.iter().all(|[a, _]| a.name != arm.name));
-            arms_b.retain(|arm| pairs.iter().all(|[_, b]| b.name != arm.name));
+            arms_a.retain(|arm| pairs.iter().all(|[a, _]| a.runs[0].id != arm.runs[0].id));
+            arms_b.retain(|arm| pairs.iter().all(|[_, b]| b.runs[0].id != arm.runs[0].id));
         }
         pairs.sort_by_key(|[a, _]| a.runs[0].id);
         Self { match_by, pairs, unpaired: [arms_a, arms_b] }
+    }
+
+    /// Names the unpaired experiments of each side.
+    pub(crate) fn unpaired_names(&self) -> [Vec<String>; 2] {
+        self.unpaired.each_ref().map(|arms| arms.iter().map(|arm| arm.name.clone()).collect())
     }
 
     /// Returns the paired runs of each side.
@@ -130,9 +148,8 @@ impl<'a> Pairing<'a> {
     }
 }
 
-fn only_counterpart<'a, 'b>(arm: &Arm<'_>, others: &'b [Arm<'a>], by: MatchBy, distance: u8) -> Option<&'b Arm<'a>> {
-    let mut candidates = others
-        .iter()
-        .filter(|other| by.distance(arm.factors(), other.factors()).is_some_and(|found| found <= distance));
+fn only_counterpart<'a, 'b>(arm: &Arm<'_>, others: &'b [Arm<'a>], by: MatchBy, least: Shared) -> Option<&'b Arm<'a>> {
+    let mut candidates =
+        others.iter().filter(|other| by.shared(arm.factors(), other.factors()).is_some_and(|found| found <= least));
     candidates.next().filter(|_| candidates.next().is_none())
 }

@@ -1,4 +1,4 @@
-//! Compares two sets of runs label by label, with intervals between runs.
+//! Compares two sets of runs experiment by experiment, with intervals between runs.
 //!
 //! Each run gives one effect. The effects of a label's repeats are averaged as logarithms; those of `not_ok_share`,
 //! which are differences, are averaged as they are and compared by difference. The ratio of two labels has the interval
@@ -34,7 +34,7 @@ pub struct SetComparison {
 /// Compares two sets with these names: one row for each pair of experiments, and each kind, phase and metric that both
 /// have. Runs with a leader change are compared only with each other.
 pub fn compare_sets(pairing: &Pairing<'_>, names: [&str; 2], metrics: &[Metric], margin: f64) -> SetComparison {
-    let mut left_out = pairing.unpaired.each_ref().map(|arms| Vec::from_iter(arms.iter().map(|arm| arm.name.clone())));
+    let mut left_out = pairing.unpaired_names();
     let mut rows = Vec::new();
     for pair in &pairing.pairs {
         for (has_change, which) in [(false, "without"), (true, "with")] {
@@ -58,7 +58,7 @@ pub fn compare_sets(pairing: &Pairing<'_>, names: [&str; 2], metrics: &[Metric],
 /// Returns the effects that both arms have, in reading order.
 fn shared_effects(arms: [&Arm<'_>; 2], metrics: &[Metric]) -> Vec<[Effects; 2]> {
     let has_fault = arms.iter().any(|arm| arm.factors().fault.is_some());
-    // Against a fault, an experiment without one is compared by the ratios between its thirds.
+    // Against a fault, an experiment without one is compared by the ratios between its thirds, unless it is a baseline.
     let mut shared = intersect(arms.map(|arm| {
         if has_fault && arm.factors().role != Role::Baseline {
             ratios(arm, metrics)
@@ -66,7 +66,7 @@ fn shared_effects(arms: [&Arm<'_>; 2], metrics: &[Metric]) -> Vec<[Effects; 2]> 
             levels(arm, Phase::All, metrics)
         }
     }));
-    // Faults that last the whole run have no ratio without baselines, and different ones are often meant to be ranked.
+    // Faults that last the whole run are also compared by their values if baselines are missing, or the labels differ.
     let are_whole_runs = arms.iter().all(|arm| arm.runs[0].results.summary.total(Phase::Before).is_none());
     if are_whole_runs && (shared.is_empty() || arms[0].factors().label != arms[1].factors().label) {
         shared.extend(intersect(arms.map(|arm| levels(arm, Phase::During, metrics))));

@@ -233,7 +233,7 @@ fn row(repeats: &Repeats<'_>, pooling: Pooling, analysis: &Analysis) -> DeltaRow
             holm_tests: None,
         },
         is_total: first.is_total(),
-        cohort: analysis.design().cohort(first.run.id),
+        cohort: analysis.design().cohort_id(first.run.id),
         shifted: shifted_operations(repeats),
     }
 }

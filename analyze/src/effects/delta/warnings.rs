@@ -62,7 +62,7 @@ fn machines_note(analysis: &Analysis) -> Option<String> {
     for run in analysis.runs().iter().filter(|run| analysis.design().is_baseline(run.id)) {
         let Some((_, machine)) = &run.factors.block else { continue };
         for summary in run.summaries() {
-            let machines = baselines.entry((analysis.design().cohort(run.id), &summary.group.name)).or_default();
+            let machines = baselines.entry((analysis.design().cohort_id(run.id), &summary.group.name)).or_default();
             machines.entry(machine).or_default().extend(summary.total(Phase::All));
         }
     }

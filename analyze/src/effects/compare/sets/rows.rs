@@ -66,8 +66,8 @@ pub(super) fn row([a, b]: &[Effects; 2], arms: [&Arm<'_>; 2], names: [&str; 2], 
         (row.difference_low, row.difference_high) = difference_interval.unzip();
     }
     (row.verdict, row.because) = verdict((a, b), &row);
-    row.with_added_times([a.added.as_ref(), b.added.as_ref()])
-        .with_chance(arms.map(|arm| &arm.factors().condition.faults[..]))
+    row.rejudge_by_added_time([a.added.as_ref(), b.added.as_ref()])
+        .allow_for_random_loss(arms.map(|arm| &arm.factors().condition.faults[..]))
         .with_bounds([a.is_lower_bound, b.is_lower_bound])
 }
 

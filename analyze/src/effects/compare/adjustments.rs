@@ -1,4 +1,4 @@
-//! Withdraws a verdict that the interval of B/A suggests, but that the runs do not support.
+//! Corrects verdicts for which the interval of B/A alone would mislead.
 
 use findings::text::numbers;
 use findings::variants::chance_factor;
@@ -11,10 +11,10 @@ use crate::tables::metric::Metric;
 impl CompareRow {
     /// A delay adds the same time on any machine, so its ratio mostly shows how fast the cluster is without it. `added`
     /// is the change of the metric in A and in B.
-    pub(super) fn with_added_times(self, added: [Option<&Contrast>; 2]) -> Self {
+    pub(super) fn rejudge_by_added_time(self, added: [Option<&Contrast>; 2]) -> Self {
         let [Some(a), Some(b)] = added else { return self };
         if self.metric == Metric::Throughput {
-            return self.with_added_time_per_operation([a.difference, b.difference]);
+            return self.rejudge_throughput([a.difference, b.difference]);
         }
         if !self.metric.is_latency() || self.verdict == Verdict::Agree || !self.are_similar(a.difference, b.difference)
         {
@@ -30,7 +30,7 @@ impl CompareRow {
     }
 
     /// The same holds for the throughput of a closed loop, whose inverse is a time.
-    fn with_added_time_per_operation(self, [change_a, change_b]: [f64; 2]) -> Self {
+    fn rejudge_throughput(self, [change_a, change_b]: [f64; 2]) -> Self {
         let [a, b] = [(self.effect_a, change_a), (self.effect_b, change_b)].map(|(ratio, change)| {
             let before = change / (ratio? - 1.0);
             Some(1.0 / (before + change) - 1.0 / before)
@@ -46,7 +46,7 @@ impl CompareRow {
     }
 
     /// The intervals within single runs do not show how much the repeats of a random fault differ.
-    pub(super) fn with_chance(self, [a, b]: [&[FaultSpec]; 2]) -> Self {
+    pub(super) fn allow_for_random_loss(self, [a, b]: [&[FaultSpec]; 2]) -> Self {
         let is_single_run = self.runs_a.min(self.runs_b) <= 1;
         let Some(factor) = chance_factor(a, b).filter(|_| is_single_run && self.verdict == Verdict::Differ) else {
             return self;
